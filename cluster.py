@@ -78,17 +78,11 @@ def main() -> int:
         try:
             if not start_nodes(supervisor, reporter, signals):
                 return 0 if signals.came else EXIT_ERROR
-            with contextlib.closing(
-                LeaderWatch(config, reporter.report_leader_change, reporter.report_health_warning)
-            ):
+            with contextlib.closing(LeaderWatch(config, reporter.report_leader_change, reporter.report_health_warning)):
                 if not arguments.no_worker:
                     supervisor.worker.start()
                 run_until_stopped(
-                    arguments.headless,
-                    supervisor,
-                    signals,
-                    theme_from_arguments(arguments),
-                    arguments.may_glance,
+                    arguments.headless, supervisor, signals, theme_from_arguments(arguments), arguments.may_glance
                 )
         finally:
             stop_processes(supervisor, reporter, signals)
@@ -121,17 +115,11 @@ def parse_arguments() -> argparse.Namespace:
     lead = commands.add_parser(
         "lead", parents=shared, help="hand the lead over, so that the leader's machine may be stopped"
     )
-    lead.add_argument(
-        "id", type=int, nargs="?", default=0, help="to whom (default: whoever is best prepared)"
-    )
-    add = commands.add_parser(
-        "add", parents=shared, help="make a server that runs a member, once it has caught up"
-    )
+    lead.add_argument("id", type=int, nargs="?", default=0, help="to whom (default: whoever is best prepared)")
+    add = commands.add_parser("add", parents=shared, help="make a server that runs a member, once it has caught up")
     add.add_argument("id", type=int)
     add.add_argument("address", metavar="HOST:PORT", type=parse_address)
-    remove = commands.add_parser(
-        "remove", parents=shared, help="let a member be none any more, once that is committed"
-    )
+    remove = commands.add_parser("remove", parents=shared, help="let a member be none any more, once that is committed")
     remove.add_argument("id", type=int)
     return parser.parse_args()
 
@@ -169,17 +157,12 @@ def run_admin_command(arguments: argparse.Namespace) -> None:
             print_status(f"n{arguments.id} is a member, and votes.")
         else:
             remove_server(client, arguments.id, MEMBERSHIP_TIMEOUT_S)
-            print_status(
-                f"n{arguments.id} is no member any more. Its process may be stopped, and its files removed."
-            )
+            print_status(f"n{arguments.id} is no member any more. Its process may be stopped, and its files removed.")
 
 
 def run_live_lesson(lesson: int, theme: Theme) -> int:
     """Run a lesson on a temporary cluster that stops when the lesson's window is closed."""
-    from glassraft.learning.progress import (  # lazy: only lessons need these
-        LearnerProgress,
-        default_progress_file,
-    )
+    from glassraft.learning.progress import LearnerProgress, default_progress_file  # lazy: only lessons need these
     from glassraft.learning.translations import load_translators, preferred_translator
 
     with require_tk():
@@ -209,11 +192,7 @@ def start_nodes(supervisor: Supervisor, reporter: Reporter, signals: StopSignals
 
 
 def run_until_stopped(
-    headless: bool,
-    supervisor: Supervisor,
-    signals: StopSignals,
-    theme: Theme = LIGHT,
-    allow_low_rate: bool = True,
+    headless: bool, supervisor: Supervisor, signals: StopSignals, theme: Theme = LIGHT, allow_low_rate: bool = True
 ) -> None:
     """Show the window, or wait if there is none, until the window is closed or a stop signal arrives."""
     if not headless:

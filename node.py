@@ -139,9 +139,7 @@ class Node:
             self.addresses = self.files.raft.load_addresses()
             self.nodes_to_retire = read_abandoned_nodes(self.files.raft.connection)
             stored_address = self.addresses.get(id)
-            self.address = address or (
-                NodeAddress(id, *stored_address) if stored_address else config.node(id)
-            )
+            self.address = address or (NodeAddress(id, *stored_address) if stored_address else config.node(id))
             self._create_components()
         except BaseException:
             self.files.close()
@@ -217,11 +215,7 @@ class Node:
             ring=EVENTS_IN_MEMORY,
             whole_state=lambda: (
                 state_event_fields(self.replica)
-                | {
-                    "cut": sorted(links.cut_peers),
-                    "ways": links.as_event_rows(self.id),
-                    "cluster_id": self.cluster_id,
-                }
+                | {"cut": sorted(links.cut_peers), "ways": links.as_event_rows(self.id), "cluster_id": self.cluster_id}
             ),
         )
 
@@ -250,10 +244,7 @@ class Node:
                 self.id, (), CLOCK_SAMPLE_TTL_HEARTBEATS * self.config.timings.heartbeat_s + 1.0
             ),
             make_recorder=lambda replica: Recorder(
-                self.id,
-                self.event_writer,
-                lambda: replica.server.current_term,
-                incarnation=f"{clock.wall_ms():x}",
+                self.id, self.event_writer, lambda: replica.server.current_term, incarnation=f"{clock.wall_ms():x}"
             ),
             job_notifier=self.service.job_waiters,
             snapshots=self.snapshots,
@@ -275,9 +266,7 @@ class Node:
         if isinstance(error, StorageError | sqlite3.Error):
             self.shutdown.request(EXIT_DISK_FAILED, str(error))
         else:
-            self.shutdown.request(
-                EXIT_BUG, f"stopped rather than carry on wrongly: {type(error).__name__}: {error}"
-            )
+            self.shutdown.request(EXIT_BUG, f"stopped rather than carry on wrongly: {type(error).__name__}: {error}")
             if not isinstance(error, GlassraftError):
                 sys.excepthook(type(error), error, error.__traceback__)
 
@@ -289,9 +278,7 @@ class Node:
     def start(self) -> None:
         """Log the start event, connect to the peers, and start the RPC server and the Raft timers."""
         members = self.replica.server.members
-        addresses = {
-            str(id): host_port.to_text(*address) for id, address in self.addresses.items() if id in members
-        }
+        addresses = {str(id): host_port.to_text(*address) for id, address in self.addresses.items() if id in members}
         self.event_writer.write(
             "start",
             self.replica.server.current_term,
@@ -370,9 +357,7 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
         metavar="HOST:PORT",
         help="make this a member of the cluster of which a node serves there; once it is one, not needed",
     )
-    parser.add_argument(
-        "--host", help="where a new server serves, or one that recovers (default: as in config.json)"
-    )
+    parser.add_argument("--host", help="where a new server serves, or one that recovers (default: as in config.json)")
     parser.add_argument("--port", type=int, help="its port, unless config.json lists it")
     parser.add_argument(
         "--new-once", action="store_true", help="as --new where this node has no files yet, and else nothing"
@@ -399,9 +384,7 @@ def run(options: argparse.Namespace, shutdown: ShutdownRequest) -> int:
         else:
             with explain_auth_failure(config):
                 reject_member_without_files(options.id, contact, access)
-                create_files_for_join(
-                    config, options.id, fetch_cluster_id(contact, CONTACT_TIMEOUT_S, access)
-                )
+                create_files_for_join(config, options.id, fetch_cluster_id(contact, CONTACT_TIMEOUT_S, access))
     if options.recover:
         recover(config, options.id, parse_lost_nodes(options.recover), options.host or "", options.port or 0)
     bootstrap = None
@@ -411,9 +394,7 @@ def run(options: argparse.Namespace, shutdown: ShutdownRequest) -> int:
             return shutdown.status
     raise_open_file_limit(config)
     try:
-        node = Node(
-            config, options.id, shutdown, address, bootstrap.handshake_response() if bootstrap else None
-        )
+        node = Node(config, options.id, shutdown, address, bootstrap.handshake_response() if bootstrap else None)
     except GlassraftError:
         # Undo the bootstrap, so that the node can start as a new one again. The others wait for it.
         if bootstrap is not None and not bootstrap.may_be_known_to_peers():

@@ -53,9 +53,7 @@ MAX_IMAGE_SIZE = 8000
 SWITCH_INTERVAL_S = 0.001
 """Thread switch interval. It is below Python's 5 ms, so that event parsing delays drawing less."""
 
-NO_DISPLAY_HINT = (
-    "--png FILE or --svg FILE makes a picture of a finished run (--logs or --play) without a window"
-)
+NO_DISPLAY_HINT = "--png FILE or --svg FILE makes a picture of a finished run (--logs or --play) without a window"
 
 NICE_INCREMENT = 10
 """Niceness increment of a read-only window, which gives nodes on the same host priority."""
@@ -84,21 +82,14 @@ def run_window(
         config.members(),
         controls,
         sources
-        or LiveSource(
-            config.nodes, config.log_file, load_user_credentials(config), allow_low_rate=allow_low_rate
-        ),
+        or LiveSource(config.nodes, config.log_file, load_user_credentials(config), allow_low_rate=allow_low_rate),
         theme=theme,
         config=config.path,
     )
 
 
 def run_recorded(
-    directory: Path,
-    label: str = "",
-    *,
-    autoplay: bool = False,
-    theme: Theme = LIGHT,
-    config: Path = DEFAULT_PATH,
+    directory: Path, label: str = "", *, autoplay: bool = False, theme: Theme = LIGHT, config: Path = DEFAULT_PATH
 ) -> None:
     """Show a recorded run until the window is closed. Raises the same errors as `run_window`.
 
@@ -107,23 +98,12 @@ def run_recorded(
     source, label = RecordedSource(directory), label or f"recorded in {directory}"
     controls = ReadOnlyControls("this is a recorded run", source.directory)
     _show_main_window(
-        f"Glassraft: {label}",
-        source.ids,
-        controls,
-        source,
-        label,
-        autoplay=autoplay,
-        theme=theme,
-        config=config,
+        f"Glassraft: {label}", source.ids, controls, source, label, autoplay=autoplay, theme=theme, config=config
     )
 
 
 def run_scenario(
-    file: Path,
-    part: int,
-    export: Callable[..., None] | None = None,
-    theme: Theme = LIGHT,
-    config: Path = DEFAULT_PATH,
+    file: Path, part: int, export: Callable[..., None] | None = None, theme: Theme = LIGHT, config: Path = DEFAULT_PATH
 ) -> None:
     """Simulate cluster number `part` of a scenario file and show the run. Raises the same errors as `run_window`.
 
@@ -179,12 +159,7 @@ def find_lesson(number: int, part: int) -> Lesson:
 
 
 def save_screenshot(
-    options: ScreenshotOptions,
-    files: Sequence[Path],
-    directory: Path,
-    label: str = "",
-    *,
-    autoplay: bool = False,
+    options: ScreenshotOptions, files: Sequence[Path], directory: Path, label: str = "", *, autoplay: bool = False
 ) -> None:
     """Write a screenshot of a recorded run to each of `files`, without a window. Raises `GlassraftError`."""
     save(directory, label or f"recorded in {directory}", options, files, real_timing=autoplay)
@@ -227,9 +202,7 @@ def _open_playground(
     try:
         PlaygroundWindow(playground, make_launchers(config), label, theme).run()
         if game:
-            _save_best_score(
-                game, [found.winning_moves for found in map(evaluate_goal, playground.steps) if found]
-            )
+            _save_best_score(game, [found.winning_moves for found in map(evaluate_goal, playground.steps) if found])
     finally:
         playground.close()
 
@@ -250,29 +223,19 @@ def list_scenarios() -> None:
     for chapter, lessons in _read_bundled_chapters().items():
         lines += ["", chapter, ""]
         for title, file, part, _ in lessons:
-            lines += [
-                f"  {title}",
-                f"      {file.relative_to(ROOT)}" + (f" --part {part}" if part > 1 else ""),
-            ]
+            lines += [f"  {title}", f"      {file.relative_to(ROOT)}" + (f" --part {part}" if part > 1 else "")]
     print("\n".join(lines[1:]))
 
 
 def run_course(theme: Theme = LIGHT, config: Path = DEFAULT_PATH) -> None:
     """Show the course window until it is closed. Raises the same errors as `run_window`."""
-    from glassraft.learning.progress import (  # lazy: loads the simulator
-        LearnerProgress,
-        default_progress_file,
-    )
+    from glassraft.learning.progress import LearnerProgress, default_progress_file  # lazy: loads the simulator
 
     _read_bundled_chapters()
     with require_tk():
         from glassraft.gui.windows.course import CourseWindow
     CourseWindow(
-        ROOT,
-        LearnerProgress(default_progress_file()),
-        make_launchers(config),
-        partial(spawn_window, config),
-        theme,
+        ROOT, LearnerProgress(default_progress_file()), make_launchers(config), partial(spawn_window, config), theme
     ).run()
 
 
@@ -303,30 +266,18 @@ def _add_export_options(parser: argparse.ArgumentParser) -> None:
     outputs = parser.add_argument_group("a finished run as a file, without a window")
     outputs.add_argument("--svg", type=Path, metavar="FILE", help="a picture, which needs no font here")
     outputs.add_argument("--png", type=Path, metavar="FILE", help="a picture")
+    outputs.add_argument("--at", type=float, metavar="S", help="of this moment, seconds from the beginning (its end)")
     outputs.add_argument(
-        "--at", type=float, metavar="S", help="of this moment, seconds from the beginning (its end)"
+        "--size", type=_parse_image_size, default=DEFAULT_WINDOW_SIZE, metavar="WxH", help="in pixels (1360x860)"
     )
-    outputs.add_argument(
-        "--size",
-        type=_parse_image_size,
-        default=DEFAULT_WINDOW_SIZE,
-        metavar="WxH",
-        help="in pixels (1360x860)",
-    )
-    outputs.add_argument(
-        "--tab", choices=[name for name, _ in TABS], default="story", help="the tab to show (story)"
-    )
-    outputs.add_argument(
-        "--pack", type=Path, metavar="FILE", help="the whole run, with the program that shows it"
-    )
+    outputs.add_argument("--tab", choices=[name for name, _ in TABS], default="story", help="the tab to show (story)")
+    outputs.add_argument("--pack", type=Path, metavar="FILE", help="the whole run, with the program that shows it")
 
 
 def _parse_image_size(text: str) -> tuple[int, int]:
     width, _, height = text.partition("x")
     size = int(width), int(height)
-    if not all(
-        minimum <= side <= MAX_IMAGE_SIZE for minimum, side in zip(MIN_WINDOW_SIZE, size, strict=True)
-    ):
+    if not all(minimum <= side <= MAX_IMAGE_SIZE for minimum, side in zip(MIN_WINDOW_SIZE, size, strict=True)):
         raise argparse.ArgumentTypeError(
             f"from {MIN_WINDOW_SIZE[0]}x{MIN_WINDOW_SIZE[1]} to {MAX_IMAGE_SIZE}x{MAX_IMAGE_SIZE}"
         )
@@ -341,9 +292,7 @@ def _resolve_scenario(file: Path, part: int) -> tuple[Path, int]:
     return lesson.file, lesson.part
 
 
-def _make_exporter(
-    arguments: argparse.Namespace, parser: argparse.ArgumentParser
-) -> Callable[..., None] | None:
+def _make_exporter(arguments: argparse.Namespace, parser: argparse.ArgumentParser) -> Callable[..., None] | None:
     """Validate the export options and return the function that writes the run, or None to show it in a window."""
     requested = {".svg": arguments.svg, ".png": arguments.png}
     files = [file for file in requested.values() if file is not None]
@@ -387,14 +336,9 @@ def theme_from_arguments(arguments: argparse.Namespace) -> Theme:
 def main() -> int:
     """Run the command. Return 0 on success, 1 without a display, and 2 for invalid arguments or files."""
     parser = argparse.ArgumentParser(description="The window on a Glassraft cluster, running or recorded.")
+    parser.add_argument("--config", type=Path, default=DEFAULT_PATH, metavar="FILE", help="the cluster to attach to")
     parser.add_argument(
-        "--config", type=Path, default=DEFAULT_PATH, metavar="FILE", help="the cluster to attach to"
-    )
-    parser.add_argument(
-        "--logs",
-        type=Path,
-        metavar="DIR",
-        help="a finished run's folder of node-N.jsonl files, or a packed run",
+        "--logs", type=Path, metavar="DIR", help="a finished run's folder of node-N.jsonl files, or a packed run"
     )
     parser.add_argument(
         "--play",
@@ -416,20 +360,12 @@ def main() -> int:
         help="a simulated cluster in which nothing happens until you let it: of 3 to 7 nodes (5), or a script's",
     )
     parser.add_argument(
-        "--back",
-        type=int,
-        default=0,
-        metavar="N",
-        help="in a script's playground, stand N steps before its end",
+        "--back", type=int, default=0, metavar="N", help="in a script's playground, stand N steps before its end"
     )
     add_display_options(parser)
     _add_export_options(parser)
     arguments = parser.parse_args()
-    export, theme, config = (
-        _make_exporter(arguments, parser),
-        theme_from_arguments(arguments),
-        arguments.config,
-    )
+    export, theme, config = (_make_exporter(arguments, parser), theme_from_arguments(arguments), arguments.config)
     try:
         if arguments.learn:
             run_course(theme, config)

@@ -48,11 +48,7 @@ def main() -> int:
             cluster.close()
             ports.close()
     print(f"cluster.py ended with {status}; {len(started)} processes were started, {len(orphans)} are left")
-    return (
-        0
-        if (result.returncode, status, orphans) == (0, 0, []) and EXPECTED_PRIME_COUNT in result.stdout
-        else 1
-    )
+    return 0 if (result.returncode, status, orphans) == (0, 0, []) and EXPECTED_PRIME_COUNT in result.stdout else 1
 
 
 if __name__ == "__main__":

@@ -603,11 +603,10 @@ MODULES = {
 NAMES = {
     "auth.accounts": "VARIABLE=SECRETS_ENV_VAR LOOK_EVERY_S=RELOAD_INTERVAL_S LEAST_LENGTH=MIN_SECRET_LENGTH "
     "accounts_in=parse_accounts",
-    "auth.credentials": "OWN_SECRET=CLIENT_SECRET_ENV_VAR OWN_AUTHORITY=CA_FILE_ENV_VAR "
-    "guard_of=load_access_policy server_tls=load_server_tls_context peer_access=load_peer_credentials "
-    "own_access=load_user_credentials cluster_of=load_cluster_endpoints own_tokens=tokens_from_environment "
-    "access_by_environment=credentials_from_environment OPEN_PAGES=UNAUTHENTICATED_PAGES "
-    "RIGHTS_OF=REQUIRED_RIGHTS",
+    "auth.credentials": "OWN_SECRET=CLIENT_SECRET_ENV_VAR OWN_AUTHORITY=CA_FILE_ENV_VAR guard_of=load_access_policy "
+    "server_tls=load_server_tls_context peer_access=load_peer_credentials own_access=load_user_credentials "
+    "cluster_of=load_cluster_endpoints own_tokens=tokens_from_environment "
+    "access_by_environment=credentials_from_environment OPEN_PAGES=UNAUTHENTICATED_PAGES RIGHTS_OF=REQUIRED_RIGHTS",
     "auth.provisioning": "DAYS=CERTIFICATE_VALIDITY_DAYS LONGEST_NAME=MAX_COMMON_NAME_LENGTH "
     "EVERYBODY=DEFAULT_ACCOUNTS make_secrets=create_secrets_file",
     "cli.app": "GROUPS=COMMAND_MODULES ShowVersion=VersionAction parser=build_parser",
@@ -617,43 +616,40 @@ NAMES = {
     "cli.commands.cluster": "DEFAULT=RESET_TO_DEFAULT",
     "cli.commands.completion": "Level=CommandCompletions script=generate_script levels=collect_completions "
     "SCRIPTS=SCRIPT_GENERATORS",
-    "cli.commands.doctor": "ANSWER_S=RPC_TIMEOUT_S CERTIFICATE_DAYS=CERTIFICATE_WARNING_DAYS "
-    "SOON_S=LONG_WAIT_S ELECTION_S=ELECTION_WAIT_S TO_BE_HEARD=NO_CONTACT_REMEDY "
-    "TO_LEAD_ELSEWHERE=UNREACHABLE_LEADER_REMEDY TO_PROLONG=EXPIRING_CA_REMEDY examine=run_checks "
-    "of_config=check_config of_secrets=check_secrets of_authority=check_certificate_authority "
-    "of_this_machine=check_local_disk of_nodes=check_nodes of_node=check_node "
-    "of_certificate=check_certificate of_members=check_membership of_hearing=check_leader_contact "
+    "cli.commands.doctor": "ANSWER_S=RPC_TIMEOUT_S CERTIFICATE_DAYS=CERTIFICATE_WARNING_DAYS SOON_S=LONG_WAIT_S "
+    "ELECTION_S=ELECTION_WAIT_S TO_BE_HEARD=NO_CONTACT_REMEDY TO_LEAD_ELSEWHERE=UNREACHABLE_LEADER_REMEDY "
+    "TO_PROLONG=EXPIRING_CA_REMEDY examine=run_checks of_config=check_config of_secrets=check_secrets "
+    "of_authority=check_certificate_authority of_this_machine=check_local_disk of_nodes=check_nodes "
+    "of_node=check_node of_certificate=check_certificate of_members=check_membership of_hearing=check_leader_contact "
     "of_unreached_leader=check_leader_reachable of_queues=check_unserved_queues of_tasks=check_unknown_tasks",
-    "cli.commands.inspect_jobs": "PAGE=MAX_PAGE_SIZE WHY_AFTER_S=EXPLAIN_WAIT_AFTER_S "
-    "add_filters=add_filter_options wanted_jobs=iter_matching_jobs finished_of=wait_for_jobs "
-    "answer_with_result=wait_and_print_result",
+    "cli.commands.inspect_jobs": "PAGE=MAX_PAGE_SIZE WHY_AFTER_S=EXPLAIN_WAIT_AFTER_S add_filters=add_filter_options "
+    "wanted_jobs=iter_matching_jobs finished_of=wait_for_jobs answer_with_result=wait_and_print_result",
     "cli.commands.launch": "MEMBERSHIP=MEMBERSHIP_COMMANDS PROGRAM_OF=SCRIPTS_BY_COMMAND "
     "not_run=reject_undispatched_command run_program=dispatch_to_script",
     "cli.commands.run_worker": "served_queues=parse_queues_option",
     "cli.commands.submit_file": "submit_from=submit_from_file",
     "cli.commands.watch": "EVERY_S=DEFAULT_WATCH_INTERVAL_S PAGE=EXPORT_PAGE_SIZE",
     "cli.commands.workers": "RUNNING_SEEN=MAX_RUNNING_JOBS_FETCHED workers_of=fetch_workers",
-    "cli.exit_codes": "REFUSED=REJECTED UNKNOWN=OUTCOME_UNKNOWN TEXT=HELP_EPILOG "
-    "status_of=exit_status_for_error",
+    "cli.exit_codes": "REFUSED=REJECTED UNKNOWN=OUTCOME_UNKNOWN TEXT=HELP_EPILOG status_of=exit_status_for_error",
     "cli.format.batches": "bulk=format_bulk_progress batches=format_batch_list batch=format_batch_details",
     "cli.format.cluster": "SIZES=SIZE_SETTINGS settings=format_settings cluster=format_cluster_status "
     "size=format_size exactly=format_exact_duration setting=format_setting_value",
-    "cli.format.jobs": "value=format_value value_in_line=format_value_inline table=format_table "
-    "labelled=format_field moment=format_timestamp jobs=format_job_list job=format_job_details "
-    "outcomes=format_outcomes done_by_hand=format_action_results stats=format_stats "
-    "watched=format_watch_screen workers=format_workers tasks=format_tasks",
+    "cli.format.jobs": "value=format_value value_in_line=format_value_inline table=format_table labelled=format_field "
+    "moment=format_timestamp jobs=format_job_list job=format_job_details outcomes=format_outcomes "
+    "done_by_hand=format_action_results stats=format_stats watched=format_watch_screen workers=format_workers "
+    "tasks=format_tasks",
     "cli.format.output": "show=print_result width=terminal_width is_seen=is_terminal fitted=crop_to_terminal "
     "write=print_text write_exactly=print_verbatim",
     "cli.format.queues": "WITHOUT_NAME=UNNAMED_PARTITION_LABEL settings=format_queue_settings "
     "one=format_queue_details queues=format_queue_list",
-    "cli.format.schedules": "schedules=format_schedule_list schedule=format_schedule_details "
-    "times=format_recurrence was_set=format_set_confirmation firing=format_firing_result",
+    "cli.format.schedules": "schedules=format_schedule_list schedule=format_schedule_details times=format_recurrence "
+    "was_set=format_set_confirmation firing=format_firing_result",
     "cli.job_file": "Line=JobLine named=errors_with_location read_jobs=parse_jobs",
     "cli.options": "PATIENCE_S=DEFAULT_TIMEOUT_S Run=CommandHandler OneLineParser=OneLineErrorParser "
     "Commands=CommandRegistry everywhere=build_global_parser queue_of=open_queue cluster_of=selected_cluster "
     "config_of=selected_config_path seconds=parse_duration instant=parse_future_time given=specified_options "
-    "add_ids=add_ids_argument add_within=add_within_option add_stale=add_stale_option "
-    "is_stale=allows_stale_reads whole_number=parse_integer size=parse_size",
+    "add_ids=add_ids_argument add_within=add_within_option add_stale=add_stale_option is_stale=allows_stale_reads "
+    "whole_number=parse_integer size=parse_size",
     "cli.submit_journal": "SURE_S=MAX_RESEND_AGE_S ENDING=JOURNAL_SUFFIX UnderWay=InFlightCommand "
     "Journal=SubmitJournal",
     "cli.task_arguments": "Kinds=JsonTypes read_arguments=parse_task_arguments",
@@ -665,8 +661,7 @@ NAMES = {
     "client.async_bulk": "AsyncManyJobs=AsyncBulkMixin",
     "client.async_client": "THREADS=THREAD_POOL_SIZE POLL_S=MAX_POLL_S SHORTEST_POLL_S=MIN_POLL_S",
     "client.async_managers": "OnThreads=ThreadPoolRunner",
-    "client.backup": "TRIES=MAX_DOWNLOAD_ATTEMPTS READ_S=CHUNK_WAIT_S Tell=ProgressCallback "
-    "take=download_backup",
+    "client.backup": "TRIES=MAX_DOWNLOAD_ATTEMPTS READ_S=CHUNK_WAIT_S Tell=ProgressCallback take=download_backup",
     "client.batches": "FIRST_POLL_S=INITIAL_POLL_INTERVAL_S LONGEST_POLL_S=MAX_POLL_INTERVAL_S "
     "progress_of=parse_bulk_progress filter_as_wire=filter_to_wire not_over=batch_timeout_error "
     "not_done=bulk_timeout_error polled=poll_with_backoff looks=poll_schedule",
@@ -683,33 +678,30 @@ NAMES = {
     "client.schedules": "NICKNAMES=CRON_ALIASES Ask=RpcFunction",
     "client.session_calls": "SURE_SHARE=RETRY_TTL_FRACTION NumberedCalls=SessionClient",
     "client.transport": "Calls=Transport",
-    "client.waiting": "LONGEST_POLL_S=MAX_LONG_POLL_S LAST_LOOK_S=MIN_POLL_TIMEOUT_S "
-    "SHORT_POLL_S=ROUND_ROBIN_CYCLE_S WAIT_AT_ONCE=WAIT_BATCH_SIZE Waits=WaitMixin "
-    "as_seconds=timeout_to_seconds value_of=unwrap_result finished_since=recheck_after_timeout "
-    "or_not_known=no_quorum_as_timeout why_waiting=describe_wait_reason",
-    "client.worker_api": "FOR_GOOD=PERMANENT_COMPLETION_FAULTS AttemptCalls=WorkerApiMixin "
-    "refusal=fault_from_item",
+    "client.waiting": "LONGEST_POLL_S=MAX_LONG_POLL_S LAST_LOOK_S=MIN_POLL_TIMEOUT_S SHORT_POLL_S=ROUND_ROBIN_CYCLE_S "
+    "WAIT_AT_ONCE=WAIT_BATCH_SIZE Waits=WaitMixin as_seconds=timeout_to_seconds value_of=unwrap_result "
+    "finished_since=recheck_after_timeout or_not_known=no_quorum_as_timeout why_waiting=describe_wait_reason",
+    "client.worker_api": "FOR_GOOD=PERMANENT_COMPLETION_FAULTS AttemptCalls=WorkerApiMixin refusal=fault_from_item",
     "client.workers": "Taken=ClaimedJobs completed_as_wire=completion_to_wire",
     "client.workflows": "chained=build_chain_specs grouped=build_group_specs",
     "config.model": "warnings_for=collect_warnings",
     "config.reader": "MAX_NAME=MAX_CLUSTER_NAME_LENGTH MAX_MS=MAX_TIMING_MS MAX_LIMIT=MAX_LIMIT_VALUE "
-    "MAX_SLOTS=MAX_WORKER_SLOTS HEARTBEATS_A_TIMEOUT=MIN_HEARTBEATS_PER_TIMEOUT "
-    "GROWTH_IN_XML=XML_EXPANSION_FACTOR LEAST_BODY_BYTES=MIN_BODY_LIMIT_BYTES "
-    "LIKENESS=TYPO_SIMILARITY_CUTOFF Check=Validator wrong_with_host=find_host_problem",
+    "MAX_SLOTS=MAX_WORKER_SLOTS HEARTBEATS_A_TIMEOUT=MIN_HEARTBEATS_PER_TIMEOUT GROWTH_IN_XML=XML_EXPANSION_FACTOR "
+    "LEAST_BODY_BYTES=MIN_BODY_LIMIT_BYTES LIKENESS=TYPO_SIMILARITY_CUTOFF Check=Validator "
+    "wrong_with_host=find_host_problem",
     "embedded.driver": "LONGEST_PAUSE_S=MAX_SLEEP_S FROZEN_MS=STALL_THRESHOLD_MS",
-    "embedded.transport": "TIMEOUT_S=DEFAULT_TIMEOUT_S EMBEDDED=EMBEDDED_CLUSTER_NAME "
-    "IDENTITY=EMBEDDED_IDENTITY EmbeddedCalls=EmbeddedTransport",
+    "embedded.transport": "TIMEOUT_S=DEFAULT_TIMEOUT_S EMBEDDED=EMBEDDED_CLUSTER_NAME IDENTITY=EMBEDDED_IDENTITY "
+    "EmbeddedCalls=EmbeddedTransport",
     "evaluation.__main__": "DEFAULT_OUT=evaluation.benchmarks.load_and_payload:DEFAULT_OUT "
     "QUICK_OUT=evaluation.benchmarks.load_and_payload:QUICK_OUT "
     "CSV_NAME=evaluation.benchmarks.load_and_payload:CSV_NAME SIGNALS=STOP_SIGNALS",
     "evaluation.benchmarks.backlog": "BLOCKED_SHARE=BLOCKED_JOBS_DIVISOR BATCH=BATCH_SIZE "
-    "BUSY_S=THROUGHPUT_DURATION_S TURNS=ROUNDS RESTING_S=SETTLE_DELAY_S Figures=BacklogResult "
-    "figures=measure_round fill=fill_backlog report=format_report",
+    "BUSY_S=THROUGHPUT_DURATION_S TURNS=ROUNDS RESTING_S=SETTLE_DELAY_S Figures=BacklogResult figures=measure_round "
+    "fill=fill_backlog report=format_report",
     "evaluation.benchmarks.catch_up": "BATCH=BATCH_SIZE IN_FLIGHT=MAX_IN_FLIGHT JOB=JOB_JSON "
     "NEAR_ENTRIES=MAX_LAG_ENTRIES ASK_S=POLL_INTERVAL_S By=CatchUpMethod Amount=RunSize WHOLE=FULL_RUN "
     "QUICK=QUICK_RUN KEPT=LIMITS_BY_METHOD QUICK_KEPT=QUICK_SNAPSHOT_LIMITS Load=PipelinedLoad "
-    "longest_wait_ms=max_latency_ms Figures=CatchUpResult CatchUp=CatchUpRun rows=table_rows "
-    "NAMES=METRIC_LABELS",
+    "longest_wait_ms=max_latency_ms Figures=CatchUpResult CatchUp=CatchUpRun rows=table_rows NAMES=METRIC_LABELS",
     "evaluation.benchmarks.end_to_end": "BATCH=BATCH_SIZE SINGLE=START_DELAY_SAMPLES WARM_UP=WARM_UP_ROUNDS "
     "LOOK_S=POLL_INTERVAL_S THROUGHPUT=THROUGHPUT_WORKER_OPTIONS IDLE=START_DELAY_WORKER_OPTIONS "
     "jobs_a_second=measure_throughput start_times_ms=measure_start_delays_ms report=format_report",
@@ -717,9 +709,9 @@ NAMES = {
     "KILL_EVERY_S=KILL_INTERVAL_S KINDS=VICTIM_ROLES LOOK_S=POLL_INTERVAL_S PAGE=PAGE_SIZE Kills=KillCounts "
     "Killer=ProcessKiller overlaps=find_overlapping_leases Outcome=ExactlyOnceResult run=run_benchmark "
     "all_jobs=fetch_all_jobs look=check_effects",
-    "evaluation.benchmarks.failover": "CALM_S=STEADY_LOAD_S GIVEN_UP_S=SUBMIT_TIMEOUT_S "
-    "LOOK_S=POLL_INTERVAL_S Call=TimedCall Gap=FailoverTimings NAMES=TIMING_LABELS Gaps=TimingsByFault "
-    "noticed=compute_timings POSSIBLE=SUPPORTED_FAULTS report=format_report draw=plot_failovers",
+    "evaluation.benchmarks.failover": "CALM_S=STEADY_LOAD_S GIVEN_UP_S=SUBMIT_TIMEOUT_S LOOK_S=POLL_INTERVAL_S "
+    "Call=TimedCall Gap=FailoverTimings NAMES=TIMING_LABELS Gaps=TimingsByFault noticed=compute_timings "
+    "POSSIBLE=SUPPORTED_FAULTS report=format_report draw=plot_failovers",
     "evaluation.benchmarks.footprint": "BATCH=BATCH_SIZE history=generate_job_entries fill=write_job_history "
     "memory_mb=read_memory_mb processor_s=read_cpu_time_s",
     "evaluation.benchmarks.gui_overhead": "Pace=MeasurementPlan USUAL=FULL_PLAN QUICK=QUICK_PLAN "
@@ -730,9 +722,9 @@ NAMES = {
     "summary=format_summary NAME=MARK_TASK mark=return_mark KNOWN=WORKER_TASKS",
     "evaluation.benchmarks.latency": "BATCH=BATCH_SIZE Amount=RunSize WHOLE=FULL_RUN QUICK=QUICK_RUN "
     "Figures=LatencyResult Bench=SubmitBenchmark report=format_report as_json=format_json",
-    "evaluation.benchmarks.latency_breakdown": "WARM_UP=WARM_UP_SUBMISSIONS BAR=BAR_WIDTH "
-    "ARRIVAL_S=DRAIN_DELAY_S HOPS=STEP_LABELS Entry=EntryTimeline Call=TimedCall entries=build_timelines "
-    "hops_s=compute_step_durations_s middle=interquartile_means report=format_report",
+    "evaluation.benchmarks.latency_breakdown": "WARM_UP=WARM_UP_SUBMISSIONS BAR=BAR_WIDTH ARRIVAL_S=DRAIN_DELAY_S "
+    "HOPS=STEP_LABELS Entry=EntryTimeline Call=TimedCall entries=build_timelines hops_s=compute_step_durations_s "
+    "middle=interquartile_means report=format_report",
     "evaluation.benchmarks.load_and_payload": "SMALL_BYTES=SMALL_PAYLOAD_BYTES ARRIVAL_S=DRAIN_DELAY_S "
     "points=plan_basic_runs more_points=plan_extra_runs run=run_benchmark payload=make_payload",
     "evaluation.benchmarks.machine_baseline": "ROW=SAMPLE_ROW Floors=HostBaseline NAMES=BASELINE_LABELS "
@@ -742,13 +734,13 @@ NAMES = {
     "LAST_S=RUN_AFTER_OUTAGE_S LOOK_S=POLL_INTERVAL_S run=run_benchmark healthy=succeeded_on_first_attempt",
     "evaluation.benchmarks.real_elections": "LINES=TIMEOUT_RANGES When=NodeTimestamp Found=DowntimesByRange "
     "downtimes_s=compute_downtimes_s rows=table_rows draw=plot_elections",
-    "evaluation.benchmarks.settings_overhead": "SHORT=SHORT_RUN KINDS=CONFIGURATIONS "
-    "steps=count_progress_steps rows=table_rows report=format_report",
-    "evaluation.benchmarks.simulated_elections": "GIVEN_UP_S=TRIAL_TIMEOUT_S "
-    "HEARTBEATS=HEARTBEATS_PER_TIMEOUT WAY_S=NETWORK_DELAY_S DISK_S=DISK_WRITE_S Line=TimeoutRange "
-    "Halves=ExperimentResults MORE_RANDOM=VARYING_RANDOMNESS LONGER=VARYING_LENGTH "
-    "downtime_s=simulate_downtime_s rows=table_rows levels=format_percentiles HALVES=EXPERIMENTS "
-    "measure_halves=run_experiments draw=plot_experiments step=plot_cdf steps=compute_cdf label=label_axes",
+    "evaluation.benchmarks.settings_overhead": "SHORT=SHORT_RUN KINDS=CONFIGURATIONS steps=count_progress_steps "
+    "rows=table_rows report=format_report",
+    "evaluation.benchmarks.simulated_elections": "GIVEN_UP_S=TRIAL_TIMEOUT_S HEARTBEATS=HEARTBEATS_PER_TIMEOUT "
+    "WAY_S=NETWORK_DELAY_S DISK_S=DISK_WRITE_S Line=TimeoutRange Halves=ExperimentResults "
+    "MORE_RANDOM=VARYING_RANDOMNESS LONGER=VARYING_LENGTH downtime_s=simulate_downtime_s rows=table_rows "
+    "levels=format_percentiles HALVES=EXPERIMENTS measure_halves=run_experiments draw=plot_experiments step=plot_cdf "
+    "steps=compute_cdf label=label_axes",
     "evaluation.benchmarks.soak": "MINUTES=DEFAULT_DURATION_MINUTES LEAST_MINUTES=MIN_DURATION_MINUTES "
     "BATCH=BATCH_SIZE LONGEST_SLICE_S=MAX_SAMPLE_INTERVAL_S SLICES=MIN_SAMPLES TURN_S=ROUND_DURATION_S "
     "LEAD_IN_S=ROUND_WARM_UP_S TURNS_A_MINUTE=ROUNDS_PER_MINUTE MOST_TURNS=MAX_ROUNDS "
@@ -757,11 +749,10 @@ NAMES = {
     "evaluation.competitors.base": "LOOK_S=POLL_INTERVAL_S CALL_S=REQUEST_TIMEOUT_S Peer=Competitor "
     "Replicated=ReplicatedCompetitor",
     "evaluation.competitors.cli": "PEERS=COMPETITORS ROUND_S=EXPECTED_ROUND_S Found=CompetitorResults "
-    "installed=find_installed_competitors ABOUT=WORKLOAD_DESCRIPTION sections=build_sections "
-    "draw=plot_comparison",
+    "installed=find_installed_competitors ABOUT=WORKLOAD_DESCRIPTION sections=build_sections draw=plot_comparison",
     "evaluation.competitors.etcd": "PUT=PUT_METHOD KEY=KEY_FIELD_TAG VALUE=VALUE_FIELD_TAG",
-    "evaluation.competitors.glassraft_adapter": "QUEUE=QUEUE_NAME WAIT_S=TAKE_WAIT_S "
-    "SLOTS=WORKER_CONCURRENCY nothing=no_op OneQueue=GlassraftSharedClient",
+    "evaluation.competitors.glassraft_adapter": "QUEUE=QUEUE_NAME WAIT_S=TAKE_WAIT_S SLOTS=WORKER_CONCURRENCY "
+    "nothing=no_op OneQueue=GlassraftSharedClient",
     "evaluation.competitors.processes": "STOP_S=STOP_TIMEOUT_S Process=ProcessGroup",
     "evaluation.competitors.pysyncobj_node": "CALL_S=COMMIT_TIMEOUT_S Queue=ReplicatedQueue Calls=RpcMethods",
     "evaluation.competitors.rabbitmq": "PROGRAMS=RABBITMQ_BIN_DIR QUEUE=QUEUE_NAME SOCKET_S=SOCKET_TIMEOUT_S "
@@ -771,22 +762,21 @@ NAMES = {
     "BEFORE_S=LOAD_BEFORE_KILL_S AFTER_S=LOAD_AFTER_KILL_S GIVEN_UP_S=MEASUREMENT_TIMEOUT_S Amount=RoundSize "
     "WHOLE=FULL_ROUND QUICK=QUICK_ROUND Figures=RoundResult measure=measure_round",
     "evaluation.harness.analysis": "SUBMISSIONS=SUBMIT_METHODS SUBMIT_ENTRY=SUBMIT_OPERATION "
-    "UNREPORTED=DEFAULT_LOSS_REASON Numbers=RunMetrics middle_half=quartile_bounds "
-    "measure_folder=analyse_directory measure=analyse_events",
+    "UNREPORTED=DEFAULT_LOSS_REASON Numbers=RunMetrics middle_half=quartile_bounds measure_folder=analyse_directory "
+    "measure=analyse_events",
     "evaluation.harness.audit": "Promises=SubmissionLog Audit=AuditResult audit=audit_jobs",
     "evaluation.harness.clients": "Work=WorkItem UntilTold=RepeatUntilStopped Clients=ClientThreads",
     "evaluation.harness.effect_store": "RECORD=RECORD_EFFECT_TASK SLEEP=SLEEP_TASK NO_OP=NO_OP_TASK "
-    "NOW=CURRENT_TIME_TASK RECORDED=WRITE_RECORDED ALREADY=WRITE_DUPLICATE REFUSED=WRITE_FENCED "
-    "BUSY_S=BUSY_TIMEOUT_S TABLES=SCHEMA Sink=EffectStore record=record_effect now=current_time",
+    "NOW=CURRENT_TIME_TASK RECORDED=WRITE_RECORDED ALREADY=WRITE_DUPLICATE REFUSED=WRITE_FENCED BUSY_S=BUSY_TIMEOUT_S "
+    "TABLES=SCHEMA Sink=EffectStore record=record_effect now=current_time",
     "evaluation.harness.options": "check=check_writable picture=parse_plot_path",
-    "evaluation.harness.plots": "LEVELS=PERCENTILE_SERIES draw=plot_scenario drawing=create_plot "
-    "pyplot=import_pyplot kinds=supported_formats",
-    "evaluation.harness.results": "KINDS=MESSAGE_KINDS Point=RunSpec Result=RunResult "
-    "write_rows=write_csv_rows table=format_table size=format_size",
+    "evaluation.harness.plots": "LEVELS=PERCENTILE_SERIES draw=plot_scenario drawing=create_plot pyplot=import_pyplot "
+    "kinds=supported_formats",
+    "evaluation.harness.results": "KINDS=MESSAGE_KINDS Point=RunSpec Result=RunResult write_rows=write_csv_rows "
+    "table=format_table size=format_size",
     "evaluation.job_trace": "APPLIED=APPLIED_PREFIX Line=TraceLine life=trace_job report=format_trace",
     "evaluation.nemesis.checker": "FINISH_S=JOB_COMPLETION_TIMEOUT_S LOOK_S=POLL_INTERVAL_S "
-    "of_registers=check_registers of_effects=check_duplicate_effects of_jobs=check_jobs "
-    "of_events=check_event_logs",
+    "of_registers=check_registers of_effects=check_duplicate_effects of_jobs=check_jobs of_events=check_event_logs",
     "evaluation.nemesis.cli": "MINUTES=DEFAULT_DURATION_MINUTES END_TIMEOUT_S=FINAL_CHECK_TIMEOUT_S "
     "BREAKABLE=SUPPORTED_MUTANTS Run=NemesisRun",
     "evaluation.nemesis.cluster": "BACK_S=RECOVERY_TIMEOUT_S CALL_S=RPC_TIMEOUT_S LOOK_S=POLL_INTERVAL_S "
@@ -810,14 +800,14 @@ NAMES = {
     "MARGIN_S=REQUEST_START_MARGIN_S REGISTER_REST_S=REGISTER_PAUSE_S SUBMITTER_REST_S=MEAN_SUBMIT_PAUSE_S "
     "LEASE_S=JOB_LEASE_S NEW_CLIENT=RECONNECT_PROBABILITY NEW_RESTLESS_CLIENT=ROAMING_RECONNECT_PROBABILITY "
     "Call=RequestRecord Use=ClientAction Load=Workload read=read_register write=write_register",
-    "evaluation.power_loss.cli": "SECONDS=DEFAULT_SIMULATED_S MOST_SECONDS=MAX_SECONDS "
-    "MOST_WAYS=MAX_DISK_STATES SHOWN=MAX_REPORTED_VIOLATIONS",
+    "evaluation.power_loss.cli": "SECONDS=DEFAULT_SIMULATED_S MOST_SECONDS=MAX_SECONDS MOST_WAYS=MAX_DISK_STATES "
+    "SHOWN=MAX_REPORTED_VIOLATIONS",
     "evaluation.power_loss.disk_model": "GRAINS=LOSS_BLOCK_SIZES LENGTH=FILE_LENGTH_BLOCK Link=CreateFile "
     "Appear=CreateDirectory NAMES=NODE_DIRECTORY ABOVE=PARENT_DIRECTORY FIRST_FILES=INITIAL_FILE_NUMBER "
     "BEFORE=EARLIEST_TIMESTAMP",
-    "evaluation.power_loss.durability_checks": "LENGTHENED_PAGES=MIN_PREALLOCATED_WAL_PAGES "
-    "NO_END=MAX_LOG_INDEX short_logs=set_checkpoint_pages Place=NodePaths place_of=get_node_paths "
-    "identity_of=make_identity described=describe_state found_in=describe_stored_state Teller=GuaranteeLog",
+    "evaluation.power_loss.durability_checks": "LENGTHENED_PAGES=MIN_PREALLOCATED_WAL_PAGES NO_END=MAX_LOG_INDEX "
+    "short_logs=set_checkpoint_pages Place=NodePaths place_of=get_node_paths identity_of=make_identity "
+    "described=describe_state found_in=describe_stored_state Teller=GuaranteeLog",
     "evaluation.power_loss.lifecycle_workload": "AT_MS=NEW_CLUSTER_TIME_MS start=start_and_compact "
     "start_again=restart_after_kill go_on_alone=recover_as_single_node restore=restore_from_backup "
     "NEW=RESTORED_DIRECTORY LIVES=LIFECYCLE_CASES",
@@ -828,27 +818,25 @@ NAMES = {
     "evaluation.power_loss.simulated_workload": "KINDS=FAULT_KINDS TellingDisk=GuaranteeLoggingDisk "
     "TellingQueue=GuaranteeLoggingQueue BesideTurns=ThreadedBackgroundWork Snapshots=ThreadedSnapshots "
     "play=run_simulation",
-    "evaluation.power_loss.strace": "SAID=GUARANTEE_LOG_SUFFIX NOT_KEPT=SHARED_MEMORY_SUFFIX "
-    "CALLS=MODELLED_SYSCALLS NOT_READ=UNSUPPORTED_SYSCALLS LONGEST_STRING=MAX_STRING_BYTES "
-    "UNFINISHED=UNFINISHED_MARKER CALL=SYSCALL_PATTERN NotRecorded=RecordingError Said=Guarantee "
-    "Step=RecordedStep Call=Syscall record=record_process read=parse_trace calls=parse_syscalls",
-    "evaluation.power_loss.trials": "PROGRAMS=WORKLOAD_PACKAGE STARTS=RECORDED_RESTARTS "
-    "record_lives=record_restarts Kill=KillPoint write=write_surviving_files try_out=run_trials",
+    "evaluation.power_loss.strace": "SAID=GUARANTEE_LOG_SUFFIX NOT_KEPT=SHARED_MEMORY_SUFFIX CALLS=MODELLED_SYSCALLS "
+    "NOT_READ=UNSUPPORTED_SYSCALLS LONGEST_STRING=MAX_STRING_BYTES UNFINISHED=UNFINISHED_MARKER CALL=SYSCALL_PATTERN "
+    "NotRecorded=RecordingError Said=Guarantee Step=RecordedStep Call=Syscall record=record_process read=parse_trace "
+    "calls=parse_syscalls",
+    "evaluation.power_loss.trials": "PROGRAMS=WORKLOAD_PACKAGE STARTS=RECORDED_RESTARTS record_lives=record_restarts "
+    "Kill=KillPoint write=write_surviving_files try_out=run_trials",
     "evaluation.report": "Section=evaluation.harness.report_document:Section "
     "machine=evaluation.harness.report_document:build_host_section "
-    "paths=evaluation.harness.report_document:report_paths "
-    "write=evaluation.harness.report_document:write_report "
+    "paths=evaluation.harness.report_document:report_paths write=evaluation.harness.report_document:write_report "
     "to_markdown=evaluation.harness.report_document:to_markdown "
     "LONGEST_FIGURE=evaluation.harness.report_document:MAX_UNWRAPPED_CELL_LENGTH "
-    "RAW=evaluation.harness.report_document:RAW_DATA_LABEL "
-    "PAGE=evaluation.harness.report_document:HTML_TEMPLATE",
+    "RAW=evaluation.harness.report_document:RAW_DATA_LABEL PAGE=evaluation.harness.report_document:HTML_TEMPLATE",
     "evaluation.report.cli": "OUT=DEFAULT_OUT parts=build_parts Bar=ProgressBar Steps=PartProgress",
-    "evaluation.report.comparison_sections": "ABOUT=SCENARIO_DESCRIPTIONS TIMES=LATENCY_COLUMNS "
-    "RUN_S=EXPECTED_RUN_S part=build_scenarios_part section=build_scenario_section "
-    "multiples=build_multiples_section parts=build_competitor_parts",
+    "evaluation.report.comparison_sections": "ABOUT=SCENARIO_DESCRIPTIONS TIMES=LATENCY_COLUMNS RUN_S=EXPECTED_RUN_S "
+    "part=build_scenarios_part section=build_scenario_section multiples=build_multiples_section "
+    "parts=build_competitor_parts",
     "evaluation.report.failure_sections": "QUICK_SIMULATED=QUICK_SIMULATIONS QUICK_REAL=QUICK_ELECTIONS "
-    "QUICK_GAPS=QUICK_FAILOVERS QUICK_CALM_S=QUICK_STEADY_S parts=build_parts "
-    "SIMULATED=SIMULATED_ELECTIONS_TEXT REAL=REAL_ELECTIONS_TEXT",
+    "QUICK_GAPS=QUICK_FAILOVERS QUICK_CALM_S=QUICK_STEADY_S parts=build_parts SIMULATED=SIMULATED_ELECTIONS_TEXT "
+    "REAL=REAL_ELECTIONS_TEXT",
     "evaluation.report.load_sections": "parts=build_parts",
     "evaluation.report.section_runner": "Setting=ReportSettings Part=ReportPart raw=format_raw_data",
     "events": "Flight=MessageRecord NodeFold=ReplayedNode Invariants=InvariantChecker by_time=merge_by_time "
@@ -856,8 +844,8 @@ NAMES = {
     "events.background_reader": "LONG_BYTES=MIN_BACKGROUND_BYTES TOGETHER=EVENT_BATCH_SIZE "
     "read_beside=read_in_background",
     "events.docgen": "BEGIN=BEGIN_MARKER END=END_MARKER tables=render_tables with_tables=update_tables",
-    "events.files": "LOOK_EVERY_BYTES=MOVED_CHECK_INTERVAL_BYTES LastEvent=EventCounters "
-    "rotated=rotated_path log_files=find_event_files lines_backwards=read_lines_backwards",
+    "events.files": "LOOK_EVERY_BYTES=MOVED_CHECK_INTERVAL_BYTES LastEvent=EventCounters rotated=rotated_path "
+    "log_files=find_event_files lines_backwards=read_lines_backwards",
     "events.invariants": "TERMS_KEPT=MAX_RETAINED_TERMS Invariants=InvariantChecker",
     "events.link_faults": "Way=LinkFault WHOLE=NO_FAULT",
     "events.merge": "by_time=merge_by_time Merge=MergeFunction",
@@ -876,17 +864,17 @@ NAMES = {
     "holders=find_acknowledging_voters how_few_it_reaches=describe_unreachable_majority",
     "explain.counterexample": "MOST_PROPOSED=MAX_PROPOSALS how_to_lose=build_loss_scenario "
     "how_to_keep=build_commit_scenario Waiting=HeldMessage Script=ScenarioBuilder",
-    "explain.elections": "Chance=ElectionChance who_could_win=compute_election_chances "
-    "why_not_leading=why_not_leader why_standing=why_campaigning who_elected=find_electors",
+    "explain.elections": "Chance=ElectionChance who_could_win=compute_election_chances why_not_leading=why_not_leader "
+    "why_standing=why_campaigning who_elected=find_electors",
     "explain.entry_loss": "Fate=EntryLossRisk can_vanish=assess_entry_loss way_to_lose=find_path_to_loss "
     "way_to_keep=find_path_to_commit",
     "explain.links": "why_not_reached=why_unreachable",
     "explain.node_knowledge": "Known=PeerKnowledge known_by=get_peer_knowledge Majorities=MajorityOverlap "
     "majorities=find_majority_overlap",
     "explain.node_names": "names=format_nodes listed=format_node_list share=format_tally answer=build_answer",
-    "explain.reachability": "MOST_STATES=MAX_SEARCH_STATES NOBODY=NO_VOTES Server=ModelServer "
-    "Servers=ServersById Arrival=DeliveryStep Writing=AppendStep Step=SearchStep Choice=Election "
-    "Way=SearchPath Future=StateSpace Log=ModelLog",
+    "explain.reachability": "MOST_STATES=MAX_SEARCH_STATES NOBODY=NO_VOTES Server=ModelServer Servers=ServersById "
+    "Arrival=DeliveryStep Writing=AppendStep Step=SearchStep Choice=Election Way=SearchPath Future=StateSpace "
+    "Log=ModelLog",
     "explain.votes": "Rule=RequestCheck STALE=STALE_TERM_CHECK UP_TO_DATE=LOG_UP_TO_DATE_CHECK "
     "BEFORE_ANY=COMMON_VOTE_CHECKS VOTE=VOTE_CHECKS PRE_VOTE=PRE_VOTE_CHECKS ENTRIES=APPEND_ENTRIES_CHECKS "
     "why_refused=why_rejected what_became_of_the_vote=describe_missing_vote REASONS=DENIAL_REASONS "
@@ -895,25 +883,23 @@ NAMES = {
     "gui": "needing_tk=require_tk",
     "gui.controllers.actions": "CUT=ISOLATE_NODE CONNECT=RECONNECT_NODE MAKE_WHOLE=HEAL_LINK "
     "DISTURB=DEGRADE_LINK_ACTIONS LONG_S=SLOW_ACTION_THRESHOLD_S Doer=ActionRunner",
-    "gui.controllers.base": "CLICK_TIMEOUT_S=ACTION_TIMEOUT_S NodeChange=NodeOperation "
-    "LookingOn=ReadOnlyControls",
+    "gui.controllers.base": "CLICK_TIMEOUT_S=ACTION_TIMEOUT_S NodeChange=NodeOperation LookingOn=ReadOnlyControls",
     "gui.controllers.keys": "Act=KeyHandler Key=KeyBinding KEYS=KEY_BINDINGS named=index_by_key_name "
     "NAMED=BINDINGS_BY_NAME",
     "gui.controllers.live": "SAMPLES=SAMPLE_JOBS NAPS=SLEEP_JOBS WITH_PROCESSES=REQUIRED_PROCESS_ACTIONS",
     "gui.controllers.menus": "Entry=MenuItem of_node=node_action_items of_sight=node_inspection_items "
     "of_message=message_items of_keys=header_overflow_items of_link=link_action_items",
     "gui.controllers.playground": "WORDS=SCENARIO_COMMANDS AtOnce=SynchronousActionRunner",
-    "gui.drawing.layout": "WISHED=DEFAULT_WINDOW_SIZE MINIMUM=MIN_WINDOW_SIZE MARGIN=WINDOW_MARGIN "
-    "GAP=PANEL_GAP HEADER=HEADER_HEIGHT MAX_COLUMNS=MAX_LOG_COLUMNS LOG_ROW=LOG_ROW_HEIGHT "
-    "LOG_ROW_LOW=COMPACT_LOG_ROW_HEIGHT ROOMY=COMPACT_HEIGHT Stretch=Segment Around=Annulus "
-    "beside=position_popup encloses=polygon_contains PANELS=PANEL_NAMES panels=layout_panels "
-    "lesson_panels=layout_lesson_panels Ring=RingLayout ring=layout_ring Grid=LogGrid grid=layout_log_grid "
-    "Strip=TimelineLayout strip=layout_timeline",
+    "gui.drawing.layout": "WISHED=DEFAULT_WINDOW_SIZE MINIMUM=MIN_WINDOW_SIZE MARGIN=WINDOW_MARGIN GAP=PANEL_GAP "
+    "HEADER=HEADER_HEIGHT MAX_COLUMNS=MAX_LOG_COLUMNS LOG_ROW=LOG_ROW_HEIGHT LOG_ROW_LOW=COMPACT_LOG_ROW_HEIGHT "
+    "ROOMY=COMPACT_HEIGHT Stretch=Segment Around=Annulus beside=position_popup encloses=polygon_contains "
+    "PANELS=PANEL_NAMES panels=layout_panels lesson_panels=layout_lesson_panels Ring=RingLayout ring=layout_ring "
+    "Grid=LogGrid grid=layout_log_grid Strip=TimelineLayout strip=layout_timeline",
     "gui.drawing.outlines": "Filled=FilledOutline HATCH_PX=HATCH_SPACING_PX HATCH_WIDTH=HATCH_LINE_WIDTH "
     "filled=to_outlines",
-    "gui.drawing.raster": "rgb=parse_rgb circle=render_circle circle_size=circle_image_size "
-    "Along=CoverageByAngle arc=render_arc polygon=render_polygon shrunk=inset_polygon "
-    "fill_curves=fill_contours rounded=render_rounded_rect line=render_line",
+    "gui.drawing.raster": "rgb=parse_rgb circle=render_circle circle_size=circle_image_size Along=CoverageByAngle "
+    "arc=render_arc polygon=render_polygon shrunk=inset_polygon fill_curves=fill_contours rounded=render_rounded_rect "
+    "line=render_line",
     "gui.drawing.shapes": "Measure=MeasureText Spot=HitArea Picture=DisplayList placed=move_display_list "
     "wrap=wrap_text fit=truncate_text fitted=visible_text",
     "gui.drawing.theme": "FAMILIES=FONT_FAMILIES LARGE=PROJECTOR_ZOOM mix=blend",
@@ -921,14 +907,13 @@ NAMES = {
     "gui.event_sources.base": "State=ConnectionState NOT_ALL=INCOMPLETE_LABEL_SUFFIX Batch=EventBatch "
     "Standing=NodeStatus Overview=QueueOverview Item=SourceItem Source=EventSource",
     "gui.event_sources.end_of_run": "SILENT_S=SILENCE_THRESHOLD_S Endings=DownNodeDetector",
-    "gui.event_sources.fast_scan": "TIMED=COMMIT_LATENCY_SAMPLES JOBS_READ=MAX_PARSED_JOBS "
-    "Skimmed=ScannedBatch rare_in_routine=match_routine_events skim=scan_batch gist=summarise_batch",
-    "gui.event_sources.live": "POLL_S=POLL_INTERVAL_S RETRY_S=RETRY_INTERVAL_S "
-    "SILENT_AFTER_S=RESPONSE_TIMEOUT_S STILL_SILENT_S=SILENT_NODE_TIMEOUT_S "
-    "STOOD_STILL_S=SUSPEND_THRESHOLD_S STOPS_WITHIN_S=NODE_SHUTDOWN_TIMEOUT_S "
+    "gui.event_sources.fast_scan": "TIMED=COMMIT_LATENCY_SAMPLES JOBS_READ=MAX_PARSED_JOBS Skimmed=ScannedBatch "
+    "rare_in_routine=match_routine_events skim=scan_batch gist=summarise_batch",
+    "gui.event_sources.live": "POLL_S=POLL_INTERVAL_S RETRY_S=RETRY_INTERVAL_S SILENT_AFTER_S=RESPONSE_TIMEOUT_S "
+    "STILL_SILENT_S=SILENT_NODE_TIMEOUT_S STOOD_STILL_S=SUSPEND_THRESHOLD_S STOPS_WITHIN_S=NODE_SHUTDOWN_TIMEOUT_S "
     "LOOKS_EVERY_S=FILE_POLL_INTERVAL_S OVERVIEW_S=OVERVIEW_INTERVAL_S NEWEST_JOBS=OVERVIEW_JOB_LIMIT "
-    "MANY_EVENTS=FULL_RESPONSE_EVENTS MAX_WAITING=MAX_QUEUED_ITEMS ANSWERS=RESPONSIVE_STATES "
-    "PASSING=TRANSIENT_FAULTS UNREADABLE=PARSE_ERRORS UNTOLD=REQUEST_ERRORS LogFile=LogFileLookup",
+    "MANY_EVENTS=FULL_RESPONSE_EVENTS MAX_WAITING=MAX_QUEUED_ITEMS ANSWERS=RESPONSIVE_STATES PASSING=TRANSIENT_FAULTS "
+    "UNREADABLE=PARSE_ERRORS UNTOLD=REQUEST_ERRORS LogFile=LogFileLookup",
     "gui.event_sources.poll_policy": "GLANCE_S=LOW_RATE_FRAME_INTERVAL_S SKIM_S=SCAN_INTERVAL_S "
     "ATTENDS_S=FULL_RATE_DURATION_S AVERAGED_S=RATE_TIME_CONSTANT_S CLOCK_SET_S=MAX_CLOCK_ADJUSTMENT_S "
     "is_crowded=has_too_few_cpus is_here=is_loopback Attention=PollPolicy",
@@ -942,14 +927,12 @@ NAMES = {
     "gui.export.typeface": "FOLDERS=FONT_DIRECTORIES FILES=FONT_FILES CURVE_STEPS=CURVE_SEGMENTS "
     "FontUnreadable=UnreadableFontError typeface=load_typeface",
     "gui.lesson_catalog": "PAPER=PAPER_DIR CLASSIC=CLASSIC_DIR OWN=USER_LESSONS_DIR NUMBERED=LESSONS_CHAPTER "
-    "BY_SECTION=PAPER_CHAPTER BROKEN=BROKEN_RULES_CHAPTER NUMBER=LESSON_NUMBER_PATTERN "
-    "Lessons=WindowLaunchers NO_LESSONS=NO_LAUNCHERS chapters=read_chapters lessons_in=read_lessons",
-    "gui.narration.bursts": "CALM_S=MIN_BURST_INTERVAL_S BUSY_S=MAX_BURST_INTERVAL_S "
-    "PATIENCE_S=MAX_COMMIT_DELAY_S Moment=EventTime Said=BurstUpdate Work=CommitSummariser "
-    "CatchUp=CatchUpSummariser",
+    "BY_SECTION=PAPER_CHAPTER BROKEN=BROKEN_RULES_CHAPTER NUMBER=LESSON_NUMBER_PATTERN Lessons=WindowLaunchers "
+    "NO_LESSONS=NO_LAUNCHERS chapters=read_chapters lessons_in=read_lessons",
+    "gui.narration.bursts": "CALM_S=MIN_BURST_INTERVAL_S BUSY_S=MAX_BURST_INTERVAL_S PATIENCE_S=MAX_COMMIT_DELAY_S "
+    "Moment=EventTime Said=BurstUpdate Work=CommitSummariser CatchUp=CatchUpSummariser",
     "gui.narration.event_text": "REMEMBERED_S=REPEAT_WINDOW_S PLAUSIBLE_S=PLAUSIBLE_WAIT_RANGE_S "
-    "FIRST_EVENTS=MAX_FIRST_START_SEQ Told=Description Teller=EventDescriber "
-    "on_majority=majority_match_index",
+    "FIRST_EVENTS=MAX_FIRST_START_SEQ Told=Description Teller=EventDescriber on_majority=majority_match_index",
     "gui.narration.explanations": "Button=CardButton Card=ExplanationCard moment_of=build_cluster_state "
     "of_entry=explain_entry of_node=explain_node of_job=explain_job of_message=explain_message "
     "of_next_index=explain_next_index",
@@ -972,8 +955,8 @@ NAMES = {
     "RULES_SHOWN=MAX_RULES_SHOWN ROW=RULE_ROW_HEIGHT MOTION=MOTION_PREFERENCE_KEY FIGURE_2=SEEN_RULES_KEY "
     "Opens=Navigator StillPage=StaticPage LearnPage=HomePage",
     "gui.pages.list_page": "ROW=ROW_HEIGHT WIDEST=MAX_CONTENT_WIDTH Row=ListRow RowsPage=ListPage",
-    "gui.pages.teaching_plan": "LINK=MARKDOWN_LINK_PATTERN NUMBER=LESSON_NUMBER_PATTERN "
-    "WIDEST=MAX_CONTENT_WIDTH MINUTES=TIME_COLUMN_WIDTH Act=PlanSegment PlanPage=TeachingPlanPage",
+    "gui.pages.teaching_plan": "LINK=MARKDOWN_LINK_PATTERN NUMBER=LESSON_NUMBER_PATTERN WIDEST=MAX_CONTENT_WIDTH "
+    "MINUTES=TIME_COLUMN_WIDTH Act=PlanSegment PlanPage=TeachingPlanPage",
     "gui.scene": "PANELS=PANEL_RENDERERS framed=draw_panel Stage=RenderContext",
     "gui.scene.buttons": "button=draw_button",
     "gui.scene.cluster": "FILL=NODE_FILL_OPACITY LINK_REACH=LINK_HIT_TOLERANCE RINGS=MAJORITIES_HINT "
@@ -983,91 +966,84 @@ NAMES = {
     "in_sight=visible_rows most_back=max_scroll",
     "gui.scene.explanation_card": "WIDTH=MIN_CARD_WIDTH EDGE=PADDING ROW=ROW_HEIGHT LINE=LINE_HEIGHT "
     "MARK=CONDITION_INDENT BUTTON=BUTTON_HEIGHT size=card_size picture=draw",
-    "gui.scene.glyphs": "scaled=scale BARRED=BLOCKED_ARROW turned=rotate crown=draw_crown "
-    "chip=draw_node_badge vote_request=draw_vote_request vote_reply=draw_vote_reply "
-    "append_request=draw_append_request snapshot_chunk=draw_snapshot_chunk timeout_request=draw_timeout_now "
-    "timeout_reply=draw_timeout_now_reply heartbeat=draw_heartbeat heartbeat_reply=draw_heartbeat_reply "
-    "append_reply=draw_append_reply",
+    "gui.scene.glyphs": "scaled=scale BARRED=BLOCKED_ARROW turned=rotate crown=draw_crown chip=draw_node_badge "
+    "vote_request=draw_vote_request vote_reply=draw_vote_reply append_request=draw_append_request "
+    "snapshot_chunk=draw_snapshot_chunk timeout_request=draw_timeout_now timeout_reply=draw_timeout_now_reply "
+    "heartbeat=draw_heartbeat heartbeat_reply=draw_heartbeat_reply append_reply=draw_append_reply",
     "gui.scene.header": "MIDDLE=CENTRE_Y PADDING=BUTTON_PADDING MORE=MORE_LABEL SIGN_GAP=BADGE_GAP "
-    "LOST=NO_QUORUM_LABEL COMMIT_TIME=COMMIT_LATENCY_LABEL WIDEST=WIDEST_VALUES picture=draw "
-    "facts=header_statistics",
+    "LOST=NO_QUORUM_LABEL COMMIT_TIME=COMMIT_LATENCY_LABEL WIDEST=WIDEST_VALUES picture=draw facts=header_statistics",
     "gui.scene.held_messages": "SHARES=CANDIDATE_POSITIONS APART=MIN_MESSAGE_DISTANCE REACH=HIT_RADIUS "
     "places=position_messages picture=draw hint=hover_hint timer=describe_timeout arguments=format_arguments "
     "words=describe_message",
-    "gui.scene.help": "ROW=ROW_HEIGHT WIDTH=MIN_COLUMN_WIDTH MOST_ROWS=MAX_ROWS_PER_COLUMN "
-    "WORDS=DESCRIPTION_INDENT LINE=SOURCE_LINE_HEIGHT source_size=source_popup_size source=draw_source_popup "
-    "size=list_popup_size picture=draw_list_popup",
+    "gui.scene.help": "ROW=ROW_HEIGHT WIDTH=MIN_COLUMN_WIDTH MOST_ROWS=MAX_ROWS_PER_COLUMN WORDS=DESCRIPTION_INDENT "
+    "LINE=SOURCE_LINE_HEIGHT source_size=source_popup_size source=draw_source_popup size=list_popup_size "
+    "picture=draw_list_popup",
     "gui.scene.history_tree": "LEFT=LEFT_MARGIN RIGHT=RIGHT_MARGIN TOP=CONTENT_TOP PITCH=MAX_ROW_HEIGHT "
     "TIGHT=MIN_ROW_HEIGHT WIDEST_STEP=MAX_STEP_WIDTH LEAST_NAMES=MIN_NAME_WIDTH MOST_NAMES=MAX_NAME_WIDTH "
-    "BEND=CURVE_SEGMENTS REACH=STEP_HIT_RADIUS Mark=StepLabel picture=draw CONTROLS=BUTTONS "
-    "SAID=COMMAND_LABELS mark=label_step",
+    "BEND=CURVE_SEGMENTS REACH=STEP_HIT_RADIUS Mark=StepLabel picture=draw CONTROLS=BUTTONS SAID=COMMAND_LABELS "
+    "mark=label_step",
     "gui.scene.jobs": "SHOWN=ALWAYS_SHOWN_STATES RARE=OPTIONAL_STATES ROOMY=MIN_COLUMN_WIDTH ROW=ROW_HEIGHT "
     "TOP=CONTENT_TOP picture=draw most_down=max_scroll rate=format_rate",
     "gui.scene.lesson": "TOP=CONTENT_TOP EDGE=PADDING BUTTONS=FOOTER_HEIGHT MOST_DOTS=MAX_PROGRESS_DOTS "
     "Type=TextStyle SIZES=TEXT_STYLES picture=draw",
     "gui.scene.links": "ASIDE=ONE_WAY_MARKER_OFFSET TRIED=MARKER_SHIFTS LEFT=SUMMARY_X MIDDLE=SUMMARY_Y "
-    "shapes=draw_link marks=marker_positions in_force=draw_fault_summary drawn=draw_lasso "
-    "drawn_around=nodes_in_lasso hint=hover_hint",
-    "gui.scene.logs": "HINTS=HOVER_HINTS FADED=FADED_OPACITY UNSEEN=UNKNOWN_OPACITY picture=draw "
-    "most_back=max_scroll entry_words=describe_entry",
-    "gui.scene.messages": "LANE=LANE_OFFSET WAITS_AT=UNDELIVERED_POSITION ASIDE=SHIFT_STEP "
-    "FURTHEST=MAX_SHIFT_STEPS WIDEST=WIDEST_CAPTION picture=draw what_hides=find_obstacles Ends=MessagePath "
-    "ends=message_path along=point_on_path glyph=draw_message",
+    "shapes=draw_link marks=marker_positions in_force=draw_fault_summary drawn=draw_lasso drawn_around=nodes_in_lasso "
+    "hint=hover_hint",
+    "gui.scene.logs": "HINTS=HOVER_HINTS FADED=FADED_OPACITY UNSEEN=UNKNOWN_OPACITY picture=draw most_back=max_scroll "
+    "entry_words=describe_entry",
+    "gui.scene.messages": "LANE=LANE_OFFSET WAITS_AT=UNDELIVERED_POSITION ASIDE=SHIFT_STEP FURTHEST=MAX_SHIFT_STEPS "
+    "WIDEST=WIDEST_CAPTION picture=draw what_hides=find_obstacles Ends=MessagePath ends=message_path "
+    "along=point_on_path glyph=draw_message",
     "gui.scene.node": "TOP=CONTENT_TOP Facts=FieldRows picture=draw facts=state_fields peers=peer_fields",
-    "gui.scene.node_perspective": "FILL=FILL_OPACITY LINE=OUTLINE_OPACITY LONG_S=MAX_SHOWN_AGE_S "
-    "shapes=draw_peer caption=caption_text",
+    "gui.scene.node_perspective": "FILL=FILL_OPACITY LINE=OUTLINE_OPACITY LONG_S=MAX_SHOWN_AGE_S shapes=draw_peer "
+    "caption=caption_text",
     "gui.scene.playback_controls": "MIDDLE=CENTRE_Y FIRST=FIRST_BUTTON_X PITCH=BUTTON_SPACING "
-    "HOLD_RADIUS=PAUSE_BUTTON_RADIUS BEHIND_S=LAG_THRESHOLD_S GLANCES=LOW_RATE_NOTICE CONTROLS=BUTTONS "
-    "picture=draw",
-    "gui.scene.playground_jobs": "ROW=ROW_HEIGHT Asked=Submission asked=find_submissions "
-    "shapes=draw_submissions",
-    "gui.scene.rules": "TOP=CONTENT_TOP MOST_ROW=MAX_ROW_HEIGHT LEAST_ROW=MIN_ROW_HEIGHT "
-    "FRESH_S=HIGHLIGHT_DURATION_S Rule=RaftRule picture=draw most_down=max_scroll",
+    "HOLD_RADIUS=PAUSE_BUTTON_RADIUS BEHIND_S=LAG_THRESHOLD_S GLANCES=LOW_RATE_NOTICE CONTROLS=BUTTONS picture=draw",
+    "gui.scene.playground_jobs": "ROW=ROW_HEIGHT Asked=Submission asked=find_submissions shapes=draw_submissions",
+    "gui.scene.rules": "TOP=CONTENT_TOP MOST_ROW=MAX_ROW_HEIGHT LEAST_ROW=MIN_ROW_HEIGHT FRESH_S=HIGHLIGHT_DURATION_S "
+    "Rule=RaftRule picture=draw most_down=max_scroll",
     "gui.scene.script": "ROW=ROW_HEIGHT TOP=CONTENT_TOP picture=draw most_back=max_scroll",
     "gui.scene.spacetime": "TOP=CONTENT_TOP LEFT=LEFT_MARGIN BELOW=FOOTER_HEIGHT MOST_THINGS=MAX_EVENTS "
-    "MOST_ARROWS=MAX_ARROWS ROOMY=MAX_DETAILED_ARROWS TOLD_APART=TARGET_MESSAGE_COUNT "
-    "USUAL_S=AUTO_ZOOM_WINDOW_S BEYOND=LOOKAHEAD_FRACTION TICK_PX=TICK_SPACING_PX PALE=DIMMED_OPACITY "
-    "REACH=ARROW_HIT_TOLERANCE SHIFTS=SCROLL_STEPS_PER_SPAN LOST_AT=LOST_ARROW_FRACTION "
-    "LOST_PX=MAX_LOST_ARROW_WIDTH ON_THE_WAY_PX=IN_FLIGHT_ARROW_WIDTH DIRECTIONS=ARROWHEAD_DIRECTIONS "
-    "Frame=Viewport picture=draw ended=message_outcome_time",
+    "MOST_ARROWS=MAX_ARROWS ROOMY=MAX_DETAILED_ARROWS TOLD_APART=TARGET_MESSAGE_COUNT USUAL_S=AUTO_ZOOM_WINDOW_S "
+    "BEYOND=LOOKAHEAD_FRACTION TICK_PX=TICK_SPACING_PX PALE=DIMMED_OPACITY REACH=ARROW_HIT_TOLERANCE "
+    "SHIFTS=SCROLL_STEPS_PER_SPAN LOST_AT=LOST_ARROW_FRACTION LOST_PX=MAX_LOST_ARROW_WIDTH "
+    "ON_THE_WAY_PX=IN_FLIGHT_ARROW_WIDTH DIRECTIONS=ARROWHEAD_DIRECTIONS Frame=Viewport picture=draw "
+    "ended=message_outcome_time",
     "gui.scene.tabs": "BODIES=TAB_RENDERERS RULE=DIVIDER_Y GAP=MAX_TAB_GAP LEAST_GAP=MIN_TAB_GAP "
     "BACK=SCROLLED_BACK_HINTS picture=draw",
-    "gui.scene.timeline": "SPAN_S=LIVE_SPAN_S NOW_AT=PRESENT_POSITION PALE=NON_LEADER_OPACITY "
-    "TICK_PX=TICK_SPACING_PX STEPS_S=TICK_INTERVALS_S Times=TimeScale picture=draw moment_at=time_at_x "
-    "span=visible_time_range ticks=axis_ticks nice_step=round_tick_interval",
+    "gui.scene.timeline": "SPAN_S=LIVE_SPAN_S NOW_AT=PRESENT_POSITION PALE=NON_LEADER_OPACITY TICK_PX=TICK_SPACING_PX "
+    "STEPS_S=TICK_INTERVALS_S Times=TimeScale picture=draw moment_at=time_at_x span=visible_time_range "
+    "ticks=axis_ticks nice_step=round_tick_interval",
     "gui.state.causality": "Arrow=MessageArrow arrows=build_arrows led_to=causal_past",
     "gui.state.client_latency": "SLOT_S=BUCKET_S SLOTS_KEPT=MAX_BUCKETS OUTAGES_KEPT=MAX_OUTAGES "
     "ASKS_AGAIN_S=MAX_RETRY_GAP_S NOT_SERVED=UNAVAILABLE_FAULTS Calls=ClientLatency",
     "gui.state.event_history": "PIECE=CHUNK_SIZE PIECES_KEPT=MAX_CHUNKS PIECES_AT_HAND=MAX_CACHED_CHUNKS "
-    "LEAD_S=REPLAY_LEAD_IN_S ENTRIES_KEPT=MAX_CHECKPOINT_ENTRIES FREQUENT=FREQUENT_MESSAGE_KIND "
-    "What=HistoryItem Place=HistoryPosition BEGINNING=START_POSITION end_of=position_after Thing=TimedItem "
-    "Row=HistoryRow Kept=StoredRow Piece=Chunk Tape=EventHistory",
-    "gui.state.metrics": "RATE_S=RATE_WINDOW_S RECENT_COMMITS=MAX_LATENCY_SAMPLES "
-    "RECENT_JOBS=MAX_RECENT_JOBS FINISHED=FINISHED_STATES Measures=Metrics duration=format_duration",
+    "LEAD_S=REPLAY_LEAD_IN_S ENTRIES_KEPT=MAX_CHECKPOINT_ENTRIES FREQUENT=FREQUENT_MESSAGE_KIND What=HistoryItem "
+    "Place=HistoryPosition BEGINNING=START_POSITION end_of=position_after Thing=TimedItem Row=HistoryRow "
+    "Kept=StoredRow Piece=Chunk Tape=EventHistory",
+    "gui.state.metrics": "RATE_S=RATE_WINDOW_S RECENT_COMMITS=MAX_LATENCY_SAMPLES RECENT_JOBS=MAX_RECENT_JOBS "
+    "FINISHED=FINISHED_STATES Measures=Metrics duration=format_duration",
     "gui.state.model": "DELAY_S=DISPLAY_DELAY_S SETTLE_S=STARTUP_DELAY_S HURRY_ABOVE=MAX_ANIMATED_BACKLOG "
     "FOLLOWED_S=MAX_ANIMATED_AGE_S BUDGET_S=REPLAY_BUDGET_S CATCH_UP_S=CATCH_UP_STEP_S",
     "gui.state.playback": "READING_S=READING_TIME_PER_WORD_S",
-    "gui.state.playground_state": "SPEED=REPLAY_SPEED LONGEST_S=MAX_REPLAY_DURATION_S "
-    "Watching=PlaygroundState",
+    "gui.state.playground_state": "SPEED=REPLAY_SPEED LONGEST_S=MAX_REPLAY_DURATION_S Watching=PlaygroundState",
     "gui.state.quorum": "Quorum=QuorumStatus quorum=check_quorum reason=describe_missing_voters",
     "gui.state.role_timeline": "MarkKind=MarkerKind Span=RoleSpan Mark=Marker Lane=RoleTimeline",
     "gui.state.traffic": "GLIDE_S=TRAVEL_TIME_S BURST_AT=LOSS_PROGRESS HALF_WAY=IN_FLIGHT_PROGRESS "
-    "ARRIVED=ARRIVED_PROGRESS BURST_S=LOSS_EFFECT_DURATION_S PATIENCE_S=UNRECEIVED_LINGER_S "
-    "GAP_S=MIN_DEPARTURE_GAP_S LATEST_S=MAX_DEPARTURE_DELAY_S LOST_AFTER_S=LOST_TRAVEL_TIME_S "
-    "NOT_KNOWN=NO_ARRIVAL_TIMES Glide=MessageAnimation Traffic=MessageAnimator "
-    "arrivals_in=find_arrival_times",
+    "ARRIVED=ARRIVED_PROGRESS BURST_S=LOSS_EFFECT_DURATION_S PATIENCE_S=UNRECEIVED_LINGER_S GAP_S=MIN_DEPARTURE_GAP_S "
+    "LATEST_S=MAX_DEPARTURE_DELAY_S LOST_AFTER_S=LOST_TRAVEL_TIME_S NOT_KNOWN=NO_ARRIVAL_TIMES Glide=MessageAnimation "
+    "Traffic=MessageAnimator arrivals_in=find_arrival_times",
     "gui.state.view_state": "What=Target STILL=DRAG_THRESHOLD SHIFT_S=LOG_SCROLL_INTERVAL_S "
     "LEAST_S=MIN_MESSAGES_SPAN_S MOST_S=MAX_MESSAGES_SPAN_S LogWindow=LogViewport TimeWindow=TimeViewport "
     "View=ViewState",
     "gui.subwindows": "WINDOW=VISUALIZER_SCRIPT lessons_beside=make_launchers learn=open_course "
     "try_out=open_playground start=spawn_window",
-    "gui.windows.base": "FRAME_S=FRAME_INTERVAL_S STILL_FRAME_S=IDLE_FRAME_INTERVAL_S "
-    "REST_SHARE=MIN_IDLE_FRACTION FOLDING=REPLAY_TIME_FRACTION MOST_FOLDING=MAX_REPLAY_STEPS "
-    "TOUCHES=USER_INPUT_EVENTS READING_SHOWN_S=LOADING_REDRAW_INTERVAL_S FramedWindow=WindowBase",
+    "gui.windows.base": "FRAME_S=FRAME_INTERVAL_S STILL_FRAME_S=IDLE_FRAME_INTERVAL_S REST_SHARE=MIN_IDLE_FRACTION "
+    "FOLDING=REPLAY_TIME_FRACTION MOST_FOLDING=MAX_REPLAY_STEPS TOUCHES=USER_INPUT_EVENTS "
+    "READING_SHOWN_S=LOADING_REDRAW_INTERVAL_S FramedWindow=WindowBase",
     "gui.windows.canvas": "MAX_IMAGES=MAX_CACHED_IMAGES PLAINER=ASCII_FALLBACKS scale_of=display_scale "
-    "zoomed=zoomed_scale room_of=usable_screen_size give_usual_size=set_default_size "
-    "open_root=create_root_window be_aware_of_scaling=enable_dpi_awareness Sprites=ImageCache "
-    "new_menu=create_menu Painted=CanvasItem Way=ItemSpec",
+    "zoomed=zoomed_scale room_of=usable_screen_size give_usual_size=set_default_size open_root=create_root_window "
+    "be_aware_of_scaling=enable_dpi_awareness Sprites=ImageCache new_menu=create_menu Painted=CanvasItem Way=ItemSpec",
     "gui.windows.course": "Start=WindowSpawner LearnWindow=CourseWindow",
     "gui.windows.lesson": "LETTERS=CHOICE_LETTERS with_lesson=add_lesson_keys Taught=LessonWindowBase",
     "gui.windows.live_lesson": "STRIP=TIMELINE_HEIGHT files=find_live_lessons teach=run_live_lesson "
@@ -1075,69 +1051,62 @@ NAMES = {
     "gui.windows.main": "NO_PRE_VOTES=NO_PRE_VOTE_REMARK Window=MainWindow",
     "gui.windows.page_base": "LEAP=PAGE_SCROLL_FRACTION WHEEL=WHEEL_SCROLL_PIXELS NARROWEST=MIN_PAGE_WIDTH "
     "FRAME_MS=FRAME_INTERVAL_MS IDLE_MS=IDLE_INTERVAL_MS ARROWS=ARROW_KEY_DIRECTIONS",
-    "gui.windows.panels": "SLOWER=REPAINT_INTERVALS_S MakeStage=ContextFactory OnKey=KeyEventHandler "
-    "APART=POPUP_GAP READABLE=TOOLTIP_WIDTH is_shortcut=has_command_modifier is_up=is_wheel_up",
+    "gui.windows.panels": "SLOWER=REPAINT_INTERVALS_S MakeStage=ContextFactory OnKey=KeyEventHandler APART=POPUP_GAP "
+    "READABLE=TOOLTIP_WIDTH is_shortcut=has_command_modifier is_up=is_wheel_up",
     "gui.windows.playground": "RIGHT=RIGHT_MOUSE_BUTTON NothingMore=EmptySource",
-    "jobqueue.attempt_count": "FAILED=FAILURE_EVENTS this_try=format_current_attempt "
-    "tried=format_attempts_used of_events=attempt_numbers",
-    "jobqueue.backup_file": "FORMAT=BACKUP_FORMAT_VERSION LONGEST_LINE=MAX_TRAILER_BYTES "
-    "READ_BYTES=READ_CHUNK_BYTES Applied=AppliedState refusing=_translate_errors opened=open_database "
-    "applied=read_applied_state",
-    "jobqueue.batch_lookup": "LOOKED_UP_AT_ONCE=LOOKUP_BATCH_SIZE STATES_OF=SELECT_JOB_STATES "
-    "look_up=fetch_job_rows rows_of=rows_as_dicts",
+    "jobqueue.attempt_count": "FAILED=FAILURE_EVENTS this_try=format_current_attempt tried=format_attempts_used "
+    "of_events=attempt_numbers",
+    "jobqueue.backup_file": "FORMAT=BACKUP_FORMAT_VERSION LONGEST_LINE=MAX_TRAILER_BYTES READ_BYTES=READ_CHUNK_BYTES "
+    "Applied=AppliedState refusing=_translate_errors opened=open_database applied=read_applied_state",
+    "jobqueue.batch_lookup": "LOOKED_UP_AT_ONCE=LOOKUP_BATCH_SIZE STATES_OF=SELECT_JOB_STATES look_up=fetch_job_rows "
+    "rows_of=rows_as_dicts",
     "jobqueue.canonical": "as_json=canonical_unchecked",
     "jobqueue.commands.cluster_settings": "KEPT_AT_LEAST=MIN_KEPT_JOBS RANGES=SETTING_RANGES "
     "MEANING=SETTING_DESCRIPTIONS",
     "jobqueue.commands.commands": "MAX_LINKS=MAX_DEPENDENCIES_PER_COMMAND MAX_OPEN=MAX_PENDING_PER_SESSION "
     "envelope=encode_command opening=encode_noop op_of=parse_operation stamp_of=parse_timestamp_ms "
     "with_chosen=add_chosen_jobs tick=encode_tick",
-    "jobqueue.commands.cron": "LAST_YEAR=MAX_YEAR SEARCHED_YEARS=MAX_SEARCH_YEARS "
-    "LONGEST_CHANGE=MAX_CLOCK_CHANGE MONTHS=MONTH_NAMES DAYS=WEEKDAY_NAMES instant=local_to_utc",
+    "jobqueue.commands.cron": "LAST_YEAR=MAX_YEAR SEARCHED_YEARS=MAX_SEARCH_YEARS LONGEST_CHANGE=MAX_CLOCK_CHANGE "
+    "MONTHS=MONTH_NAMES DAYS=WEEKDAY_NAMES instant=local_to_utc",
     "jobqueue.commands.filters": "STATES_OF=STATES_BY_OPERATION FILTERS=FILTER_VALIDATORS",
     "jobqueue.commands.job_options": "HIGHEST=MAX_PRIORITY MAX_DELAYS=MAX_BACKOFF_DELAYS "
     "ON_CONFLICT=ON_CONFLICT_CHOICES ON_DEPENDENCY=ON_DEPENDENCY_CHOICES MAX_AFTER=MAX_DEPENDENCIES_PER_JOB "
     "MAX_TRACE=MAX_TRACE_CONTEXT_LENGTH CHANGES=UPDATABLE_OPTIONS check_changes=check_job_update",
     "jobqueue.commands.queue_options": "MAX_QUEUES_OF_TAKE=MAX_QUEUES_PER_TAKE "
-    "PARTITIONS_AT_ONCE=MAX_PARTITIONS_PER_COMMAND SETTINGS=SETTING_VALIDATORS "
-    "in_drawn_order=weighted_shuffle",
+    "PARTITIONS_AT_ONCE=MAX_PARTITIONS_PER_COMMAND SETTINGS=SETTING_VALIDATORS in_drawn_order=weighted_shuffle",
     "jobqueue.commands.schedule_options": "OVERLAP=OVERLAP_POLICIES CATCH_UP=CATCH_UP_POLICIES "
-    "OPTIONS=SCHEDULE_OPTIONS MAX_LINE=MAX_CRON_LENGTH check_named=check_schedule_name "
-    "fire=encode_fire_schedule",
+    "OPTIONS=SCHEDULE_OPTIONS MAX_LINE=MAX_CRON_LENGTH check_named=check_schedule_name fire=encode_fire_schedule",
     "jobqueue.fields": "LONGEST_MS=MAX_DURATION_MS LAST_INSTANT_MS=MAX_TIMESTAMP_MS "
     "LEAST_RETENTION_MS=MIN_RETENTION_MS LATELY_MS=WORKER_SILENT_AFTER_MS MAX_TOKEN=MAX_FENCING_TOKEN "
     "MAX_NAME=MAX_NAME_LENGTH MAX_NOTE=MAX_PROGRESS_NOTE_LENGTH LIMITS=DEFAULT_LIMITS WIDEST=MAX_LIMITS "
-    "Check=Validator typed_text=decode_cli_argument typed_name=normalise_name shown=short_repr "
-    "integer=int_validator flag=bool_validator one_of=choice_validator named=name_validator "
-    "payload=encode_payload unmeasured=encode_payload_any_size refuse_large=check_payload_size "
-    "refuse_unknown=check_known_keys storable=replace_surrogates cut_end=truncate_end "
-    "cut_start=truncate_start",
+    "Check=Validator typed_text=decode_cli_argument typed_name=normalise_name shown=short_repr integer=int_validator "
+    "flag=bool_validator one_of=choice_validator named=name_validator payload=encode_payload "
+    "unmeasured=encode_payload_any_size refuse_large=check_payload_size refuse_unknown=check_known_keys "
+    "storable=replace_surrogates cut_end=truncate_end cut_start=truncate_start",
     "jobqueue.ids": "POSITIONS=IDS_PER_ENTRY number=make_id joined=join_ids",
     "jobqueue.machine.cluster_settings": "machine_version=encode_version_arguments",
-    "jobqueue.machine.dispatch.limits": "THOUSANDTHS=TOKEN_SCALE Bucket=TokenBucket "
-    "free_places=count_free_slots starts_left=count_allowed_starts PartitionException=PartitionOverride",
-    "jobqueue.machine.dispatch.matching": "LOOKED_AT=MAX_ROWS_PER_TASK_SCAN "
-    "WORTH_KEEPING=MIN_ROWS_TO_SAVE_CURSOR MOST_PLACES=MAX_SCAN_CURSORS MOST_NOTED=MAX_NEWLY_READY_JOBS "
-    "BECAME_READY=SELECT_READY_JOB NEVER=_compat:NEVER Row=ReadyJobRow Knows=SupportedTasks "
-    "Matching=TaskMatcher",
+    "jobqueue.machine.dispatch.limits": "THOUSANDTHS=TOKEN_SCALE Bucket=TokenBucket free_places=count_free_slots "
+    "starts_left=count_allowed_starts PartitionException=PartitionOverride",
+    "jobqueue.machine.dispatch.matching": "LOOKED_AT=MAX_ROWS_PER_TASK_SCAN WORTH_KEEPING=MIN_ROWS_TO_SAVE_CURSOR "
+    "MOST_PLACES=MAX_SCAN_CURSORS MOST_NOTED=MAX_NEWLY_READY_JOBS BECAME_READY=SELECT_READY_JOB NEVER=_compat:NEVER "
+    "Row=ReadyJobRow Knows=SupportedTasks Matching=TaskMatcher",
     "jobqueue.machine.dispatch.partition_cache": "WITHOUT=NO_PARTITION MAX_BUCKETS=MAX_IDLE_BUCKETS "
     "FIRST_TO_OPEN=SELECT_NEXT_OPEN_TIME FIRST_FULL=SELECT_NEXT_BUCKET_FULL_TIME Change=PartitionChange "
     "PartitionMarks=PartitionCache",
     "jobqueue.machine.dispatch.partition_selection": "LOOKED_AT=MAX_PARTITIONS_COUNTED "
-    "BY_PRIORITY=SELECT_OPEN_BY_PRIORITY BY_SERVED=SELECT_OPEN_BY_LAST_SERVED "
-    "READY_OF=SELECT_READY_IN_PARTITION READY_WITHOUT=SELECT_READY_UNPARTITIONED Patience=ScanBudget "
-    "in_turn=interleave_if_fair started=record_starts startable=count_startable",
+    "BY_PRIORITY=SELECT_OPEN_BY_PRIORITY BY_SERVED=SELECT_OPEN_BY_LAST_SERVED READY_OF=SELECT_READY_IN_PARTITION "
+    "READY_WITHOUT=SELECT_READY_UNPARTITIONED Patience=ScanBudget in_turn=interleave_if_fair started=record_starts "
+    "startable=count_startable",
     "jobqueue.machine.dispatch.partition_settings": "MAX_EXCEPTIONS=MAX_PARTITION_OVERRIDES "
-    "find_too_many=check_override_limit change=apply_changes shown=describe_settings "
-    "as_shown=describe_override",
+    "find_too_many=check_override_limit change=apply_changes shown=describe_settings as_shown=describe_override",
     "jobqueue.machine.dispatch.partitions": "OPENED_AT_ONCE=PARTITION_OPEN_BATCH_SIZE "
     "SWEPT_AT_ONCE=PARTITION_SWEEP_BATCH_SIZE IDLE_REMEMBERED=MAX_IDLE_FAIR_PARTITIONS ONE=SELECT_PARTITION "
     "BEST_OF=SELECT_BEST_JOB BEST_WITHOUT=SELECT_BEST_UNPARTITIONED_JOB TO_OPEN=SELECT_PARTITIONS_TO_OPEN "
-    "AFTER=SELECT_PARTITIONS_AFTER IDLE=SELECT_IDLE_PARTITIONS TOTALS=SUM_PARTITION_COUNTS "
-    "find=find_partition room=count_free_capacity Room=CapacityTracker bucket_of=token_bucket "
-    "settle=write_pending_changes forget=evict_idle_partitions",
-    "jobqueue.machine.dispatch.queues": "MAX_SETTINGS=MAX_QUEUES_WITH_SETTINGS "
-    "may_be_taken=count_within_queue_limits may_start=count_startable named_jobs=select_chosen_jobs "
-    "started=record_starts",
+    "AFTER=SELECT_PARTITIONS_AFTER IDLE=SELECT_IDLE_PARTITIONS TOTALS=SUM_PARTITION_COUNTS find=find_partition "
+    "room=count_free_capacity Room=CapacityTracker bucket_of=token_bucket settle=write_pending_changes "
+    "forget=evict_idle_partitions",
+    "jobqueue.machine.dispatch.queues": "MAX_SETTINGS=MAX_QUEUES_WITH_SETTINGS may_be_taken=count_within_queue_limits "
+    "may_start=count_startable named_jobs=select_chosen_jobs started=record_starts",
     "jobqueue.machine.dispatch.wait_reasons": "MOST_BEFORE=MAX_JOBS_AHEAD LOOKED_AT=MAX_ROWS_SCANNED_AHEAD "
     "MOST_IN_TURN=MAX_JOBS_AHEAD_PARTITIONED ERROR_SHOWN=MAX_ERROR_CHARS "
     "FIRST_PENDING=SELECT_FIRST_PENDING_DEPENDENCY TIMES=SELECT_JOB_TIMES LAST_EVENT=SELECT_HISTORY_EVENT "
@@ -1150,15 +1119,13 @@ NAMES = {
     "jobqueue.machine.jobs.attempts": "DEADLINE_PASSED=DEADLINE_ERROR "
     "DEADLINE_PASSED_AGAIN=DEADLINE_AFTER_RELEASE_ERROR CANCELLED_BY_HAND=MANUAL_CANCEL_ERROR "
     "MAX_TAKEN_BYTES=MAX_TAKE_BYTES ENDED=SELECT_ATTEMPT_OUTCOME ask_to_stop=request_cancellation "
-    "end_unstarted=finish_without_running too_late=would_miss_deadline "
-    "ended_by_deadline=missed_deadline_outcome deadline_passed=handle_missed_deadline "
-    "lease_ran_out=handle_expired_lease",
+    "end_unstarted=finish_without_running too_late=would_miss_deadline ended_by_deadline=missed_deadline_outcome "
+    "deadline_passed=handle_missed_deadline lease_ran_out=handle_expired_lease",
     "jobqueue.machine.jobs.bulk": "MAX_BULK=MAX_BULK_OPERATIONS RETENTION_MS=BULK_RETENTION_MS "
-    "CHANGED_AT_ONCE=MAX_CHANGES_PER_STEP LOOKED_AT_ONCE=MAX_SCANNED_PER_STEP "
-    "ROWS_PER_CHANGE=SCANNED_ROWS_PER_CHANGE COUNT=COUNT_OPERATIONS ONE=SELECT_OPERATION "
-    "FIRST=SELECT_LOWEST_JOB_ID BY_BATCH=SCAN_BY_BATCH BY_TAG=SCAN_BY_TAG BY_STATE=SCAN_BY_STATE "
-    "BY_TASK=SCAN_BY_TASK BY_PARTITION=SCAN_BY_PARTITION BY_ID=SCAN_BY_ID SEEN=SELECT_FILTER_COLUMNS "
-    "TAGGED=SELECT_JOB_HAS_TAG rows_left=count_remaining_rows",
+    "CHANGED_AT_ONCE=MAX_CHANGES_PER_STEP LOOKED_AT_ONCE=MAX_SCANNED_PER_STEP ROWS_PER_CHANGE=SCANNED_ROWS_PER_CHANGE "
+    "COUNT=COUNT_OPERATIONS ONE=SELECT_OPERATION FIRST=SELECT_LOWEST_JOB_ID BY_BATCH=SCAN_BY_BATCH BY_TAG=SCAN_BY_TAG "
+    "BY_STATE=SCAN_BY_STATE BY_TASK=SCAN_BY_TASK BY_PARTITION=SCAN_BY_PARTITION BY_ID=SCAN_BY_ID "
+    "SEEN=SELECT_FILTER_COLUMNS TAGGED=SELECT_JOB_HAS_TAG rows_left=count_remaining_rows",
     "jobqueue.machine.jobs.counts": "TOTALS=TOTAL_BY_EVENT ALL=SELECT_ALL_COUNTS CHANGED=REPLACE_COUNT "
     "LARGE=LARGE_COUNT Recent=RateCounter",
     "jobqueue.machine.jobs.history": "HISTORY_KEPT=MAX_JOB_HISTORY TOLD_BY_THE_JOB=DERIVED_EVENTS "
@@ -1185,15 +1152,15 @@ NAMES = {
     "PRUNED_WITHIN_MS=MAX_PRUNE_DELAY_MS EXPIRED=SELECT_EXPIRED_JOBS SURPLUS=SELECT_SURPLUS_JOBS "
     "FIRST_SURPLUS=SELECT_OLDEST_FINISH_TIME wanted_ms=next_prune_tick_ms",
     "jobqueue.machine.schedules": "HISTORY_KEPT=MAX_FIRING_HISTORY SET=EVENT_SET DROPPED=EVENT_DROPPED "
-    "FIRED=EVENT_FIRED SKIPPED=EVENT_SKIPPED REFUSED=EVENT_REFUSED ONE=SELECT_SCHEDULE "
-    "DUE=SELECT_DUE_SCHEDULES COUNT=COUNT_SCHEDULES find=find_schedule due=due_schedules",
-    "jobqueue.machine.schema": "FORMAT=FORMAT_VERSION KIND_COMES_DUE=KIND_START_TIME "
-    "KIND_KEY=KIND_KEY_EXPIRY GOES_WITH_NEXT=INSIDE_ID_RANGE_SQL PRUNE_MS_OF_RUN=RANGE_PRUNE_MS_SQL "
-    "of_many=multi_row_insert REMOVALS=JOB_DELETIONS",
+    "FIRED=EVENT_FIRED SKIPPED=EVENT_SKIPPED REFUSED=EVENT_REFUSED ONE=SELECT_SCHEDULE DUE=SELECT_DUE_SCHEDULES "
+    "COUNT=COUNT_SCHEDULES find=find_schedule due=due_schedules",
+    "jobqueue.machine.schema": "FORMAT=FORMAT_VERSION KIND_COMES_DUE=KIND_START_TIME KIND_KEY=KIND_KEY_EXPIRY "
+    "GOES_WITH_NEXT=INSIDE_ID_RANGE_SQL PRUNE_MS_OF_RUN=RANGE_PRUNE_MS_SQL of_many=multi_row_insert "
+    "REMOVALS=JOB_DELETIONS",
     "jobqueue.machine.sessions": "MARKS_KEPT=MAX_CACHED_SESSIONS EXPIRY_BUDGET=SESSION_EXPIRY_BATCH_SIZE "
     "RESERVED_SHARE=RESERVED_SESSIONS_DIVISOR SESSION=SELECT_LOWEST_AWAITED HIGHEST=SELECT_HIGHEST_NUMBER "
-    "ANSWER=SELECT_RESPONSE TO_CHECK=SELECT_SESSIONS_TO_CHECK mark_of=command_checksum "
-    "recall=look_up_response is_settled=has_response remember=store_response",
+    "ANSWER=SELECT_RESPONSE TO_CHECK=SELECT_SESSIONS_TO_CHECK mark_of=command_checksum recall=look_up_response "
+    "is_settled=has_response remember=store_response",
     "jobqueue.machine.store": "TRACEBACKS_KEPT=MAX_TRACEBACKS_PER_JOB SKIPPED=MAX_SKIPPED_JOBS "
     "PAYLOADS=PAYLOAD_WRITES Refusal=Rejection BrokenQueue=CorruptQueue FIRST_LEASE=SELECT_NEXT_LEASE_EXPIRY "
     "FIRST_DUE=SELECT_NEXT_TIMER FIRST_TO_PRUNE=SELECT_NEXT_PRUNE_TIME FIRST_SCHEDULE=SELECT_NEXT_FIRING "
@@ -1201,32 +1168,31 @@ NAMES = {
     "jobqueue.machine.timers": "DUE_BUDGET=MAX_TIMERS_PER_COMMAND LEASES_OVER=SELECT_EXPIRED_LEASES "
     "ROWS_DUE=SELECT_DUE_TIMERS",
     "jobqueue.machine.versions": "SECOND=V2 THIRD=V3",
-    "jobqueue.machine.workflows.batches": "RETENTION_MS=BATCH_RETENTION_MS OPENED=EVENT_OPENED "
-    "CLOSED=EVENT_CLOSED FINISHED=EVENT_FINISHED PRUNED=EVENT_PRUNED BY_ID=SELECT_BATCH_BY_ID "
-    "NEEDLESS=SELECT_OLDEST_EVICTABLE BY_NAME=SELECT_BATCH_BY_NAME by_id=find_by_id by_name=find_by_name "
-    "numbers_of=resolve_batch_ids settle=update_counts bring_back=set_retry_dependents",
+    "jobqueue.machine.workflows.batches": "RETENTION_MS=BATCH_RETENTION_MS OPENED=EVENT_OPENED CLOSED=EVENT_CLOSED "
+    "FINISHED=EVENT_FINISHED PRUNED=EVENT_PRUNED BY_ID=SELECT_BATCH_BY_ID NEEDLESS=SELECT_OLDEST_EVICTABLE "
+    "BY_NAME=SELECT_BATCH_BY_NAME by_id=find_by_id by_name=find_by_name numbers_of=resolve_batch_ids "
+    "settle=update_counts bring_back=set_retry_dependents",
     "jobqueue.machine.workflows.cascade": "HOLDS=SELECT_HELD_DEPENDENCIES DEPENDENTS=SELECT_DEPENDENTS",
     "jobqueue.machine.workflows.cycles": "LOOKED_AT=MAX_CYCLE_SEARCH_VISITS MEMBERS=SELECT_BATCH_MEMBERS "
     "find_circles=check_for_cycles",
     "jobqueue.machine.workflows.dependencies": "PENDING=LINK_PENDING COUNTED=LINK_RESOLVED "
-    "CANCELLED_IT=LINK_CANCELLED_DEPENDENT PENDING_TO_RUN=LINK_PENDING_RUN_ANYWAY "
-    "EARLIER=SELECT_DEPENDENCIES HELD=SELECT_HAS_UNFINISHED_DEPENDENT "
-    "RELINKED_AT_ONCE=MAX_LINK_CHANGES_PER_COMMAND LINKS=COUNT_DEPENDENCIES "
+    "CANCELLED_IT=LINK_CANCELLED_DEPENDENT PENDING_TO_RUN=LINK_PENDING_RUN_ANYWAY EARLIER=SELECT_DEPENDENCIES "
+    "HELD=SELECT_HAS_UNFINISHED_DEPENDENT RELINKED_AT_ONCE=MAX_LINK_CHANGES_PER_COMMAND LINKS=COUNT_DEPENDENCIES "
     "must_wait=is_link_budget_exhausted Earlier=DependencyLookup find_missing=check_dependencies_exist "
     "links=build_links add=insert_links wait_again=reset_links_for_retry count_removed=charge_deleted_links "
     "is_needed=has_unfinished_dependents",
-    "jobqueue.machine.write_behind": "ONLY_ADDED=BUFFERED_INSERTS MANY=MAX_BUFFERED_ROWS "
-    "AT_ONCE=INSERT_BATCH_SIZES BETWEEN=SELECT_JOB_BETWEEN",
-    "jobqueue.queries.batches": "PAGE=PAGE_SIZE PAGE_OF=SELECT_BATCH_PAGE "
-    "AT_OR_BELOW=SELECT_JOB_AT_OR_BELOW_ID BULK=SELECT_BULK_OPERATION name_of=get_batch_name "
-    "number_of=get_batch_id get_bulk=get_bulk_progress first_since=first_job_id_since",
+    "jobqueue.machine.write_behind": "ONLY_ADDED=BUFFERED_INSERTS MANY=MAX_BUFFERED_ROWS AT_ONCE=INSERT_BATCH_SIZES "
+    "BETWEEN=SELECT_JOB_BETWEEN",
+    "jobqueue.queries.batches": "PAGE=PAGE_SIZE PAGE_OF=SELECT_BATCH_PAGE AT_OR_BELOW=SELECT_JOB_AT_OR_BELOW_ID "
+    "BULK=SELECT_BULK_OPERATION name_of=get_batch_name number_of=get_batch_id get_bulk=get_bulk_progress "
+    "first_since=first_job_id_since",
     "jobqueue.queries.queues": "PARTITIONS_LOOKED_AT=PARTITION_PAGE_SIZE SETTINGS=SELECT_SETTINGS "
     "COUNTS=SELECT_COUNTS EXCEPTIONS=SELECT_PARTITION_OVERRIDES PARTITIONS=SELECT_PARTITION_PAGE "
     "settings=get_all_settings",
-    "jobqueue.queries.reader": "PAGE=DEFAULT_PAGE_SIZE MAX_PAGE=MAX_PAGE_SIZE "
-    "ROWS_LOOKED_AT=MAX_ROWS_SCANNED MOST_WALKS=MAX_MERGED_SCANS ARGUMENTS_SHOWN=ARGUMENTS_PREVIEW_LENGTH "
-    "ONE=SELECT_JOB PRUNE_MS=SELECT_RANGE_PRUNE_TIME HISTORY=SELECT_HISTORY APPLIED=SELECT_APPLIED_STATE "
-    "ALL=SELECT_ALL_JOBS BY_STATE=SELECT_BY_STATE BY_TASK=SELECT_BY_TASK NTH_OF_TASK=SELECT_NTH_JOB_OF_TASK "
+    "jobqueue.queries.reader": "PAGE=DEFAULT_PAGE_SIZE MAX_PAGE=MAX_PAGE_SIZE ROWS_LOOKED_AT=MAX_ROWS_SCANNED "
+    "MOST_WALKS=MAX_MERGED_SCANS ARGUMENTS_SHOWN=ARGUMENTS_PREVIEW_LENGTH ONE=SELECT_JOB "
+    "PRUNE_MS=SELECT_RANGE_PRUNE_TIME HISTORY=SELECT_HISTORY APPLIED=SELECT_APPLIED_STATE ALL=SELECT_ALL_JOBS "
+    "BY_STATE=SELECT_BY_STATE BY_TASK=SELECT_BY_TASK NTH_OF_TASK=SELECT_NTH_JOB_OF_TASK "
     "BY_PARTITION=SELECT_BY_PARTITION ARGUMENTS=SELECT_ARGUMENTS_PREVIEW DETAILS=SELECT_CLAIMED_JOBS "
     "COUNTS=SELECT_COUNTS OLDEST_READY=SELECT_OLDEST_READY BY_TAG=SELECT_BY_TAG BY_BATCH=SELECT_BY_BATCH "
     "AFTER=SELECT_DEPENDENCIES QUEUES=SELECT_QUEUES_WITH_STATE STATE=SELECT_STATE RESULT=SELECT_RESULT",
@@ -1235,50 +1201,45 @@ NAMES = {
     "jobqueue.states": "NOWHERE=NONEXISTENT MEANING=STATE_DESCRIPTIONS check=check_transition",
     "jobqueue.times": "LONG_AGO_S=MAX_TIMESTAMP_AGE_S seconds=parse_duration instant=parse_timestamp "
     "to_come=check_not_too_old refuse_date=reject_yyyymmdd_integer",
-    "learning.__main__": "MOST_WORDS=MAX_TEXT_WORDS MOST_LETTERS=MAX_CHOICE_CHARS "
-    "TITLE_LETTERS=MAX_TITLE_CHARS UNANSWERED=AMBIGUOUS_ANSWER_MESSAGE Taken=StepResult "
-    "walk=run_remaining_steps complaints=find_overlong_texts",
+    "learning.__main__": "MOST_WORDS=MAX_TEXT_WORDS MOST_LETTERS=MAX_CHOICE_CHARS TITLE_LETTERS=MAX_TITLE_CHARS "
+    "UNANSWERED=AMBIGUOUS_ANSWER_MESSAGE Taken=StepResult walk=run_remaining_steps complaints=find_overlong_texts",
     "learning.broken_rules": "FOLDER=RULES_DIR HEAD=TITLE_PATTERN ABOUT=HEADER_PATTERN Rule=BrokenRuleLesson "
     "read_rules=read_rule_lessons",
     "learning.comparison": "Stand=PositionPair Duel=RuleComparison",
     "learning.course": "CONTENTS=CONTENTS_FILE QUIZ=QUIZ_DIR LIVE=LIVE_LESSONS_DIR PAPER=PAPER_SCENARIOS_DIR "
-    "GAME=CHALLENGE_LESSON POINTS=MAX_QUIZ_POINTS FOLDERS=LESSON_DIRS OTHERS=EXTRA_CHAPTER_TITLE "
-    "TITLE=TITLE_PATTERN left_out=find_skipped_lessons parts_of=read_lesson_parts",
+    "GAME=CHALLENGE_LESSON POINTS=MAX_QUIZ_POINTS FOLDERS=LESSON_DIRS OTHERS=EXTRA_CHAPTER_TITLE TITLE=TITLE_PATTERN "
+    "left_out=find_skipped_lessons parts_of=read_lesson_parts",
     "learning.lesson": "WORD_S=READING_TIME_PER_WORD_S QUESTION_S=THINKING_TIME_PER_QUESTION_S "
-    "STEP_S=WATCHING_TIME_PER_STEP_S Choice=AnswerChoice Step=LessonStep Part=LessonPart "
-    "read_part=parse_lesson_part right=find_correct_choice",
+    "STEP_S=WATCHING_TIME_PER_STEP_S Choice=AnswerChoice Step=LessonStep Part=LessonPart read_part=parse_lesson_part "
+    "right=find_correct_choice",
     "learning.live_commands": "CALM=LIVE_CLUSTER_SETTINGS SIZES=CLUSTER_SIZES ELECTION_S=ELECTION_WAIT_S "
     "PATIENCE_S=CLIENT_TIMEOUT_S AT_ONCE=NO_WAIT_FLAG SUBMITTING_S=LOAD_MARGIN_S SHORT_S=MAX_SHORT_DELAY_S "
-    "LEASE_S=JOB_LEASE_S ATTEMPTS=MAX_JOB_ATTEMPTS RealCluster=LiveLessonCluster "
-    "applied=fetch_applied_indexes",
+    "LEASE_S=JOB_LEASE_S ATTEMPTS=MAX_JOB_ATTEMPTS RealCluster=LiveLessonCluster applied=fetch_applied_indexes",
     "learning.live_runner": "OnProcesses=LiveLessonRunner",
     "learning.playground_runner": "Stand=StepPositions Guide=PlaygroundLessonRunner",
     "learning.progress": "DONE=DONE_KEY FILE=PROGRESS_FILE_NAME usual_file=default_progress_file "
     "Progress=LearnerProgress",
     "learning.runner": "Place=StepRecord Way=LessonRunner",
     "learning.translations": "FOLDER=LANGUAGES_DIR TRANSLATION=TRANSLATION_PREFIX NAME=LANGUAGE_NAME_TEXT "
-    "FILLED=PLACEHOLDER_PATTERN LANGUAGE=LANGUAGE_PREFERENCE_KEY Texts=Translator "
-    "read_texts=load_translators chosen=preferred_translator texts_of=iter_part_texts "
-    "all_texts=all_translatable_texts",
+    "FILLED=PLACEHOLDER_PATTERN LANGUAGE=LANGUAGE_PREFERENCE_KEY Texts=Translator read_texts=load_translators "
+    "chosen=preferred_translator texts_of=iter_part_texts all_texts=all_translatable_texts",
     "learning.ui_strings": "LEARN=LEARN_HEADING MY_CLUSTER=MY_CLUSTER_BUTTON PLAYGROUND=PLAYGROUND_BUTTON "
     "TITLE=HOME_TITLE ABOUT=HOME_DESCRIPTION SOME_DONE=CHAPTER_PROGRESS ALL_DONE=CHAPTER_COMPLETE "
     "LIVE=LIVE_LESSON_LABEL GO_ON_THERE=RESUME_LESSON_LABEL BREAK=BROKEN_RULES_TITLE "
     "BREAK_ABOUT=BROKEN_RULES_DESCRIPTION RULES=RULE_COUNT PROVED=PROVED_SHORTEST_HEADING "
-    "FOUND=SHORTEST_FOUND_HEADING ALL_RULES=ALL_RULES_LINK RULES_PAGE=ALL_RULES_BUTTON "
-    "BROKEN=BROKEN_RUN_TITLE INTACT=INTACT_RUN_TITLE THEY_PART=RUNS_DIVERGE_MESSAGE "
-    "DUEL_STEP=COMPARISON_PROGRESS NEXT_RULE=NEXT_RULE_BUTTON TEST=QUIZ_TITLE TEST_ABOUT=QUIZ_DESCRIPTION "
-    "TEST_SIZE=QUIZ_LENGTH TEST_BEST=QUIZ_BEST_SCORE BEGIN=START_QUIZ_BUTTON BEAT=CHALLENGE_TITLE "
-    "BEAT_ABOUT=CHALLENGE_DESCRIPTION BEAT_BEST=CHALLENGE_BEST_SCORE BEAT_SAFETY=SAFETY_CHALLENGE_BUTTON "
-    "BEAT_LIVENESS=LIVENESS_CHALLENGE_BUTTON BEAT_BROKEN=BROKEN_RULE_CHALLENGE_BUTTON PAPER=PAPER_TITLE "
-    "PAPER_ABOUT=PAPER_DESCRIPTION PAPER_PLAYED=PAPER_PAGE_DESCRIPTION PAPER_SEEN=PAPER_RULES_SEEN "
-    "OPEN=OPEN_BUTTON TEACHERS=TEACHERS_TITLE TEACHERS_ABOUT=TEACHERS_DESCRIPTION LARGE=LARGE_TEXT_BUTTON "
-    "PLAN=SESSION_PLAN_BUTTON STILL=DISABLE_MOTION_BUTTON MOVING=ENABLE_MOTION_BUTTON LESSON=LESSON_HEADING "
-    "STEP=LESSON_PROGRESS DONE=LESSON_DONE_LABEL ON_YOUR_OWN=OFF_SCRIPT_MESSAGE OVER=LESSON_END_MESSAGE "
-    "OVER_WITH_SCORE=LESSON_END_WITH_SCORE_MESSAGE TO_LESSON=RETURN_TO_LESSON_BUTTON "
-    "LET_IT_HAPPEN=RUN_STEP_BUTTON HAPPENS=STEP_RUNNING_LABEL GO_ON=CONTINUE_BUTTON SKIP=SKIP_BUTTON "
-    "CLOSE=CLOSE_BUTTON BACK=BACK_BUTTON ALL=ALL_STRINGS",
-    "node.bootstrap": "ASK_TIMEOUT_S=RPC_TIMEOUT_S Founding=BootstrapHandshake "
-    "how_to_come_back=rejoin_instructions",
+    "FOUND=SHORTEST_FOUND_HEADING ALL_RULES=ALL_RULES_LINK RULES_PAGE=ALL_RULES_BUTTON BROKEN=BROKEN_RUN_TITLE "
+    "INTACT=INTACT_RUN_TITLE THEY_PART=RUNS_DIVERGE_MESSAGE DUEL_STEP=COMPARISON_PROGRESS NEXT_RULE=NEXT_RULE_BUTTON "
+    "TEST=QUIZ_TITLE TEST_ABOUT=QUIZ_DESCRIPTION TEST_SIZE=QUIZ_LENGTH TEST_BEST=QUIZ_BEST_SCORE "
+    "BEGIN=START_QUIZ_BUTTON BEAT=CHALLENGE_TITLE BEAT_ABOUT=CHALLENGE_DESCRIPTION BEAT_BEST=CHALLENGE_BEST_SCORE "
+    "BEAT_SAFETY=SAFETY_CHALLENGE_BUTTON BEAT_LIVENESS=LIVENESS_CHALLENGE_BUTTON "
+    "BEAT_BROKEN=BROKEN_RULE_CHALLENGE_BUTTON PAPER=PAPER_TITLE PAPER_ABOUT=PAPER_DESCRIPTION "
+    "PAPER_PLAYED=PAPER_PAGE_DESCRIPTION PAPER_SEEN=PAPER_RULES_SEEN OPEN=OPEN_BUTTON TEACHERS=TEACHERS_TITLE "
+    "TEACHERS_ABOUT=TEACHERS_DESCRIPTION LARGE=LARGE_TEXT_BUTTON PLAN=SESSION_PLAN_BUTTON STILL=DISABLE_MOTION_BUTTON "
+    "MOVING=ENABLE_MOTION_BUTTON LESSON=LESSON_HEADING STEP=LESSON_PROGRESS DONE=LESSON_DONE_LABEL "
+    "ON_YOUR_OWN=OFF_SCRIPT_MESSAGE OVER=LESSON_END_MESSAGE OVER_WITH_SCORE=LESSON_END_WITH_SCORE_MESSAGE "
+    "TO_LESSON=RETURN_TO_LESSON_BUTTON LET_IT_HAPPEN=RUN_STEP_BUTTON HAPPENS=STEP_RUNNING_LABEL GO_ON=CONTINUE_BUTTON "
+    "SKIP=SKIP_BUTTON CLOSE=CLOSE_BUTTON BACK=BACK_BUTTON ALL=ALL_STRINGS",
+    "node.bootstrap": "ASK_TIMEOUT_S=RPC_TIMEOUT_S Founding=BootstrapHandshake how_to_come_back=rejoin_instructions",
     "node.bootstrap_server": "MEET_AGAIN_S=HANDSHAKE_RETRY_S SAY_WHO_IS_MISSING_S=LOG_MISSING_NODES_AFTER_S "
     "identity_of=identity_from_config Lobby=BootstrapServer refuse_loopback=reject_loopback_address "
     "found_cluster=bootstrap_node",
@@ -1289,35 +1250,31 @@ NAMES = {
     "make_joining_files=create_files_for_join refuse_lost_member=reject_member_without_files "
     "refuse_moved_member=reject_changed_address ask_to_be_added=start_join_thread",
     "node.preflight": "prepare=run_preflight names=format_node_names "
-    "leaving_damage_to_its_node=ignore_node_file_errors stored_members=load_stored_membership "
-    "is_used=is_port_in_use other_members=describe_member_mismatch hand_over=write_derived_config",
+    "leaving_damage_to_its_node=ignore_node_file_errors stored_members=load_stored_membership is_used=is_port_in_use "
+    "other_members=describe_member_mismatch hand_over=write_derived_config",
     "node.recovery": "ASK_TIMEOUT_S=RPC_TIMEOUT_S lost_nodes=parse_lost_nodes",
-    "node.resources": "FILES_BESIDE_CONNECTIONS=RESERVED_FILE_DESCRIPTORS "
-    "LARGE_BLOCK_BYTES=MMAP_THRESHOLD_BYTES KEPT_BYTES=TRIM_THRESHOLD_BYTES "
-    "give_memory_back=configure_malloc raise_limits=raise_open_file_limit",
+    "node.resources": "FILES_BESIDE_CONNECTIONS=RESERVED_FILE_DESCRIPTORS LARGE_BLOCK_BYTES=MMAP_THRESHOLD_BYTES "
+    "KEPT_BYTES=TRIM_THRESHOLD_BYTES give_memory_back=configure_malloc raise_limits=raise_open_file_limit",
     "node.shutdown": "Ending=ShutdownRequest end_with_parent=shut_down_with_parent "
     "end_on_signals=install_signal_handlers",
     "playground.diff": "ENTRIES=LOG_TAIL_ENTRIES compared=compare_steps",
-    "playground.goal": "TERMS=LEADERLESS_TERMS Progress=GoalStatus beginning=script_up_to_goal "
-    "progress=evaluate_goal moves=move_cost",
-    "playground.history_tree": "HOLD_ALL=HOLD_ALL_COMMAND State=ProcessState Waiting=HeldMessage "
-    "Step=HistoryStep Run=Branch runs=list_branches",
+    "playground.goal": "TERMS=LEADERLESS_TERMS Progress=GoalStatus beginning=script_up_to_goal progress=evaluate_goal "
+    "moves=move_cost",
+    "playground.history_tree": "HOLD_ALL=HOLD_ALL_COMMAND State=ProcessState Waiting=HeldMessage Step=HistoryStep "
+    "Run=Branch runs=list_branches",
     "playground.job_names": "NamingScenario=JobNamingScenario",
-    "playground.playground": "BEGINNING=SETUP_COMMANDS SIZES=CLUSTER_SIZES "
-    "since_last_states=events_since_last_state",
+    "playground.playground": "BEGINNING=SETUP_COMMANDS SIZES=CLUSTER_SIZES since_last_states=events_since_last_state",
     "playground.state_import": "JOBS_NEED=MIN_COMMIT_INDEX_FOR_JOBS lines_of=state_to_script "
     "that_go_along=with_importable_messages as_printed=with_basic_raft_settings",
     "raft.assertions": "InvariantBroken=InvariantViolation",
     "raft.configuration": "NOBODY=EMPTY_CONFIGURATION configuration_text=encode_configuration "
     "addresses_in=parse_addresses",
     "raft.dispatch": "on_time=raft.extensions.handlers:on_tick "
-    "on_partly_applied=raft.extensions.handlers:on_partly_applied "
-    "on_stopping=raft.extensions.handlers:on_stopping "
+    "on_partly_applied=raft.extensions.handlers:on_partly_applied on_stopping=raft.extensions.handlers:on_stopping "
     "with_terms=raft.extensions.handlers:with_sender_and_term_check",
     "raft.election": "NEVER=_compat:NEVER PreVote=raft.extensions.pre_vote:PreVote "
     "time_out=raft.extensions.handlers:on_election_timeout ask_for_pre_votes=raft.extensions.pre_vote:start "
-    "campaign=start_election hear_leader=follow_leader "
-    "on_leader_gone=raft.extensions.check_quorum:on_leader_gone "
+    "campaign=start_election hear_leader=follow_leader on_leader_gone=raft.extensions.check_quorum:on_leader_gone "
     "is_left_alone=raft.extensions.handlers:ignores_higher_term "
     "is_disregarded=raft.extensions.check_quorum:ignores_vote_request "
     "quorum_heard_at=raft.extensions.check_quorum:majority_contact_time "
@@ -1325,16 +1282,15 @@ NAMES = {
     "raft.extensions.compaction": "compact_a_stride=compact_batch",
     "raft.extensions.membership": "WaitingAdd=PendingAdd Leaver=RemovedPeer watch_learners=track_learners "
     "hears=accepts_message hear_learner=on_learner_progress refuse_waiting_adds=reject_pending_adds "
-    "tell_leaver=record_removal_sent tell_leavers_soon=notify_removed_peers "
-    "hear_leaver=on_removed_peer_reply give_up_leavers=expire_removed_peers",
+    "tell_leaver=record_removal_sent tell_leavers_soon=notify_removed_peers hear_leaver=on_removed_peer_reply "
+    "give_up_leavers=expire_removed_peers",
     "raft.extensions.reads": "WaitingRead=PendingRead take_back=requeue give_up_overdue=reject_overdue "
     "refuse_all=reject_all note_sent=record_round_sent note_answered=record_round_acknowledged",
-    "raft.extensions.snapshots": "begin_or_go_on=start_or_resume_transfer "
-    "end_if_needless=finish_transfer_if_done needed_after=retain_after send_what_is_due=send_chunk_if_due "
-    "drop_if_needless=drop_if_unused give_up_silent=expire_transfer undelivered=on_chunk_undelivered "
-    "Incoming=IncomingSnapshot",
-    "raft.extensions.transfer": "HandOver=LeadershipTransfer tell_target=send_timeout_now "
-    "tell_again=on_heartbeat leave_to_the_furthest=nominate_successor give_up=abort end=finish",
+    "raft.extensions.snapshots": "begin_or_go_on=start_or_resume_transfer end_if_needless=finish_transfer_if_done "
+    "needed_after=retain_after send_what_is_due=send_chunk_if_due drop_if_needless=drop_if_unused "
+    "give_up_silent=expire_transfer undelivered=on_chunk_undelivered Incoming=IncomingSnapshot",
+    "raft.extensions.transfer": "HandOver=LeadershipTransfer tell_target=send_timeout_now tell_again=on_heartbeat "
+    "leave_to_the_furthest=nominate_successor give_up=abort end=finish",
     "raft.inputs": "TimeIs=TimerTick Transfer=TransferLeadership Spare=PauseReplication Event=RaftInput",
     "raft.log": "CATCHING_UP=CATCH_UP_TAIL_FACTOR LARGE=LARGE_ENTRY_BYTES SIZES_COUNT=SIZE_AVERAGE_ENTRIES",
     "raft.ready": "NEVER_STARTED=INITIAL_HARD_STATE Note=TraceEvent Placed=ProposalAppended Refused=Rejected "
@@ -1342,33 +1298,32 @@ NAMES = {
     "raft.replication": "ANSWERS_WITHIN=raft.extensions.flow_control:REPLY_WAIT_FRACTION "
     "REST_BYTES=raft.extensions.flow_control:MAX_DEFERRED_BYTES "
     "on_spare=raft.extensions.flow_control:on_pause_replication send_what_is_due=send_to_followers",
-    "raft.server": "APPLY_BATCH_ENTRIES=raft.core:APPLY_BATCH_ENTRIES "
-    "APPLY_BATCH_BYTES=raft.core:APPLY_BATCH_BYTES Role=raft.core:Role",
+    "raft.server": "APPLY_BATCH_ENTRIES=raft.core:APPLY_BATCH_ENTRIES APPLY_BATCH_BYTES=raft.core:APPLY_BATCH_BYTES "
+    "Role=raft.core:Role",
     "replica.cluster_clock": "BEST_COUNTS_FOR=BEST_SAMPLE_TTL_FACTOR LEAP_MS=MAX_TRUSTED_JUMP_MS "
     "BELIEVED_AFTER_S=JUMP_CONFIRMATION_S Heard=ClockSample",
-    "replica.cluster_health": "LOOK_EVERY_S=CHECK_INTERVAL_S ASTRAY_MS=MAX_CLOCK_SKEW_MS "
-    "Trouble=HealthWarning Overview=HealthMonitor no_zone=missing_time_zone_message",
+    "replica.cluster_health": "LOOK_EVERY_S=CHECK_INTERVAL_S ASTRAY_MS=MAX_CLOCK_SKEW_MS Trouble=HealthWarning "
+    "Overview=HealthMonitor no_zone=missing_time_zone_message",
     "replica.digests": "REMEMBERED=HISTORY_SIZE LENGTH=DIGEST_LENGTH PATIENCE_S=MISMATCH_GRACE_S "
-    "WHAT_TO_DO=DIVERGENCE_REMEDY QueuesDiffer=StateMachineDiverged Difference=DigestMismatch "
-    "Digests=DigestTracker",
+    "WHAT_TO_DO=DIVERGENCE_REMEDY QueuesDiffer=StateMachineDiverged Difference=DigestMismatch Digests=DigestTracker",
     "replica.disk_space": "LOOK_EVERY_S=MEASURE_INTERVAL_S REALLY_FREE=MIN_UNALLOCATED_DIVISOR "
     "MORE_AGAIN=HYSTERESIS_DIVISOR ample=unlimited_space Room=DiskSpaceMonitor",
     "replica.driver": "TURNS_FOR_OTHERS=MAX_ITERATIONS_PER_CALLER BATCH_ARRIVALS=MAX_INPUTS_PER_ITERATION "
     "LONGEST_SLEEP_S=MAX_SLEEP_S NEVER=_compat:NEVER LOOK_TIMEOUT_S=INSPECT_TIMEOUT_S",
     "replica.handlers": "ADDING=JOB_ADDING_OPS STEPS=HANDLERS",
     "replica.inputs": "Unserved=NotServed Confirmed=ReadConfirmed NothingReady=NoJobsReady "
-    "HandedOver=TransferCompleted Settles=Resolvable Ticket=Completion NOBODY=NULL_COMPLETION "
-    "Origin=MessageMetadata CommandArrived=CommandRequest TakeArrived=TakeRequest ReadArrived=ReadRequest "
-    "WorkFailed=BackgroundWorkFailed ChangeArrived=MembershipChangeRequest TransferArrived=TransferRequest "
-    "Look=InspectRequest TimePassed=DeadlineReached Arrival=Input",
+    "HandedOver=TransferCompleted Settles=Resolvable Ticket=Completion NOBODY=NULL_COMPLETION Origin=MessageMetadata "
+    "CommandArrived=CommandRequest TakeArrived=TakeRequest ReadArrived=ReadRequest WorkFailed=BackgroundWorkFailed "
+    "ChangeArrived=MembershipChangeRequest TransferArrived=TransferRequest Look=InspectRequest "
+    "TimePassed=DeadlineReached Arrival=Input",
     "replica.interfaces": "Watchers=JobNotifier",
     "replica.job_waiters": "FinishedJobs=JobWaiters",
     "replica.link_faults": "Links=LinkFaults carry=deliver_with_fault",
-    "replica.long_polls": "NEVER=_compat:NEVER LOOK_AGAIN_S=FAILED_SEARCH_TTL_S "
-    "MOST_REMEMBERED=MAX_FAILED_SEARCHES WaitingTakes=LongPolls",
-    "replica.low_disk": "AGAIN_S=TRANSFER_RETRY_S short_nodes=low_disk_nodes "
-    "enough_have_room=majority_has_space look_after=handle_low_disk hand_over=try_transfer_leadership "
-    "why_no_more=submit_rejection_reason refused_for=no_space_message",
+    "replica.long_polls": "NEVER=_compat:NEVER LOOK_AGAIN_S=FAILED_SEARCH_TTL_S MOST_REMEMBERED=MAX_FAILED_SEARCHES "
+    "WaitingTakes=LongPolls",
+    "replica.low_disk": "AGAIN_S=TRANSFER_RETRY_S short_nodes=low_disk_nodes enough_have_room=majority_has_space "
+    "look_after=handle_low_disk hand_over=try_transfer_leadership why_no_more=submit_rejection_reason "
+    "refused_for=no_space_message",
     "replica.peer_status": "TOLD_EVERY_S=REPORT_INTERVAL_S COUNTS_FOR_S=STATUS_TTL_S Standing=PeerStatus "
     "Telling=StatusReportTimer Standings=PeerStatusTable",
     "replica.peers": "SMALL_BYTES=MAX_CONTROL_MESSAGE_BYTES UNANSWERED_BYTES=MAX_IN_FLIGHT_BYTES "
@@ -1376,17 +1331,16 @@ NAMES = {
     "Bring=EnqueueInput REPLY_TO=REPLY_TYPES origin_of=metadata_from_context MakePeer=PeerFactory",
     "replica.pending_jobs": "READY_AT_ONCE=IMMEDIATE_JOB_OPTIONS MOST_BYTES=MAX_PARSED_SUBMIT_BYTES "
     "Foreseen=PendingJobs",
-    "replica.proposals": "SLEPT_MS=SUSPEND_THRESHOLD_MS entry_of=encode_command "
-    "wake_takes=propose_waiting_takes wake=propose_due_commands",
+    "replica.proposals": "SLEPT_MS=SUSPEND_THRESHOLD_MS entry_of=encode_command wake_takes=propose_waiting_takes "
+    "wake=propose_due_commands",
     "replica.ready_loop": "QUEUE_COMMIT_S=QUEUE_COMMIT_INTERVAL_S LONG_TURN_S=APPLY_TIME_LIMIT_S "
     "APPLIED_AT_ONCE=ENTRIES_PER_CLOCK_CHECK ROUNDS_A_TURN=MAX_READY_ROUNDS turn=run_once",
-    "replica.recorder": "FIELDS=EVENT_FIELD_EXTRACTORS KINDS=MESSAGE_KINDS "
-    "SAVE_BOUNDS_S=SAVE_DURATION_BUCKETS_S Tallies=Counters",
+    "replica.recorder": "FIELDS=EVENT_FIELD_EXTRACTORS KINDS=MESSAGE_KINDS SAVE_BOUNDS_S=SAVE_DURATION_BUCKETS_S "
+    "Tallies=Counters",
     "replica.replica": "NEVER=_compat:NEVER PENDING_S=QUORUM_TIMEOUT_S Pending=PendingProposal",
-    "replica.schedules": "FIRED_AT_ONCE=FIRING_BATCH_SIZE CAUGHT_UP=MAX_CATCH_UP_FIRINGS "
-    "ON_TIME_MS=MISFIRE_GRACE_MS LOOK_AGAIN_S=MISSING_ZONE_RETRY_S NextAfter=NextDueTime Firings=Scheduler "
-    "firing=firing_arguments last_times=latest_due_times with_first_due=with_first_due_time "
-    "is_known=is_known_time_zone",
+    "replica.schedules": "FIRED_AT_ONCE=FIRING_BATCH_SIZE CAUGHT_UP=MAX_CATCH_UP_FIRINGS ON_TIME_MS=MISFIRE_GRACE_MS "
+    "LOOK_AGAIN_S=MISSING_ZONE_RETRY_S NextAfter=NextDueTime Firings=Scheduler firing=firing_arguments "
+    "last_times=latest_due_times with_first_due=with_first_due_time is_known=is_known_time_zone",
     "replica.snapshots": "STOP_S=STOP_TIMEOUT_S Work=BackgroundWork OwnThread=BackgroundThread "
     "KeptQueue=SnapshotSource SnapshotKeeper=SnapshotManager",
     "replica.state": "wire_state=state_response event_state=state_event_fields",
@@ -1394,8 +1348,8 @@ NAMES = {
     "rpc.authorization": "MOST_NAMED=MAX_WARNED_CALLERS HOW_TO=CREDENTIALS_HINT Guard=AccessPolicy",
     "rpc.call_context": "CALLER=CURRENT_CALLER",
     "rpc.client": "Silence=SilenceCheck SecretRefused=SecretRejected",
-    "rpc.client_credentials": "NOT_KNOWN=BAD_CREDENTIALS_MESSAGE HOW_TO_BELIEVE=CA_FILE_HINT "
-    "basic=encode_basic_token Access=ClientCredentials Cluster=ClusterEndpoints OPEN=NO_CREDENTIALS",
+    "rpc.client_credentials": "NOT_KNOWN=BAD_CREDENTIALS_MESSAGE HOW_TO_BELIEVE=CA_FILE_HINT basic=encode_basic_token "
+    "Access=ClientCredentials Cluster=ClusterEndpoints OPEN=NO_CREDENTIALS",
     "rpc.codec": "Malformed=MalformedMessage carriable=escape_invalid_xml_chars",
     "rpc.connection": "NEVER=_compat:NEVER LOOK_EVERY_S=POLL_INTERVAL_S WatchedConnection=ServerConnection",
     "rpc.fast_codec": "Shape=MessageTemplate PROLOG=XML_DECLARATION call_shape=call_template "
@@ -1405,12 +1359,11 @@ NAMES = {
     "request_bytes=build_request answer_bytes=build_response refusal_bytes=build_error_response",
     "rpc.handler": "REFUSAL_S=DRAIN_TIMEOUT_S Handler=RpcRequestHandler",
     "rpc.leader_client": "TRY_TIMEOUT_S=ATTEMPT_TIMEOUT_S LEAST_TRY_S=MIN_ATTEMPT_TIMEOUT_S "
-    "SILENT_S=LEADER_CHECK_DELAY_S LOOK_AGAIN_S=LEADER_CHECK_INTERVAL_S "
-    "LOOK_TIMEOUT_S=LEADER_CHECK_TIMEOUT_S LEARN_EVERY_S=MEMBER_REFRESH_INTERVAL_S LeaderCalls=LeaderClient",
+    "SILENT_S=LEADER_CHECK_DELAY_S LOOK_AGAIN_S=LEADER_CHECK_INTERVAL_S LOOK_TIMEOUT_S=LEADER_CHECK_TIMEOUT_S "
+    "LEARN_EVERY_S=MEMBER_REFRESH_INTERVAL_S LeaderCalls=LeaderClient",
     "rpc.leader_search": "SHORTEST_PAUSE_S=MIN_BACKOFF_S LONGEST_PAUSE_S=MAX_BACKOFF_S "
     "AVOID_SILENT_S=SILENT_NODE_COOLDOWN_S GIVE_UP_UNSEEN_S=NO_CLUSTER_TIMEOUT_S MOST_NODES=MAX_KNOWN_NODES "
-    "NOTHING_DONE=NO_EFFECT_FAULTS IN_DOUBT=UNKNOWN_OUTCOME_FAULTS "
-    "SILENT_ON_EARLIER=AMBIGUOUS_ON_RETRY_FAULTS",
+    "NOTHING_DONE=NO_EFFECT_FAULTS IN_DOUBT=UNKNOWN_OUTCOME_FAULTS SILENT_ON_EARLIER=AMBIGUOUS_ON_RETRY_FAULTS",
     "rpc.listeners": "OUT_OF_ROOM=RESOURCE_EXHAUSTED_ERRNOS unhurried=accept_backoff Door=ExtraListener "
     "further_doors=bind_extra_listeners",
     "rpc.methods": "ServedMethod=RpcMethod find=find_method",
@@ -1419,19 +1372,16 @@ NAMES = {
     "rpc.selector_loop": "MOST_ON_WINDOWS=MAX_PARKED_ON_WINDOWS Reception=SelectorLoop",
     "rpc.server": "LAST_WAIT_S=THREAD_JOIN_TIMEOUT_S FAREWELL_S=REJECTION_LINGER_S "
     "MOST_FAREWELLS=MAX_LINGERING_SOCKETS MOST_LARGE_CALLS=MAX_CONCURRENT_LARGE_CALLS",
-    "rpc.sockets": "NO_PORT=INVALID_PORT_MESSAGE AddressMissing=AddressNotAvailable "
-    "places=resolve_bind_addresses without_interface=strip_ipv6_zone explained=translate_bind_errors "
-    "without_delay=disable_nagle shut=shut_down has_ended=is_closed_by_peer "
-    "on_its_way=count_undelivered_bytes send_at_once=send_nonblocking",
+    "rpc.sockets": "NO_PORT=INVALID_PORT_MESSAGE AddressMissing=AddressNotAvailable places=resolve_bind_addresses "
+    "without_interface=strip_ipv6_zone explained=translate_bind_errors without_delay=disable_nagle shut=shut_down "
+    "has_ended=is_closed_by_peer on_its_way=count_undelivered_bytes send_at_once=send_nonblocking",
     "rpc.tls": "AUTHORITY=CA_FILE_NAME PIECE_BYTES=ENCRYPT_CHUNK_BYTES HANDSHAKE=HANDSHAKE_FIRST_BYTE "
     "CertificateRefused=CertificateRejected begins_tls=is_tls_handshake for_server=make_server_context "
     "for_client=make_client_context authority_ends=read_ca_expiry",
     "service.administration": "MOST_DELAY_MS=MAX_LINK_DELAY_MS Administration=AdminMethods",
-    "service.backend": "LONGEST_WAIT_S=MAX_WAIT_S BYTES_AT_ONCE=MAX_PAGE_BYTES "
-    "ELECTION_AWAITED_S=ELECTION_WAIT_S LOOK_AGAIN_S=ELECTION_POLL_INTERVAL_S leading_term=require_leader "
-    "from_json=parse_json_param",
-    "service.backups": "PIECE_BYTES=CHUNK_BYTES MAKING_S=CREATION_WAIT_S KEPT_S=IDLE_TIMEOUT_S "
-    "Backups=BackupMethods",
+    "service.backend": "LONGEST_WAIT_S=MAX_WAIT_S BYTES_AT_ONCE=MAX_PAGE_BYTES ELECTION_AWAITED_S=ELECTION_WAIT_S "
+    "LOOK_AGAIN_S=ELECTION_POLL_INTERVAL_S leading_term=require_leader from_json=parse_json_param",
+    "service.backups": "PIECE_BYTES=CHUNK_BYTES MAKING_S=CREATION_WAIT_S KEPT_S=IDLE_TIMEOUT_S Backups=BackupMethods",
     "service.explain_methods": "WhyCalls=ExplainMethods",
     "service.http_pages": "LOOK_S=STALL_TIMEOUT_S BEHIND_ENTRIES=MAX_UNAPPLIED_ENTRIES "
     "SILENCE_S=LEADER_CONTACT_TIMEOUT_S COSTS_A_TENTH=CACHE_TTL_FACTOR Paced=RenderCache "
@@ -1449,42 +1399,38 @@ NAMES = {
     "the_one_submitted=submit_response the_one_item=single_job_response",
     "service.service": "EVENTS_AT_ONCE=MAX_EVENTS_PER_RESPONSE",
     "service.worker_registry": "FORGET_S=WORKER_EXPIRY_S MOST=MAX_WORKERS SILENT_S=SILENT_AFTER_S "
-    "MOST_QUEUES_NAMED=MAX_PREFERRED_QUEUES_SHOWN HEARD_FROM_ALL_S=WORKER_DISCOVERY_S "
-    "MOST_TASKS=MAX_TASKS_PER_WORKER TASKS_HOLD_S=TASK_CACHE_TTL_S check_about=check_worker_info "
-    "WorkersSeen=WorkerRegistry",
-    "simulation.__main__": "SEEDS=DEFAULT_SEED_COUNT tell_one=run_single_seed "
-    "tell_scenario=run_scenario_file tell_many=print_seed_summary tell_shrunk=shrink_and_print "
-    "case_of=make_case tell_broken=run_mutants pool_of=open_seed_pool",
+    "MOST_QUEUES_NAMED=MAX_PREFERRED_QUEUES_SHOWN HEARD_FROM_ALL_S=WORKER_DISCOVERY_S MOST_TASKS=MAX_TASKS_PER_WORKER "
+    "TASKS_HOLD_S=TASK_CACHE_TTL_S check_about=check_worker_info WorkersSeen=WorkerRegistry",
+    "simulation.__main__": "SEEDS=DEFAULT_SEED_COUNT tell_one=run_single_seed tell_scenario=run_scenario_file "
+    "tell_many=print_seed_summary tell_shrunk=shrink_and_print case_of=make_case tell_broken=run_mutants "
+    "pool_of=open_seed_pool",
     "simulation.actors.client_call": "TRY_S=ATTEMPT_TIMEOUT_S FAULTS=FAULT_NAME_BY_REASON Answer=CallOutcome "
     "MakeArrival=InputFactory Look=ReadFunction Call=ClientCall NO_QUORUM=NO_QUORUM_REJECTION",
     "simulation.actors.clients": "POLL_S=POLL_INTERVAL_S read_arrival=make_read_input",
     "simulation.actors.job_admin": "GAP_S=MEAN_CALL_INTERVAL_S LOOKS_AT=RECENT_JOB_COUNT "
-    "AIMED=ELIGIBLE_JOB_PROBABILITY SWEEPS=BULK_OPERATIONS STOPS=CANCEL_RUNNING_PROBABILITY "
-    "SUITS=ELIGIBLE_STATES LIMITS=QUEUE_LIMIT_CHOICES LIMITS_OF_PARTITIONS=PARTITION_LIMIT_CHOICES "
-    "LET_GO=FINAL_QUEUE_SETTINGS Steward=JobAdmin",
-    "simulation.actors.membership_admin": "Change=MembershipChange IN_DOUBT=IN_DOUBT_REASONS "
-    "Operator=MembershipAdmin Ticket=CallbackCompletion",
+    "AIMED=ELIGIBLE_JOB_PROBABILITY SWEEPS=BULK_OPERATIONS STOPS=CANCEL_RUNNING_PROBABILITY SUITS=ELIGIBLE_STATES "
+    "LIMITS=QUEUE_LIMIT_CHOICES LIMITS_OF_PARTITIONS=PARTITION_LIMIT_CHOICES LET_GO=FINAL_QUEUE_SETTINGS "
+    "Steward=JobAdmin",
+    "simulation.actors.membership_admin": "Change=MembershipChange IN_DOUBT=IN_DOUBT_REASONS Operator=MembershipAdmin "
+    "Ticket=CallbackCompletion",
     "simulation.actors.schedule_admin": "EVERY_MS=SCHEDULE_INTERVALS_MS GAP_S=MEAN_CALL_INTERVAL_S "
     "Planner=ScheduleAdmin",
     "simulation.actors.workers": "QUEUE=DEFAULT_QUEUE LEASES_MS=LEASE_DURATIONS_MS COUNTS=TAKE_BATCH_SIZES "
-    "WAIT_S=LONG_POLL_S TOO_LONG_S=MAX_LEASE_OVERRUN_S RUNS=ID_RANGE_TUNABLE "
-    "TOGETHER=BATCH_COMPLETE_PROBABILITY",
-    "simulation.actors.workflow_workers": "HANDS_ON=FOLLOW_UP_PROBABILITY "
-    "OVERRUNS=IGNORE_TIMEOUT_PROBABILITY WEDGED=HANG_PROBABILITY LASTS=LONG_JOB_PROBABILITY "
-    "OBEYS=STOP_ON_CANCEL_PROBABILITY STUBBORN=STOP_OR_HANG_ON_CANCEL_PROBABILITY HandyWorker=WorkflowWorker",
+    "WAIT_S=LONG_POLL_S TOO_LONG_S=MAX_LEASE_OVERRUN_S RUNS=ID_RANGE_TUNABLE TOGETHER=BATCH_COMPLETE_PROBABILITY",
+    "simulation.actors.workflow_workers": "HANDS_ON=FOLLOW_UP_PROBABILITY OVERRUNS=IGNORE_TIMEOUT_PROBABILITY "
+    "WEDGED=HANG_PROBABILITY LASTS=LONG_JOB_PROBABILITY OBEYS=STOP_ON_CANCEL_PROBABILITY "
+    "STUBBORN=STOP_OR_HANG_ON_CANCEL_PROBABILITY HandyWorker=WorkflowWorker",
     "simulation.actors.workload": "KEYS=UNIQUENESS_KEYS ON_CONFLICT=CONFLICT_POLICIES TAG=BULK_TAG "
-    "PARTITIONS=QUEUE_PARTITIONS TIMEOUT_MS=JOB_TIMEOUT_MS enrich=add_random_options "
-    "link=add_random_dependencies",
+    "PARTITIONS=QUEUE_PARTITIONS TIMEOUT_MS=JOB_TIMEOUT_MS enrich=add_random_options link=add_random_dependencies",
     "simulation.checks": "Broken=simulation.checks.raft_invariants:PropertyViolation "
     "Runs=simulation.checks.raft_invariants:TermRuns term_in=simulation.checks.raft_invariants:term_at_index "
-    "Seen=simulation.checks.raft_invariants:ObservedState "
-    "Checks=simulation.checks.raft_invariants:RaftChecks",
+    "Seen=simulation.checks.raft_invariants:ObservedState Checks=simulation.checks.raft_invariants:RaftChecks",
     "simulation.checks.client_history": "NO_EFFECT=NO_EFFECT_REJECTIONS HISTORY_KEPT=JOB_HISTORY_TUNABLE "
     "History=ClientHistory asked_for=submission_from_item",
     "simulation.checks.coverage_probes": "CUT_BEFORE=PROBE_BY_CRASH_POINT Situations=CoverageProbes",
     "simulation.checks.job_model": "REFUSED=REJECTED UNSTARTED=UNSTARTED_STATES RETRIED=RETRYABLE_STATES "
-    "FINISHED=FINISHED_STATES BY_ITSELF=AUTOMATIC_TRANSITIONS reachable=reachable_states "
-    "APPLY=OPERATION_HANDLERS with_ends_of_leases=with_lease_expiries",
+    "FINISHED=FINISHED_STATES BY_ITSELF=AUTOMATIC_TRANSITIONS reachable=reachable_states APPLY=OPERATION_HANDLERS "
+    "with_ends_of_leases=with_lease_expiries",
     "simulation.checks.linearizability": "describe=format_operation check=find_violation by_key=group_by_key "
     "check_key=find_key_violation Unexplained=UnexplainedResponse Configuration=SearchState "
     "first_unexplained=find_unexplained_response",
@@ -1497,200 +1443,182 @@ NAMES = {
     "THREE=THREE_NODE_BOUNDS FIVE=FIVE_NODE_BOUNDS SEARCHED=BOUNDS_BY_BROKEN_RULE "
     "shortest=find_shortest_counterexample lesson=rule_lesson_path",
     "simulation.exhaustive.cluster": "Bounds=SearchBounds What=ActionT Next=Successor Cluster=ClusterModel",
-    "simulation.exhaustive.history": "FIGURE_3=FIGURE_3_PROPERTIES PROPERTIES=ALL_PROPERTIES "
-    "Servers=ServerStateIds State=ModelState Past=RunHistory Facts=ServerSummary History=SafetyChecker",
+    "simulation.exhaustive.history": "FIGURE_3=FIGURE_3_PROPERTIES PROPERTIES=ALL_PROPERTIES Servers=ServerStateIds "
+    "State=ModelState Past=RunHistory Facts=ServerSummary History=SafetyChecker",
     "simulation.exhaustive.interning": "Thing=T Ask=RemoteInternTable Numbers=InternTable",
     "simulation.exhaustive.macro_steps": "Does=MoveKind after=successors",
     "simulation.exhaustive.message_set": "numbers_in=iter_message_ids together=to_bit_set Mail=MessagePruner",
     "simulation.exhaustive.message_steps": "Small=MicroStep after=successors",
-    "simulation.exhaustive.report": "bounds_text=format_bounds result_text=format_result "
-    "told=describe_action",
+    "simulation.exhaustive.report": "bounds_text=format_bounds result_text=format_result told=describe_action",
     "simulation.exhaustive.search": "MOST_STATES=DEFAULT_MAX_STATES Result=SearchResult",
     "simulation.exhaustive.server_state": "ALL=UNLIMITED Follower=FollowerProgress Frozen=FrozenServer "
     "freeze=freeze_server Kind=ServerConfig thaw=thaw_server start=start_server log_of=build_log",
-    "simulation.exhaustive.shard": "After=SuccessorFunction Packed=PackedState "
-    "TOLD_EVERY=PROGRESS_BATCH_SIZE Plan=SearchPlan share_of=shard_index Contradiction=Violation "
-    "Level=FrontierExpansion Share=Shard",
+    "simulation.exhaustive.shard": "After=SuccessorFunction Packed=PackedState TOLD_EVERY=PROGRESS_BATCH_SIZE "
+    "Plan=SearchPlan share_of=shard_index Contradiction=Violation Level=FrontierExpansion Share=Shard",
     "simulation.exhaustive.shard_pool": "Reached=StateParentPairs Tell=ProgressCallback Crew=ShardPool "
     "Alone=InProcessShardPool Processes=MultiprocessShardPool crew=open_shard_pool",
     "simulation.exhaustive.symmetry": "Order=Permutation Look=ServerSignature Names=SymmetryReducer",
     "simulation.exhaustive.transitions": "TIMER=TIMER_EVENT CRASH=CRASH_EVENT EMPTY=EMPTY_HEARTBEAT_EVENT "
     "PROPOSE=PROPOSE_EVENT CUT_SHORT=CRASH_BEFORE_PERSIST apart=split_crash_flag Step=Transition "
     "Steps=TransitionCache",
-    "simulation.faults": "EFFECTS=simulation.faults.kinds:CRASH_POINTS "
-    "ROLES=simulation.faults.kinds:TARGET_ROLES FEWEST_MEMBERS=simulation.faults.kinds:MIN_CLUSTER_SIZE "
-    "LEASED_DRIFT=simulation.faults.kinds:LEASE_DRIFT_FACTOR "
-    "UNHEARD=simulation.faults.kinds:NEW_LEADER_MUTE_PROBABILITY "
-    "node_meant=simulation.faults.kinds:resolve_target Fault=simulation.faults.kinds:Fault "
-    "NumberedFault=simulation.faults.kinds:IndexedTargetFault NodeFault=simulation.faults.kinds:NodeFault "
-    "LastingFault=simulation.faults.kinds:TemporaryNodeFault Crash=simulation.faults.kinds:Crash "
-    "CutTurn=simulation.faults.kinds:CutTurn StillbornLeader=simulation.faults.kinds:StillbornLeader "
-    "CutReceiver=simulation.faults.kinds:CutReceiver MajorityDown=simulation.faults.kinds:MajorityDown "
-    "Blackout=simulation.faults.kinds:Blackout EmptyDisk=simulation.faults.kinds:EmptyDisk "
-    "Pause=simulation.faults.kinds:Pause Isolate=simulation.faults.kinds:Isolate "
-    "Deafen=simulation.faults.kinds:Deafen Silence=simulation.faults.kinds:Silence "
-    "Split=simulation.faults.kinds:Split Lag=simulation.faults.kinds:Lag "
+    "simulation.faults": "EFFECTS=simulation.faults.kinds:CRASH_POINTS ROLES=simulation.faults.kinds:TARGET_ROLES "
+    "FEWEST_MEMBERS=simulation.faults.kinds:MIN_CLUSTER_SIZE LEASED_DRIFT=simulation.faults.kinds:LEASE_DRIFT_FACTOR "
+    "UNHEARD=simulation.faults.kinds:NEW_LEADER_MUTE_PROBABILITY node_meant=simulation.faults.kinds:resolve_target "
+    "Fault=simulation.faults.kinds:Fault NumberedFault=simulation.faults.kinds:IndexedTargetFault "
+    "NodeFault=simulation.faults.kinds:NodeFault LastingFault=simulation.faults.kinds:TemporaryNodeFault "
+    "Crash=simulation.faults.kinds:Crash CutTurn=simulation.faults.kinds:CutTurn "
+    "StillbornLeader=simulation.faults.kinds:StillbornLeader CutReceiver=simulation.faults.kinds:CutReceiver "
+    "MajorityDown=simulation.faults.kinds:MajorityDown Blackout=simulation.faults.kinds:Blackout "
+    "EmptyDisk=simulation.faults.kinds:EmptyDisk Pause=simulation.faults.kinds:Pause "
+    "Isolate=simulation.faults.kinds:Isolate Deafen=simulation.faults.kinds:Deafen "
+    "Silence=simulation.faults.kinds:Silence Split=simulation.faults.kinds:Split Lag=simulation.faults.kinds:Lag "
     "BadWeather=simulation.faults.kinds:BadWeather UnheardRefusals=simulation.faults.kinds:UnheardRefusals "
-    "Jump=simulation.faults.kinds:Jump Drift=simulation.faults.kinds:Drift "
-    "SlowDisk=simulation.faults.kinds:SlowDisk DiskFills=simulation.faults.kinds:DiskFills "
-    "QueueStands=simulation.faults.kinds:QueueStands WorkerDies=simulation.faults.kinds:WorkerDies "
-    "AddServer=simulation.faults.kinds:AddServer RemoveServer=simulation.faults.kinds:RemoveServer "
-    "Transfer=simulation.faults.kinds:Transfer BeginCoup=simulation.faults.kinds:BeginCoup "
-    "DrawFault=simulation.faults.kinds:FaultFactory aimed=simulation.faults.kinds:targeted_fault",
-    "simulation.faults.disk_wipe": "AGAIN_S=RETRY_INTERVAL_S SEED=WIPED_NODE_BOOTSTRAP_SEED "
-    "Step=RecoveryStep answer=bootstrap_reply Emptied=DiskWipeRecovery",
+    "Jump=simulation.faults.kinds:Jump Drift=simulation.faults.kinds:Drift SlowDisk=simulation.faults.kinds:SlowDisk "
+    "DiskFills=simulation.faults.kinds:DiskFills QueueStands=simulation.faults.kinds:QueueStands "
+    "WorkerDies=simulation.faults.kinds:WorkerDies AddServer=simulation.faults.kinds:AddServer "
+    "RemoveServer=simulation.faults.kinds:RemoveServer Transfer=simulation.faults.kinds:Transfer "
+    "BeginCoup=simulation.faults.kinds:BeginCoup DrawFault=simulation.faults.kinds:FaultFactory "
+    "aimed=simulation.faults.kinds:targeted_fault",
+    "simulation.faults.disk_wipe": "AGAIN_S=RETRY_INTERVAL_S SEED=WIPED_NODE_BOOTSTRAP_SEED Step=RecoveryStep "
+    "answer=bootstrap_reply Emptied=DiskWipeRecovery",
     "simulation.faults.plan": "Storm=FaultPhase Schedule=FaultSchedule KINDS=FAULT_KINDS "
-    "FAVOURITES=PREFERRED_KIND_COUNT COUPS_ALONE=TARGETED_ONLY_PROBABILITY "
-    "BETWEEN_FAULTS_S=MEAN_FAULT_INTERVALS_S ORDINARY=NORMAL_RUN_PHASES_S LONG=LONG_RUN_PHASES_S "
-    "draw=draw_schedule MEMBERSHIP=MEMBERSHIP_FAULTS with_emptied_disk=with_disk_wipe",
+    "FAVOURITES=PREFERRED_KIND_COUNT COUPS_ALONE=TARGETED_ONLY_PROBABILITY BETWEEN_FAULTS_S=MEAN_FAULT_INTERVALS_S "
+    "ORDINARY=NORMAL_RUN_PHASES_S LONG=LONG_RUN_PHASES_S draw=draw_schedule MEMBERSHIP=MEMBERSHIP_FAULTS "
+    "with_emptied_disk=with_disk_wipe",
     "simulation.faults.targeted": "STORIES=FAULT_SCRIPTS",
-    "simulation.faults.targeted.base": "Awaited=WaitCondition Story=FaultScript "
-    "PATIENCE=MAX_WAIT_ELECTION_TIMEOUTS SMALLEST_CAST=MIN_VOTERS has_begun=has_committed_in_term "
-    "Coup=TargetedFault",
+    "simulation.faults.targeted.base": "Awaited=WaitCondition Story=FaultScript PATIENCE=MAX_WAIT_ELECTION_TIMEOUTS "
+    "SMALLEST_CAST=MIN_VOTERS has_begun=has_committed_in_term Coup=TargetedFault",
     "simulation.faults.targeted.leases": "DOWN_S=RESTART_DELAY_S CUT_S=ISOLATION_S",
     "simulation.faults.targeted.reads": "READS=PROBE_READ_COUNT read=send_read read_on=send_repeated_reads",
     "simulation.faults.targeted.replication": "ENOUGH=MIN_VOTERS",
-    "simulation.faults.targeted.snapshots": "AWAY_S=MAX_DOWNTIME_S MOST_KEPT=MAX_KEPT_ENTRIES "
-    "DOWN_S=RESTART_DELAY_S CUTS=RECEIVER_CRASH_POINTS LATE=DELAYED_REPLIES_PROBABILITY "
-    "receiver_cut=draw_receiver_crash",
+    "simulation.faults.targeted.snapshots": "AWAY_S=MAX_DOWNTIME_S MOST_KEPT=MAX_KEPT_ENTRIES DOWN_S=RESTART_DELAY_S "
+    "CUTS=RECEIVER_CRASH_POINTS LATE=DELAYED_REPLIES_PROBABILITY receiver_cut=draw_receiver_crash",
     "simulation.mutants.base": "Where=MutantConditions EVERYWHERE=DEFAULT_CONDITIONS ALL=MUTANT_REGISTRY "
     "Override=MutantClass misreading=mutant",
     "simulation.mutants.queue": "PAGE=GUARANTEES_PAGE MIXED=RICH_WORKLOAD DARK=WITH_BLACKOUT "
     "NothingRuns=CountsWithoutRunningJobs NothingRunsThere=PartitionsWithoutRunningJobs",
     "simulation.mutants.raft": "DISTURBED=BASIC_ELECTIONS QUICK=FAST_ELECTIONS MANNERLY=WITH_PRE_VOTE "
-    "LEASED=WITH_LEASE_READS ONE_BY_ONE=APPLY_ONE_AT_A_TIME CHANGES=MEMBERSHIP_AND_PARTITION_FAULTS "
-    "ZOO=MUTANTS",
+    "LEASED=WITH_LEASE_READS ONE_BY_ONE=APPLY_ONE_AT_A_TIME CHANGES=MEMBERSHIP_AND_PARTITION_FAULTS ZOO=MUTANTS",
     "simulation.mutants.runner": "WITHIN=MAX_SEEDS_PER_TRIAL TRIES=TRIALS_PER_MUTANT APART=TRIAL_SEED_STRIDE "
     "Catch=Detection play=run_seed hunt=run_trial Row=MutantResult hunt_all=run_trials table=format_results",
     "simulation.queue_model.attempts": "LEASE_OVER=LEASE_EXPIRED_EVENT Attempts=AttemptLayer",
     "simulation.queue_model.limits": "TOKEN=UNITS_PER_TOKEN Where=PartitionKey Turn=RoundRobinPosition "
     "Bucket=TokenBucket",
-    "simulation.queue_model.model": "Arguments=CommandArguments OPERATIONS=COMMAND_HANDLERS "
-    "says=contains_expected is_answered=outcome_matches",
+    "simulation.queue_model.model": "Arguments=CommandArguments OPERATIONS=COMMAND_HANDLERS says=contains_expected "
+    "is_answered=outcome_matches",
     "simulation.queue_model.submit": "PENDING=DEPENDENCY_PENDING DONE=DEPENDENCY_DONE "
     "CANCELLED_IT=DEPENDENCY_CAUSED_CANCEL PENDING_TO_RUN=DEPENDENCY_PENDING_RUN_ANYWAY Item=JobOptions "
     "Answer=ExpectedResponse Submitting=SubmissionLayer",
     "simulation.queue_model.timers": "LEASE=TIMER_LEASE DEADLINE=TIMER_DEADLINE TIME=TIMER_START_TIME "
     "CASCADE=TIMER_CASCADE KEY=TIMER_KEY_EXPIRY Bulk=BulkOperation Sweeping=TimerLayer",
     "simulation.run": "LONG_EVERY=LONG_RUN_PERIOD FILES_EVERY=FILE_RUN_PERIOD PERIODIC=JOB_SCHEDULE_COUNTS "
-    "MIXED=MIXED_WORKLOAD_PROBABILITY SMALL=SMALL_CLUSTER_PROBABILITY "
-    "SPECIALISTS=SPECIALISED_WORKERS_PROBABILITY GATHERING=DEFERRED_REPLICATION_PROBABILITY "
-    "BLACKOUTS=BLACKOUT_PROBABILITY EMPTIED=DISK_WIPE_PROBABILITY SEES_ENDS=EXIT_DETECTION_PROBABILITY "
-    "FULL_DISKS=FULL_DISK_PROBABILITY FIRED_WITHIN_S=SCHEDULES_FIRED_TIMEOUT_S "
-    "LEADER_WITHIN_S=LEADER_TIMEOUT_S FINISHED_WITHIN_S=JOBS_FINISHED_TIMEOUT_S "
-    "AGREED_WITHIN_S=CATCH_UP_TIMEOUT_S READ_WITHIN_S=READ_TIMEOUT_S AN_ENTRY_S=CATCH_UP_PER_ENTRY_S "
-    "CALM_S=RECOVERY_PHASE_S Plan=RunPlan plan_of=plan_run node_in_memory=make_node_in_memory",
+    "MIXED=MIXED_WORKLOAD_PROBABILITY SMALL=SMALL_CLUSTER_PROBABILITY SPECIALISTS=SPECIALISED_WORKERS_PROBABILITY "
+    "GATHERING=DEFERRED_REPLICATION_PROBABILITY BLACKOUTS=BLACKOUT_PROBABILITY EMPTIED=DISK_WIPE_PROBABILITY "
+    "SEES_ENDS=EXIT_DETECTION_PROBABILITY FULL_DISKS=FULL_DISK_PROBABILITY FIRED_WITHIN_S=SCHEDULES_FIRED_TIMEOUT_S "
+    "LEADER_WITHIN_S=LEADER_TIMEOUT_S FINISHED_WITHIN_S=JOBS_FINISHED_TIMEOUT_S AGREED_WITHIN_S=CATCH_UP_TIMEOUT_S "
+    "READ_WITHIN_S=READ_TIMEOUT_S AN_ENTRY_S=CATCH_UP_PER_ENTRY_S CALM_S=RECOVERY_PHASE_S Plan=RunPlan "
+    "plan_of=plan_run node_in_memory=make_node_in_memory",
     "simulation.scenario": "CHOICE=CHOICE_PREFIX SEEN=EXPLANATION_PREFIX glossary=format_command_help "
     "Block=TranscriptBlock clusters=split_by_cluster parse=parse_transcript play=regenerate_transcript "
     "played=run_transcript",
-    "simulation.scenario.commands.admin": "A_MINUTE_MS=MINUTE_MS cancel=cancel_job retry=retry_job "
-    "purge=purge_job limit=set_queue_limits plan=schedule_job",
-    "simulation.scenario.commands.clients": "MOST_JOBS=MAX_LISTED_JOBS AT_ONCE=NO_BACKOFF "
-    "Person=ScriptedActor Asked=TranscriptCompletion propose=propose_jobs submit=submit_job "
-    "post=submit_delayed late=deliver_delayed_submission again=resend_submission job_id=find_job_id "
-    "act=send_without_session read=request_read take=claim_jobs extend=extend_job_lease "
-    "complete=complete_job fail=fail_job give_back=release_job add=add_member remove=remove_member "
-    "transfer=transfer_leadership",
+    "simulation.scenario.commands.admin": "A_MINUTE_MS=MINUTE_MS cancel=cancel_job retry=retry_job purge=purge_job "
+    "limit=set_queue_limits plan=schedule_job",
+    "simulation.scenario.commands.clients": "MOST_JOBS=MAX_LISTED_JOBS AT_ONCE=NO_BACKOFF Person=ScriptedActor "
+    "Asked=TranscriptCompletion propose=propose_jobs submit=submit_job post=submit_delayed "
+    "late=deliver_delayed_submission again=resend_submission job_id=find_job_id act=send_without_session "
+    "read=request_read take=claim_jobs extend=extend_job_lease complete=complete_job fail=fail_job "
+    "give_back=release_job add=add_member remove=remove_member transfer=transfer_leadership",
     "simulation.scenario.commands.cluster": "AS_PRINTED=BASIC_RAFT_SETTINGS NoEmptyEntries=ServerWithoutNoop "
     "BacksUpOneByOne=LinearBacktrackingRules FIELDS=RAFT_SETTING_OPTIONS OTHERS=OTHER_CLUSTER_OPTIONS "
     "cluster=create_cluster",
     "simulation.scenario.commands.initial_state": "STATES=NODE_STATES LEASE_MS=IMPORTED_JOB_LEASE_MS "
-    "STAMP_MS=IMPORTED_TIMESTAMP_MS Given=InitialNodeState given=declare_node_state "
-    "holds=declare_initial_jobs begin=start_from_declared_state sent=inject_message "
-    "position=parse_log_position READERS=OPTION_PARSERS MESSAGES=MESSAGE_BUILDERS",
-    "simulation.scenario.commands.inspection": "MOST_JOBS=MAX_LISTED_JOBS quiet=suppress_output "
-    "show=resume_output logs=print_logs jobs=print_jobs refusals=print_rejection_counts "
-    "goal=declare_playground_goal",
+    "STAMP_MS=IMPORTED_TIMESTAMP_MS Given=InitialNodeState given=declare_node_state holds=declare_initial_jobs "
+    "begin=start_from_declared_state sent=inject_message position=parse_log_position READERS=OPTION_PARSERS "
+    "MESSAGES=MESSAGE_BUILDERS",
+    "simulation.scenario.commands.inspection": "MOST_JOBS=MAX_LISTED_JOBS quiet=suppress_output show=resume_output "
+    "logs=print_logs jobs=print_jobs refusals=print_rejection_counts goal=declare_playground_goal",
     "simulation.scenario.commands.messages": "ANY=ANY_NODE cut=cut_links heal=heal_links hold=hold_messages "
     "release=release_messages drop=drop_messages duplicate=duplicate_messages aside=set_messages_aside "
     "flow=deliver_held_messages reorder=reverse_held_messages pick=parse_message_filter",
-    "simulation.scenario.commands.nodes": "timeout=fire_election_timers heartbeat=fire_heartbeat_timer "
-    "wait=skip_time run=run_for_seconds crash=crash_nodes unplug=cut_power restart=restart_nodes "
-    "machine=add_spare_node pause=pause_nodes resume=resume_nodes rate=set_clock_rate stall=stall_disk "
-    "unstall=unstall_disk empty=wipe_disk",
-    "simulation.scenario.differential": "BROKEN_RULE=BROKEN_RULE_PATTERN BROKEN=VIOLATION_PREFIX "
-    "Heading=RuleHeader Played=LineResult written=strip_output with_all_rules=without_broken_rule "
-    "line_by_line=run_each_line broken_in=violated_properties shortened=minimise_script",
-    "simulation.scenario.interpreter": "THEMES=COMMAND_MODULES BEFORE_IT_BEGINS=SETUP_COMMANDS "
-    "CHOICE=CHOICE_PREFIX SEEN=EXPLANATION_PREFIX WIDTH=USAGE_COLUMN_WIDTH glossary=format_command_help",
+    "simulation.scenario.commands.nodes": "timeout=fire_election_timers heartbeat=fire_heartbeat_timer wait=skip_time "
+    "run=run_for_seconds crash=crash_nodes unplug=cut_power restart=restart_nodes machine=add_spare_node "
+    "pause=pause_nodes resume=resume_nodes rate=set_clock_rate stall=stall_disk unstall=unstall_disk empty=wipe_disk",
+    "simulation.scenario.differential": "BROKEN_RULE=BROKEN_RULE_PATTERN BROKEN=VIOLATION_PREFIX Heading=RuleHeader "
+    "Played=LineResult written=strip_output with_all_rules=without_broken_rule line_by_line=run_each_line "
+    "broken_in=violated_properties shortened=minimise_script",
+    "simulation.scenario.interpreter": "THEMES=COMMAND_MODULES BEFORE_IT_BEGINS=SETUP_COMMANDS CHOICE=CHOICE_PREFIX "
+    "SEEN=EXPLANATION_PREFIX WIDTH=USAGE_COLUMN_WIDTH glossary=format_command_help",
     "simulation.scenario.network": "Pick=MessageFilter every=match_all Carried=InFlightMessage "
     "NetworkByHand=ScriptedNetwork",
-    "simulation.scenario.syntax": "Does=CommandHandler Word=ScenarioCommand WORDS=COMMANDS "
-    "word=scenario_command node_id=parse_node_id positive=parse_positive_float whole=parse_positive_int "
-    "switch=parse_on_off one_of=parse_choice count=check_arg_count options=parse_options",
-    "simulation.scenario.transcript": "OUTCOME=OUTPUT_SEPARATOR Block=TranscriptBlock "
-    "play=regenerate_transcript played=run_transcript clusters=split_by_cluster parse=parse_transcript",
+    "simulation.scenario.syntax": "Does=CommandHandler Word=ScenarioCommand WORDS=COMMANDS word=scenario_command "
+    "node_id=parse_node_id positive=parse_positive_float whole=parse_positive_int switch=parse_on_off "
+    "one_of=parse_choice count=check_arg_count options=parse_options",
+    "simulation.scenario.transcript": "OUTCOME=OUTPUT_SEPARATOR Block=TranscriptBlock play=regenerate_transcript "
+    "played=run_transcript clusters=split_by_cluster parse=parse_transcript",
     "simulation.scenario.world": "ENOUGH_DELIVERIES=MAX_DELIVERIES RECORD_BEGINS=RECORDING_START_TIME "
-    "EVENT_S=EVENT_INTERVAL_S NeverQuiet=LivelockError Witness=ScenarioObserver "
-    "ClocksByHand=ScriptedClusterClock ChecksThatTell=ReportingChecks SnapshotsAtOnce=InstantSnapshots "
-    "settings_by_hand=scenario_settings",
+    "EVENT_S=EVENT_INTERVAL_S NeverQuiet=LivelockError Witness=ScenarioObserver ClocksByHand=ScriptedClusterClock "
+    "ChecksThatTell=ReportingChecks SnapshotsAtOnce=InstantSnapshots settings_by_hand=scenario_settings",
     "simulation.seed_runner": "dask_cluster=dask_pool CHUNK=SEED_BATCH_SIZE "
-    "WAITING_A_PROCESS=PENDING_BATCHES_PER_PROCESS Advance=ProgressCallback Findings=SeedSummary "
-    "play=simulate_batch Pool=SeedPool explore=run_seeds processes=process_pool",
+    "WAITING_A_PROCESS=PENDING_BATCHES_PER_PROCESS Advance=ProgressCallback Findings=SeedSummary play=simulate_batch "
+    "Pool=SeedPool explore=run_seeds processes=process_pool",
     "simulation.settings": "SIZES=CLUSTER_SIZES MakeNode=NodeFactory draw=draw_settings",
     "simulation.shrink": "MOST_RUNS=MAX_RUNS Case=SimulationCase Shrunk=ShrinkResult SIMPLER=SIMPLIFICATIONS "
     "transcript=format_transcript schedule_text=format_schedule",
-    "simulation.trace_text": "WRITTEN_OUT=MAX_ENTRIES_SHOWN REASONS=REJECTION_REASONS "
-    "reason_text=format_reason position_text=format_position entries_text=format_entries "
-    "entry_text=format_entry command_text=format_command configuration_text=format_configuration "
-    "members_text=format_members KINDS=ENTRY_FORMATTERS TEXTS=MESSAGE_FORMATTERS message_text=format_message "
-    "note_text=format_trace_event NOTES=TRACE_EVENT_FORMATTERS answer_text=format_result",
+    "simulation.trace_text": "WRITTEN_OUT=MAX_ENTRIES_SHOWN REASONS=REJECTION_REASONS reason_text=format_reason "
+    "position_text=format_position entries_text=format_entries entry_text=format_entry command_text=format_command "
+    "configuration_text=format_configuration members_text=format_members KINDS=ENTRY_FORMATTERS "
+    "TEXTS=MESSAGE_FORMATTERS message_text=format_message note_text=format_trace_event NOTES=TRACE_EVENT_FORMATTERS "
+    "answer_text=format_result",
     "simulation.world": "Action=simulation.world.world:Action "
     "ASKS_WHO_BELIEVES=simulation.world.world:CLAIMED_LEADER_PROBABILITY "
-    "LATE=simulation.world.world:LATE_REQUEST_PROBABILITY "
-    "LATEST_S=simulation.world.world:MAX_REQUEST_LATENESS_S "
-    "END_SEEN_WITHIN_S=simulation.world.world:EXIT_DETECTION_DELAY_S "
-    "FIRST_PORT=simulation.world.world:FIRST_PORT Listener=simulation.world.world:TranscriptListener "
-    "NobodyWaits=simulation.world.world:NullWatchers NOBODY_WAITS=simulation.world.world:NULL_WATCHERS "
-    "World=simulation.world.world:World",
+    "LATE=simulation.world.world:LATE_REQUEST_PROBABILITY LATEST_S=simulation.world.world:MAX_REQUEST_LATENESS_S "
+    "END_SEEN_WITHIN_S=simulation.world.world:EXIT_DETECTION_DELAY_S FIRST_PORT=simulation.world.world:FIRST_PORT "
+    "Listener=simulation.world.world:TranscriptListener NobodyWaits=simulation.world.world:NullWatchers "
+    "NOBODY_WAITS=simulation.world.world:NULL_WATCHERS World=simulation.world.world:World",
     "simulation.world.clock": "WALL_MS=START_WALL_MS FASTEST=MAX_CLOCK_RATE SLOWEST=MIN_CLOCK_RATE",
     "simulation.world.components": "MakeDisk=DiskFactory Parts=Components REAL=REAL_COMPONENTS",
     "simulation.world.network": "Weather=NetworkConditions CALM=HEALTHY_NETWORK Hold=MessageHold "
     "Uplink=NetworkEndpoint",
-    "simulation.world.node": "CLOCKS_HEARD_FOR_S=PEER_CLOCK_TTL_S GATHER_S=BATCH_WINDOW_S "
-    "ROUNDING_S=WAKE_UP_MARGIN_S FULL=FULL_DISK Cut=SimulatedCrash ArmedCut=CrashPoint",
+    "simulation.world.node": "CLOCKS_HEARD_FOR_S=PEER_CLOCK_TTL_S GATHER_S=BATCH_WINDOW_S ROUNDING_S=WAKE_UP_MARGIN_S "
+    "FULL=FULL_DISK Cut=SimulatedCrash ArmedCut=CrashPoint",
     "simulation.world.queue_disk": "COMMITS_AT_RISK=MAX_UNSYNCED_COMMITS SMALL_PAGES=PAGE_SIZE_BYTES "
     "QueueFile=QueueStorage Image=QueueImage empty_queue=empty_queue_image",
-    "simulation.world.raft_disk": "FIRST_QUEUE_FILE=INITIAL_QUEUE_FILE Effect=EffectHook "
-    "Contents=DiskContents",
+    "simulation.world.raft_disk": "FIRST_QUEUE_FILE=INITIAL_QUEUE_FILE Effect=EffectHook Contents=DiskContents",
     "simulation.world.recording": "FILE_BYTES=MAX_EVENT_FILE_BYTES TellNotes=TraceEventCallback "
     "SilentWriter=NullEventWriter WatchedRecorder=ForwardingRecorder event_writer=make_event_writer",
     "simulation.world.snapshots": "LONGEST_S=MAX_TASK_DURATION_S STANDS_S=STALL_POLL_INTERVAL_S "
     "OwnTime=BackgroundTasks",
     "simulation.world.sqlite_disks": "MEMORY_FOLDER=TMPFS_DIRECTORY Image=DatabaseImage "
     "run_folder=create_run_directory remove=remove_run_directory",
-    "simulation.world.tunable_table": "Kind=RunKind Bound=Tunable RAFT=RAFT_TUNABLES "
-    "REPLICA=REPLICA_TUNABLES TIME=TIMER_TUNABLES JOBS=JOB_TUNABLES WORKERS=WORKER_MATCHING_TUNABLES "
-    "PARTITIONS=QUEUE_PARTITION_TUNABLES TAKES=PENDING_JOB_TUNABLES RESTS=DEFERRED_REPLICATION_TUNABLES "
-    "LOG_SIZE=LOG_SIZE_TUNABLES RUNS=ID_RANGE_TUNABLES BOUNDS=TUNABLES KEPT=EXCLUDED_CONSTANTS",
+    "simulation.world.tunable_table": "Kind=RunKind Bound=Tunable RAFT=RAFT_TUNABLES REPLICA=REPLICA_TUNABLES "
+    "TIME=TIMER_TUNABLES JOBS=JOB_TUNABLES WORKERS=WORKER_MATCHING_TUNABLES PARTITIONS=QUEUE_PARTITION_TUNABLES "
+    "TAKES=PENDING_JOB_TUNABLES RESTS=DEFERRED_REPLICATION_TUNABLES LOG_SIZE=LOG_SIZE_TUNABLES RUNS=ID_RANGE_TUNABLES "
+    "BOUNDS=TUNABLES KEPT=EXCLUDED_CONSTANTS",
     "simulation.world.tunables": "Values=TunableOverrides SMALL=SINGLE_ENTRY_RUN_PROBABILITY "
-    "IN_PIECES=PARTIAL_BATCH_RUN_PROBABILITY EACH=OVERRIDE_PROBABILITY draw=draw_overrides "
-    "in_force=apply_overrides",
+    "IN_PIECES=PARTIAL_BATCH_RUN_PROBABILITY EACH=OVERRIDE_PROBABILITY draw=draw_overrides in_force=apply_overrides",
     "storage.identity": "OLDEST_SQLITE=MIN_SQLITE_VERSION members_from_text=parse_members "
     "check_sqlite=check_sqlite_version read_newest_members=read_latest_members "
     "read_last_position=read_last_log_position the_row=fetch_required_row stamp_header=write_header "
     "check_soundness=check_integrity WHAT_TO_DO_WITH_DAMAGE=DAMAGED_FILE_REMEDY "
-    "translated_errors=translate_storage_errors PRIMARY_CODE=PRIMARY_ERROR_CODE_MASK "
-    "DISK_REFUSES=DISK_ERROR_CODES DAMAGED=CORRUPTION_ERROR_CODES",
+    "translated_errors=translate_storage_errors PRIMARY_CODE=PRIMARY_ERROR_CODE_MASK DISK_REFUSES=DISK_ERROR_CODES "
+    "DAMAGED=CORRUPTION_ERROR_CODES",
     "storage.node_files": "check_is_new=check_node_is_new backup_beside=backup_path "
     "remove_leftovers=remove_stale_files",
-    "storage.queue_store": "READING_S=READER_DRAIN_TIMEOUT_S MOST_READERS=MAX_READERS "
-    "IDLE_READERS=MAX_IDLE_READERS Readers=ReaderPool cluster_of=read_cluster_id",
+    "storage.queue_store": "READING_S=READER_DRAIN_TIMEOUT_S MOST_READERS=MAX_READERS IDLE_READERS=MAX_IDLE_READERS "
+    "Readers=ReaderPool cluster_of=read_cluster_id",
     "storage.raft_store": "READ_BYTES=READ_BATCH_BYTES CHECK_SIZE_LIMIT=MAX_INTEGRITY_CHECK_BYTES",
     "storage.recovery": "TABLES=RECOVERY_SCHEMA LeftBehind=AbandonedNode retire=mark_retired "
     "refuse_retired=check_not_retired what_to_do_when_retired=format_retirement_message "
     "left_behind=read_abandoned_nodes go_on_alone=force_new_cluster",
     "storage.restoring": "Copied=StagedRestore",
     "storage.snapshot_file": "LEFT_FREE_BYTES=MIN_FREE_DISK_BYTES READ_BYTES=HASH_CHUNK_BYTES "
-    "MadeSnapshot=CreatedSnapshot SnapshotNames=SnapshotPaths make=create look_for_room=check_free_space "
-    "check=verify put_in_place=rename_durably remove=remove_database sha256_of=hash_file",
+    "MadeSnapshot=CreatedSnapshot SnapshotNames=SnapshotPaths make=create look_for_room=check_free_space check=verify "
+    "put_in_place=rename_durably remove=remove_database sha256_of=hash_file",
     "storage.sqlite_files": "Pages=SpaceUsage pages_of=measure_space",
     "supervisor": "Picture=PollResult Possible=ActionCheck",
-    "supervisor.admin_client": "ADD_WAIT_S=ADD_SERVER_WAIT_S AGAIN_S=RETRY_INTERVAL_S "
-    "cluster_of=fetch_cluster_id make_leader=transfer_leadership members_of=fetch_members "
-    "settled_members=wait_for_stable_members",
-    "supervisor.child": "KEPT_LINES=MAX_STDERR_LINES MAX_LINE=MAX_LINE_BYTES "
-    "READERS_GRACE_S=OUTPUT_DRAIN_TIMEOUT_S",
+    "supervisor.admin_client": "ADD_WAIT_S=ADD_SERVER_WAIT_S AGAIN_S=RETRY_INTERVAL_S cluster_of=fetch_cluster_id "
+    "make_leader=transfer_leadership members_of=fetch_members settled_members=wait_for_stable_members",
+    "supervisor.child": "KEPT_LINES=MAX_STDERR_LINES MAX_LINE=MAX_LINE_BYTES READERS_GRACE_S=OUTPUT_DRAIN_TIMEOUT_S",
     "supervisor.leader_probe": "ASK_TIMEOUT_S=RPC_TIMEOUT_S ASK_INTERVAL_S=POLL_INTERVAL_S "
     "LEARN_INTERVAL_S=VOTER_REFRESH_INTERVAL_S Picture=PollResult",
     "supervisor.local_cluster": "LOOK_EVERY_S=POLL_INTERVAL_S PORT_IN_USE=EXIT_PORT_IN_USE "
@@ -1706,13 +1634,12 @@ NAMES = {
     "supervisor.stop_signals": "POLL_S=POLL_INTERVAL_S",
     "supervisor.supervisor": "Command=NodeCommandFactory COPIED_A_SECOND=BACKUP_COPY_BYTES_PER_S "
     "SERVES=NODE_READY_PATTERN jobs_command=build_jobs_command Possible=ActionCheck",
-    "tasks.current": "Channel=WorkerChannel NoChannel=NullChannel NO_CHANNEL=NULL_CHANNEL "
-    "running=job_context awaited_first=record_awaited_jobs lending=lend_slot "
-    "jobs_on_success=get_follow_up_jobs results_of=fetch_dependency_results",
+    "tasks.current": "Channel=WorkerChannel NoChannel=NullChannel NO_CHANNEL=NULL_CHANNEL running=job_context "
+    "awaited_first=record_awaited_jobs lending=lend_slot jobs_on_success=get_follow_up_jobs "
+    "results_of=fetch_dependency_results",
     "tasks.default_queue": "offer=set_fallback_factory offering=use_worker_queue",
     "tasks.hooks": "HookedRun=HookContext",
-    "tasks.invocation": "Done=AttemptOutcome call=run_task call_async=run_task_async "
-    "sendable=ensure_picklable",
+    "tasks.invocation": "Done=AttemptOutcome call=run_task call_async=run_task_async sendable=ensure_picklable",
     "tasks.job": "progress_of=parse_job_progress",
     "tasks.job_specs": "in_ms=duration_to_ms instant_ms=instant_to_ms time_ms=time_option_to_ms "
     "OPTIONS_OF_TASKS=TASK_DEFAULT_OPTIONS ABOUT_A_KEY=OPTIONS_REQUIRING_KEY over=merge_options "
@@ -1720,50 +1647,43 @@ NAMES = {
     "has_positions=has_positional_dependencies as_mapping=normalise_job_spec split=split_into_commands",
     "tasks.loader": "import_named=import_task_module check_neighbours=check_import_conflicts",
     "tasks.registry": "signature_of=get_signature NAMED=EXPLICIT_TASK_MODULES",
-    "tasks.source_location": "PROGRAM=MAIN_MODULE_NAMES Place=SourceLocation "
-    "place_of=find_registration_location",
+    "tasks.source_location": "PROGRAM=MAIN_MODULE_NAMES Place=SourceLocation place_of=find_registration_location",
     "tasks.tracing": "API=TRACE_API_MODULE traced=add_trace_context around=make_tracing_hook",
     "util.argparse_types": "at_least=int_at_least above_0=positive_float",
     "util.at_fork": "Forked=ForkAware begin_in_each_process=init_now_and_after_fork",
     "util.build_id": "build=compute_build_id",
-    "util.console": "INTERRUPTED=EXIT_INTERRUPTED in_line=escape_line in_lines=escape_multiline "
-    "width=display_width cut=truncate_to_width duration=format_duration_ms tell=print_line "
-    "open_standard_files=ensure_standard_streams program=cli_entry_point let_go=redirect_to_devnull "
-    "command_line=quote_command",
+    "util.console": "INTERRUPTED=EXIT_INTERRUPTED in_line=escape_line in_lines=escape_multiline width=display_width "
+    "cut=truncate_to_width duration=format_duration_ms tell=print_line open_standard_files=ensure_standard_streams "
+    "program=cli_entry_point let_go=redirect_to_devnull command_line=quote_command",
     "util.dask_cluster": "CONNECT_S=CONNECT_TIMEOUT_S NoDask=DaskUnavailable dask_client=connect_to_dask "
     "begins_first=try_mark_run_started forget_run=clear_run_marker",
     "util.diagnostics": "WARNING=SYSLOG_WARNING INFO=SYSLOG_INFO AGAIN_S=WARNING_REPEAT_INTERVAL_S "
     "be_quiet=disable_info_logging tell=log_info complain=log_warning complain_of=log_exception "
     "Complaint=RateLimitedWarning",
-    "util.fsync": "AGAIN_S=OPEN_RETRY_INTERVAL_S NOT_KNOWN=FULLFSYNC_UNSUPPORTED_ERRNOS "
-    "sync_folder=sync_directory make_folder=make_directory_durably",
+    "util.fsync": "AGAIN_S=OPEN_RETRY_INTERVAL_S NOT_KNOWN=FULLFSYNC_UNSUPPORTED_ERRNOS sync_folder=sync_directory "
+    "make_folder=make_directory_durably",
     "util.hangup": "hangup=hangup_signals go_on_unread=discard_output_on_broken_pipe",
     "util.host_port": "plain=normalise_address",
-    "util.json_encoder": "LONG=LONG_STRING_LENGTH FIRST=LONG_STRING_SAMPLE_SIZE "
-    "is_printable=is_printable_ascii",
+    "util.json_encoder": "LONG=LONG_STRING_LENGTH FIRST=LONG_STRING_SAMPLE_SIZE is_printable=is_printable_ascii",
     "util.paths": "PROGRAMS=SCRIPTS_DIR",
     "util.progress_bar": "WIDTH=BAR_WIDTH REDRAW_S=REDRAW_INTERVAL_S LINE_EVERY_S=LOG_LINE_INTERVAL_S "
     "SPEED_OVER_S=SPEED_ESTIMATE_PERIOD_S Advance=ProgressCallback",
-    "util.text_input": "Binary=BinaryStream lines=read_lines text=read_text parse=parse_json "
-    "values=iter_json_values",
+    "util.text_input": "Binary=BinaryStream lines=read_lines text=read_text parse=parse_json values=iter_json_values",
     "worker": "end_program_soon=schedule_forced_exit",
     "worker.attempts": "NEVER=_compat:NEVER FIRST_EXTEND_S=FIRST_RENEWAL_DELAY_S "
     "EXTEND_EVERY_S=MAX_RENEWAL_INTERVAL_S LENT_AT_LEAST=MIN_LENDABLE_SLOTS "
-    "STOPPING_EVERY_S=CANCELLED_RENEWAL_INTERVAL_S Ending=AbortReason Reins=ExecutionHandle "
-    "Holding=HeldAttempts",
+    "STOPPING_EVERY_S=CANCELLED_RENEWAL_INTERVAL_S Ending=AbortReason Reins=ExecutionHandle Holding=HeldAttempts",
     "worker.executors.async_process": "LoopChild=AsyncJobProcess",
     "worker.executors.base": "has_set_django_up=is_django_set_up Setup=ProcessSetup Outcomes=OutcomeListener "
     "NOT_BEGUN=ABORTED_BEFORE_START Here=InProcessHandle",
     "worker.executors.child_main": "PROGRESS_EVERY_S=PROGRESS_INTERVAL_S NOTHING=INITIAL_JOB_STATUS "
-    "SAFE_PATH=SAFE_PATH_VARIABLE FOR_ITSELF=SAFE_PATH_MARKER serve_slot=serve_sync_jobs "
-    "serve_loop=serve_async_jobs",
+    "SAFE_PATH=SAFE_PATH_VARIABLE FOR_ITSELF=SAFE_PATH_MARKER serve_slot=serve_sync_jobs serve_loop=serve_async_jobs",
     "worker.executors.event_loop": "AsyncRuns=EventLoopThread",
     "worker.executors.external": "DIED=PROCESS_DIED_MESSAGE",
     "worker.executors.process_slot": "SPAWN=SPAWN_CONTEXT LOOK_EVERY_S=LIVENESS_CHECK_INTERVAL_S "
     "CLOSE_S=EXIT_TIMEOUT_S CannotStart=ProcessStartError started=spawn_process closed=stop_process "
     "kill=kill_process_group how_it_ended=describe_exit died=build_process_died_error Slot=ProcessSlot",
-    "worker.executors.recycling": "LEAST_MEMORY=MIN_MEMORY_LIMIT_BYTES Wear=RecyclePolicy "
-    "NO_WEAR=NO_RECYCLING",
+    "worker.executors.recycling": "LEAST_MEMORY=MIN_MEMORY_LIMIT_BYTES Wear=RecyclePolicy NO_WEAR=NO_RECYCLING",
     "worker.executors.shared_state": "JobMemory=SharedJobState",
     "worker.executors.thread_pool": "SURPLUS_S=SURPLUS_IDLE_TIMEOUT_S Crew=RunnerThreads",
     "worker.fetcher": "QUIET_POLL_S=QUIET_POLL_INTERVAL_S SLOT_WAIT_S=SLOT_POLL_INTERVAL_S "
@@ -1775,8 +1695,8 @@ NAMES = {
     "worker.main_module": "serve_jobs=mark_as_job_process is_started_again=is_import_in_job_process "
     "known_here_alone=find_unimportable_tasks changed_file=find_modified_task_file "
     "end_if_run_again=exit_if_reimporting_main",
-    "worker.queue_protocol": "RETRY_FIRST_S=MIN_RETRY_DELAY_S RETRY_LONGEST_S=MAX_RETRY_DELAY_S "
-    "Queues=QueueSelection Queue=WorkerQueue Retry=RetryBackoff",
+    "worker.queue_protocol": "RETRY_FIRST_S=MIN_RETRY_DELAY_S RETRY_LONGEST_S=MAX_RETRY_DELAY_S Queues=QueueSelection "
+    "Queue=WorkerQueue Retry=RetryBackoff",
     "worker.reporter": "MOST_AT_ONCE=MAX_BATCH_SIZE MOST_BYTES=MAX_BATCH_BYTES released=build_release_report",
     "worker.signals": "SIGNALS=STOP_SIGNALS LEFT_BEHIND_S=FORCED_EXIT_DELAY_S handle=install_handler "
     "stopped_by_signals=stop_on_signals is_left_behind=has_leftover_threads_or_processes "

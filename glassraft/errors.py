@@ -96,9 +96,7 @@ class PartlySubmitted(GlassraftError):
 
     def __init__(self, submitted: Sequence[str], total: int, cause: GlassraftError) -> None:
         # The cause numbers the items within one command. Renumber them to match the caller's list.
-        reason = re.sub(
-            r"\bitem (\d+)(?=: )", lambda item: f"item {int(item[1]) + len(submitted)}", str(cause)
-        )
+        reason = re.sub(r"\bitem (\d+)(?=: )", lambda item: f"item {int(item[1]) + len(submitted)}", str(cause))
         super().__init__(f"{len(submitted)} of {total} jobs were submitted, then: {reason}")
         self.submitted = list(submitted)
         self._total, self._cause = total, cause

@@ -15,9 +15,7 @@ except ImportError as error:
     sys.exit(str(error))
 
 
-def _excepthook(
-    error_type: "type[BaseException]", error: BaseException, traceback: "TracebackType | None"
-) -> None:
+def _excepthook(error_type: "type[BaseException]", error: BaseException, traceback: "TracebackType | None") -> None:
     """Print the traceback of any uncaught exception except `KeyboardInterrupt`."""
     if not issubclass(error_type, KeyboardInterrupt):
         sys.__excepthook__(error_type, error, traceback)

@@ -88,10 +88,7 @@ def prepare_venv() -> None:
     if PYTHON.exists() and STAMP.exists() and STAMP.read_text(encoding="utf-8") == wanted:
         return
     say(f"making {VENV.name}, a virtual environment for what the tests need (once; it may take minutes)")
-    run(
-        [sys.executable, "-m", "venv", "--clear", str(VENV)],
-        f"cannot make {VENV}",
-    )
+    run([sys.executable, "-m", "venv", "--clear", str(VENV)], f"cannot make {VENV}")
     say("installing there " + ", ".join(required()))
     pip = [str(PYTHON), "-m", "pip", "--disable-pip-version-check", "--no-input", "install", "--quiet"]
     run(
@@ -154,13 +151,7 @@ def install(*packages: str) -> None:
 def run(command: Sequence[str], problem: str) -> None:
     """Run one preparing step quietly. CannotPrepare with its last line of error where it fails."""
     done = subprocess.run(
-        command,
-        cwd=ROOT,
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        text=True,
-        errors="replace",
-        check=False,
+        command, cwd=ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", check=False
     )
     if done.returncode != 0:
         lines = [line for line in (done.stdout + done.stderr).splitlines() if line.strip()]

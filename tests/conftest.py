@@ -26,9 +26,7 @@ MULTIPROCESSING = ("multiprocessing.resource_tracker", "multiprocessing.forkserv
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Here and not in tests/raft, because only this file is read before the arguments are."""
     parser.addoption("--update-transcripts", action="store_true", help="rewrite the transcripts")
-    parser.addoption(
-        "--new-seeds", action="store_true", help="let property tests look for examples of their own"
-    )
+    parser.addoption("--new-seeds", action="store_true", help="let property tests look for examples of their own")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -121,9 +119,7 @@ def make_cluster(ports: Ports, tmp_path: Path) -> Iterator[MakeCluster]:
     """
     made: list[Cluster] = []
 
-    def make(
-        count: int = 3, *, start: bool = True, backup: Path | None = None, **settings: object
-    ) -> Cluster:
+    def make(count: int = 3, *, start: bool = True, backup: Path | None = None, **settings: object) -> Cluster:
         folder = tmp_path / f"cluster{len(made)}"
         cluster = Cluster(write_config(folder, ports.take(count), **settings), backup)
         made.append(cluster)

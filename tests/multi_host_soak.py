@@ -290,9 +290,7 @@ class Years:
         return self.machines[1].run("/opt/glassraft/bin/glassraft", *words)
 
     def _install_release(self) -> None:
-        archive = subprocess.run(
-            ["git", "-C", str(ROOT), "archive", RELEASE], capture_output=True, check=True
-        ).stdout
+        archive = subprocess.run(["git", "-C", str(ROOT), "archive", RELEASE], capture_output=True, check=True).stdout
         for id in self.members:
             opt = self.machines[id].folder / "opt"
             subprocess.run(["tar", "-x", "-C", str(opt)], input=archive, check=True)
@@ -300,15 +298,7 @@ class Years:
         self._wait(*self.members)
 
     def _released(self, id: int) -> tuple[object, ...]:
-        return (
-            sys.executable,
-            "-B",
-            "/opt/glassraft/node.py",
-            "--id",
-            id,
-            "--config",
-            "/etc/glassraft/config.json",
-        )
+        return (sys.executable, "-B", "/opt/glassraft/node.py", "--id", id, "--config", "/etc/glassraft/config.json")
 
     def _install(self, id: int) -> None:
         """docs/operating.md, Install; the wheel is made once."""
@@ -405,9 +395,7 @@ class Years:
         rehearsal = load(self._here / "rehearsal.json")
         try:
             for id in self.members:
-                eventually(
-                    partial(self.machines[id].is_ready, rehearsal, REHEARSAL_PORT), timeout_s=SERVES_WITHIN_S
-                )
+                eventually(partial(self.machines[id].is_ready, rehearsal, REHEARSAL_PORT), timeout_s=SERVES_WITHIN_S)
             with JobQueue(rehearsal.path) as queue:
                 restored = sum(queue.stats()["states"].values())
             print(f"the backup had {restored:,} jobs, and the cluster {known:,} soon after it")

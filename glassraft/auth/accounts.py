@@ -30,9 +30,7 @@ class AccountsFile:
         self._path, self._require_peer = path, require_peer
         text = os.environ.get(SECRETS_ENV_VAR)
         self._is_from_environment = text is not None
-        self._fingerprint = _file_fingerprint(
-            path
-        )  # before reading, so that a concurrent change triggers a reload
+        self._fingerprint = _file_fingerprint(path)  # before reading, so that a concurrent change triggers a reload
         self._accounts = self._require_peer_account(
             _read_accounts(path) if text is None else parse_accounts(text, SECRETS_ENV_VAR)
         )
@@ -105,9 +103,7 @@ def _parse_account(source: object, account_name: str, row: Any) -> Account:
         raise ConfigError(f'{source}: {account_name} has "secret" and "may", and nothing else')
     secrets = row["secret"] if isinstance(row["secret"], list) else [row["secret"]]
     if not secrets or not all(isinstance(each, str) and len(each) >= MIN_SECRET_LENGTH for each in secrets):
-        raise ConfigError(
-            f"{source}: the secret of {account_name} has fewer than {MIN_SECRET_LENGTH} characters"
-        )
+        raise ConfigError(f"{source}: the secret of {account_name} has fewer than {MIN_SECRET_LENGTH} characters")
     rights = row["may"]
     if not isinstance(rights, list) or not rights or not set(map(str, rights)) <= set(RIGHTS):
         raise ConfigError(f"{source}: what {account_name} may do is a list of some of {', '.join(RIGHTS)}")

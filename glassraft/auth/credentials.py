@@ -55,17 +55,14 @@ def load_peer_credentials(config: Config) -> ClientCredentials:
         return _credentials_from_config(config, tuple)
     accounts = AccountsFile(config.secrets, require_peer=True)
     return _credentials_from_config(
-        config,
-        lambda: next(each.basic_tokens() for each in accounts().by_name.values() if "peer" in each.rights),
+        config, lambda: next(each.basic_tokens() for each in accounts().by_name.values() if "peer" in each.rights)
     )
 
 
 def load_user_credentials(config: Config) -> ClientCredentials:
     """Return credentials from GLASSRAFT_SECRET, or else those of the most privileged account in the secrets file."""
     tokens = tokens_from_environment()
-    has_accounts = SECRETS_ENV_VAR in os.environ or (
-        config.secrets is not None and os.access(config.secrets, os.R_OK)
-    )
+    has_accounts = SECRETS_ENV_VAR in os.environ or (config.secrets is not None and os.access(config.secrets, os.R_OK))
     if tokens or config.secrets is None or not has_accounts:
         return _credentials_from_config(config, lambda: tokens)
     accounts = AccountsFile(config.secrets)

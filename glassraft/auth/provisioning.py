@@ -36,16 +36,12 @@ DEFAULT_ACCOUNTS: Final[Mapping[str, Collection[Right]]] = {
 
 def create_secrets_file(path: Path) -> None:
     """Create a secrets file that only its owner can read. Raises `ConfigError` if the file exists."""
-    rows = {
-        name: {"secret": _generate_secret(), "may": list(rights)} for name, rights in DEFAULT_ACCOUNTS.items()
-    }
+    rows = {name: {"secret": _generate_secret(), "may": list(rights)} for name, rights in DEFAULT_ACCOUNTS.items()}
     try:
         with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file:
             file.write(_format_secrets_file(rows))
     except FileExistsError:
-        raise ConfigError(
-            f"{path} is there already: name somebody in it, to give him another secret"
-        ) from None
+        raise ConfigError(f"{path} is there already: name somebody in it, to give him another secret") from None
     except OSError as error:
         raise ConfigError(f"{path}: cannot be written: {error.strerror or error}") from error
 
@@ -208,6 +204,4 @@ def _run_openssl(*args: str) -> None:
     private = {"umask": 0o077} if os.name == "posix" else {}
     result = subprocess.run(args, capture_output=True, text=True, stdin=subprocess.DEVNULL, **private)  # type: ignore[call-overload]
     if result.returncode:
-        raise ConfigError(
-            f"openssl {args[1]} refused: {result.stderr.strip().splitlines()[-1:] or 'no reason'}"
-        )
+        raise ConfigError(f"openssl {args[1]} refused: {result.stderr.strip().splitlines()[-1:] or 'no reason'}")

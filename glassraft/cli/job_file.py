@@ -98,9 +98,7 @@ def _is_position(value: Any) -> bool:
 def _check_positions(after: Sequence[Any], own_position: int, skip: int) -> None:
     for each in filter(_is_position, after):
         if not 0 <= each < own_position:
-            raise BadArgument(
-                f"after: {each} is no position of a job before this one, which has {own_position}"
-            )
+            raise BadArgument(f"after: {each} is no position of a job before this one, which has {own_position}")
         if each < skip <= own_position:
             raise BadArgument(f"after: the job at position {each} is skipped; name it by its id")
 
@@ -132,19 +130,13 @@ def _convert_exported_job(exported: Mapping[str, Any]) -> Mapping[str, Any]:
     if "args" not in exported:
         raise BadArgument("`export` printed this job without its arguments; export --full has them")
     is_waiting = exported.get("state") == WAITING
-    obsolete = [
-        "batch",
-        "at_ms" if is_waiting else "delay_ms",
-        *(() if is_waiting else ("after", "on_dependency")),
-    ]
+    obsolete = ["batch", "at_ms" if is_waiting else "delay_ms", *(() if is_waiting else ("after", "on_dependency"))]
     obsolete += [name for name in ("at_ms", "deadline_ms") if exported.get(name, 0) < time.time() * 1_000]
     job = {name: value for name, value in exported.items() if name in JOB_OPTIONS and name not in obsolete}
     backoff = {part: exported[f"backoff_{part}"] for part in _BACKOFF_FIELDS if f"backoff_{part}" in exported}
     if "delays" in backoff:
         backoff = {"delays_ms": json.loads(backoff["delays"])}
     if "on_dead" in job:
-        call_arguments = {
-            part: json.loads(text) for part, text in job["on_dead"].items() if part in ("args", "kwargs")
-        }
+        call_arguments = {part: json.loads(text) for part, text in job["on_dead"].items() if part in ("args", "kwargs")}
         job["on_dead"] = job["on_dead"] | call_arguments
     return job | ({"backoff": backoff} if backoff else {})

@@ -75,9 +75,7 @@ class OneLineErrorParser(argparse.ArgumentParser):
                 values_to_skip -= 1
             elif not text.startswith("-") or text == "--":
                 return
-            elif matching := [
-                each for option, each in self._option_string_actions.items() if option.startswith(name)
-            ]:
+            elif matching := [each for option, each in self._option_string_actions.items() if option.startswith(name)]:
                 values_to_skip = 1 if matching[0].nargs is None and not has_value else 0
             else:
                 candidates = [each for each in arguments if each in commands] or commands
@@ -122,9 +120,7 @@ class CommandRegistry:
     def add_group(self, name: str, handler: CommandHandler, summary: str) -> "CommandRegistry":
         """Add a command with subcommands. `handler` runs if no subcommand is given."""
         parser = self.add(name, handler, summary)
-        return CommandRegistry(
-            parser.add_subparsers(metavar="COMMAND", title="commands"), self._global_options
-        )
+        return CommandRegistry(parser.add_subparsers(metavar="COMMAND", title="commands"), self._global_options)
 
 
 def build_global_parser(**defaults: Any) -> argparse.ArgumentParser:
@@ -137,9 +133,7 @@ def build_global_parser(**defaults: Any) -> argparse.ArgumentParser:
         help=f"the cluster's config.json, or any of its nodes' addresses ({CLUSTER_ENV_VAR})",
     )
     parser.add_argument("--json", action="store_true", help="answer in JSON, for programs")
-    parser.add_argument(
-        "--patience", type=parse_duration, metavar="S", help="how long to look for a leader (15 s)"
-    )
+    parser.add_argument("--patience", type=parse_duration, metavar="S", help="how long to look for a leader (15 s)")
     return parser
 
 
@@ -196,9 +190,7 @@ def add_ids_argument(parser: argparse.ArgumentParser) -> None:
 
 def add_within_option(parser: argparse.ArgumentParser) -> None:
     """Add --within, the timeout of commands that wait."""
-    parser.add_argument(
-        "--within", type=parse_duration, metavar="S", help="wait no longer than this (for ever)"
-    )
+    parser.add_argument("--within", type=parse_duration, metavar="S", help="wait no longer than this (for ever)")
 
 
 def add_stale_option(parser: argparse.ArgumentParser) -> None:

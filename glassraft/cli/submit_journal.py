@@ -186,15 +186,11 @@ class SubmitJournal:
         try:
             jobs = queue.submit_command(command.text, command.session, command.number)
         except Fault as fault:
-            if (
-                fault.name not in AMBIGUOUS_ON_RETRY_FAULTS
-            ):  # a definitive rejection: none of the jobs was submitted
+            if fault.name not in AMBIGUOUS_ON_RETRY_FAULTS:  # a definitive rejection: none of the jobs was submitted
                 self._delete_row(command)
             raise
         self.duplicate_key_count += sum(job.how != "new" for job in jobs)
-        self._db.execute(
-            "UPDATE commands SET text = NULL, ids = ? WHERE n = ?", (json.dumps(jobs), command.row_id)
-        )
+        self._db.execute("UPDATE commands SET text = NULL, ids = ? WHERE n = ?", (json.dumps(jobs), command.row_id))
         return jobs
 
     def _delete_row(self, command: InFlightCommand) -> None:

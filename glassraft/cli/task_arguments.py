@@ -104,7 +104,6 @@ def _annotation_json_types(annotation: Any) -> JsonTypes:
     if isinstance(annotation, type) and issubclass(annotation, enum.Enum):
         return frozenset(type(member.value) for member in annotation)
     kind = next(
-        (each for each in _SCALAR_TYPES if isinstance(annotation, type) and issubclass(annotation, each)),
-        _NON_SCALAR,
+        (each for each in _SCALAR_TYPES if isinstance(annotation, type) and issubclass(annotation, each)), _NON_SCALAR
     )
     return frozenset((kind,))

@@ -15,9 +15,7 @@ from glassraft.util import text_input
 
 def add_task_call_arguments(parser: argparse.ArgumentParser, nargs: str | None = None) -> None:
     """Add the task name, the task's arguments and the related options to a command's parser."""
-    parser.add_argument(
-        "task", type=normalise_name, metavar="TASK", nargs=nargs, help="its name; `tasks` lists them"
-    )
+    parser.add_argument("task", type=normalise_name, metavar="TASK", nargs=nargs, help="its name; `tasks` lists them")
     parser.add_argument(
         "args",
         nargs="*",
@@ -28,9 +26,7 @@ def add_task_call_arguments(parser: argparse.ArgumentParser, nargs: str | None =
     parser.add_argument(
         "--kwargs", type=decode_cli_argument, metavar="JSON", help="arguments by name, as a JSON object"
     )
-    parser.add_argument(
-        "--unchecked", action="store_true", help="submit even what this program does not know"
-    )
+    parser.add_argument("--unchecked", action="store_true", help="submit even what this program does not know")
     add_tasks_option(parser)
 
 

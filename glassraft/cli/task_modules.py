@@ -48,9 +48,7 @@ def _import_task_module(module: str) -> None:
             raise BadArgument(
                 f"--tasks {module}: {error}; as a part of its folder it is {_format_dotted_import_hint(module)}"
             ) from None
-        hint = (
-            f"it is looked for in {Path.cwd()}" if is_module_missing else f"which {Path(module).stem} imports"
-        )
+        hint = f"it is looked for in {Path.cwd()}" if is_module_missing else f"which {Path(module).stem} imports"
         raise BadArgument(f"--tasks {module}: {error}, {hint}") from None
     except SyntaxError as error:
         if error.filename is None:  # Python gives no location for null bytes, as in a UTF-16 file
@@ -71,7 +69,4 @@ def _has_tasks(module: ModuleType) -> bool:
     """Return True if a registered task belongs to `module` or to a module that it imports."""
     imported_names = {each.__name__ for each in vars(module).values() if isinstance(each, ModuleType)}
     prefixes = tuple(f"{name}." for name in (module.__name__, *imported_names))
-    return any(
-        each in vars(module).values() or f"{each.place.module}.".startswith(prefixes)
-        for each in TASKS.values()
-    )
+    return any(each in vars(module).values() or f"{each.place.module}.".startswith(prefixes) for each in TASKS.values())

@@ -10,15 +10,7 @@ if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
     from glassraft.errors import JobFailed, NoCluster, NoQuorum, NotFinished, OutcomeUnknown, PartlySubmitted
 
-__all__ = [
-    "JobFailed",
-    "JobQueue",
-    "NoCluster",
-    "NoQuorum",
-    "NotFinished",
-    "OutcomeUnknown",
-    "PartlySubmitted",
-]
+__all__ = ["JobFailed", "JobQueue", "NoCluster", "NoQuorum", "NotFinished", "OutcomeUnknown", "PartlySubmitted"]
 
 
 def __getattr__(name: str) -> Any:

@@ -7,11 +7,7 @@ from pathlib import Path
 from typing import Final, TypeAlias
 from urllib.parse import unquote
 
-from glassraft.auth.credentials import (
-    credentials_from_environment,
-    load_cluster_endpoints,
-    tokens_from_environment,
-)
+from glassraft.auth.credentials import credentials_from_environment, load_cluster_endpoints, tokens_from_environment
 from glassraft.config import DEFAULT_PATH, load
 from glassraft.errors import BadArgument
 from glassraft.rpc.client_credentials import ClusterEndpoints, encode_basic_token
@@ -69,9 +65,7 @@ def resolve_cluster(nodes: Nodes | None) -> ClusterEndpoints:
     addresses = nodes.split(",") if isinstance(nodes, str) else nodes
     matches = [match for each in addresses if isinstance(each, str) for match in _match_addresses(each)]
     url_tokens = [
-        encode_basic_token(unquote(match["name"]), unquote(match["secret"]))
-        for match in matches
-        if match["name"]
+        encode_basic_token(unquote(match["name"]), unquote(match["secret"])) for match in matches if match["name"]
     ]
     tokens = url_tokens[:1] or tokens_from_environment()
     uses_tls = any(match["scheme"] == "https" for match in matches)

@@ -59,9 +59,7 @@ class AsyncBatch(str):
             await self.close()
 
     @overload
-    async def submit(
-        self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs
-    ) -> "AsyncJob[R]": ...
+    async def submit(self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs) -> "AsyncJob[R]": ...
     @overload
     async def submit(
         self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
@@ -168,10 +166,7 @@ class AsyncBulkMixin(ABC):
     async def retry_where(self, *, attempts: int = 0, dependents: bool = True, **wanted: Any) -> AsyncBulk:
         """Async version of `JobQueue.retry_where`."""
         return AsyncBulk.of(
-            self,
-            await self.call(
-                lambda: self.sync.retry_where(attempts=attempts, dependents=dependents, **wanted)
-            ),
+            self, await self.call(lambda: self.sync.retry_where(attempts=attempts, dependents=dependents, **wanted))
         )
 
     async def purge_where(self, **wanted: Any) -> AsyncBulk:
@@ -214,12 +209,7 @@ class AsyncBulkMixin(ABC):
         )
 
     async def map(
-        self,
-        task: "Submittable[Any, R]",
-        items: Iterable[Any],
-        *,
-        then: JobSpec | None = None,
-        name: str = "",
+        self, task: "Submittable[Any, R]", items: Iterable[Any], *, then: JobSpec | None = None, name: str = ""
     ) -> AsyncGroup:
         """Async version of `glassraft.map` that submits to this queue and returns an `AsyncGroup`."""
         submitted = await self.call(lambda: workflows.map(task, items, then=then, name=name, queue=self.sync))

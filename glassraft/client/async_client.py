@@ -16,12 +16,7 @@ from glassraft.client.async_bulk import AsyncBulkMixin
 from glassraft.client.async_managers import AsyncSchedules, AsyncWorkers
 from glassraft.client.client import JobQueue
 from glassraft.client.transport import Transport
-from glassraft.client.waiting import (
-    no_quorum_as_timeout,
-    recheck_after_timeout,
-    timeout_to_seconds,
-    unwrap_result,
-)
+from glassraft.client.waiting import no_quorum_as_timeout, recheck_after_timeout, timeout_to_seconds, unwrap_result
 from glassraft.embedded.clock import Clock
 from glassraft.errors import NotFinished
 from glassraft.explanation import Answer
@@ -134,9 +129,7 @@ class AsyncJobQueue(AsyncBulkMixin):
         """Async version of `JobQueue.workers`."""
 
     @classmethod
-    def embedded(
-        cls, path: str | os.PathLike[str] | None = None, *, clock: Clock | None = None
-    ) -> "AsyncJobQueue":
+    def embedded(cls, path: str | os.PathLike[str] | None = None, *, clock: Clock | None = None) -> "AsyncJobQueue":
         """Open an embedded queue, like `JobQueue.embedded`. Not a coroutine."""
         return cls._wrap_owned_queue(JobQueue.embedded(path, clock=clock))
 
@@ -168,9 +161,7 @@ class AsyncJobQueue(AsyncBulkMixin):
     # Submitting jobs
 
     @overload
-    async def submit(
-        self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs
-    ) -> AsyncJob[R]: ...
+    async def submit(self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs) -> AsyncJob[R]: ...
     @overload
     async def submit(
         self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
@@ -179,9 +170,7 @@ class AsyncJobQueue(AsyncBulkMixin):
         """Async version of `JobQueue.submit`."""
         return self.job(await self.call(lambda: self.sync.submit(task, *args, **kwargs)))
 
-    async def submit_many(
-        self, jobs: Iterable[JobSpec], *, by: tuple[str, int] | None = None
-    ) -> list[AsyncJob[Any]]:
+    async def submit_many(self, jobs: Iterable[JobSpec], *, by: tuple[str, int] | None = None) -> list[AsyncJob[Any]]:
         """Async version of `JobQueue.submit_many`."""
         return [self.job(job) for job in await self.call(lambda: self.sync.submit_many(jobs, by=by))]
 
@@ -244,9 +233,7 @@ class AsyncJobQueue(AsyncBulkMixin):
         steps = self.sync.finishing(waiting, timeout_s, self._poll_duration_s)
         self._waiter_count += 1
         try:
-            while (
-                outcomes := await self._run_in_pool(self._wait_pool, lambda: next(steps, None))
-            ) is not None:
+            while (outcomes := await self._run_in_pool(self._wait_pool, lambda: next(steps, None))) is not None:
                 yield outcomes
         finally:
             self._waiter_count -= 1

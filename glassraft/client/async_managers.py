@@ -25,9 +25,7 @@ class AsyncSchedules:
     def __init__(self, sync: Schedules, call: ThreadPoolRunner) -> None:
         self._sync, self._call = sync, call
 
-    async def set(
-        self, name: str, task: "str | Submittable[..., Any]", *args: Any, **options: Any
-    ) -> dict[str, Any]:
+    async def set(self, name: str, task: "str | Submittable[..., Any]", *args: Any, **options: Any) -> dict[str, Any]:
         """Async version of `Schedules.set`."""
         return await self._call(lambda: self._sync.set(name, task, *args, **options))
 

@@ -78,9 +78,7 @@ class Batch(str):
     @overload
     def submit(self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs) -> Job[R]: ...
     @overload
-    def submit(
-        self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
-    ) -> Job[Any]: ...
+    def submit(self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any) -> Job[Any]: ...
     def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> Job[Any]:
         """Submit one job to the batch and return the job.
 

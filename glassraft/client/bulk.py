@@ -107,8 +107,7 @@ class BulkMixin:
 
     def _start_bulk_operation(self, method: str, filters: Mapping[str, Any], *params: Any) -> Bulk:
         return Bulk.of(
-            cast("JobQueue", self),
-            self._call_in_session(method, canonical(filter_to_wire(filters)), *params)["bulk"],
+            cast("JobQueue", self), self._call_in_session(method, canonical(filter_to_wire(filters)), *params)["bulk"]
         )
 
     def bulk(self, id: str) -> Bulk:

@@ -63,15 +63,7 @@ if TYPE_CHECKING:
     from glassraft.jobqueue.backup_file import Backup
     from glassraft.tasks.registry import Submittable
 
-__all__ = [
-    "JobFailed",
-    "JobQueue",
-    "NoCluster",
-    "NoQuorum",
-    "NotFinished",
-    "OutcomeUnknown",
-    "PartlySubmitted",
-]
+__all__ = ["JobFailed", "JobQueue", "NoCluster", "NoQuorum", "NotFinished", "OutcomeUnknown", "PartlySubmitted"]
 
 DEFAULT_TIMEOUT_S: Final = 15.0
 MAX_TAKE_COALESCERS: Final = 64
@@ -162,9 +154,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         return cls(path, **options)
 
     @classmethod
-    def embedded(
-        cls, path: str | os.PathLike[str] | None = None, *, clock: Clock | None = None
-    ) -> "JobQueue":
+    def embedded(cls, path: str | os.PathLike[str] | None = None, *, clock: Clock | None = None) -> "JobQueue":
         """Open a queue in the current process, backed by one SQLite file instead of a cluster.
 
         It uses the same state machine as a cluster. Only one process can have the file open, so workers must run
@@ -178,9 +168,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         Raises:
             StorageError: The file is already open, is corrupt, belongs to a cluster node or cannot be created.
         """
-        from glassraft.embedded.transport import (
-            EmbeddedTransport,  # Imported lazily because it loads server code.
-        )
+        from glassraft.embedded.transport import EmbeddedTransport  # Imported lazily because it loads server code.
 
         return cls(EmbeddedTransport(path, clock))
 
@@ -206,9 +194,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
     def cluster(self) -> ClusterEndpoints | None:
         """The cluster's addresses and credentials, for use by another process. None for an in-process queue."""
         return (
-            ClusterEndpoints(self.nodes, self._transport.access)
-            if isinstance(self._transport, LeaderClient)
-            else None
+            ClusterEndpoints(self.nodes, self._transport.access) if isinstance(self._transport, LeaderClient) else None
         )
 
     def __enter__(self) -> "JobQueue":
@@ -226,9 +212,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
     @overload
     def submit(self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs) -> Job[R]: ...
     @overload
-    def submit(
-        self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
-    ) -> Job[Any]: ...
+    def submit(self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any) -> Job[Any]: ...
     def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> Job[Any]:
         """Submit one job.
 
@@ -304,9 +288,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         return Job.of(self, response["job"], response.get("how", "new"))
 
     def _submit_encoded(self, jobs: Sequence[str], *by: str | int) -> Sequence[Job[Any]]:
-        return parse_submitted_jobs(
-            self._call_in_session("SubmitMany", "[" + ",".join(jobs) + "]", *by), self
-        )
+        return parse_submitted_jobs(self._call_in_session("SubmitMany", "[" + ",".join(jobs) + "]", *by), self)
 
     def submit_many(self, jobs: Iterable[JobSpec], *, by: tuple[str, int] | None = None) -> list[Job[Any]]:
         """Submit several jobs with as few commands as possible.
@@ -389,9 +371,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
                 raise
             message = "the cluster's nodes cannot say yet why a job waits: update their program"
             raise Fault.named(fault.name, message) from None
-        conditions = [
-            Condition(each["words"], each.get("holds"), each["values"]) for each in result["conditions"]
-        ]
+        conditions = [Condition(each["words"], each.get("holds"), each["values"]) for each in result["conditions"]]
         return Answer(result["question"], tuple(conditions), result["conclusion"])
 
     def list(self, *, stale: bool = False, **wanted: Any) -> dict[str, Any]:
@@ -550,9 +530,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
             Fault: `not_found` if the queue does not exist.
         """
         result: dict[str, Any] = json.loads(self._read("GetQueue", queue, start, stale)["queue"])
-        exceptions = {
-            partition: queue_settings_from_wire(limits) for partition, limits in result["exceptions"].items()
-        }
+        exceptions = {partition: queue_settings_from_wire(limits) for partition, limits in result["exceptions"].items()}
         return result | {"settings": queue_settings_from_wire(result["settings"]), "exceptions": exceptions}
 
     def drop_queue(self, queue: str) -> None:
@@ -600,9 +578,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         result: dict[str, Any] = json.loads(self._read("GetCluster", stale)["cluster"])
         return result | {"settings": cluster_settings_from_wire(result["settings"])}
 
-    def backup(
-        self, path: str | os.PathLike[str], tell: "ProgressCallback" = lambda come, size: None
-    ) -> "Backup":
+    def backup(self, path: str | os.PathLike[str], tell: "ProgressCallback" = lambda come, size: None) -> "Backup":
         """Write a backup of all committed state to a local file while the cluster keeps running.
 
         The file is written atomically. This method is not available for embedded and inline queues.
@@ -646,9 +622,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         responses: dict[int, dict[str, Any]] = {}
         while pending:
             positions = list(islice(pending, DEFAULT_LIMITS.max_items))
-            response = self._call_in_session(
-                method, canonical([pending[position] for position in positions]), *params
-            )
+            response = self._call_in_session(method, canonical([pending[position] for position in positions]), *params)
             for position, item in zip(positions, json.loads(response["jobs"]), strict=True):
                 if item.get("why") != "busy":  # Busy jobs are sent again in the next command.
                     responses[position] = item

@@ -119,9 +119,7 @@ class RequestCoalescer(Generic[Item, Response]):
             self._waiting.remove(request)
             return True
 
-    def _collect_requests(
-        self, sender: _PendingRequest[Item, Response]
-    ) -> Sequence[_PendingRequest[Item, Response]]:
+    def _collect_requests(self, sender: _PendingRequest[Item, Response]) -> Sequence[_PendingRequest[Item, Response]]:
         """Linger for the expected requests, then dequeue those that fit into one call with the sender's."""
         if self._expected_count > 1 and (linger_s := self._linger_until - time.monotonic()) > 0:
             with self._lock:

@@ -63,6 +63,4 @@ class Session:
     def _can_reserve_number(self) -> bool:
         if not self._outstanding:
             return True
-        return (
-            self.is_established and self._last_number + 1 - min(self._outstanding) < MAX_PENDING_PER_SESSION
-        )
+        return self.is_established and self._last_number + 1 - min(self._outstanding) < MAX_PENDING_PER_SESSION

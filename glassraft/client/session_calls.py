@@ -69,9 +69,7 @@ class SessionClient:
                     # soon exceed the limit. If nothing was logged, the next command gets `session_expired`.
                     session.is_established = True
                     raise
-                if (
-                    response.get("jobs") != _EMPTY_JOB_LIST
-                ):  # A Take request that claimed no jobs is not logged.
+                if response.get("jobs") != _EMPTY_JOB_LIST:  # A Take request that claimed no jobs is not logged.
                     session.is_established = True
                 return response
 

@@ -15,12 +15,7 @@ class Transport(Protocol):
     """Default number of seconds that a call may take to get a response."""
 
     def call(
-        self,
-        method: str,
-        *params: Any,
-        timeout_s: float | None = None,
-        wait_s: float = 0.0,
-        changes: bool = True,
+        self, method: str, *params: Any, timeout_s: float | None = None, wait_s: float = 0.0, changes: bool = True
     ) -> Any:
         """Call an RPC method and return its response. Raise `Fault` if the request is rejected.
 

@@ -85,10 +85,7 @@ class WaitMixin:
             raise NotFinished(f"{len(waiting)} jobs have not finished within {timeout:g} s; they go on")
 
     def finishing(
-        self,
-        waiting: dict[str, None],
-        timeout_s: float | None,
-        poll_s: float | Callable[[], float] = MAX_LONG_POLL_S,
+        self, waiting: dict[str, None], timeout_s: float | None, poll_s: float | Callable[[], float] = MAX_LONG_POLL_S
     ) -> Iterator[Sequence[dict[str, Any]]]:
         """Poll for finished jobs. This is the low-level generator behind `wait` and `as_finished`.
 
@@ -138,16 +135,11 @@ class WaitMixin:
         Otherwise the slot that the task lends out could go to more tasks that only wait.
         """
         for start in range(0, len(jobs), DEFAULT_LIMITS.max_items):
-            updates = [
-                {"job": job, "priority": MAX_PRIORITY}
-                for job in jobs[start : start + DEFAULT_LIMITS.max_items]
-            ]
+            updates = [{"job": job, "priority": MAX_PRIORITY} for job in jobs[start : start + DEFAULT_LIMITS.max_items]]
             with suppress(GlassraftError):  # The Wait request reports any real problem.
                 self._call_in_session("Update", canonical(updates))
 
-    def _poll_outcomes(
-        self, jobs: Sequence[str], wait_s: float, remaining_s: float
-    ) -> Sequence[dict[str, Any]]:
+    def _poll_outcomes(self, jobs: Sequence[str], wait_s: float, remaining_s: float) -> Sequence[dict[str, Any]]:
         """Send one Wait request, and return the outcomes of as many finished jobs as fit into the response.
 
         The call's timeout lets a new leader repeat the full `wait_s`, even if that exceeds `remaining_s`.
@@ -155,12 +147,7 @@ class WaitMixin:
         timeout_s = max(min(self._transport.timeout_s, remaining_s - wait_s), wait_s, MIN_POLL_TIMEOUT_S)
         with lend_slot() if wait_s else nullcontext():
             response = self._transport.call(
-                "Wait",
-                canonical(jobs),
-                duration_to_ms(wait_s),
-                timeout_s=timeout_s,
-                wait_s=wait_s,
-                changes=False,
+                "Wait", canonical(jobs), duration_to_ms(wait_s), timeout_s=timeout_s, wait_s=wait_s, changes=False
             )
         outcomes: Sequence[dict[str, Any]] = json.loads(response["jobs"])
         return outcomes

@@ -17,13 +17,7 @@ from glassraft.errors import GlassraftError
 from glassraft.jobqueue.canonical import canonical
 from glassraft.rpc.codec import escape_invalid_xml_chars
 from glassraft.rpc.faults import Fault
-from glassraft.tasks.job_specs import (
-    JobSpec,
-    duration_to_ms,
-    encode_job,
-    normalise_job_spec,
-    split_into_commands,
-)
+from glassraft.tasks.job_specs import JobSpec, duration_to_ms, encode_job, normalise_job_spec, split_into_commands
 
 PERMANENT_COMPLETION_FAULTS: Final = ("bad_argument", "too_large", "batch_closed")
 """Names of the faults that reject a completion permanently, because another attempt would be rejected too."""
@@ -83,16 +77,12 @@ class WorkerApiMixin:
             return self._send_take(*params, count, wait_ms, *_encode_worker_details(about))
         return self._get_take_coalescer(*params).send(time.monotonic() + wait_ms / 1000, 0)
 
-    def _send_take(
-        self, worker: str, queues: str, lease_ms: int, count: int, wait_ms: int, *about: str
-    ) -> ClaimedJobs:
+    def _send_take(self, worker: str, queues: str, lease_ms: int, count: int, wait_ms: int, *about: str) -> ClaimedJobs:
         params = worker, queues, count, lease_ms, wait_ms, *about
         response = self._call_in_session("Take", *params, wait_s=wait_ms / 1000)
         return ClaimedJobs(json.loads(response["jobs"]), is_quiet=response.get("quiet", False))
 
-    def _make_take_coalescer(
-        self, worker: str, queues: str, lease_ms: int
-    ) -> RequestCoalescer[float, ClaimedJobs]:
+    def _make_take_coalescer(self, worker: str, queues: str, lease_ms: int) -> RequestCoalescer[float, ClaimedJobs]:
         """Create a coalescer whose items are wait deadlines. Callers left without a job then long-poll individually."""
         take = partial(self._send_take, worker, queues, lease_ms)
 
@@ -130,9 +120,7 @@ class WorkerApiMixin:
             One dictionary per item, in order. If `ok` is True, it has `lease_until_ms`, and `cancel_requested` if
             the job should stop. Otherwise `why` is the fault name.
         """
-        return self._call_in_chunks(
-            "Extend", items, worker, duration_to_ms(lease), about=_encode_worker_details(about)
-        )
+        return self._call_in_chunks("Extend", items, worker, duration_to_ms(lease), about=_encode_worker_details(about))
 
     def complete(self, job: str, token: int, result: Any = None, submit: Iterable[JobSpec] = ()) -> str:
         """Report that an attempt succeeded, and return the job's new state.
@@ -163,13 +151,9 @@ class WorkerApiMixin:
         return str(self._transport.call("Complete", *request)["state"])
 
     def _complete_combined(self, items: Sequence[_CompleteRequest]) -> Sequence[str | GlassraftError]:
-        encoded = ",".join(
-            f"[{canonical(request.job)},{request.token},{request.result}]" for request in items
-        )
+        encoded = ",".join(f"[{canonical(request.job)},{request.token},{request.result}]" for request in items)
         responses = json.loads(self._transport.call("CompleteMany", f"[{encoded}]")["jobs"])
-        return [
-            str(response["state"]) if response["ok"] else fault_from_item(response) for response in responses
-        ]
+        return [str(response["state"]) if response["ok"] else fault_from_item(response) for response in responses]
 
     def complete_many(self, items: Iterable[Sequence[Any]]) -> Any:
         """Report that several attempts succeeded, as `complete` does.
@@ -240,23 +224,11 @@ class WorkerApiMixin:
         Raises:
             Fault: `stale_token`, `wrong_state` or `not_found` if the attempt is no longer current.
         """
-        params = (
-            str(job),
-            token,
-            escape_invalid_xml_chars(error),
-            escape_invalid_xml_chars(traceback),
-            retry,
-        )
+        params = (str(job), token, escape_invalid_xml_chars(error), escape_invalid_xml_chars(traceback), retry)
         return str(self._transport.call("Fail", *params)["state"])
 
     def release(
-        self,
-        job: str,
-        token: int,
-        delay: float = 0.0,
-        reason: str = "",
-        *,
-        task_is_unknown: bool = False,
+        self, job: str, token: int, delay: float = 0.0, reason: str = "", *, task_is_unknown: bool = False
     ) -> str:
         """Return a claimed job to its queue without counting the attempt as a failure.
 

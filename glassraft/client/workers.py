@@ -35,9 +35,7 @@ class Workers:
         Each dictionary includes the worker's name, its queues and the details that it reported. The list is kept
         only in the leader's memory, so it may be incomplete for a few seconds after a leader change.
         """
-        workers: Sequence[dict[str, Any]] = json.loads(
-            self._transport.call("ListWorkers", changes=False)["workers"]
-        )
+        workers: Sequence[dict[str, Any]] = json.loads(self._transport.call("ListWorkers", changes=False)["workers"])
         return workers
 
     def quiet(self, worker: str) -> None:

@@ -7,14 +7,4 @@ explains each setting.
 from glassraft.config.model import Config, Folders, Limits, NodeAddress, Timings, WorkerSettings
 from glassraft.config.reader import DEFAULT_PATH, load, parse
 
-__all__ = [
-    "DEFAULT_PATH",
-    "Config",
-    "Folders",
-    "Limits",
-    "NodeAddress",
-    "Timings",
-    "WorkerSettings",
-    "load",
-    "parse",
-]
+__all__ = ["DEFAULT_PATH", "Config", "Folders", "Limits", "NodeAddress", "Timings", "WorkerSettings", "load", "parse"]

@@ -245,10 +245,7 @@ class Config:
         Files are recognised by name. Unlisted nodes are included, because a data directory belongs to one cluster.
         """
         found: list[Path] = []
-        for directory, pattern in (
-            (self.folders.data, _DATA_FILE_PATTERN),
-            (self.folders.logs, _LOG_FILE_PATTERN),
-        ):
+        for directory, pattern in ((self.folders.data, _DATA_FILE_PATTERN), (self.folders.logs, _LOG_FILE_PATTERN)):
             if directory.is_dir():
                 found += sorted(path for path in directory.iterdir() if pattern.fullmatch(path.name))
         return found
@@ -301,10 +298,7 @@ class Config:
         value = {
             "cluster": self.cluster,
             "nodes": [{"id": node.id, "host": node.host, "port": node.port} for node in self.nodes],
-            "timings": {
-                "heartbeat_ms": timings.heartbeat_ms,
-                "election_timeout_ms": list(timings.election_timeout_ms),
-            },
+            "timings": {"heartbeat_ms": timings.heartbeat_ms, "election_timeout_ms": list(timings.election_timeout_ms)},
             "raft": {name: getattr(self.raft, name) for name in RaftOptions.__slots__},
             "limits": {name: getattr(limits, name) for name in Limits.__slots__},
             "disk": {name: getattr(self.disk, name) for name in DiskSettings.__slots__},

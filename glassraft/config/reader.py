@@ -187,9 +187,7 @@ class Section:
                 )
             if not keep_unknown:
                 known = ", ".join(sorted(self._known_keys))
-                self.raise_error(
-                    f"unknown key {_format_value(key)}{self._location_suffix()}; known here are {known}"
-                )
+                self.raise_error(f"unknown key {_format_value(key)}{self._location_suffix()}; known here are {known}")
 
     def raise_error(self, problem: str) -> NoReturn:
         """Raise a `ConfigError` whose message is the file name followed by `problem`."""
@@ -206,9 +204,7 @@ class Section:
 def _parse_nodes(top: Section) -> tuple[NodeAddress, ...]:
     values = top.pop_setting("nodes", _validate_list)
     if not values:
-        top.raise_error(
-            'nodes is empty; list at least one, such as {"id": 1, "host": "127.0.0.1", "port": 7401}'
-        )
+        top.raise_error('nodes is empty; list at least one, such as {"id": 1, "host": "127.0.0.1", "port": 7401}')
     nodes: list[NodeAddress] = []
     for position, value in enumerate(values):
         section = Section(top.path, f"nodes[{position}]", value)
@@ -222,9 +218,7 @@ def _parse_nodes(top: Section) -> tuple[NodeAddress, ...]:
             if earlier.id == node.id:
                 section.raise_error(f"the id {node.id} is there twice in nodes; give each node its own")
             if host_port.normalise_address(str(earlier)) == host_port.normalise_address(str(node)):
-                section.raise_error(
-                    f"nodes {earlier.id} and {node.id} both have the address {node}; give each its own"
-                )
+                section.raise_error(f"nodes {earlier.id} and {node.id} both have the address {node}; give each its own")
         nodes.append(node)
     return tuple(nodes)
 
@@ -232,9 +226,7 @@ def _parse_nodes(top: Section) -> tuple[NodeAddress, ...]:
 def _parse_timings(section: Section) -> Timings:
     default = Timings()
     heartbeat = section.pop_setting("heartbeat_ms", _int_validator(1, MAX_TIMING_MS), default.heartbeat_ms)
-    low, high = section.pop_setting(
-        "election_timeout_ms", _validate_timeout_range, default.election_timeout_ms
-    )
+    low, high = section.pop_setting("election_timeout_ms", _validate_timeout_range, default.election_timeout_ms)
     section.reject_unknown_keys()
     if low < heartbeat * MIN_HEARTBEATS_PER_TIMEOUT:
         section.raise_error(
@@ -286,9 +278,7 @@ def _parse_directories(section: Section, base: Path) -> Folders:
 def _int_validator(low: int, high: int) -> Validator:
     def check(section: Section, name: str, value: Any) -> int:
         if not isinstance(value, int) or isinstance(value, bool) or not low <= value <= high:
-            section.raise_error(
-                f"{name} is {_format_value(value)}; write a whole number from {low} to {high}"
-            )
+            section.raise_error(f"{name} is {_format_value(value)}; write a whole number from {low} to {high}")
         return value
 
     return check
@@ -366,9 +356,7 @@ def _validate_bool(section: Section, name: str, value: Any) -> bool:
 
 def _validate_access_mode(section: Section, name: str, value: Any) -> str:
     if value not in ("required", "offered"):
-        section.raise_error(
-            f'{name} is {_format_value(value)}; write "required", or "offered" while a cluster gets it'
-        )
+        section.raise_error(f'{name} is {_format_value(value)}; write "required", or "offered" while a cluster gets it')
     return str(value)
 
 

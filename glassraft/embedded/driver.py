@@ -132,9 +132,7 @@ class EmbeddedDriver:
         if size_error:
             return item.completion.resolve(NotServed("no_room", size_error))
         self._apply(
-            "command",
-            encode_command(item, self._next_command_timestamp_ms(), self._queue.machine),
-            item.completion,
+            "command", encode_command(item, self._next_command_timestamp_ms(), self._queue.machine), item.completion
         )
         return None
 
@@ -192,8 +190,7 @@ class EmbeddedDriver:
             firings = self._schedule_timer.due_firings(machine, now, self._timestamp_ms(), size_error)
             for arguments in firings:
                 self._apply(
-                    "command",
-                    commands.encode_command("FireSchedule", arguments, self._next_command_timestamp_ms()),
+                    "command", commands.encode_command("FireSchedule", arguments, self._next_command_timestamp_ms())
                 )
             now_ms = self._next_command_timestamp_ms()
             is_due = machine.needs_tick(now_ms)
@@ -225,8 +222,7 @@ class EmbeddedDriver:
             until_s = min(until_s, self._seconds_until(tick_ms))
         if firing_ms is not None:
             until_s = min(
-                until_s,
-                self._schedule_timer.next_check_delay_s(time.monotonic(), self._seconds_until(firing_ms)),
+                until_s, self._schedule_timer.next_check_delay_s(time.monotonic(), self._seconds_until(firing_ms))
             )
         return until_s
 

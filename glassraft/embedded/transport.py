@@ -66,9 +66,7 @@ class EmbeddedTransport(Caller):
         self._lock = _FileLock(file)
         try:
             if not file.exists():
-                QueueStore.create(
-                    file, replace(EMBEDDED_IDENTITY, cluster_id=new_cluster_id(EMBEDDED_CLUSTER_NAME))
-                )
+                QueueStore.create(file, replace(EMBEDDED_IDENTITY, cluster_id=new_cluster_id(EMBEDDED_CLUSTER_NAME)))
             cluster_id = read_cluster_id(file)
             is_embedded = cluster_id.endswith(EMBEDDED_CLUSTER_NAME)
             self.queue = QueueStore(
@@ -80,9 +78,7 @@ class EmbeddedTransport(Caller):
                 advice = "put a backup in its place, or move it away to begin anew"
                 raise DamagedFile(str(error).replace(DAMAGED_FILE_REMEDY, advice)) from error
             raise
-        self.queue.connection.execute(
-            f"PRAGMA synchronous = {'FULL' if self._temp_directory is None else 'OFF'}"
-        )
+        self.queue.connection.execute(f"PRAGMA synchronous = {'FULL' if self._temp_directory is None else 'OFF'}")
         self._is_closed = False
         self._owner_pid = os.getpid()
         self._clock = clock or Clock()
@@ -95,12 +91,7 @@ class EmbeddedTransport(Caller):
         self._methods = {name: RpcMethod(name, each) for name, each in queue_methods(self).items()}
 
     def call(
-        self,
-        method: str,
-        *params: Any,
-        timeout_s: float | None = None,
-        wait_s: float = 0.0,
-        changes: bool = True,
+        self, method: str, *params: Any, timeout_s: float | None = None, wait_s: float = 0.0, changes: bool = True
     ) -> Any:
         """Call an RPC handler directly. A command is committed to the file before this method returns."""
         if self._is_closed:

@@ -34,9 +34,7 @@ COMMANDS: Final[Mapping[str, str]] = {
 }
 """The module of each command, relative to this package. A run imports only the command that it needs."""
 
-STOP_SIGNALS: Final = [
-    number for name in ("SIGTERM", "SIGHUP", "SIGBREAK") if (number := getattr(signal, name, None))
-]
+STOP_SIGNALS: Final = [number for name in ("SIGTERM", "SIGHUP", "SIGBREAK") if (number := getattr(signal, name, None))]
 """The signals that request termination: a plain `kill`, or a closed terminal."""
 
 _P = ParamSpec("_P")
@@ -90,9 +88,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if name:
         parser = argparse.ArgumentParser(prog=f"{PROGRAM} {name}", description=command.__doc__)
     else:
-        description = (
-            f"Run a benchmark or a fault test. Without a NAME, run {DEFAULT_COMMAND} with these options."
-        )
+        description = f"Run a benchmark or a fault test. Without a NAME, run {DEFAULT_COMMAND} with these options."
         parser = _TopLevelParser(prog=PROGRAM, usage="%(prog)s [NAME] [options]", description=description)
     command.add_options(parser)
     options = parser.parse_args(arguments)

@@ -17,9 +17,7 @@ def main(arguments: list[str] | None = None) -> int:
         prog="python -m glassraft.events",
         description="Whether Raft's invariants held in a recorded run: in the events that could be read.",
     )
-    parser.add_argument(
-        "folder", type=Path, nargs="?", default=Path("logs"), help="of its node-N.jsonl files (logs)"
-    )
+    parser.add_argument("folder", type=Path, nargs="?", default=Path("logs"), help="of its node-N.jsonl files (logs)")
     directory = parser.parse_args(arguments).folder
     if directory.is_file():
         print(f"{directory} is a file: name the folder that it is in", file=sys.stderr)
@@ -31,18 +29,12 @@ def main(arguments: list[str] | None = None) -> int:
                 fold.apply(event)
                 violations = invariants.take(event, fold.nodes[event["node"]])
             except (LookupError, TypeError, ValueError):  # A malformed event is treated as a missing one.
-                skipped.append(
-                    f"event {event['seq']} of n{event['node']}, which is no whole {event['event']!r}"
-                )
+                skipped.append(f"event {event['seq']} of n{event['node']}, which is no whole {event['event']!r}")
                 continue
             count += 1
             for violation in violations:
-                location = (
-                    f"{INVARIANTS[violation.invariant].section}, event {event['seq']} of n{event['node']}"
-                )
-                console.print_line(
-                    f"{violation.invariant} is broken ({location}): n{event['node']} {violation.text}"
-                )
+                location = f"{INVARIANTS[violation.invariant].section}, event {event['seq']} of n{event['node']}"
+                console.print_line(f"{violation.invariant} is broken ({location}): n{event['node']} {violation.text}")
     except OSError as error:
         print(f"{error.filename or directory} cannot be read: {error.strerror or error}", file=sys.stderr)
         return 2

@@ -93,9 +93,7 @@ class InvariantChecker:
         found = list(check(self, event, node))
         sent_term = self._highest_sent_terms.get(node.id, 0)
         if node.term < sent_term:
-            found.append(
-                Violation("Terms rise", f"is in term {node.term}, and had told others of term {sent_term}")
-            )
+            found.append(Violation("Terms rise", f"is in term {node.term}, and had told others of term {sent_term}"))
         new = [violation for violation in found if violation.invariant not in self.broken]
         self.broken += [violation.invariant for violation in new]
         return new
@@ -222,9 +220,7 @@ class InvariantChecker:
             for other in self._last_applied_by_term
             if other > term and self._term_starts.get(other, (index + 1, 0))[0] <= index
         ]
-        older = [
-            other for other, last in self._last_applied_by_term.items() if other < term and last >= index
-        ]
+        older = [other for other, last in self._last_applied_by_term.items() if other < term and last >= index]
         if newer or older:
             text = f"runs entry {index} of term {term}, not of term {(newer or older)[0]}"
             yield Violation("State Machine Safety", text)

@@ -67,13 +67,9 @@ def read_all(folder: Path, merged: MergeFunction = merge, unread: list[str] | No
     """
     unread = [] if unread is None else unread
     with contextlib.ExitStack() as stack:
-        all_files = [
-            stack.enter_context(contextlib.closing(NodeFiles(folder, node))) for node in list_node_ids(folder)
-        ]
+        all_files = [stack.enter_context(contextlib.closing(NodeFiles(folder, node))) for node in list_node_ids(folder)]
         newest = max(all_files, key=lambda files: (files.cluster_id != "", files.last_ts), default=None)
-        cluster_files = [
-            files for files in all_files if newest and files.cluster_id in ("", newest.cluster_id)
-        ]
+        cluster_files = [files for files in all_files if newest and files.cluster_id in ("", newest.cluster_id)]
         if len(cluster_files) < len(all_files):
             others = ", ".join(f"n{files.node}" for files in all_files if files not in cluster_files)
             unread.append(f"the files of {others} are of another cluster")

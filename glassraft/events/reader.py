@@ -119,9 +119,7 @@ class NodeFiles:
         if older:
             skipped.append(f"{older:,} events of n{self.node} are of an older run, or there twice")
         if missing:
-            skipped.append(
-                f"{missing:,} events of n{self.node} are missing, the first after {missing_after:,}"
-            )
+            skipped.append(f"{missing:,} events of n{self.node} are missing, the first after {missing_after:,}")
 
     def _open(self, directory: Path) -> None:
         # Open the newest file first, so that a concurrent rotation can repeat a file (skipped below) but not hide
@@ -144,9 +142,7 @@ class NodeFiles:
             for first, lines in _read_line_batches(file, []):
                 for line, data in enumerate(lines, first):
                     event = (
-                        _parse_events([data])[0]
-                        if b'"state"' in data and _STATE_EVENT_PATTERN.search(data)
-                        else None
+                        _parse_events([data])[0] if b'"state"' in data and _STATE_EVENT_PATTERN.search(data) else None
                     )
                     if event is None or event["event"] != "state" or event["node"] != self.node:
                         continue
@@ -156,9 +152,7 @@ class NodeFiles:
                     last, self.cluster_id, self.last_ts = event["seq"], cluster_id, event["ts"]
         return start
 
-    def _read_file_events(
-        self, path: Path, file: BinaryFile, skipped: list[str]
-    ) -> Iterator[tuple[int, Event]]:
+    def _read_file_events(self, path: Path, file: BinaryFile, skipped: list[str]) -> Iterator[tuple[int, Event]]:
         """Yield (line number, event) for each of this node's events in one file."""
         errors: list[str] = []
         others, first_other = 0, 0
@@ -169,9 +163,7 @@ class NodeFiles:
                 elif lines[number - first].strip():
                     others, first_other = others + 1, first_other or number
         if others:
-            errors.append(
-                f"lines that are no events of n{self.node}: {others:,}, the first is line {first_other:,}"
-            )
+            errors.append(f"lines that are no events of n{self.node}: {others:,}, the first is line {first_other:,}")
         skipped += [f"{path.name}: {error}" for error in errors]
 
 

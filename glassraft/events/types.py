@@ -95,8 +95,7 @@ FIELD_TYPES: Mapping[str, ValueType] = {
     "settings": ValueType(
         '{"name": a number, true or false}',
         lambda value: (
-            isinstance(value, dict)
-            and all(isinstance(each, bool) or _is_number(each) for each in value.values())
+            isinstance(value, dict) and all(isinstance(each, bool) or _is_number(each) for each in value.values())
         ),
     ),
     "ways": ValueType(
@@ -109,9 +108,7 @@ FIELD_TYPES: Mapping[str, ValueType] = {
     ),
     "moves": ValueType(
         "[[job, from state, to state], ...]",
-        _make_list_validator(
-            _make_row_validator(lambda job: _is_int(job) or _is_string(job), _is_string, _is_string)
-        ),
+        _make_list_validator(_make_row_validator(lambda job: _is_int(job) or _is_string(job), _is_string, _is_string)),
     ),
 }
 
@@ -168,9 +165,7 @@ MESSAGE_FIELDS: Mapping[str, Mapping[str, Field]] = {
 }
 """The additional fields of `send` and `receive` events, by message kind."""
 
-_MESSAGE_TERM_FIELD = {
-    "msg_term": Field("int", "the message's term", optional=True),
-}
+_MESSAGE_TERM_FIELD = {"msg_term": Field("int", "the message's term", optional=True)}
 
 
 _SNAPSHOT_FIELDS = {
@@ -217,18 +212,14 @@ EVENT_TYPES: Mapping[str, EventType] = _index_by_name(
             "members": Field("ids", "the voters"),
             "learners": Field("ids", "who gets entries and does not vote", optional=True),
             "configurations": Field(
-                "configurations",
-                "all that the log holds, and the one before them; the last is in use",
-                optional=True,
+                "configurations", "all that the log holds, and the one before them; the last is in use", optional=True
             ),
             "votes": Field("ids", "who has voted for it, while it is a candidate", optional=True),
             "settings": Field("settings", "the server's own (glassraft/raft/settings.py)", optional=True),
             "pid": Field("int", "the process"),
             "cut": Field("ids", "from whom it is cut off on purpose, as in `links`", optional=True),
             "ways": Field("ways", "what else befalls messages on purpose, as in `links`", optional=True),
-            "cluster_id": Field(
-                "str", "the cluster's, by which runs in one folder are told apart", optional=True
-            ),
+            "cluster_id": Field("str", "the cluster's, by which runs in one folder are told apart", optional=True),
         },
         "The whole state: the first line of every file, after each `start`, and now and then between, "
         "so that reading can begin there.",
@@ -238,9 +229,7 @@ EVENT_TYPES: Mapping[str, EventType] = _index_by_name(
         {
             "cut": Field("ids", "all from whom the node is cut off now, both ways"),
             "ways": Field(
-                "ways",
-                "all that is in force on its links, each way by itself; what is cut loses 100",
-                optional=True,
+                "ways", "all that is in force on its links, each way by itself; what is cut loses 100", optional=True
             ),
         },
         "Links were cut on purpose, slowed down or made lossy, one way or both, or made whole again. What either end "
@@ -307,19 +296,12 @@ EVENT_TYPES: Mapping[str, EventType] = _index_by_name(
     ),
     EventType(
         "timer",
-        {
-            "kind": Field("str", '"election"'),
-            "duration": Field("float", "seconds from now until it runs out"),
-        },
+        {"kind": Field("str", '"election"'), "duration": Field("float", "seconds from now until it runs out")},
         "A timer starts anew.",
     ),
     EventType(
         "append",
-        {
-            "entries": Field(
-                "entries", 'kind is "noop", "command" or "configuration", what the operation\'s name'
-            )
-        },
+        {"entries": Field("entries", 'kind is "noop", "command" or "configuration", what the operation\'s name')},
         "Entries were put at the end of the node's log (§5.3).",
     ),
     EventType(
@@ -350,9 +332,7 @@ EVENT_TYPES: Mapping[str, EventType] = _index_by_name(
         {
             "schedule": Field("str", "its name"),
             "what": Field("str", '"set", "dropped", "fired", "skipped" or "refused"'),
-            "due_ms": Field(
-                "int", "when it was due, or set: will be; absent where it was run by hand", optional=True
-            ),
+            "due_ms": Field("int", "when it was due, or set: will be; absent where it was run by hand", optional=True),
             "job": Field("str", "the job that was submitted", optional=True),
             "reason": Field("str", "why it was skipped or refused", optional=True),
         },
@@ -361,9 +341,7 @@ EVENT_TYPES: Mapping[str, EventType] = _index_by_name(
     EventType(
         "trouble",
         {
-            "about": Field(
-                "str", "what it is about, such as `clock of n2`, `room on n1` or `time zone Mars/Base`"
-            ),
+            "about": Field("str", "what it is about, such as `clock of n2`, `room on n1` or `time zone Mars/Base`"),
             "text": Field("str", "what is wrong, and what to do"),
             "over": Field("bool", "whether it is over now; else it began"),
         },

@@ -239,9 +239,7 @@ class EventWriter:
     def _warn_once(self, error: OSError, file: EventFile, consequence: str) -> None:
         if not self._has_warned:
             self._has_warned = True
-            log_warning(
-                f"events: {error.strerror or error} ({file.path}); the node goes on, and {consequence}"
-            )
+            log_warning(f"events: {error.strerror or error} ({file.path}); the node goes on, and {consequence}")
 
 
 _encode_strict = make_encoder(default=str)

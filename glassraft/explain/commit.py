@@ -8,14 +8,7 @@ from collections.abc import Iterable
 
 from glassraft.events import ReplayedNode
 from glassraft.explain.cluster_state import ClusterState, has_entry, is_majority, majority_size
-from glassraft.explain.node_names import (
-    Answer,
-    Condition,
-    build_answer,
-    format_node_list,
-    format_nodes,
-    format_tally,
-)
+from glassraft.explain.node_names import Answer, Condition, build_answer, format_node_list, format_nodes, format_tally
 
 
 def why_not_committed(moment: ClusterState, index: int, term: int, node: int | None = None) -> Answer:
@@ -26,12 +19,8 @@ def why_not_committed(moment: ClusterState, index: int, term: int, node: int | N
         return _why_unaware_of_commit(moment, index, term, node)
     if is_obscured_by_compaction(moment, index, term):
         first = min(node.first_log_index for node in moment.nodes.values() if node.first_log_index > index)
-        identifiable = Condition(
-            "a log tells which was committed there", False, f"they begin at {first}", "§7"
-        )
-        explanation = (
-            "One was, and has gone from the logs since: this one or another, nobody can tell any more."
-        )
+        identifiable = Condition("a log tells which was committed there", False, f"they begin at {first}", "§7")
+        explanation = "One was, and has gone from the logs since: this one or another, nobody can tell any more."
         return build_answer(f"Is entry {index} committed?", [identifiable], explanation)
     question = f"Why is entry {index} not committed?"
     leader = moment.leader
@@ -59,9 +48,7 @@ def why_not_committed(moment: ClusterState, index: int, term: int, node: int | N
     if learners:
         conclusion += f" What learners have does not count: {format_node_list(learners)}."
     return build_answer(
-        question,
-        [has_leader, leader_has_entry, *_build_commit_conditions(moment, leader, index, term)],
-        conclusion,
+        question, [has_leader, leader_has_entry, *_build_commit_conditions(moment, leader, index, term)], conclusion
     )
 
 
@@ -73,9 +60,7 @@ def is_committed(cluster: ClusterState, index: int, term: int) -> bool:
     # If those nodes have compacted the entry (§7), use the last compacted entry. If that has the same term, the
     # same leader created both, in order. Otherwise, any log that contains it agrees on all earlier entries, and
     # so does the log of a follower up to the leader's matchIndex for it.
-    log_bases = {
-        (node.first_log_index - 1, node.base_term) for node in informed if node.first_log_index > index
-    }
+    log_bases = {(node.first_log_index - 1, node.base_term) for node in informed if node.first_log_index > index}
     return any(base_term == term for _, base_term in log_bases) or any(
         has_entry(node, index, term)
         and (
@@ -124,14 +109,9 @@ def _find_voters_with_entry(cluster: ClusterState, leader: ReplayedNode, index: 
     ]
 
 
-def _build_commit_conditions(
-    cluster: ClusterState, leader: ReplayedNode, index: int, term: int
-) -> list[Condition]:
+def _build_commit_conditions(cluster: ClusterState, leader: ReplayedNode, index: int, term: int) -> list[Condition]:
     """Return the conditions for the leader to commit the entry (Figure 2: Rules for Servers, Leaders)."""
-    storing, acknowledged = (
-        _find_voters_with_entry(cluster, leader, index),
-        find_acknowledging_voters(leader, index),
-    )
+    storing, acknowledged = (_find_voters_with_entry(cluster, leader, index), find_acknowledging_voters(leader, index))
     on_majority = Condition(
         "on a majority", is_majority(storing, leader.members), format_tally(storing, leader.members), "§5.3"
     )
@@ -147,11 +127,7 @@ def _build_commit_conditions(
     first = next((run[0] for run in leader.log if run[2] == leader.term), None)
     own_term = Condition("of the leader's own term", False, f"{term}, not {leader.term}", "§5.4.2")
     if first is None:
-        return [
-            on_majority,
-            own_term,
-            Condition("or one after it is committed", False, "there is none", "§5.4.2"),
-        ]
+        return [on_majority, own_term, Condition("or one after it is committed", False, "there is none", "§5.4.2")]
     later = find_acknowledging_voters(leader, first)
     values = f"{first} is on {len(later)} of {len(leader.members)}"
     if is_majority(later, leader.members):
@@ -176,9 +152,7 @@ def _describe_commit_blocker(cluster: ClusterState, leader: ReplayedNode, index:
     reasons = ", ".join(_describe_missing_acks(cluster, leader, lacking, wanted))
     subject = f"entry {wanted}" if wanted != index else "it"
     if is_majority(_find_voters_with_entry(cluster, leader, wanted), leader.members):
-        return (
-            f"n{leader.id} must hear that {count} more ha{'s' if count == 1 else 've'} {subject}: {reasons}."
-        )
+        return f"n{leader.id} must hear that {count} more ha{'s' if count == 1 else 've'} {subject}: {reasons}."
     return f"{count} more must have {subject}: {reasons}."
 
 
@@ -189,17 +163,13 @@ def describe_unreachable_majority(cluster: ClusterState, leader: ReplayedNode) -
     return f"n{leader.id} reaches {others}: {len(reached)} of {len(voters)}, and {majority_size(voters)} are needed"
 
 
-def _describe_missing_acks(
-    cluster: ClusterState, leader: ReplayedNode, voters: Iterable[int], index: int
-) -> list[str]:
+def _describe_missing_acks(cluster: ClusterState, leader: ReplayedNode, voters: Iterable[int], index: int) -> list[str]:
     """Describe why these voters have not acknowledged the entry, with one phrase per distinct reason."""
     groups: dict[str, list[int]] = {}
     for voter in voters:
         groups.setdefault(_missing_ack_template(cluster, leader, voter, index), []).append(voter)
     return [
-        reason.format(
-            who=format_node_list(ids), does="does" if len(ids) == 1 else "do", s="s" if len(ids) == 1 else ""
-        )
+        reason.format(who=format_node_list(ids), does="does" if len(ids) == 1 else "do", s="s" if len(ids) == 1 else "")
         for reason, ids in groups.items()
     ]
 
@@ -211,8 +181,7 @@ def _missing_ack_template(cluster: ClusterState, leader: ReplayedNode, voter: in
     if not cluster.reaches(leader.id, voter):
         return "no message reaches {who}"
     in_flight = [
-        (message.src, message.dst, message.term, message.kind, message.fields)
-        for message in cluster.under_way
+        (message.src, message.dst, message.term, message.kind, message.fields) for message in cluster.under_way
     ]
     if has_entry(cluster.node(voter), index, leader.term_at(index)):
         if any(
@@ -239,9 +208,7 @@ def _describe_missing_leader(cluster: ClusterState) -> str:
 
 
 def _describe_latest_candidate(cluster: ClusterState) -> str:
-    candidates = [
-        node for node in cluster.nodes.values() if node.role == "candidate" and node.id in cluster.running
-    ]
+    candidates = [node for node in cluster.nodes.values() if node.role == "candidate" and node.id in cluster.running]
     if not candidates:
         return "nobody does"
     newest = max(candidates, key=lambda node: node.term)
@@ -253,9 +220,7 @@ def _explain_committed_entry(cluster: ClusterState, index: int, term: int) -> An
     informed = [node.id for node in cluster.nodes.values() if node.commit_index >= index]
     on_majority = Condition("on a majority", True, format_nodes(storing), "§5.3")
     known = Condition("known to be committed", True, format_nodes(informed), "§5.3")
-    return Answer(
-        f"Is entry {index} committed?", (on_majority, known), "Yes: it stays for ever, at this place."
-    )
+    return Answer(f"Is entry {index} committed?", (on_majority, known), "Yes: it stays for ever, at this place.")
 
 
 def _why_unaware_of_commit(cluster: ClusterState, index: int, term: int, id: int) -> Answer:
@@ -266,18 +231,14 @@ def _why_unaware_of_commit(cluster: ClusterState, index: int, term: int, id: int
     if leader is None:
         has_leader = Condition("somebody leads", False, _describe_latest_candidate(cluster), "§5.3")
         return build_answer(
-            question,
-            [is_running, has_leader],
-            "The next leader tells it, once one of its own entries is committed.",
+            question, [is_running, has_leader], "The next leader tells it, once one of its own entries is committed."
         )
     members = leader.members + leader.learners
     is_member = Condition("it is a member", id in members, format_nodes(members), "diss. §4.1")
     is_reachable = Condition(
         "the leader reaches it", id == leader.id or cluster.reaches(id, leader.id), f"n{leader.id}", "§5.3"
     )
-    is_stored = Condition(
-        "it has the entry", has_entry(node, index, term), _describe_entry_at(node, index), "§5.3"
-    )
+    is_stored = Condition("it has the entry", has_entry(node, index, term), _describe_entry_at(node, index), "§5.3")
     is_notified = Condition("it was told", False, f"up to {node.commit_index}", "§5.3")
     conclusions = {
         is_running: f"n{id} does not run; it is told when it is back.",

@@ -43,12 +43,8 @@ class ScenarioBuilder:
         self._lines: list[str] = []
         self._cluster = cluster
         up = {*cluster.running, *cluster.paused}
-        self._leaders = {
-            node.id for node in cluster.nodes.values() if node.role == "leader" and node.id in up
-        }
-        self._held_messages = [
-            HeldMessage(each.src, each.dst, each.kind, each.id) for each in cluster.under_way
-        ]
+        self._leaders = {node.id for node in cluster.nodes.values() if node.role == "leader" and node.id in up}
+        self._held_messages = [HeldMessage(each.src, each.dst, each.kind, each.id) for each in cluster.under_way]
 
     def build(self, path: SearchPath, index: int) -> tuple[str, ...]:
         """Return lines that follow `path`, elect its winner, commit an entry at `index` and replicate it to all
@@ -57,8 +53,7 @@ class ScenarioBuilder:
         winner, voters = path.election
         group = {winner, *voters}
         self._make_nodes_available(
-            group
-            | {step.message.dst if isinstance(step, DeliveryStep) else step.leader for step in path.steps}
+            group | {step.message.dst if isinstance(step, DeliveryStep) else step.leader for step in path.steps}
         )
         self._add_steps(path.steps)
         self._leaders = {server.id for server in path.servers.values() if server.role == "leader"}
@@ -145,17 +140,13 @@ class ScenarioBuilder:
             denying = [
                 voter
                 for voter in voters
-                if not voter.can_vote_for(term + 1, id)
-                or (uses_pre_vote and voter.term == term + 1)  # diss. §9.6
+                if not voter.can_vote_for(term + 1, id) or (uses_pre_vote and voter.term == term + 1)  # diss. §9.6
             ]
             if not denying:
                 return term + 1
             if not uses_pre_vote:
                 term += 1
-                voters = [
-                    voter if voter in denying else voter.observe_term(term)._replace(vote=id)
-                    for voter in voters
-                ]
+                voters = [voter if voter in denying else voter.observe_term(term)._replace(vote=id) for voter in voters]
             term = max(term, *(voter.term for voter in denying))
 
     def _clear_leader_stickiness(self, ids: Collection[int]) -> bool:

@@ -4,14 +4,7 @@ from dataclasses import dataclass
 
 from glassraft.events import ReplayedNode
 from glassraft.explain.cluster_state import ClusterState, is_majority, majority_size
-from glassraft.explain.node_names import (
-    Answer,
-    Condition,
-    build_answer,
-    format_node_list,
-    format_nodes,
-    format_tally,
-)
+from glassraft.explain.node_names import Answer, Condition, build_answer, format_node_list, format_nodes, format_tally
 from glassraft.explain.reachability import ModelServer, StateSpace
 from glassraft.explain.votes import describe_missing_vote
 
@@ -33,9 +26,7 @@ def compute_election_chances(moment: ClusterState) -> tuple[ElectionChance, ...]
     """Return the election chances of every node that may become a candidate, ordered by node ID."""
     space = StateSpace(moment)
     return tuple(
-        _compute_chance(moment, space, server)
-        for server in space.servers.values()
-        if space.may_campaign(server)
+        _compute_chance(moment, space, server) for server in space.servers.values() if space.may_campaign(server)
     )
 
 
@@ -46,13 +37,11 @@ def _compute_chance(cluster: ClusterState, space: StateSpace, server: ModelServe
     can_now = server.id in cluster.running and len(reached) >= majority_size(voters)
     can_later = len(supporters) >= majority_size(voters)
     term = server.term + 1
-    while can_later and sum(
-        space.servers[id].can_vote_for(term, server.id) for id in supporters
-    ) < majority_size(voters):
+    while can_later and sum(space.servers[id].can_vote_for(term, server.id) for id in supporters) < majority_size(
+        voters
+    ):
         term += 1
-    return ElectionChance(
-        server.id, tuple(reached) if can_now else (), tuple(supporters) if can_later else (), term
-    )
+    return ElectionChance(server.id, tuple(reached) if can_now else (), tuple(supporters) if can_later else (), term)
 
 
 def why_not_leader(moment: ClusterState, id: int) -> Answer:
@@ -72,31 +61,18 @@ def why_not_leader(moment: ClusterState, id: int) -> Answer:
     is_voter = Condition("it is a voter", may_campaign, format_nodes(voters), "diss. §4.2.1")
     if not may_campaign:
         status = "learns" if id in node.learners else "is no member"
-        return build_answer(
-            question, [is_running, is_voter], f"n{id} {status}: only voters stand for election."
-        )
+        return build_answer(question, [is_running, is_voter], f"n{id} {status}: only voters stand for election.")
     in_pre_vote = bool(node.pre_votes_granted or node.pre_votes_refused)
     is_candidate = node.role == "candidate"
     timed_out = Condition(
-        "its election timer ran out",
-        is_candidate or in_pre_vote,
-        _describe_election_timer(moment, node),
-        "§5.2",
+        "its election timer ran out", is_candidate or in_pre_vote, _describe_election_timer(moment, node), "§5.2"
     )
     if not timed_out.holds:
-        return build_answer(
-            question, [is_running, is_voter, timed_out], _describe_waiting_follower(moment, node)
-        )
+        return build_answer(question, [is_running, is_voter, timed_out], _describe_waiting_follower(moment, node))
     granted_by, description, section = node.votes_granted, "a majority has voted for it", "§5.2"
     if in_pre_vote:
-        granted_by, description, section = (
-            node.pre_votes_granted,
-            "a majority would vote for it",
-            "diss. §9.6",
-        )
-    granted = Condition(
-        description, is_majority(granted_by, voters), format_tally(granted_by, voters), section
-    )
+        granted_by, description, section = (node.pre_votes_granted, "a majority would vote for it", "diss. §9.6")
+    granted = Condition(description, is_majority(granted_by, voters), format_tally(granted_by, voters), section)
     conclusion = _describe_missing_votes(moment, node, voters, pre_vote=in_pre_vote)
     return build_answer(question, [is_running, is_voter, timed_out, granted], conclusion)
 
@@ -110,22 +86,16 @@ def why_campaigning(moment: ClusterState, id: int, rule: str) -> Answer:
         conditions.append(Condition("in a pre-vote a majority was for it", True, section="diss. §9.6"))
     if rule == "leader_wants_it":
         conditions = [Condition("its leader hands the lead over to it", True, section="diss. §3.10")]
-    conclusion = (
-        f"So it begins term {node.term}, votes for itself, and asks the others for their votes (§5.2)."
-    )
+    conclusion = f"So it begins term {node.term}, votes for itself, and asks the others for their votes (§5.2)."
     return Answer(f"Why does n{id} stand for election?", tuple(conditions), conclusion)
 
 
 def _explain_leadership(cluster: ClusterState, node: ReplayedNode) -> Answer:
-    elected = Condition(
-        f"elected in term {node.term}", True, format_nodes(find_electors(cluster, node.id)), "§5.2"
-    )
+    elected = Condition(f"elected in term {node.term}", True, format_nodes(find_electors(cluster, node.id)), "§5.2")
     rivals = [other for other in _find_candidates(cluster, node.term) if other != node.id]
     rival_tallies = [
         Condition(
-            f"n{id} stood in that term, too",
-            True,
-            format_tally(_find_voters_for(cluster, id, node.term), node.members),
+            f"n{id} stood in that term, too", True, format_tally(_find_voters_for(cluster, id, node.term), node.members)
         )
         for id in rivals
     ]
@@ -203,9 +173,7 @@ def _describe_missing_votes(
 def _describe_lost_election(cluster: ClusterState, node: ReplayedNode) -> str:
     """Describe why the candidate cannot win its term, or return "" if it still can (§5.2)."""
     term, space = node.term, StateSpace(cluster)
-    winner = next(
-        (each.id for each in cluster.nodes.values() if (each.role, each.term) == ("leader", term)), None
-    )
+    winner = next((each.id for each in cluster.nodes.values() if (each.role, each.term) == ("leader", term)), None)
     if winner is not None:
         return f"n{winner} has won term {term}."
     candidates = [id for id, each in cluster.nodes.items() if (each.role, each.term) == ("candidate", term)]

@@ -44,9 +44,7 @@ def assess_entry_loss(moment: ClusterState, index: int, term: int) -> EntryLossR
     path, is_exhaustive = find_path_to_loss(moment, index, term)
     if path is None:
         if is_exhaustive:
-            return EntryLossRisk(
-                "safe", "No: all who can still win an election have it, though nobody knows that yet."
-            )
+            return EntryLossRisk("safe", "No: all who can still win an election have it, though nobody knows that yet.")
         return EntryLossRisk("not known", "Too many messages are under way to try what may come of them.")
     winner, voters = path.election
     if not path.steps and moment.leader is moment.node(winner):
@@ -84,11 +82,7 @@ def _find_election_path(
         # Prefer the election that involves the fewest stopped nodes, and then the current leader.
         return min(
             elections,
-            key=lambda election: (
-                len({election[0], *election[1]} - running),
-                election[0] != leader_id,
-                election,
-            ),
+            key=lambda election: (len({election[0], *election[1]} - running), election[0] != leader_id, election),
             default=None,
         )
 

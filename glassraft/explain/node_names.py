@@ -15,9 +15,7 @@ def format_nodes(ids: Iterable[int]) -> str:
 def format_node_list(ids: Iterable[int]) -> str:
     """Format node IDs for a sentence, as in "n1, n2 and n3"."""
     labels = [f"n{id}" for id in sorted(ids)]
-    return (
-        " and ".join([", ".join(labels[:-1]), labels[-1]]) if len(labels) > 1 else "".join(labels) or "nobody"
-    )
+    return " and ".join([", ".join(labels[:-1]), labels[-1]]) if len(labels) > 1 else "".join(labels) or "nobody"
 
 
 def format_tally(ids: Collection[int], voters: Collection[int]) -> str:

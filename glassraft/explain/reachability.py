@@ -65,8 +65,7 @@ class ModelLog(NamedTuple):
 
     def _truncate_from(self, index: int) -> "ModelLog":
         return ModelLog(
-            self.base,
-            tuple((first, min(last, index - 1), term) for first, last, term in self.runs if first < index),
+            self.base, tuple((first, min(last, index - 1), term) for first, last, term in self.runs if first < index)
         )
 
     def _append_runs(self, new: list[TermRun]) -> "ModelLog":
@@ -142,9 +141,7 @@ class StateSpace:
         for id, node in sorted(cluster.nodes.items()):
             role = node.role if id in cluster.running or id in cluster.paused else "follower"
             votes = frozenset({*node.votes_granted, id}) if role == "candidate" else NO_VOTES
-            self.servers[id] = ModelServer(
-                id, node.term, node.voted_for, role, votes, ModelLog.from_node(node)
-            )
+            self.servers[id] = ModelServer(id, node.term, node.voted_for, role, votes, ModelLog.from_node(node))
             rows = node.configurations or [[0, node.members, []]]
             self._base_voters[id] = tuple(rows[0][1])
             self._commit_indexes[id] = node.commit_index
@@ -227,20 +224,12 @@ class StateSpace:
         """Return the servers changed by an AppendEntries: none if its term is stale or `prev` differs (§5.1, §5.3)."""
         receiver = servers[message.dst]
         term, index = message.fields["prev"]
-        if (
-            not message.entries
-            or message.term < receiver.term
-            or not receiver.log.matches_prev_entry((term, index))
-        ):
+        if not message.entries or message.term < receiver.term or not receiver.log.matches_prev_entry((term, index)):
             return {}
         log = receiver.log.with_entries(message.entries)
         if log == receiver.log:
             return {}
-        return {
-            receiver.id: receiver.observe_term(message.term)._replace(
-                log=log, role="follower", votes=NO_VOTES
-            )
-        }
+        return {receiver.id: receiver.observe_term(message.term)._replace(log=log, role="follower", votes=NO_VOTES)}
 
     def deliver_vote_reply(self, servers: ServersById, message: MessageRecord) -> ServersById:
         """Count a granted vote if its receiver is still a candidate in that term (§5.2). Return the changed servers."""
@@ -252,9 +241,7 @@ class StateSpace:
         """Grant and count the requested vote if the voter may give it (§5.2, §5.4.1). Return the changed servers."""
         candidate, voter = servers[message.src], servers[message.dst].observe_term(message.term)
         term, index = message.fields["last"]
-        can_vote = (
-            voter.term == message.term and voter.vote in (None, candidate.id) and self._base_voters[voter.id]
-        )
+        can_vote = voter.term == message.term and voter.vote in (None, candidate.id) and self._base_voters[voter.id]
         if message.fields.get("pre_vote") or message.term != candidate.term or not can_vote:
             return {}
         if voter.log.last > (term, index):

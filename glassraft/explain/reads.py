@@ -16,17 +16,12 @@ def why_read_waits(moment: ClusterState, id: int) -> Answer:
         return build_answer(question, [is_running, is_leader], f"n{id} does not run, or cannot be reached.")
     if not is_leader.holds:
         redirect = (
-            f"its client is sent on to n{node.leader_id}"
-            if node.leader_id
-            else "its client looks for the leader"
+            f"its client is sent on to n{node.leader_id}" if node.leader_id else "its client looks for the leader"
         )
         return build_answer(question, [is_running, is_leader], f"Only the leader answers: {redirect}.")
     newest = f"{node.term_at(node.commit_index) or node.base_term}, of term {node.term}"
     own_term_committed = Condition(
-        "it has committed an entry of its own term",
-        node.term_at(node.commit_index) == node.term,
-        newest,
-        "§8",
+        "it has committed an entry of its own term", node.term_at(node.commit_index) == node.term, newest, "§8"
     )
     answered = [voter for voter in node.members if voter == id or _has_replied(moment, node, voter)]
     description = (
@@ -45,9 +40,7 @@ def why_read_waits(moment: ClusterState, id: int) -> Answer:
     )
     conditions = [is_running, is_leader, own_term_committed, confirmed, applied]
     if not own_term_committed.holds:
-        return build_answer(
-            question, conditions, f"n{id} does not know yet what earlier leaders have committed."
-        )
+        return build_answer(question, conditions, f"n{id} does not know yet what earlier leaders have committed.")
     if not confirmed.holds:
         return build_answer(
             question, conditions, f"Another might lead by now: {_describe_missing_replies(moment, node)}."
@@ -71,7 +64,6 @@ def _has_replied(cluster: ClusterState, leader: ReplayedNode, voter: int) -> boo
     rounds = [
         message.fields["round"]
         for message in cluster.messages.values()
-        if (message.src, message.dst, message.kind, message.term)
-        == (leader.id, voter, "AppendEntries", leader.term)
+        if (message.src, message.dst, message.kind, message.term) == (leader.id, voter, "AppendEntries", leader.term)
     ]
     return bool(reply.fields["round"] >= max(rounds, default=0))

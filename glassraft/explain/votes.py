@@ -21,9 +21,7 @@ class RequestCheck(NamedTuple):
 
 
 def _format_terms(request: MessageRecord | None, reply: MessageRecord) -> str:
-    return (
-        f"{request.term}, n{reply.src} is in {reply.term}" if request else f"n{reply.src} is in {reply.term}"
-    )
+    return f"{request.term}, n{reply.src} is in {reply.term}" if request else f"n{reply.src} is in {reply.term}"
 
 
 def _format_last_entries(request: MessageRecord | None, reply: MessageRecord) -> str:
@@ -62,14 +60,10 @@ def _format_no_values(request: MessageRecord | None, reply: MessageRecord) -> st
 
 
 STALE_TERM_CHECK: Final = RequestCheck("the term is not over", "§5.1", _format_terms)
-LOG_UP_TO_DATE_CHECK: Final = RequestCheck(
-    "the candidate's log is as up to date", "§5.4.1", _format_last_entries
-)
+LOG_UP_TO_DATE_CHECK: Final = RequestCheck("the candidate's log is as up to date", "§5.4.1", _format_last_entries)
 COMMON_VOTE_CHECKS: Final[Mapping[str, RequestCheck]] = {
     "term_is_stale": STALE_TERM_CHECK,
-    "knows_its_cluster": RequestCheck(
-        "it knows who belongs to the cluster", "diss. §4.2.1", _format_no_values
-    ),
+    "knows_its_cluster": RequestCheck("it knows who belongs to the cluster", "diss. §4.2.1", _format_no_values),
     "leader_is_alive": RequestCheck("it has not just heard a leader", "diss. §4.2.3", _format_known_leader),
 }
 VOTE_CHECKS: Final[Mapping[str, RequestCheck]] = {
@@ -96,9 +90,7 @@ def why_rejected(moment: ClusterState, message: str) -> Answer:
     if reply is None:
         conclusion = f"n{record.dst} has not answered n{record.src}."
         return Answer(
-            f"What did n{record.dst} answer?",
-            (Condition("it got the request", _was_received(record)),),
-            conclusion,
+            f"What did n{record.dst} answer?", (Condition("it got the request", _was_received(record)),), conclusion
         )
     return _explain_reply(record if record is not reply else _find_request(moment, reply), reply)
 
@@ -112,15 +104,7 @@ def why_voted(
     fields = {"granted": granted, "pre_vote": pre_vote}
     voter_state = VoterState((node.last_term, node.last_index), node.voted_for, node.leader_id)
     reply = MessageRecord(
-        "",
-        "RequestVoteReply",
-        voter,
-        candidate,
-        node.term,
-        moment.now,
-        fields=fields,
-        why=rule,
-        voter=voter_state,
+        "", "RequestVoteReply", voter, candidate, node.term, moment.now, fields=fields, why=rule, voter=voter_state
     )
     return _explain_reply(
         last_message if last_message is not None and last_message.kind == "RequestVote" else None, reply
@@ -130,11 +114,7 @@ def why_voted(
 def _explain_reply(request: MessageRecord | None, reply: MessageRecord) -> Answer:
     """Explain which checks a request passed and, if it was rejected, which one it failed."""
     is_vote = reply.kind == "RequestVoteReply"
-    rules = (
-        (PRE_VOTE_CHECKS if reply.fields.get("pre_vote") else VOTE_CHECKS)
-        if is_vote
-        else APPEND_ENTRIES_CHECKS
-    )
+    rules = (PRE_VOTE_CHECKS if reply.fields.get("pre_vote") else VOTE_CHECKS) if is_vote else APPEND_ENTRIES_CHECKS
     subject = "its vote" if is_vote else "entries"
     if reply.fields.get("granted", reply.fields.get("success", True)):
         met = tuple(
@@ -155,10 +135,7 @@ def _explain_reply(request: MessageRecord | None, reply: MessageRecord) -> Answe
     if reply.why not in rules:
         return Answer(question, (), "The events do not tell: its sender's are missing.")
     failed_index = list(rules).index(reply.why)
-    rows = [
-        Condition(rule.description, True, section=rule.section)
-        for rule in list(rules.values())[:failed_index]
-    ]
+    rows = [Condition(rule.description, True, section=rule.section) for rule in list(rules.values())[:failed_index]]
     rule = rules[reply.why]
     rows.append(Condition(rule.description, False, rule.format_values(request, reply), rule.section))
     return build_answer(question, rows, _describe_consequence(request, reply))
@@ -193,9 +170,7 @@ def why_no_vote(moment: ClusterState, message: str) -> Answer:
     candidate, voter, reply = request.src, request.dst, find_reply(moment, request)
     campaigns = Condition(f"n{candidate} stands for election", True, f"term {request.term}", "§5.2")
     if request.fields.get("pre_vote"):
-        campaigns = Condition(
-            f"n{candidate} asks in a pre-vote", True, f"for term {request.term}", "diss. §9.6"
-        )
+        campaigns = Condition(f"n{candidate} asks in a pre-vote", True, f"for term {request.term}", "diss. §9.6")
     request_arrived = Condition(f"its request has reached n{voter}", _was_received(request), section="§5.2")
     is_granted = None if reply is None else bool(reply.fields["granted"])
     granted = Condition(f"n{voter} said yes", is_granted, section="§5.2")
@@ -204,9 +179,7 @@ def why_no_vote(moment: ClusterState, message: str) -> Answer:
     )
     if is_granted and reply_arrived.holds:
         return Answer(
-            f"Has n{candidate} the vote of n{voter}?",
-            (campaigns, request_arrived, granted, reply_arrived),
-            "Yes.",
+            f"Has n{candidate} the vote of n{voter}?", (campaigns, request_arrived, granted, reply_arrived), "Yes."
         )
     rows = [campaigns, request_arrived, granted, reply_arrived]
     if reply is not None and not is_granted:
@@ -266,9 +239,7 @@ def find_reply(cluster: ClusterState, request: MessageRecord) -> MessageRecord |
     for message in cluster.messages.values():
         if message is request:
             is_later = True
-        elif (
-            is_later and (message.src, message.dst, message.kind) == wanted and _is_reply_to(request, message)
-        ):
+        elif is_later and (message.src, message.dst, message.kind) == wanted and _is_reply_to(request, message):
             return message
     return None
 
@@ -288,15 +259,11 @@ def _is_reply_to(request: MessageRecord, reply: MessageRecord) -> bool:
     is_pre_vote = bool(request.fields.get("pre_vote"))
     received_ts = request.received_ts
     return (
-        bool(reply.fields.get("pre_vote")) == is_pre_vote
-        and received_ts is not None
-        and reply.sent_ts >= received_ts
+        bool(reply.fields.get("pre_vote")) == is_pre_vote and received_ts is not None and reply.sent_ts >= received_ts
     )
 
 
-def _find_last_vote_request(
-    cluster: ClusterState, candidate: int, voter: int, pre_vote: bool
-) -> MessageRecord | None:
+def _find_last_vote_request(cluster: ClusterState, candidate: int, voter: int, pre_vote: bool) -> MessageRecord | None:
     """Return the candidate's latest RequestVote to `voter` in its current term or later, or None."""
     term = cluster.node(candidate).term
     found = None

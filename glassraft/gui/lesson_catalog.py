@@ -57,15 +57,11 @@ NO_LAUNCHERS: Final = WindowLaunchers()
 def read_chapters(root: Path) -> Mapping[str, Sequence[Lesson]]:
     """Return all playable scenarios by chapter title. The result is empty outside a source checkout."""
     paper_lessons = _read_directory(root / PAPER_DIR)
-    lessons = [
-        each for directory in (CLASSIC_DIR, USER_LESSONS_DIR) for each in _read_directory(root / directory)
-    ]
+    lessons = [each for directory in (CLASSIC_DIR, USER_LESSONS_DIR) for each in _read_directory(root / directory)]
     found = {
         LESSONS_CHAPTER: sorted((each for each in lessons if each.number), key=lambda each: each.number),
         # The paper comes first, then the dissertation that extends it.
-        PAPER_CHAPTER: sorted(
-            (each for each in paper_lessons if not each.has_broken_rule), key=_is_from_dissertation
-        ),
+        PAPER_CHAPTER: sorted((each for each in paper_lessons if not each.has_broken_rule), key=_is_from_dissertation),
         BROKEN_RULES_CHAPTER: [each for each in paper_lessons + lessons if each.has_broken_rule],
     }
     return {chapter: lessons for chapter, lessons in found.items() if lessons}

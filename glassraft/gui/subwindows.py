@@ -23,9 +23,7 @@ VISUALIZER_SCRIPT: Final = "visualizer.py"
 def make_launchers(config: Path) -> WindowLaunchers:
     """Return the callbacks that open other windows. A packed run has no lessons, so it offers no course."""
     has_lessons = (SCRIPTS_DIR / CLASSIC_DIR).is_dir()
-    return WindowLaunchers(
-        partial(open_course, config) if has_lessons else None, partial(open_playground, config)
-    )
+    return WindowLaunchers(partial(open_course, config) if has_lessons else None, partial(open_playground, config))
 
 
 def open_course(config: Path, theme: Theme = LIGHT) -> None:
@@ -60,9 +58,7 @@ def _run_visualizer(config: Path, theme: Theme, *arguments: str) -> None:
 def _build_command(
     config: Path, theme: Theme, arguments: Sequence[str], program: str = VISUALIZER_SCRIPT
 ) -> Sequence[str]:
-    file = (
-        SCRIPTS_DIR if SCRIPTS_DIR.is_file() else SCRIPTS_DIR / program
-    )  # A packed run is itself executable.
+    file = SCRIPTS_DIR if SCRIPTS_DIR.is_file() else SCRIPTS_DIR / program  # A packed run is itself executable.
     theme_options = [] if theme.name == LIGHT.name else [f"--{theme.name}"]
     theme_options += ["--large"] if theme.zoom > 1 else []
     return [sys.executable, str(file), "--config", str(config), *arguments, *theme_options]

@@ -28,8 +28,7 @@ READ_CHUNK_BYTES: Final = 1024 * 1024
 _SQLITE_MAGIC: Final = b"SQLite format 3\0"
 
 _SELECT_APPLIED_STATE: Final = (
-    "SELECT format, machine_version, cluster_id, applied_index, applied_term, now_ms FROM applied"
-    " WHERE one = 1"
+    "SELECT format, machine_version, cluster_id, applied_index, applied_term, now_ms FROM applied WHERE one = 1"
 )
 
 
@@ -152,15 +151,11 @@ def read(path: Path) -> Backup:
         version = int(trailer["glassraft_backup"])
         backup = Backup(path, trailer["size"], trailer["sha256"], trailer["made_ms"], trailer["release"])
     except (ValueError, KeyError, TypeError):
-        raise BadBackup(
-            f"{path} is not a whole backup: its end is missing, or it is another SQLite file"
-        ) from None
+        raise BadBackup(f"{path} is not a whole backup: its end is missing, or it is another SQLite file") from None
     if version > BACKUP_FORMAT_VERSION:
         raise _newer_version_error(path, f"format {version}, this one reads {BACKUP_FORMAT_VERSION}")
     if backup.size + len(last_line) + 2 != length:
-        raise BadBackup(
-            f"{path} is damaged: it has {length:,} bytes, and its last line tells of {backup.size:,}"
-        )
+        raise BadBackup(f"{path} is damaged: it has {length:,} bytes, and its last line tells of {backup.size:,}")
     return backup
 
 
@@ -174,10 +169,7 @@ def open_database(path: Path) -> Any:
     uri = path.resolve().as_uri()
     if not uri.startswith("file:///"):  # a Windows network share: SQLite expects the host in the path
         uri = uri.replace("file://", "file:////", 1)
-    with (
-        _translate_errors(path),
-        closing(sqlite3.connect(f"{uri}?mode=ro&immutable=1", uri=True)) as connection,
-    ):
+    with _translate_errors(path), closing(sqlite3.connect(f"{uri}?mode=ro&immutable=1", uri=True)) as connection:
         yield connection
 
 
@@ -187,9 +179,7 @@ def read_applied_state(connection: sqlite3.Connection, path: Path) -> AppliedSta
         row = connection.execute(_SELECT_APPLIED_STATE).fetchone()
     state = AppliedState(*row)
     if state.format > schema.FORMAT_VERSION:
-        raise _newer_version_error(
-            path, f"tables of format {state.format}, this one knows {schema.FORMAT_VERSION}"
-        )
+        raise _newer_version_error(path, f"tables of format {state.format}, this one knows {schema.FORMAT_VERSION}")
     if state.machine_version > VERSION:
         raise _newer_version_error(
             path, f"version {state.machine_version} of the queue, this one knows up to {VERSION}"

@@ -95,9 +95,7 @@ def short_repr(value: object) -> str:
 def int_validator(label: str, minimum: int, maximum: int) -> Callable[[Any], int]:
     def check(value: Any) -> int:
         if type(value) is not int or not minimum <= value <= maximum:
-            raise BadArgument(
-                f"{label} must be a whole number from {minimum} to {maximum}, not {short_repr(value)}"
-            )
+            raise BadArgument(f"{label} must be a whole number from {minimum} to {maximum}, not {short_repr(value)}")
         return value
 
     return check

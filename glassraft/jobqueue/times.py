@@ -7,14 +7,7 @@ from typing import Final
 
 from glassraft.errors import BadArgument
 
-_SECONDS_PER_UNIT: Final = {
-    "w": 604_800.0,
-    "d": 86_400.0,
-    "h": 3_600.0,
-    "m": 60.0,
-    "s": 1.0,
-    "ms": 0.001,
-}
+_SECONDS_PER_UNIT: Final = {"w": 604_800.0, "d": 86_400.0, "h": 3_600.0, "m": 60.0, "s": 1.0, "ms": 0.001}
 _UNIT_ALIASES: Final = {
     "w": ("week", "weeks"),
     "d": ("day", "days"),
@@ -73,9 +66,7 @@ def check_not_too_old(at: float) -> float:
     """Return the Unix time `at`, or raise `BadArgument` if it is more than a year in the past."""
     if at < time.time() - MAX_TIMESTAMP_AGE_S:
         then = time.strftime("%Y-%m-%d", time.gmtime(at))
-        raise BadArgument(
-            f"{at:.0f} seconds since 1970 were over on {then}, years ago: write a date, 2026-12-24"
-        )
+        raise BadArgument(f"{at:.0f} seconds since 1970 were over on {then}, years ago: write a date, 2026-12-24")
     return at
 
 

@@ -122,9 +122,7 @@ def main(arguments: list[str] | None = None) -> int:
         finally:
             _run_as_transcript(file)
         path = file.resolve()
-        problems += [
-            reason for other, reason in find_skipped_lessons(path.parent.parent).items() if other == path
-        ]
+        problems += [reason for other, reason in find_skipped_lessons(path.parent.parent).items() if other == path]
     except GlassraftError as error:
         print(error, file=sys.stderr)
         return 2

@@ -61,9 +61,7 @@ def _read_rule_lesson(file: Path) -> BrokenRuleLesson:
     title = title_match[1][:1].upper() + title_match[1][1:]
     section, rule, breaks, length, minimality_note = header_match.groups()
     shown = replace(part, title=title, steps=part.steps[1:])
-    return BrokenRuleLesson(
-        file.stem, title, title_match[2], section, rule, breaks, length, minimality_note, shown
-    )
+    return BrokenRuleLesson(file.stem, title, title_match[2], section, rule, breaks, length, minimality_note, shown)
 
 
 def _rule_sort_key(rule: BrokenRuleLesson) -> tuple[bool, int, str]:

@@ -84,6 +84,4 @@ class RuleComparison:
 
 def _transcript_up_to(current: history_tree.HistoryStep) -> list[str]:
     """Return the transcript lines from the root to `current`, without the reports of property violations."""
-    return [
-        line for step in current.path for line in step.transcript if not line.startswith(VIOLATION_PREFIX)
-    ]
+    return [line for step in current.path for line in step.transcript if not line.startswith(VIOLATION_PREFIX)]

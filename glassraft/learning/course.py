@@ -93,9 +93,7 @@ def find_skipped_lessons(lessons_dir: Path) -> Mapping[Path, str]:
 
 
 def _list_lesson_files(lessons_dir: Path) -> Sequence[Path]:
-    return [
-        file for subdirectory in LESSON_DIRS for file in sorted((lessons_dir / subdirectory).glob("*.txt"))
-    ]
+    return [file for subdirectory in LESSON_DIRS for file in sorted((lessons_dir / subdirectory).glob("*.txt"))]
 
 
 def read_lesson(file: Path) -> Lesson:
@@ -109,9 +107,7 @@ def read_lesson(file: Path) -> Lesson:
 
 def read_quiz(lessons_dir: Path) -> Sequence[LessonPart]:
     """Read the quiz, with one lesson part per question. Raise LessonError if a file is unreadable or malformed."""
-    return [
-        part for file in sorted((lessons_dir / QUIZ_DIR).glob("*.txt")) for part in read_lesson_parts(file)
-    ]
+    return [part for file in sorted((lessons_dir / QUIZ_DIR).glob("*.txt")) for part in read_lesson_parts(file)]
 
 
 def read_lesson_parts(file: Path) -> list[LessonPart]:
@@ -119,8 +115,7 @@ def read_lesson_parts(file: Path) -> list[LessonPart]:
     try:
         scripts = split_by_cluster(text_input.read_text(file))
         return [
-            parse_lesson_part(line for block in parse_transcript(script) for line in block.lines)
-            for script in scripts
+            parse_lesson_part(line for block in parse_transcript(script) for line in block.lines) for script in scripts
         ]
     except BadArgument as error:
         raise LessonError(str(error)) from error

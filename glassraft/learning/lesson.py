@@ -92,21 +92,12 @@ def parse_lesson_part(lines: Iterable[str]) -> LessonPart:
 
 
 def _parse_step(comments: Sequence[str], commands: Sequence[str]) -> LessonStep:
-    choices = [
-        each.removeprefix(CHOICE_PREFIX).partition(" | ")
-        for each in comments
-        if each.startswith(CHOICE_PREFIX)
-    ]
+    choices = [each.removeprefix(CHOICE_PREFIX).partition(" | ") for each in comments if each.startswith(CHOICE_PREFIX)]
     return LessonStep(
         " ".join(each for each in comments if not each.startswith((CHOICE_PREFIX, EXPLANATION_PREFIX))),
         tuple(commands),
-        tuple(
-            AnswerChoice(text.strip(), _normalise_whitespace(expected_line))
-            for text, _, expected_line in choices
-        ),
-        " ".join(
-            each.removeprefix(EXPLANATION_PREFIX) for each in comments if each.startswith(EXPLANATION_PREFIX)
-        ),
+        tuple(AnswerChoice(text.strip(), _normalise_whitespace(expected_line)) for text, _, expected_line in choices),
+        " ".join(each.removeprefix(EXPLANATION_PREFIX) for each in comments if each.startswith(EXPLANATION_PREFIX)),
     )
 
 
@@ -114,9 +105,7 @@ def find_correct_choice(choices: Sequence[AnswerChoice], transcript: Iterable[st
     """Return the index of the choice that a step's transcript shows to be correct, or None if there is none."""
     lines = [_normalise_whitespace(line) for line in transcript]
     positions = {
-        index: lines.index(each.expected_line)
-        for index, each in enumerate(choices)
-        if each.expected_line in lines
+        index: lines.index(each.expected_line) for index, each in enumerate(choices) if each.expected_line in lines
     }
     if positions:
         return min(positions, key=lambda index: positions[index])

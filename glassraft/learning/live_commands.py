@@ -57,9 +57,7 @@ class LiveLessonCluster:
         """
         command, _, size = setup_lines[0].partition(" ")
         if command != "cluster" or size not in CLUSTER_SIZES:
-            raise GlassraftError(
-                f"{setup_lines[0]!r}: a lesson on real processes begins with a cluster of 3 to 7"
-            )
+            raise GlassraftError(f"{setup_lines[0]!r}: a lesson on real processes begins with a cluster of 3 to 7")
         self._exit_stack = ExitStack()
         self.cluster = self._exit_stack.enter_context(LocalCluster(int(size), settings=LIVE_CLUSTER_SETTINGS))
         self.config = self.cluster.config
@@ -152,12 +150,7 @@ class LiveLessonCluster:
 
     def _do_submit(self, task: str, target: str = "") -> Sequence[str]:
         """Submit a job to the cluster or, if `target` is "old", only to the old leader, without following redirects."""
-        job = {
-            "task": task,
-            "lease": JOB_LEASE_S,
-            "max_attempts": MAX_JOB_ATTEMPTS,
-            "backoff": {"delays": [0]},
-        }
+        job = {"task": task, "lease": JOB_LEASE_S, "max_attempts": MAX_JOB_ATTEMPTS, "backoff": {"delays": [0]}}
         try:
             if target == "old":
                 with closing(Connection(*self.config.addresses()[self._old_leader])) as connection:
@@ -189,9 +182,7 @@ class LiveLessonCluster:
         waited_s = max(later - earlier for earlier, later in pairwise(response_times))
         return [
             *transcript,
-            "the client waited for an election"
-            if waited_s > MAX_SHORT_DELAY_S
-            else "the client hardly waited",
+            "the client waited for an election" if waited_s > MAX_SHORT_DELAY_S else "the client hardly waited",
         ]
 
     def _do_submit_many(self, count: str) -> Sequence[str]:

@@ -71,9 +71,7 @@ class LearnerProgress:
         self._records[name] = {**self._records.get(name, {}), **fields}
         with suppress(OSError):
             self._file.parent.mkdir(parents=True, exist_ok=True)
-            with tempfile.NamedTemporaryFile(
-                "w", dir=self._file.parent, delete=False, encoding="utf-8"
-            ) as new:
+            with tempfile.NamedTemporaryFile("w", dir=self._file.parent, delete=False, encoding="utf-8") as new:
                 json.dump(self._records, new, indent=1)
             Path(new.name).replace(self._file)
 

@@ -33,9 +33,7 @@ class LessonRunner:
         """Start at the first step. Raise LessonError if a part has no step with commands."""
         for part in parts:
             if not any(step.lines for step in part.steps):
-                raise LessonError(
-                    f"{part.title}: no step follows its scene; a line such as # Who leads? begins one"
-                )
+                raise LessonError(f"{part.title}: no step follows its scene; a line such as # Who leads? begins one")
         self.parts, self.translate = parts, translate
         self.records = [StepRecord(index, step) for index, part in enumerate(parts) for step in part.steps]
         self.step_index = 0
@@ -99,9 +97,7 @@ class LessonRunner:
         """The number of questions answered correctly on the first attempt, and the total number of questions."""
         questions = [record for record in self.records if record.step.choices]
         answered = [
-            record
-            for record in questions
-            if record.scored_choice is not None and record.transcript is not None
+            record for record in questions if record.scored_choice is not None and record.transcript is not None
         ]
         return sum(
             record.scored_choice == find_correct_choice(record.step.choices, record.transcript or ())

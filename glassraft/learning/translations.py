@@ -62,9 +62,7 @@ class Translator:
 
     def translate_part(self, part: LessonPart) -> LessonPart:
         """Return a copy of a lesson part with its title and steps translated."""
-        return replace(
-            part, title=self(part.title), steps=[self._translate_step(step) for step in part.steps]
-        )
+        return replace(part, title=self(part.title), steps=[self._translate_step(step) for step in part.steps])
 
     def _translate_step(self, step: LessonStep) -> LessonStep:
         choices = [choice._replace(text=self(choice.text)) for choice in step.choices]
@@ -73,15 +71,11 @@ class Translator:
     def translate_chapter(self, chapter: Chapter) -> Chapter:
         """Return a copy of a chapter with its title and lessons translated."""
         return replace(
-            chapter,
-            title=self(chapter.title),
-            lessons=[self._translate_lesson(each) for each in chapter.lessons],
+            chapter, title=self(chapter.title), lessons=[self._translate_lesson(each) for each in chapter.lessons]
         )
 
     def _translate_lesson(self, lesson: Lesson) -> Lesson:
-        return replace(
-            lesson, title=self(lesson.title), parts=[self.translate_part(part) for part in lesson.parts]
-        )
+        return replace(lesson, title=self(lesson.title), parts=[self.translate_part(part) for part in lesson.parts])
 
     def translate_rule_lesson(self, rule: BrokenRuleLesson) -> BrokenRuleLesson:
         """Return a copy of a broken-rule lesson with its header and steps translated."""
@@ -110,9 +104,7 @@ def load_translators(lessons_dir: Path) -> Sequence[Translator]:
     return [
         ENGLISH,
         *(
-            Translator(
-                {LANGUAGE_NAME_TEXT: file.stem.capitalize(), **_valid_translations(_read_language_file(file))}
-            )
+            Translator({LANGUAGE_NAME_TEXT: file.stem.capitalize(), **_valid_translations(_read_language_file(file))})
             for file in files
         ),
     ]
@@ -173,11 +165,7 @@ def all_translatable_texts(lessons_dir: Path) -> Sequence[str]:
     lessons = [lesson for chapter in chapters for lesson in chapter.lessons]
     rules = read_rule_lessons(lessons_dir)
     live, paper = (
-        [
-            part
-            for file in sorted((lessons_dir / subdirectory).glob("*.txt"))
-            for part in read_lesson_parts(file)
-        ]
+        [part for file in sorted((lessons_dir / subdirectory).glob("*.txt")) for part in read_lesson_parts(file)]
         for subdirectory in (LIVE_LESSONS_DIR, PAPER_SCENARIOS_DIR)
     )
     texts = [
@@ -187,9 +175,7 @@ def all_translatable_texts(lessons_dir: Path) -> Sequence[str]:
         *(chapter.title for chapter in chapters),
         *(lesson.title for lesson in lessons),
     ]
-    texts += iter_part_texts(
-        [*(part for lesson in lessons for part in lesson.parts), *read_quiz(lessons_dir), *live]
-    )
+    texts += iter_part_texts([*(part for lesson in lessons for part in lesson.parts), *read_quiz(lessons_dir), *live])
     for rule in rules:
         texts += [*_rule_header_texts(rule), *iter_part_texts([rule.part])]
     texts += [part.title for part in paper]

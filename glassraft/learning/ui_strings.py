@@ -10,9 +10,7 @@ MY_CLUSTER_BUTTON: Final = "My cluster"
 PLAYGROUND_BUTTON: Final = "Playground"
 
 HOME_TITLE: Final = "See it happen, then say why"
-HOME_DESCRIPTION: Final = (
-    "Each lesson is a real run of the real code. Stop anywhere, change what happens, come back."
-)
+HOME_DESCRIPTION: Final = "Each lesson is a real run of the real code. Stop anywhere, change what happens, come back."
 CHAPTER_PROGRESS: Final = "{done} of {count} done · {minutes} min"
 CHAPTER_COMPLETE: Final = "all done"
 LIVE_LESSON_LABEL: Final = "live"
@@ -50,12 +48,8 @@ LIVENESS_CHALLENGE_BUTTON: Final = "No leader"
 BROKEN_RULE_CHALLENGE_BUTTON: Final = "With a rule off"
 
 PAPER_TITLE: Final = "The paper, by section"
-PAPER_DESCRIPTION: Final = (
-    "Its rules, each as a run to watch: elections, missing entries, changes of members, reads."
-)
-PAPER_PAGE_DESCRIPTION: Final = (
-    "Rules and figures of the paper and the dissertation, each played message by message."
-)
+PAPER_DESCRIPTION: Final = "Its rules, each as a run to watch: elections, missing entries, changes of members, reads."
+PAPER_PAGE_DESCRIPTION: Final = "Rules and figures of the paper and the dissertation, each played message by message."
 PAPER_RULES_SEEN: Final = "Of Figure 2's {count} rules you have seen {seen} at work. Not yet: {next}."
 OPEN_BUTTON: Final = "Open"
 

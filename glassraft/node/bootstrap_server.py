@@ -38,10 +38,7 @@ class BootstrapServer(RpcServer):
     def __init__(self, config: Config, node: NodeAddress, handshake: BootstrapHandshake) -> None:
         self._node, self._handshake = node, handshake
         self._status_message = f"{node.name} is new, and its cluster has not begun yet"
-        pages = {
-            "/healthz": lambda: Page(200, "ok\n"),
-            "/readyz": lambda: Page(503, f"{self._status_message}\n"),
-        }
+        pages = {"/healthz": lambda: Page(200, "ok\n"), "/readyz": lambda: Page(503, f"{self._status_message}\n")}
         limits = ServerLimits(max_connections=0)
         super().__init__(
             node.host,
@@ -107,9 +104,7 @@ def bootstrap_node(
             return None
         # Create the files while the server is still running, so that the other nodes can finish their handshakes.
         if copied is None:
-            node_files.create(
-                *files, identity_from_config(config, id, new_cluster_id(name, handshake.cluster_seed))
-            )
+            node_files.create(*files, identity_from_config(config, id, new_cluster_id(name, handshake.cluster_seed)))
         else:
             cluster_id = restored_cluster_id(copied.cluster_id, name, handshake.cluster_seed)
             copied.finish(identity_from_config(config, id, cluster_id), handshake.bootstrap_time_ms)

@@ -20,9 +20,7 @@ RPC_TIMEOUT_S: Final = 1.0
 RETRY_INTERVAL_S: Final = 5.0
 
 
-def start_fencing_old_nodes(
-    nodes: Sequence[AbandonedNode], successor: str, access: ClientCredentials
-) -> None:
+def start_fencing_old_nodes(nodes: Sequence[AbandonedNode], successor: str, access: ClientCredentials) -> None:
     """Start a daemon thread that keeps sending Retire to the old cluster's nodes until all are fenced."""
     if nodes:
         threading.Thread(

@@ -17,12 +17,7 @@ from glassraft.rpc.leader_client import LeaderClient
 from glassraft.rpc.sockets import is_loopback
 from glassraft.storage import node_files
 from glassraft.storage.identity import Identity, read_latest_members
-from glassraft.supervisor.admin_client import (
-    add_server,
-    fetch_cluster_id,
-    fetch_members,
-    wait_for_stable_members,
-)
+from glassraft.supervisor.admin_client import add_server, fetch_cluster_id, fetch_members, wait_for_stable_members
 from glassraft.util import host_port
 from glassraft.util.diagnostics import log_info
 
@@ -63,9 +58,7 @@ def resolve_listen_address(config: Config, options: argparse.Namespace) -> NodeA
     host = options.host or (listed[0] if listed else "127.0.0.1")
     port = options.port or (listed[1] if listed else None)
     if port is None:
-        raise ConfigError(
-            f"n{options.id} is not listed in {config.path}: say with --port where it is to serve"
-        )
+        raise ConfigError(f"n{options.id} is not listed in {config.path}: say with --port where it is to serve")
     if problem := find_host_problem(host):
         raise ConfigError(f"--host is {host}, {problem}")
     with contextlib.suppress(OSError, UnicodeError):  # unresolvable hosts are reported later
@@ -158,8 +151,7 @@ def start_join_thread(
         try:
             if fetch_cluster_id(contact, JOIN_TIMEOUT_S, access, log) != cluster_id:
                 raise ConfigError(
-                    f"its files are another cluster's than that of {host_port.to_text(*contact)}: "
-                    "move them away first"
+                    f"its files are another cluster's than that of {host_port.to_text(*contact)}: move them away first"
                 )
             add_server(client, address.id, (address.host, address.port), JOIN_TIMEOUT_S, log)
             log("it is a member of the cluster, and votes")

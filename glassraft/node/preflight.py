@@ -183,9 +183,7 @@ def describe_member_mismatch(config: Config, stored: Identity, members: dict[int
 
 def _format_recover_command(config: Config) -> str:
     """Return the `--recover` command that makes the node with the most up-to-date log a cluster at its new address."""
-    best, *others = sorted(
-        config.members(), key=lambda id: read_last_log_position(config.raft_file(id)), reverse=True
-    )
+    best, *others = sorted(config.members(), key=lambda id: read_last_log_position(config.raft_file(id)), reverse=True)
     config_option = [] if config.path == DEFAULT_PATH else ["--config", config.path]
     lost = ",".join(map(str, sorted(others)))
     return quote_command("python", "node.py", *config_option, "--id", best, "--recover", lost)

@@ -36,9 +36,7 @@ def parse_lost_nodes(text: str) -> set[int]:
     try:
         return {int(id.strip().removeprefix("n")) for id in text.split(",")}
     except ValueError:
-        raise ConfigError(
-            f"--recover takes the ids of the nodes that are lost, such as 1,3, not {text!r}"
-        ) from None
+        raise ConfigError(f"--recover takes the ids of the nodes that are lost, such as 1,3, not {text!r}") from None
 
 
 def recover(config: Config, id: int, lost: Collection[int], host: str = "", port: int = 0) -> None:

@@ -15,14 +15,9 @@ def compare_steps(current: HistoryStep, other: HistoryStep) -> Answer:
     current_fold, other_fold = _replay_up_to(current), _replay_up_to(other)
     rows = []
     for id in sorted(current_fold.nodes.keys() | other_fold.nodes.keys()):
-        ours, theirs = (
-            current_fold.nodes.get(id, ReplayedNode(id)),
-            other_fold.nodes.get(id, ReplayedNode(id)),
-        )
+        ours, theirs = (current_fold.nodes.get(id, ReplayedNode(id)), other_fold.nodes.get(id, ReplayedNode(id)))
         pairs = zip(_node_attributes(ours, current), _node_attributes(theirs, other), strict=True)
-        rows += [
-            Condition(f"n{id}: {name}", False, f"{a}, there {b}") for (name, a), (_, b) in pairs if a != b
-        ]
+        rows += [Condition(f"n{id}: {name}", False, f"{a}, there {b}") for (name, a), (_, b) in pairs if a != b]
     common = sum(ours is theirs for ours, theirs in zip(current.path, other.path, strict=False))
     steps = f"{common} step{'s' if common != 1 else ''}"
     summary = f"Both went the same way for {steps}, of {len(current.path)} and {len(other.path)}."

@@ -106,9 +106,7 @@ def list_branches(start: HistoryStep) -> list[Branch]:
         while (following := steps[-1].oldest_child) is not None:
             steps.append(following)
         branches.append(steps)
-        branch_starts += [
-            other for step in steps for other in step.children if other is not step.oldest_child
-        ]
+        branch_starts += [other for step in steps for other in step.children if other is not step.oldest_child]
     branches.sort(key=lambda steps: steps[0].serial)
     branch_indexes = {step.serial: index for index, steps in enumerate(branches) for step in steps}
     return [

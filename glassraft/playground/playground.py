@@ -54,9 +54,7 @@ class Playground:
     def with_nodes(cls, size: int) -> "Playground":
         """Create a playground of `size` new nodes that holds all messages and sends at most one entry per message."""
         if size not in CLUSTER_SIZES:
-            raise ScenarioError(
-                f"a playground has {CLUSTER_SIZES[0]} to {CLUSTER_SIZES[-1]} nodes, not {size}"
-            )
+            raise ScenarioError(f"a playground has {CLUSTER_SIZES[0]} to {CLUSTER_SIZES[-1]} nodes, not {size}")
         return cls([f"cluster {size} batch=1", HOLD_ALL_COMMAND])
 
     @classmethod
@@ -92,10 +90,7 @@ class Playground:
                 if not record_errors:
                     raise
                 child.error = str(error)
-                child.held_messages, child.process_states = (
-                    self.current.held_messages,
-                    self.current.process_states,
-                )
+                child.held_messages, child.process_states = (self.current.held_messages, self.current.process_states)
             self.steps.append(child)
         else:
             self.current.children.remove(child)
@@ -197,9 +192,7 @@ class _Simulation:
         events: list[Event] = []
         for id, node in self._scenario.world.nodes.items():
             node.event_writer.flush()
-            lines, self._read_positions[id] = node.event_writer.since(
-                self._read_positions.get(id, 0), 1 << 30
-            )
+            lines, self._read_positions[id] = node.event_writer.since(self._read_positions.get(id, 0), 1 << 30)
             events += (self._scenario.with_job_names(json.loads(line)) for line in lines)
         return sorted(events, key=lambda event: (event["ts"], event["clock"]))
 
@@ -210,9 +203,7 @@ class _Simulation:
             message = in_flight.message
             key = (type(message).__name__, message.sender, message.receiver)
             counts[key] += 1
-            held.append(
-                HeldMessage(in_flight.input_event.metadata.id, *key, counts[key], in_flight.is_set_aside)
-            )
+            held.append(HeldMessage(in_flight.input_event.metadata.id, *key, counts[key], in_flight.is_set_aside))
         return held
 
     def process_states(self) -> Mapping[int, ProcessState]:

@@ -52,9 +52,7 @@ def with_importable_messages(cluster_state: ClusterState) -> ClusterState:
 
 def with_basic_raft_settings(cluster_state: ClusterState) -> ClusterState:
     """Return the cluster state with the nodes' settings cleared, as a playground runs basic Raft without pre-vote."""
-    return replace(
-        cluster_state, nodes={id: replace(node, settings={}) for id, node in cluster_state.nodes.items()}
-    )
+    return replace(cluster_state, nodes={id: replace(node, settings={}) for id, node in cluster_state.nodes.items()})
 
 
 def _holds_command(jobs: Iterable[tuple[str, str]]) -> Iterator[str]:
@@ -63,10 +61,7 @@ def _holds_command(jobs: Iterable[tuple[str, str]]) -> Iterator[str]:
     for task, state in jobs:
         if state in by_state and re.fullmatch(r"[\w.:-]+", task):
             by_state[state].append(task)
-    args = [
-        *by_state["ready"],
-        *([f"running={','.join(by_state['running'])}"] if by_state["running"] else []),
-    ]
+    args = [*by_state["ready"], *([f"running={','.join(by_state['running'])}"] if by_state["running"] else [])]
     if args:
         yield f"holds {' '.join(args)}"
 
@@ -92,22 +87,16 @@ def _given_command(cluster_state: ClusterState, node: ReplayedNode) -> str:
         "match": ",".join(f"n{peer}:{index}" for peer, index in sorted(node.match_index.items())),
         "members": ",".join(map(_node_name, node.members)) or "none",
         "learners": ",".join(map(_node_name, node.learners)),
-        "configured": max(
-            (index for index, (kind, _) in node.recent.items() if kind == "configuration"), default=0
-        ),
+        "configured": max((index for index, (kind, _) in node.recent.items() if kind == "configuration"), default=0),
     }
     role = node.role if _is_alive(cluster_state, node.id) else "down"
-    return " ".join(
-        [f"given n{node.id} {role}", *(f"{key}={value}" for key, value in options.items() if value)]
-    )
+    return " ".join([f"given n{node.id} {role}", *(f"{key}={value}" for key, value in options.items() if value)])
 
 
 def _sent_command(cluster_state: ClusterState, flight: MessageRecord) -> Iterator[str]:
     """Yield the `sent` command for a message in flight, unless an endpoint is down or it cannot be recreated."""
     fields, sender = flight.fields, cluster_state.node(flight.src)
-    if not (_is_alive(cluster_state, flight.src) and _is_alive(cluster_state, flight.dst)) or fields.get(
-        "pre_vote"
-    ):
+    if not (_is_alive(cluster_state, flight.src) and _is_alive(cluster_state, flight.dst)) or fields.get("pre_vote"):
         return
     head = f"sent n{flight.src} -> n{flight.dst} {flight.kind} term={flight.term}"
     match flight.kind:

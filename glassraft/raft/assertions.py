@@ -35,18 +35,14 @@ class Assertions:
     def committed_entries_stay(self, commit_index: int, first: int) -> None:
         """A committed entry is never deleted (§5.4)."""
         if first <= commit_index:
-            raise InvariantViolation(
-                f"entries from {first} on would be removed, but {commit_index} is committed"
-            )
+            raise InvariantViolation(f"entries from {first} on would be removed, but {commit_index} is committed")
 
     def commit_index_never_decreases(self, was: int, commit_index: int, last_index: int) -> None:
         """The commit index never decreases, and never exceeds the last log index (Figure 2)."""
         if commit_index < was:
             raise InvariantViolation(f"the commit index would go back from {was} to {commit_index}")
         if commit_index > last_index:
-            raise InvariantViolation(
-                f"index {commit_index} would be committed, but the log ends at {last_index}"
-            )
+            raise InvariantViolation(f"index {commit_index} would be committed, but the log ends at {last_index}")
 
 
 class NoAssertions(Assertions):

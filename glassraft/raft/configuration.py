@@ -94,9 +94,7 @@ class ConfigurationHistory:
         self._rows = [(index, configuration)]
 
 
-def encode_configuration(
-    configuration: Configuration, addresses: Mapping[int, Address], stamp_ms: int
-) -> str:
+def encode_configuration(configuration: Configuration, addresses: Mapping[int, Address], stamp_ms: int) -> str:
     """Return the command of a configuration entry, as canonical JSON that is identical on every node."""
     document = {
         "addresses": {str(id): [*addresses[id]] for id in configuration.members if id in addresses},

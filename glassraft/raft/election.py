@@ -71,9 +71,7 @@ def deny_vote(server: "CoreServer", request: RequestVote, why: str) -> None:
 
 
 def _reply(server: "CoreServer", request: RequestVote, granted: bool, why: str) -> None:
-    server.send(
-        RequestVoteReply(server.id, request.sender, server.current_term, granted, why, round=request.round)
-    )
+    server.send(RequestVoteReply(server.id, request.sender, server.current_term, granted, why, round=request.round))
 
 
 def follow_leader(server: "CoreServer", term: int, leader: int) -> None:

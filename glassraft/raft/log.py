@@ -33,9 +33,7 @@ but returns at least one.
 
 
 def _no_older_entries(first: int, last: int) -> Sequence[Entry]:
-    raise LookupError(
-        f"entries {first} to {last} are not in memory, and this log has no reader for older ones"
-    )
+    raise LookupError(f"entries {first} to {last} are not in memory, and this log has no reader for older ones")
 
 
 class Log:
@@ -109,8 +107,7 @@ class Log:
     def matches(self, position: LogPosition) -> bool:
         """Return True if the log knows an entry with this index and term (§5.3). Index 0 always matches."""
         return position.index == 0 or (
-            self.base.index <= position.index <= self.last_index
-            and self.term_at(position.index) == position.term
+            self.base.index <= position.index <= self.last_index and self.term_at(position.index) == position.term
         )
 
     def first_index_of_term_at(self, index: int) -> int:

@@ -51,17 +51,13 @@ def can_send_entries(server: "CoreServer", progress: Progress) -> bool:
     return is_idle and progress.next_index <= server.log.last_index
 
 
-def send_append_entries(
-    server: "CoreServer", peer: int, progress: Progress, with_entries: bool
-) -> AppendEntries:
+def send_append_entries(server: "CoreServer", peer: int, progress: Progress, with_entries: bool) -> AppendEntries:
     """Send a follower the entries from its `nextIndex` on, or an empty heartbeat, and return the request."""
     entries: tuple[Entry, ...] = ()
     server.round += 1
     if with_entries:
         entries = server.log.slice(
-            progress.next_index,
-            max_entries=server.settings.batch_entries,
-            max_bytes=server.settings.batch_bytes,
+            progress.next_index, max_entries=server.settings.batch_entries, max_bytes=server.settings.batch_bytes
         )
         progress.round_in_flight = server.round
         progress.sent_at = server.now
@@ -88,9 +84,7 @@ def on_append_entries_reply(server: "CoreServer", reply: AppendEntriesReply) -> 
     before = (progress.next_index, progress.match_index)
     update_progress(server, progress, reply)
     if (progress.next_index, progress.match_index) != before:
-        server.trace(
-            "progress", reply.why, peer=reply.sender, next=progress.next_index, match=progress.match_index
-        )
+        server.trace("progress", reply.why, peer=reply.sender, next=progress.next_index, match=progress.match_index)
     advance_commit_index(server)
 
 

@@ -90,9 +90,7 @@ class Rules:
         """A rejection for a stale term says nothing about the log, even if the receiver leads the new term (§5.1)."""
         return not reply.success and reply.conflict_index == 0
 
-    def next_index_after_refusal(
-        self, log: Log, reply: AppendEntriesReply, next_index: int, match_index: int
-    ) -> int:
+    def next_index_after_refusal(self, log: Log, reply: AppendEntriesReply, next_index: int, match_index: int) -> int:
         """After a rejection, the leader skips the entries of the conflicting term that it lacks (§5.3)."""
         shared = log.last_index_of_term(reply.conflict_term) if reply.conflict_term else 0
         resume_at = shared + 1 if shared else reply.conflict_index
@@ -202,9 +200,7 @@ class Rules:
         """A removed leader steps down once the configuration without it is committed (diss. §4.2.2)."""
         return is_committed and server not in newest.voters
 
-    def newcomer_is_refused(
-        self, members: Collection[str], met: Mapping[str, str], newcomer: str, seed: str
-    ) -> bool:
+    def newcomer_is_refused(self, members: Collection[str], met: Mapping[str, str], newcomer: str, seed: str) -> bool:
         """Return True if bootstrap is complete and the newcomer did not take part in it.
 
         Such a process may have lost its earlier votes and log entries. `met` maps the ID of each process that

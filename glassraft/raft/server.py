@@ -8,12 +8,7 @@ import math
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from glassraft.raft.configuration import (
-    Configuration,
-    ConfigurationHistory,
-    encode_configuration,
-    parse_configuration,
-)
+from glassraft.raft.configuration import Configuration, ConfigurationHistory, encode_configuration, parse_configuration
 from glassraft.raft.core import CoreServer
 from glassraft.raft.extensions import (
     check_quorum,

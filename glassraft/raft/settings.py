@@ -46,9 +46,7 @@ class Settings:
 
     def __post_init__(self) -> None:
         if self.lease_reads and not self.check_quorum:
-            raise ValueError(
-                "lease_reads needs check_quorum: a lease is the time that voters stand by their leader"
-            )
+            raise ValueError("lease_reads needs check_quorum: a lease is the time that voters stand by their leader")
 
 
 DEFAULT_SETTINGS = Settings()

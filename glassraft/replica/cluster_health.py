@@ -110,17 +110,13 @@ def _clock_skew_warnings(nodes: Mapping[str, Mapping[str, Any]]) -> Iterator[Hea
             )
 
 
-def _disk_warnings(
-    replica: "Replica", nodes: Mapping[str, Mapping[str, Any]], now: float
-) -> Iterator[HealthWarning]:
+def _disk_warnings(replica: "Replica", nodes: Mapping[str, Mapping[str, Any]], now: float) -> Iterator[HealthWarning]:
     for node, status in nodes.items():
         if status["shortage"]:
             is_paused = int(node) != replica.server.id and majority_has_space(
                 replica, low_disk_nodes(replica, now), now
             )
-            message = (
-                f"no room on n{node}, so it gets no more entries while the others go on; {status['shortage']}"
-            )
+            message = f"no room on n{node}, so it gets no more entries while the others go on; {status['shortage']}"
             yield HealthWarning(
                 f"room on n{node}", message if is_paused else no_space_message(int(node), status["shortage"])
             )
@@ -146,9 +142,7 @@ def _schedule_warnings(replica: "Replica") -> Iterator[HealthWarning]:
         by_zone.setdefault(zone, []).append(name)
     for zone, names in by_zone.items():
         others = f" and {len(names) - 1} more" if len(names) > 1 else ""
-        message = (
-            f"schedule {names[0]!r}{others} cannot fire: {missing_time_zone_message(replica.server.id, zone)}"
-        )
+        message = f"schedule {names[0]!r}{others} cannot fire: {missing_time_zone_message(replica.server.id, zone)}"
         yield HealthWarning(f"time zone {zone}", message)
 
 

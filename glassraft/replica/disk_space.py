@@ -40,10 +40,7 @@ class DiskSpaceMonitor:
     """A periodic check of one node's queue size and free disk space. Only the Ready loop may call it."""
 
     def __init__(
-        self,
-        measure: Callable[[], DiskSpace] = unlimited_space,
-        min_free_bytes: int = 0,
-        min_free_percent: int = 0,
+        self, measure: Callable[[], DiskSpace] = unlimited_space, min_free_bytes: int = 0, min_free_percent: int = 0
     ) -> None:
         self._measure = measure
         self._min_free_bytes = min_free_bytes

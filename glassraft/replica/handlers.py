@@ -57,9 +57,7 @@ JOB_ADDING_OPS = frozenset({"Submit", "RunSchedule"})
 def _handle_command(replica: Replica, item: CommandRequest, now: float) -> None:
     if replica.stopping:
         # A follower has certainly not executed the command, and may be able to redirect the client.
-        item.completion.resolve(
-            NotServed("shutting_down" if replica.server.role == "leader" else "not_leader")
-        )
+        item.completion.resolve(NotServed("shutting_down" if replica.server.role == "leader" else "not_leader"))
         return
     if replica.server.transfer is not None:
         replica.held_requests.append(item)
@@ -120,9 +118,7 @@ def _compare_digests(replica: Replica, message: Message, metadata: MessageMetada
         mismatched = digests.compare_with_follower(message.sender, metadata.applied, metadata.digest)
         if server.rules.is_majority(mismatched, server.configuration.voters):
             names = ", ".join(f"n{other}" for other in sorted(mismatched))
-            raise StateMachineDiverged(
-                f"this leader's queue is not that of {names}, a majority: {DIVERGENCE_REMEDY}"
-            )
+            raise StateMachineDiverged(f"this leader's queue is not that of {names}, a majority: {DIVERGENCE_REMEDY}")
 
 
 def _handle_message_lost(replica: Replica, item: MessageLost, now: float) -> None:

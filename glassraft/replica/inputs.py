@@ -12,13 +12,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol
 from glassraft.jobqueue.machine.dispatch.matching import SupportedTasks
 from glassraft.jobqueue.machine.machine import Outcome
 from glassraft.raft.configuration import Address
-from glassraft.raft.inputs import (
-    LeaderGone,
-    SnapshotDamaged,
-    SnapshotFailed,
-    SnapshotVerified,
-    StateMachineSynced,
-)
+from glassraft.raft.inputs import LeaderGone, SnapshotDamaged, SnapshotFailed, SnapshotVerified, StateMachineSynced
 from glassraft.raft.messages import LogPosition, Message
 from glassraft.replica.peer_status import PeerStatus
 

@@ -29,8 +29,7 @@ class LinkFaults:
     def cut_peers(self) -> frozenset[int]:
         """The peers from which this node is cut off in both directions."""
         outbound, inbound = (
-            {peer for peer, fault in faults.items() if fault.is_cut}
-            for faults in (self.outbound, self.inbound)
+            {peer for peer, fault in faults.items() if fault.is_cut} for faults in (self.outbound, self.inbound)
         )
         return frozenset(outbound & inbound)
 
@@ -51,9 +50,7 @@ class LinkFaults:
                 self.inbound = _with_fault(self.inbound, peers, fault)
 
 
-def _with_fault(
-    faults: Mapping[int, LinkFault], peers: Collection[int], fault: LinkFault
-) -> Mapping[int, LinkFault]:
+def _with_fault(faults: Mapping[int, LinkFault], peers: Collection[int], fault: LinkFault) -> Mapping[int, LinkFault]:
     changed = {**faults, **dict.fromkeys(peers, fault)}
     return {peer: fault for peer, fault in changed.items() if fault != NO_FAULT}
 

@@ -61,9 +61,7 @@ class LongPolls:
         if self._search_incomplete:
             return 0.0
         applied = self._machine.applied_index
-        return min(
-            [each.take.deadline for each in self._waiting if each.arrival_index <= applied], default=math.inf
-        )
+        return min([each.take.deadline for each in self._waiting if each.arrival_index <= applied], default=math.inf)
 
     def add(self, take: TakeRequest, last_index: int) -> None:
         """Add a Take request for the next `wake` to consider.
@@ -99,16 +97,12 @@ class LongPolls:
             known_tasks = take.known_tasks() if available > 0 and self._machine.version >= V3 else None
             if known_tasks is not None:  # task matching considers only jobs that are already applied
                 if ready > 0:
-                    chosen, is_incomplete = self._find_matching_jobs(
-                        take, known_tasks, min(take.count, ready), now
-                    )
+                    chosen, is_incomplete = self._find_matching_jobs(take, known_tasks, min(take.count, ready), now)
                 available = len(chosen)
             if available <= 0 and (now < take.deadline or not is_caught_up or is_incomplete):
                 still_waiting.append(waiting)
             elif available > 0 and take.is_alive():
-                woken.append(
-                    self._reserve_jobs(take, min(take.count, available), chosen, jobs_were_ready=ready > 0)
-                )
+                woken.append(self._reserve_jobs(take, min(take.count, available), chosen, jobs_were_ready=ready > 0))
             else:
                 take.command.completion.resolve(NoJobsReady())
         self._waiting = still_waiting
@@ -127,9 +121,7 @@ class LongPolls:
             return (), False
         matching = self._machine.matching
         reserved = self._count_reserved(take.queues, kinds=(False,))
-        found = matching.find_jobs(
-            take.queues, count, known_tasks, self._reserved_jobs, reserved, self._now_ms()
-        )
+        found = matching.find_jobs(take.queues, count, known_tasks, self._reserved_jobs, reserved, self._now_ms())
         if not found and not matching.is_search_incomplete:
             if len(self._failed_searches) >= MAX_FAILED_SEARCHES:
                 self._failed_searches.clear()
@@ -222,13 +214,7 @@ class _ReservationCompletion:
     """The completion of a proposed Take, which releases the Take's job reservation when it is resolved."""
 
     def __init__(
-        self,
-        long_polls: LongPolls,
-        take: TakeRequest,
-        count: int,
-        chosen: Sequence[int],
-        *,
-        jobs_were_ready: bool,
+        self, long_polls: LongPolls, take: TakeRequest, count: int, chosen: Sequence[int], *, jobs_were_ready: bool
     ) -> None:
         """`jobs_were_ready` is False if the reservation relies only on Submits that are not yet applied."""
         self._long_polls = long_polls
@@ -239,11 +225,7 @@ class _ReservationCompletion:
 
     def resolve(self, result: Result) -> None:
         self._long_polls._release_reservation(self._take, self._count, self._chosen)
-        if (
-            not self._jobs_were_ready
-            and isinstance(result, Applied)
-            and result.outcome.response == {"jobs": []}
-        ):
+        if not self._jobs_were_ready and isinstance(result, Applied) and result.outcome.response == {"jobs": []}:
             self._long_polls._resume_waiting(self._take)
         else:
             self._take.command.completion.resolve(result)

@@ -26,9 +26,7 @@ def low_disk_nodes(replica: "Replica", now: float) -> Mapping[int, str]:
     return {replica.server.id: own, **others} if own else others
 
 
-def majority_has_space(
-    replica: "Replica", low_nodes: Mapping[int, str], now: float, *, strict: bool = False
-) -> bool:
+def majority_has_space(replica: "Replica", low_nodes: Mapping[int, str], now: float, *, strict: bool = False) -> bool:
     """Return True if the voters that are responsive and have free disk space form a majority.
 
     A new leader assumes that a voter that has not yet reported its status has space, unless `strict` is set.

@@ -59,9 +59,7 @@ class PeerStatusTable:
             return {}
         statuses = {node: self.get(node, now) for node in sorted(self._statuses)}
         return {
-            node: each.low_disk_reason
-            for node, each in statuses.items()
-            if each is not None and each.low_disk_reason
+            node: each.low_disk_reason for node, each in statuses.items() if each is not None and each.low_disk_reason
         }
 
     def nodes_unable_to_connect(self, now: float) -> frozenset[int]:
@@ -69,9 +67,7 @@ class PeerStatusTable:
         if not self._any_cannot_reach_leader:
             return frozenset()
         statuses = {node: self.get(node, now) for node in self._statuses}
-        return frozenset(
-            node for node, each in statuses.items() if each is not None and each.cannot_reach_leader
-        )
+        return frozenset(node for node, each in statuses.items() if each is not None and each.cannot_reach_leader)
 
     def common_machine_version(self, nodes: Iterable[int], now: float) -> int:
         """Return the newest state machine version that all `nodes` support, or 0 if any status is unknown."""

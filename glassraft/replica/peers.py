@@ -126,9 +126,7 @@ class Peer:
 
     def send(self, message: Request, metadata: MessageMetadata) -> None:
         """Send a request without blocking. A failure is reported as a `MessageLost` input."""
-        reason = (
-            self._send_bulk(message, metadata) if is_bulk(message) else self._send_control(message, metadata)
-        )
+        reason = self._send_bulk(message, metadata) if is_bulk(message) else self._send_control(message, metadata)
         if reason:
             self.drop_message(message, metadata, reason)
 
@@ -306,9 +304,7 @@ class Peer:
         arrived, inbound = MessageArrived(reply, metadata_from_context(context)), self._links.inbound
         if self.id in inbound:
             deliver_with_fault(
-                inbound[self.id],
-                partial(self._enqueue, arrived),
-                partial(self._report_lost, reply, context.id),
+                inbound[self.id], partial(self._enqueue, arrived), partial(self._report_lost, reply, context.id)
             )
         else:
             self._enqueue(arrived)
@@ -328,9 +324,7 @@ def metadata_from_context(context: MessageContext) -> MessageMetadata:
         if context.machine_version
         else None
     )
-    return MessageMetadata(
-        context.id, context.clock, context.wall_ms, context.applied, context.digest, status
-    )
+    return MessageMetadata(context.id, context.clock, context.wall_ms, context.applied, context.digest, status)
 
 
 PeerFactory = Callable[[int, Address], Peer]

@@ -31,9 +31,7 @@ class _PendingSubmit:
     def ready_counts(self) -> Counter[str]:
         """The number of immediately ready jobs per queue. It is computed only if a Take is waiting."""
         items = json.loads(self._arguments)["jobs"]
-        return Counter(
-            item.get("queue", DEFAULT_QUEUE) for item in items if item.keys() <= IMMEDIATE_JOB_OPTIONS
-        )
+        return Counter(item.get("queue", DEFAULT_QUEUE) for item in items if item.keys() <= IMMEDIATE_JOB_OPTIONS)
 
 
 class PendingJobs:

@@ -29,9 +29,7 @@ def propose(replica: Replica, item: CommandRequest, now: float) -> None:
     if jump_ms > SUSPEND_THRESHOLD_MS:
         tick = commands.encode_command("Tick", commands.encode_tick(jump_ms), timestamp_ms)
         replica.server.step(Propose(NULL_COMPLETION, tick), now)
-    replica.server.step(
-        Propose(item.completion, encode_command(item, timestamp_ms, replica.queue.machine)), now
-    )
+    replica.server.step(Propose(item.completion, encode_command(item, timestamp_ms, replica.queue.machine)), now)
 
 
 def encode_command(item: CommandRequest, timestamp_ms: int, machine: StateMachine) -> str:
@@ -71,25 +69,17 @@ def propose_due_commands(replica: Replica, now: float) -> bool:
 def _propose_version_upgrade(replica: Replica, now: float) -> bool:
     """Propose a newer state machine version if every member supports it. Return True if one was proposed."""
     machine = replica.queue.machine
-    if (
-        machine.capabilities.version <= machine.version
-        or replica.version_upgrade_index > machine.applied_index
-    ):
+    if machine.capabilities.version <= machine.version or replica.version_upgrade_index > machine.applied_index:
         return False
     others = [node for node in replica.server.members if node != replica.server.id]
     version = min(
-        [
-            machine.capabilities.version,
-            *([replica.peer_statuses.common_machine_version(others, now)] if others else []),
-        ]
+        [machine.capabilities.version, *([replica.peer_statuses.common_machine_version(others, now)] if others else [])]
     )
     if version <= machine.version:
         return False
     propose(
         replica,
-        CommandRequest(
-            "SetMachineVersion", cluster_settings.encode_version_arguments(version), NULL_COMPLETION
-        ),
+        CommandRequest("SetMachineVersion", cluster_settings.encode_version_arguments(version), NULL_COMPLETION),
         now,
     )
     replica.version_upgrade_index = replica.server.log.last_index

@@ -104,9 +104,7 @@ def _process_ready(replica: Replica, ready: Ready, now: float) -> bool:
         replica.update_peers(ready.entries)
     _persist_and_send(replica, ready, now)
     for appended in ready.appended:
-        replica.pending_proposals[appended.index] = PendingProposal(
-            appended.completion, now + QUORUM_TIMEOUT_S
-        )
+        replica.pending_proposals[appended.index] = PendingProposal(appended.completion, now + QUORUM_TIMEOUT_S)
     for rejected in ready.rejected:
         rejected.completion.resolve(NotServed(rejected.why))
     all_applied = not ready.committed or _apply_entries(replica, ready.committed, now)
@@ -141,9 +139,7 @@ def _persist(replica: Replica, ready: Ready) -> None:
         return replica.disk.save(ready.hard_state, ready.truncate_from, ready.entries)
     # The transaction in `disk.install` switches files atomically: a crash before it leaves the old file in use.
     file, configuration = replica.snapshots.install_file(ready.install.snapshot)
-    replica.disk.install(
-        ready.hard_state, ready.truncate_from, ready.entries, ready.install, file, configuration
-    )
+    replica.disk.install(ready.hard_state, ready.truncate_from, ready.entries, ready.install, file, configuration)
     replica.queue.switch_to_file(file)
     replica.queue_commit_due = math.inf
     machine = replica.queue.machine
@@ -192,14 +188,7 @@ def _send_messages(replica: Replica, messages: Sequence[Message]) -> None:
                 _, applied, digest, _ = replica.digests.mismatch
         replica.network.send(
             message,
-            MessageMetadata(
-                id,
-                replica.recorder.writer.clock,
-                replica.clock.wall_ms(),
-                applied,
-                digest,
-                status,
-            ),
+            MessageMetadata(id, replica.recorder.writer.clock, replica.clock.wall_ms(), applied, digest, status),
         )
 
 

@@ -109,9 +109,7 @@ class Recorder:
     that message IDs are never reused, even if a crash lost the end of the event log.
     """
 
-    def __init__(
-        self, node: int, writer: EventWriter, term: Callable[[], int], incarnation: str = "0"
-    ) -> None:
+    def __init__(self, node: int, writer: EventWriter, term: Callable[[], int], incarnation: str = "0") -> None:
         self.writer = writer
         self._term = term
         self._id_prefix = f"n{node}-{incarnation}-"
@@ -128,9 +126,7 @@ class Recorder:
         self.counters.sent[kind.__name__] += 1
         fields = EVENT_FIELD_EXTRACTORS[kind](message)
         reason = (
-            message.why
-            if isinstance(message, RequestVoteReply | AppendEntriesReply | InstallSnapshotReply)
-            else ""
+            message.why if isinstance(message, RequestVoteReply | AppendEntriesReply | InstallSnapshotReply) else ""
         )
         self.writer.write(
             "send",
@@ -163,9 +159,7 @@ class Recorder:
 
     def record_lost(self, message: Message, id: str, reason: str) -> None:
         self.counters.lost[type(message).__name__] += 1
-        self.writer.write(
-            "lost", self._term(), reason, to=message.receiver, kind=type(message).__name__, id=id
-        )
+        self.writer.write("lost", self._term(), reason, to=message.receiver, kind=type(message).__name__, id=id)
 
     def record_trace_events(self, events: Iterable[TraceEvent]) -> None:
         for event in events:

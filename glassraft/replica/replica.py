@@ -61,9 +61,7 @@ class Replica:
         self.clock = clock
         self.cluster_clock = cluster_clock
         self.job_notifier = job_notifier
-        self.server = make_server(
-            noop_command=self._make_noop_command, write_configuration=self._encode_configuration
-        )
+        self.server = make_server(noop_command=self._make_noop_command, write_configuration=self._encode_configuration)
         self.addresses = dict(addresses)
         self._set_peers = set_peers
         self.recorder = make_recorder(self)
@@ -112,9 +110,7 @@ class Replica:
             deadline = min(deadline, now + self._seconds_until(tick_ms, now))
         firing_ms = self.scheduler.next_firing_ms(machine)
         if firing_ms is not None:
-            deadline = min(
-                deadline, now + self.scheduler.next_check_delay_s(now, self._seconds_until(firing_ms, now))
-            )
+            deadline = min(deadline, now + self.scheduler.next_check_delay_s(now, self._seconds_until(firing_ms, now)))
         return deadline
 
     def _seconds_until(self, at_ms: int, now: float) -> float:
@@ -146,9 +142,7 @@ class Replica:
         self.status_timer.mark_sent(leader, now)
         machine = self.queue.machine
         return PeerStatus(
-            machine.capabilities.version,
-            self.disk_monitor.low_disk_reason(now),
-            leader == self.unreachable_leader_id,
+            machine.capabilities.version, self.disk_monitor.low_disk_reason(now), leader == self.unreachable_leader_id
         )
 
     def update_peers(self, entries: Sequence[Entry] = ()) -> None:

@@ -59,15 +59,11 @@ class Scheduler:
         is_paused = bool(machine.cluster.paused)
         for limit in (FIRING_BATCH_SIZE, MAX_SCHEDULES):
             found = machine.due_schedules(now_ms, limit)
-            firings = [
-                (each, firing_arguments(each, now_ms, rejection, is_paused=is_paused)) for each in found
-            ]
+            firings = [(each, firing_arguments(each, now_ms, rejection, is_paused=is_paused)) for each in found]
             fired = [arguments for _, arguments in firings if arguments is not None]
             if fired or len(found) < limit:
                 break
-        self._blocked = tuple(
-            (each.name, each.zone or "") for each, arguments in firings if arguments is None
-        )
+        self._blocked = tuple((each.name, each.zone or "") for each, arguments in firings if arguments is None)
         if not fired:
             self._retry_at = now + MISSING_ZONE_RETRY_S
         return fired[:FIRING_BATCH_SIZE]
@@ -91,9 +87,7 @@ class Scheduler:
         self._blocked = ()
 
 
-def firing_arguments(
-    schedule: Schedule, now_ms: int, rejection: str = "", *, is_paused: bool = False
-) -> str | None:
+def firing_arguments(schedule: Schedule, now_ms: int, rejection: str = "", *, is_paused: bool = False) -> str | None:
     """Return the FireSchedule arguments for a due schedule, or None if this host lacks its time zone.
 
     Due times are skipped while the whole cluster is paused, as it is after a restore from a backup.
@@ -142,11 +136,7 @@ def time_zone(name: str) -> tzinfo:
     try:
         return ZoneInfo(name)
     except (KeyError, ValueError, OSError):
-        hint = (
-            "one looks like 'Europe/Berlin'"
-            if _has_time_zones()
-            else "it has none at all: install tzdata there"
-        )
+        hint = "one looks like 'Europe/Berlin'" if _has_time_zones() else "it has none at all: install tzdata there"
         raise BadArgument(f"this node's system knows no time zone {name[:60]!r}; {hint}") from None
 
 

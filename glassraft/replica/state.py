@@ -31,9 +31,7 @@ def state_response(replica: Replica) -> dict[str, Any]:
         "learners": list(server.configuration.learners),
         "members_are_changing": server.configurations.newest_index > server.commit_index,
         "addresses": {
-            str(id): host_port.to_text(*replica.addresses[id])
-            for id in server.members
-            if id in replica.addresses
+            str(id): host_port.to_text(*replica.addresses[id]) for id in server.members if id in replica.addresses
         },
         "peers": {
             str(peer): {"next_index": progress.next_index, "match_index": progress.match_index}
@@ -63,10 +61,7 @@ def state_event_fields(replica: Replica) -> dict[str, object]:
         "first_log_index": server.log.first_index,
         "base_term": server.log.base.term,
         "log": [[first, last, term] for first, last, term in server.log.terms],
-        "peers": {
-            str(peer): [progress.next_index, progress.match_index]
-            for peer, progress in server.progress.items()
-        },
+        "peers": {str(peer): [progress.next_index, progress.match_index] for peer, progress in server.progress.items()},
         "members": list(server.configuration.voters),
         "learners": list(server.configuration.learners),
         "configurations": [

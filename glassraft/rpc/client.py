@@ -86,12 +86,7 @@ class Connection(xmlrpc.client.Transport):
     """
 
     def __init__(
-        self,
-        host: str,
-        port: int,
-        *,
-        connect_timeout_s: float = 2.0,
-        access: ClientCredentials = NO_CREDENTIALS,
+        self, host: str, port: int, *, connect_timeout_s: float = 2.0, access: ClientCredentials = NO_CREDENTIALS
     ) -> None:
         super().__init__()
         self._access = access
@@ -187,9 +182,7 @@ class Connection(xmlrpc.client.Transport):
             self.close()
         self.connect(timeout_s)
         self._deadline = None if timeout_s is None else now + timeout_s
-        self._deadline_extension = (
-            None if timeout_s is None else (timeout_s, now + max(timeout_s, max_duration_s))
-        )
+        self._deadline_extension = None if timeout_s is None else (timeout_s, now + max(timeout_s, max_duration_s))
         self._write(message, self._iter_chunks(message))
         return self._receive()
 
@@ -358,10 +351,7 @@ class Connection(xmlrpc.client.Transport):
     def _should_keep_waiting(self) -> bool:
         """Return True if the client should continue to wait after a read has timed out."""
         if self._undelivered_bytes and self._socket is not None:
-            before, self._undelivered_bytes = (
-                self._undelivered_bytes,
-                sockets.count_undelivered_bytes(self._socket),
-            )
+            before, self._undelivered_bytes = (self._undelivered_bytes, sockets.count_undelivered_bytes(self._socket))
             if self._undelivered_bytes < before:  # the request is still being delivered
                 self._extend_deadline()
                 return True
@@ -372,11 +362,7 @@ class Connection(xmlrpc.client.Transport):
 
 
 def call_once(
-    address: tuple[str, int],
-    method: str,
-    *params: Any,
-    timeout_s: float,
-    access: ClientCredentials = NO_CREDENTIALS,
+    address: tuple[str, int], method: str, *params: Any, timeout_s: float, access: ClientCredentials = NO_CREDENTIALS
 ) -> Any:
     """Make one call on a new connection. `timeout_s` limits both the connection attempt and the call."""
     with contextlib.closing(Connection(*address, connect_timeout_s=timeout_s, access=access)) as connection:
@@ -398,11 +384,7 @@ class _SocketReader(io.RawIOBase):
         on_received: Callable[[], None],
     ) -> None:
         self._socket = sock
-        self._before_receive, self._keep_waiting, self._on_received = (
-            before_receive,
-            keep_waiting,
-            on_received,
-        )
+        self._before_receive, self._keep_waiting, self._on_received = (before_receive, keep_waiting, on_received)
 
     def readable(self) -> bool:
         return True

@@ -52,12 +52,7 @@ class ClientCredentials:
     def serialize(self) -> list[Any]:
         """Return the credentials as a JSON-compatible list, from which another process can restore them."""
         ca_file = str(self._ca_file) if self._ca_file else ""
-        return [
-            [token.decode() for token in self._tokens()],
-            self._tls is not None,
-            ca_file,
-            self._allow_plaintext,
-        ]
+        return [[token.decode() for token in self._tokens()], self._tls is not None, ca_file, self._allow_plaintext]
 
     @classmethod
     def deserialize(cls, row: Sequence[Any]) -> "ClientCredentials":

@@ -102,10 +102,7 @@ class ServerConnection(Caller):
 
     def pop_deferred_response(self, future: Future[Any]) -> bool:
         """Return True if the thread that completes `future` sends the response. This clears the record of it."""
-        deferred, self._deferred_response = (
-            self._deferred_response,
-            None,
-        )  # do not retain the result while idle
+        deferred, self._deferred_response = (self._deferred_response, None)  # do not retain the result while idle
         return deferred is future
 
     def wait_for_deferred_response(self) -> None:

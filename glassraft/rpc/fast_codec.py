@@ -68,9 +68,7 @@ class MessageTemplate:
                 return None
         values = [read(group) for read, group in zip(self._readers, groups, strict=True)]
         if self._member_names:
-            values[self._scalar_count :] = [
-                dict(zip(self._member_names, values[self._scalar_count :], strict=True))
-            ]
+            values[self._scalar_count :] = [dict(zip(self._member_names, values[self._scalar_count :], strict=True))]
         return values
 
 
@@ -90,13 +88,7 @@ def reply_template(**struct: str) -> MessageTemplate:
     return MessageTemplate(head, "</param></params></methodResponse>", (), struct, "")
 
 
-_CONTEXT_TYPES: Final = {
-    "id": "string",
-    "clock": "int",
-    "wallMs": "int",
-    "sender": "int",
-    "cluster": "string",
-}
+_CONTEXT_TYPES: Final = {"id": "string", "clock": "int", "wallMs": "int", "sender": "int", "cluster": "string"}
 _APPEND_ENTRIES_TYPES: Final = ("int", "int", "int", "int", "string", "int")
 _SESSION_PARAM_TYPES: Final = ("string", "int", "int")
 _TAKE_PARAM_TYPES: Final = ("string", "string", "int", "int", "int")
@@ -124,9 +116,7 @@ CALL_TEMPLATES: Final[Mapping[str, tuple[MessageTemplate, ...]]] = {
 
 REPLY_TEMPLATES: Final[Mapping[str, tuple[MessageTemplate, ...]]] = {
     "id": (
-        reply_template(
-            **_CONTEXT_TYPES, term="int", why="string", success="boolean", round="int", matchIndex="int"
-        ),
+        reply_template(**_CONTEXT_TYPES, term="int", why="string", success="boolean", round="int", matchIndex="int"),
     ),
     "job": (reply_template(job="string", index="int"),),
     "jobs": (reply_template(jobs="string"), reply_template(jobs="string", index="int")),
@@ -134,9 +124,7 @@ REPLY_TEMPLATES: Final[Mapping[str, tuple[MessageTemplate, ...]]] = {
 }
 """Templates for the most frequent replies, by the name of the struct's first member."""
 
-_MATCH_METHOD_NAME = re.compile(
-    rf"{re.escape(XML_DECLARATION)}<methodCall><methodName>(\w+)</methodName>"
-).match
+_MATCH_METHOD_NAME = re.compile(rf"{re.escape(XML_DECLARATION)}<methodCall><methodName>(\w+)</methodName>").match
 _MATCH_FIRST_MEMBER = re.compile(
     rf"{re.escape(XML_DECLARATION)}<methodResponse><params><param><value><struct><member><name>(\w+)</name>"
 ).match

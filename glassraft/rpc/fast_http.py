@@ -24,12 +24,7 @@ RESPONSE_HEADER_PATTERN: Final = re.compile(
 def build_request(host: str, body: bytes, path: str = "/RPC2", extra_headers: bytes = b"") -> bytes:
     """Return a complete HTTP POST request. `extra_headers` must consist of whole header lines."""
     head = f"POST {path} HTTP/1.1\r\nHost: {host}\r\nContent-Type: text/xml\r\n"
-    return b"%bContent-Length: %d\r\n%b\r\n%b" % (
-        head.encode("latin-1", "replace"),
-        len(body),
-        extra_headers,
-        body,
-    )
+    return b"%bContent-Length: %d\r\n%b\r\n%b" % (head.encode("latin-1", "replace"), len(body), extra_headers, body)
 
 
 def build_response(body: bytes, close: bool = False) -> bytes:

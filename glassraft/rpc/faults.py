@@ -80,21 +80,14 @@ _FAULT_KINDS = (
     FaultKind(
         20,
         "transfer_failed",
-        "The lead was not handed over: another transfer is under way, no other voter answers, or none "
-        "led in time.",
+        "The lead was not handed over: another transfer is under way, no other voter answers, or none led in time.",
         "why: transfer_under_way, no_target, target_spared, transfer_failed",
     ),
-    FaultKind(
-        21, "key_held", "Another job of the queue holds the key; nothing was done.", "item, key, holder"
-    ),
+    FaultKind(21, "key_held", "Another job of the queue holds the key; nothing was done.", "item, key, holder"),
     FaultKind(23, "not_yet", "Some nodes run a program that cannot do this; nothing was done."),
-    FaultKind(
-        24, "batch_closed", "The batch is closed, so no job can come into it; nothing was done.", "batch"
-    ),
+    FaultKind(24, "batch_closed", "The batch is closed, so no job can come into it; nothing was done.", "batch"),
     FaultKind(25, "cut_off", "The link between the two nodes is cut on purpose (SetLinks)."),
-    FaultKind(
-        22, "not_empty", "The queue holds jobs; nothing was done.", "queue, and jobs: how many by state"
-    ),
+    FaultKind(22, "not_empty", "The queue holds jobs; nothing was done.", "queue, and jobs: how many by state"),
     FaultKind(
         30,
         "change_under_way",

@@ -73,12 +73,7 @@ class LeaderClient:
         self._lock = threading.Lock()
 
     def call(
-        self,
-        method: str,
-        *params: Any,
-        timeout_s: float | None = None,
-        wait_s: float = 0.0,
-        changes: bool = True,
+        self, method: str, *params: Any, timeout_s: float | None = None, wait_s: float = 0.0, changes: bool = True
     ) -> Any:
         """Call a method on the leader, retrying on other nodes as needed, and return its result.
 
@@ -104,16 +99,10 @@ class LeaderClient:
             attempt_timeout_s = min(max(deadline - now, MIN_ATTEMPT_TIMEOUT_S), self.try_timeout_s + wait_s)
             try:
                 silence = SilenceCheck(
-                    LEADER_CHECK_DELAY_S + wait_s,
-                    LEADER_CHECK_INTERVAL_S,
-                    partial(self._is_still_leader, node),
+                    LEADER_CHECK_DELAY_S + wait_s, LEADER_CHECK_INTERVAL_S, partial(self._is_still_leader, node)
                 )
                 value = self.connection(node).call(
-                    method,
-                    *params,
-                    timeout_s=attempt_timeout_s,
-                    max_duration_s=deadline - now,
-                    silence=silence,
+                    method, *params, timeout_s=attempt_timeout_s, max_duration_s=deadline - now, silence=silence
                 )
             except ConnectionFailed as failure:
                 now, sent, timed_out = time.monotonic(), failure.sent, failure.timed_out
@@ -138,9 +127,7 @@ class LeaderClient:
             with contextlib.suppress(GlassraftError):
                 reply = self.connection(node).call("Ping", timeout_s=LEADER_CHECK_TIMEOUT_S)
                 term, is_leader = reply.get("term", 0), reply.get("role") == "leader"
-                has_leader = (
-                    is_leader if term > highest_term else has_leader or (is_leader and term == highest_term)
-                )
+                has_leader = is_leader if term > highest_term else has_leader or (is_leader and term == highest_term)
                 highest_term = max(highest_term, term)
         return not has_leader
 
@@ -148,9 +135,7 @@ class LeaderClient:
         """Fetch the current member list from a node, since all initially known nodes may eventually be replaced."""
         self._refresh_members_at = time.monotonic() + MEMBER_REFRESH_INTERVAL_S
         with contextlib.suppress(GlassraftError):
-            self.known_nodes.add_addresses(
-                self.connection(node).call("Ping", timeout_s=PROBE_TIMEOUT_S).get("nodes")
-            )
+            self.known_nodes.add_addresses(self.connection(node).call("Ping", timeout_s=PROBE_TIMEOUT_S).get("nodes"))
 
     def _responds_to_probe(self, node: int) -> bool:
         address = self.known_nodes.nodes[node]
@@ -198,9 +183,7 @@ class _ThreadConnections:
     def get(self, node: int) -> Connection:
         if node not in self._by_node:
             host, port = self._nodes[node]
-            self._by_node[node] = Connection(
-                host, port, connect_timeout_s=CONNECT_TIMEOUT_S, access=self._access
-            )
+            self._by_node[node] = Connection(host, port, connect_timeout_s=CONNECT_TIMEOUT_S, access=self._access)
         return self._by_node[node]
 
     def close(self) -> None:

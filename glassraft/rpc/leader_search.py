@@ -89,14 +89,7 @@ class LeaderSearch:
     """
 
     def __init__(
-        self,
-        known: KnownNodes,
-        method: str,
-        *,
-        is_write: bool,
-        now: float,
-        deadline: float,
-        rng: random.Random,
+        self, known: KnownNodes, method: str, *, is_write: bool, now: float, deadline: float, rng: random.Random
     ) -> None:
         self._deadline = deadline
         self.in_doubt = False
@@ -121,18 +114,14 @@ class LeaderSearch:
 
     def should_give_up(self, now: float) -> bool:
         """Return True if the deadline has passed or the cluster does not appear to be running."""
-        is_cluster_down = (
-            len(self._down_nodes) == len(self._known_nodes.nodes) and not self._known_nodes.has_responded
-        )
+        is_cluster_down = len(self._down_nodes) == len(self._known_nodes.nodes) and not self._known_nodes.has_responded
         return now >= self._deadline or (is_cluster_down and now - self._started_at > NO_CLUSTER_TIMEOUT_S)
 
     def next_node(self, now: float) -> int | None:
         """Return the index of the next node to try, or None if none is left in this round."""
         node = self._preferred_node if self._preferred_node is not None else self._find_untried_node(now)
         if node is None and not self._tried:  # every node is being avoided, so try the best of them
-            node = min(
-                range(len(self._known_nodes.nodes)), key=lambda index: self._known_nodes.avoid_until[index]
-            )
+            node = min(range(len(self._known_nodes.nodes)), key=lambda index: self._known_nodes.avoid_until[index])
         self._preferred_node = None
         if node is not None:
             self._tried.add(node)
@@ -240,9 +229,7 @@ class LeaderSearch:
     def make_error(self, message: str) -> GlassraftError:
         """Return `OutcomeUnknown` if the call may have taken effect, and `NoQuorum` otherwise."""
         if self.in_doubt:
-            return OutcomeUnknown(
-                f"the outcome of {self._method} is not known: {message}; it may still be done"
-            )
+            return OutcomeUnknown(f"the outcome of {self._method} is not known: {message}; it may still be done")
         done = "submitted" if self._method.startswith("Submit") else "done" if self._is_write else "read"
         return NoQuorum(f"{message}; nothing was {done}")
 

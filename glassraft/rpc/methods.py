@@ -70,8 +70,7 @@ class RpcMethod:
         self._xmlrpc_types = [_XMLRPC_TYPES[each] for each in self._python_types]
         self._required_count = sum(parameter.default is parameter.empty for parameter in parameters)
         self._exact_signatures = {
-            tuple(self._python_types[:count])
-            for count in range(self._required_count, len(self._python_types) + 1)
+            tuple(self._python_types[:count]) for count in range(self._required_count, len(self._python_types) + 1)
         }
         """The tuples of argument types that need no conversion or further checks."""
         self.is_nonblocking = get_origin(signature.return_annotation) is Future
@@ -91,17 +90,13 @@ class RpcMethod:
 
     def format_signature(self) -> str:
         """Return a readable signature such as `Name(string a, [int b])`, with optional parameters in brackets."""
-        params = [
-            f"{kind.name} {name}" for kind, name in zip(self._xmlrpc_types, self._param_names, strict=True)
-        ]
+        params = [f"{kind.name} {name}" for kind, name in zip(self._xmlrpc_types, self._param_names, strict=True)]
         optional = [f"[{param}]" for param in params[self._required_count :]]
         return f"{self.name}({', '.join(params[: self._required_count] + optional)})"
 
     def _coerce_params(self, params: Sequence[Any]) -> tuple[Any, ...]:
         if not self._required_count <= len(params) <= len(self._python_types):
-            raise Fault.named(
-                "bad_argument", f"{self.format_signature()} was called with {len(params)} parameters"
-            )
+            raise Fault.named("bad_argument", f"{self.format_signature()} was called with {len(params)} parameters")
         return tuple(self._coerce(position, value) for position, value in enumerate(params))
 
     def _coerce(self, position: int, value: Any) -> Any:

@@ -126,16 +126,7 @@ def _install_snapshot_params(message: InstallSnapshot, struct: dict[str, Any]) -
     struct["configuration"] = encode_configuration(snapshot.configuration, {}, 0)
     struct["configurationIndex"] = snapshot.configuration_index
     last = snapshot.last
-    return (
-        message.term,
-        message.sender,
-        last.index,
-        last.term,
-        message.offset,
-        message.data,
-        message.done,
-        struct,
-    )
+    return (message.term, message.sender, last.index, last.term, message.offset, message.data, message.done, struct)
 
 
 def decode_request(method: str, params: Sequence[Any], receiver: int) -> tuple[Request, MessageContext]:
@@ -150,9 +141,7 @@ def _decode_request_vote(params: Sequence[Any], receiver: int) -> tuple[RequestV
     if len(params) != 5 or type(params[4]) is not dict:
         raise BadArgument("RequestVote takes term, candidateId, lastLogIndex, lastLogTerm and a struct")
     fields = dict(zip(("term", "candidateId", "lastLogIndex", "lastLogTerm"), params, strict=False))
-    last_log = LogPosition(
-        _get_nonnegative_int(fields, "lastLogTerm"), _get_nonnegative_int(fields, "lastLogIndex")
-    )
+    last_log = LogPosition(_get_nonnegative_int(fields, "lastLogTerm"), _get_nonnegative_int(fields, "lastLogIndex"))
     context = MessageContext.from_struct(params[4])
     message = RequestVote(
         sender=_get_sender_id(fields, "candidateId", context),
@@ -173,9 +162,7 @@ def _decode_append_entries(params: Sequence[Any], receiver: int) -> tuple[Append
         )
     names = ("term", "leaderId", "prevLogIndex", "prevLogTerm", "entries", "leaderCommit")
     fields = dict(zip(names, params, strict=False))
-    prev_log = LogPosition(
-        _get_nonnegative_int(fields, "prevLogTerm"), _get_nonnegative_int(fields, "prevLogIndex")
-    )
+    prev_log = LogPosition(_get_nonnegative_int(fields, "prevLogTerm"), _get_nonnegative_int(fields, "prevLogIndex"))
     term = _get_nonnegative_int(fields, "term")
     context = MessageContext.from_struct(params[6])
     message = AppendEntries(
@@ -202,9 +189,7 @@ def _decode_install_snapshot(params: Sequence[Any], receiver: int) -> tuple[Inst
     offset, data, done = _get_nonnegative_int(fields, "offset"), params[5], _get_bool(fields, "done")
     end = offset + len(data)
     if end > snapshot.size or done != (end == snapshot.size):
-        raise BadArgument(
-            f"a chunk from {offset} to {end}, done: {done}, does not fit a snapshot of {snapshot.size}"
-        )
+        raise BadArgument(f"a chunk from {offset} to {end}, done: {done}, does not fit a snapshot of {snapshot.size}")
     message = InstallSnapshot(
         sender=_get_sender_id(fields, "leaderId", context),
         receiver=receiver,
@@ -225,8 +210,7 @@ def _decode_snapshot_meta(fields: Mapping[str, Any], struct: Mapping[str, Any]) 
         raise BadArgument(f"configuration: {error}") from None
     return SnapshotMeta(
         last=LogPosition(
-            _get_nonnegative_int(fields, "lastIncludedTerm"),
-            _get_nonnegative_int(fields, "lastIncludedIndex"),
+            _get_nonnegative_int(fields, "lastIncludedTerm"), _get_nonnegative_int(fields, "lastIncludedIndex")
         ),
         id=_get_string(struct, "snapshot"),
         size=_get_nonnegative_int(struct, "size"),
@@ -412,9 +396,7 @@ def _decode_append_reply(struct: Mapping[str, Any], sender: int, receiver: int) 
     )
 
 
-def _decode_install_snapshot_reply(
-    struct: Mapping[str, Any], sender: int, receiver: int
-) -> InstallSnapshotReply:
+def _decode_install_snapshot_reply(struct: Mapping[str, Any], sender: int, receiver: int) -> InstallSnapshotReply:
     return InstallSnapshotReply(
         sender=sender,
         receiver=receiver,

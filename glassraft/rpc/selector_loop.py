@@ -58,9 +58,7 @@ class SelectorLoop:
     def park_connection(self, handler: "RpcRequestHandler") -> None:
         """Block the connection's own thread, and let the loop serve it, until a request needs that thread."""
         with self._lock:
-            if self._stopping or (
-                sockets.IS_WINDOWS and len(self._selector.get_map()) >= MAX_PARKED_ON_WINDOWS
-            ):
+            if self._stopping or (sockets.IS_WINDOWS and len(self._selector.get_map()) >= MAX_PARKED_ON_WINDOWS):
                 return
             try:
                 self._selector.register(handler.connection, selectors.EVENT_READ, handler)

@@ -145,11 +145,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
     def is_nonblocking_call(self, body: bytes) -> bool:
         """Return True if the start of a request body names a non-blocking method that is not a priority method."""
         method = self.funcs.get(_peek_method_name(body))
-        return (
-            isinstance(method, RpcMethod)
-            and method.is_nonblocking
-            and method.name not in self._priority_methods
-        )
+        return isinstance(method, RpcMethod) and method.is_nonblocking and method.name not in self._priority_methods
 
     def limit_large_calls(self, length: int, body_prefix: bytes = b"") -> AbstractContextManager[object]:
         """Return a context manager that bounds memory use by limiting the number of concurrent large calls.
@@ -218,9 +214,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         if self._access_policy is None:
             return ""
         caller = _current_connection()
-        return self._access_policy.denial_reason(
-            resource, caller.token, uses_tls=caller.uses_tls, host=caller.host
-        )
+        return self._access_policy.denial_reason(resource, caller.token, uses_tls=caller.uses_tls, host=caller.host)
 
     def system_listMethods(self) -> list[str]:
         """Return the names of all RPC methods."""

@@ -92,13 +92,9 @@ def _make_bind_error(host: str, port: int, error: OSError | OverflowError) -> Co
     if isinstance(error, OverflowError):
         return ConfigError(f"{port} {INVALID_PORT_MESSAGE}")
     if error.errno == errno.EADDRINUSE:
-        return AddressInUse(
-            f"port {port} on {host} is in use: stop the program that has it, or choose another port"
-        )
+        return AddressInUse(f"port {port} on {host} is in use: stop the program that has it, or choose another port")
     if error.errno == errno.EACCES:
-        return ConfigError(
-            f"port {port} on {host} may not be used by this user: choose another one, above 1023"
-        )
+        return ConfigError(f"port {port} on {host} may not be used by this user: choose another one, above 1023")
     if isinstance(error, socket.gaierror) or error.errno == errno.EADDRNOTAVAIL:
         return AddressNotAvailable(
             f"{host} is not an address of this machine ({error.strerror}): correct the host. A member whose machine "

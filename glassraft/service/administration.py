@@ -23,10 +23,7 @@ MAX_LINK_DELAY_MS = 10_000
 
 _MEMBERSHIP_CHANGE_FAULTS: Mapping[str, tuple[str, str]] = {
     "term_not_committed": ("change_under_way", "this leader's first entry is not committed yet; try again"),
-    "change_under_way": (
-        "change_under_way",
-        "the change of membership before this one is not committed; try again",
-    ),
+    "change_under_way": ("change_under_way", "the change of membership before this one is not committed; try again"),
     "not_caught_up": (
         "not_caught_up",
         "n{id} has not caught up: it stays a learner, and votes once it has. Does it run at its address?",
@@ -64,9 +61,7 @@ class AdminMethods:
         Returns `index`, `members` and `learners` once the node is a voter, or the fault `not_caught_up`.
         """
         if id < 1 or not host or not 0 < port < 65_536:
-            raise BadArgument(
-                f"a server needs an id from 1 on, a host and a port, not {id}, {host!r}, {port}"
-            )
+            raise BadArgument(f"a server needs an id from 1 on, a host and a port, not {id}, {host!r}, {port}")
         return self._change_membership(id, "add", (host, port), MAX_WAIT_S)
 
     def remove_server(self, id: int) -> dict[str, Any]:
@@ -81,16 +76,10 @@ class AdminMethods:
         result = completion.wait(wait_s)
         if isinstance(result, Applied):
             configuration = self._backend.replica.server.configuration
-            return {
-                "index": result.index,
-                "members": [*configuration.voters],
-                "learners": [*configuration.learners],
-            }
+            return {"index": result.index, "members": [*configuration.voters], "learners": [*configuration.learners]}
         if isinstance(result, NotServed) and result.reason == "address_taken":
             raise BadArgument(f"n{id} cannot be added there: {result.detail}")
-        reason = (
-            result.reason if isinstance(result, NotServed) else "not_caught_up" if change == "add" else ""
-        )
+        reason = result.reason if isinstance(result, NotServed) else "not_caught_up" if change == "add" else ""
         if reason in _MEMBERSHIP_CHANGE_FAULTS:
             name, message = _MEMBERSHIP_CHANGE_FAULTS[reason]
             raise Fault.named(name, message.format(id=id))
@@ -137,7 +126,5 @@ class AdminMethods:
             raise BadArgument(f"loss must be 0 to 100, of a hundred messages, not {loss}")
         links.set(ids, cut=cut, direction=direction, delay_ms=delay_ms, loss=loss)
         cut_off, fault_rows = sorted(links.cut_peers), links.as_event_rows(id)
-        self._backend.writer.write(
-            "links", self._backend.replica.server.current_term, cut=cut_off, ways=fault_rows
-        )
+        self._backend.writer.write("links", self._backend.replica.server.current_term, cut=cut_off, ways=fault_rows)
         return {"cut": canonical_unchecked(cut_off), "ways": canonical_unchecked(fault_rows)}

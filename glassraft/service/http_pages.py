@@ -54,12 +54,7 @@ class NodePages:
 
     def routes(self) -> Pages:
         """Return the page handlers by URL path."""
-        return {
-            "/": self.index_page,
-            "/metrics": self.metrics,
-            "/healthz": self.healthz,
-            "/readyz": self.readyz,
-        }
+        return {"/": self.index_page, "/metrics": self.metrics, "/healthz": self.healthz, "/readyz": self.readyz}
 
     def index_page(self) -> Page:
         """Return a short description of the node for a person who opens its address in a browser."""
@@ -103,9 +98,7 @@ class NodePages:
         """Return a message if the Ready loop has stalled, otherwise an empty string."""
         stalled_s = self._backend.driver.stalled_for_s()
         return (
-            f"no turn was finished for {stalled_s:.1f} s: does its disk stall?"
-            if stalled_s > STALL_TIMEOUT_S
-            else ""
+            f"no turn was finished for {stalled_s:.1f} s: does its disk stall?" if stalled_s > STALL_TIMEOUT_S else ""
         )
 
 
@@ -119,10 +112,7 @@ def not_ready_reason(replica: Replica) -> str:
     silence_s = replica.clock.monotonic() - replica.leader_contact_at
     if server.role != "leader" and silence_s > LEADER_CONTACT_TIMEOUT_S:
         return f"its leader, n{server.leader_id}, was not heard for {silence_s:.1f} s"
-    if (
-        server.role != "leader"
-        and replica.clock.monotonic() - replica.caught_up_at > LEADER_CONTACT_TIMEOUT_S
-    ):
+    if server.role != "leader" and replica.clock.monotonic() - replica.caught_up_at > LEADER_CONTACT_TIMEOUT_S:
         return f"it has not yet all that its leader, n{server.leader_id}, has committed"
     unapplied = server.commit_index - replica.queue.machine.applied_index
     if unapplied > MAX_UNAPPLIED_ENTRIES:

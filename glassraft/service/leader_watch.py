@@ -92,9 +92,7 @@ class LeaderWatch(threading.Thread):
             now = time.monotonic()
             if self._first_failure[0] != leader:
                 self._first_failure = leader, now
-            self._replica.unreachable_leader_id = (
-                leader if now - self._first_failure[1] >= UNREACHABLE_AFTER_S else 0
-            )
+            self._replica.unreachable_leader_id = leader if now - self._first_failure[1] >= UNREACHABLE_AFTER_S else 0
             return
         except GlassraftError:
             pass  # an error response still shows that the leader is reachable

@@ -52,9 +52,7 @@ def node_metrics(replica: Replica, cluster_id: str) -> Iterator[Metric]:
     yield metric("glassraft_machine_version", "The version of the machine.", machine.version)
     trouble = "1 for what people should see to; the leader alone knows."
     yield labelled_metric("glassraft_trouble", trouble, "about", warnings)
-    yield metric(
-        "glassraft_turns_total", "Turns: batches of arrivals that were handled.", counters.iterations
-    )
+    yield metric("glassraft_turns_total", "Turns: batches of arrivals that were handled.", counters.iterations)
     for direction, help, counts in (
         ("sent", "Messages sent to peers.", counters.sent),
         ("received", "Messages received from peers.", counters.received),
@@ -64,9 +62,7 @@ def node_metrics(replica: Replica, cluster_id: str) -> Iterator[Metric]:
             f"glassraft_messages_{direction}_total", help, "kind", with_zero_counts(counts, MESSAGE_KINDS)
         )
     finished = with_zero_counts(counters.finished_jobs, sorted(FINISHED))
-    yield labelled_metric(
-        "glassraft_jobs_ended_total", "Jobs that came to an end, as applied here.", "state", finished
-    )
+    yield labelled_metric("glassraft_jobs_ended_total", "Jobs that came to an end, as applied here.", "state", finished)
     saves = "Time to make a turn's entries and vote durable."
     yield histogram("glassraft_save_duration_seconds", saves, counters.save_durations)
 

@@ -27,9 +27,7 @@ def metric(name: str, help: str, value: float, **labels: str) -> Metric:
 
 def labelled_metric(name: str, help: str, label: str, values: Mapping[str, float]) -> Metric:
     """Return a counter or gauge with one sample for each value of a label."""
-    return Metric(
-        name, _infer_metric_type(name), help, [("", {label: key}, value) for key, value in values.items()]
-    )
+    return Metric(name, _infer_metric_type(name), help, [("", {label: key}, value) for key, value in values.items()])
 
 
 def _infer_metric_type(name: str) -> Literal["gauge", "counter"]:
@@ -41,9 +39,7 @@ def histogram(name: str, help: str, values: Histogram) -> Metric:
     totals = list(accumulate(values.counts))
     bounds = [*(_format_number(bound) for bound in values.bounds), "+Inf"]
     buckets = [("_bucket", {"le": bound}, float(total)) for bound, total in zip(bounds, totals, strict=True)]
-    return Metric(
-        name, "histogram", help, [*buckets, ("_sum", {}, values.sum), ("_count", {}, float(totals[-1]))]
-    )
+    return Metric(name, "histogram", help, [*buckets, ("_sum", {}, values.sum), ("_count", {}, float(totals[-1]))])
 
 
 def format_metrics(metrics: Iterable[Metric]) -> str:

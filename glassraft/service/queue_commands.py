@@ -42,13 +42,7 @@ class QueueCommands:
         self._backend = backend
 
     def _propose_command(
-        self,
-        op: str,
-        arguments: str,
-        build_response: ResponseBuilder,
-        session: str = "",
-        number: int = 0,
-        low: int = 0,
+        self, op: str, arguments: str, build_response: ResponseBuilder, session: str = "", number: int = 0, low: int = 0
     ) -> Future[dict[str, Any]]:
         """Enqueue a command and return a future for its response, which `build_response` creates."""
         session = commands.check_session(session, number, low)
@@ -80,9 +74,7 @@ class QueueCommands:
         If `by_job` is given, the call fails with `stale_token` unless `by_token` is that job's fencing token.
         """
         parent = (by_job, by_token) if by_job else None
-        arguments = self._validate_with_limits(
-            commands.check_submit, [parse_json_param(job, "job")], by=parent
-        )
+        arguments = self._validate_with_limits(commands.check_submit, [parse_json_param(job, "job")], by=parent)
         return self._propose_command("Submit", arguments, submit_response, session, number, low)
 
     def submit_many(
@@ -90,9 +82,7 @@ class QueueCommands:
     ) -> Future[dict[str, Any]]:
         """Submit a JSON list of up to 1,000 jobs atomically. Returns {"jobs": JSON list of IDs, "index": int}."""
         parent = (by_job, by_token) if by_job else None
-        arguments = self._validate_with_limits(
-            commands.check_submit, parse_json_param(jobs, "jobs"), by=parent
-        )
+        arguments = self._validate_with_limits(commands.check_submit, parse_json_param(jobs, "jobs"), by=parent)
         return self._propose_command("Submit", arguments, submit_many_response, session, number, low)
 
     def take(
@@ -176,9 +166,7 @@ class QueueCommands:
 
     def fail_many(self, items: str) -> Future[dict[str, Any]]:
         """Report failed attempts, a JSON list of [id, token, error, traceback, retry]. Returns a result for each."""
-        return self._propose_command(
-            "Fail", commands.check_fail(parse_json_param(items, "items")), default_response
-        )
+        return self._propose_command("Fail", commands.check_fail(parse_json_param(items, "items")), default_response)
 
     def release(
         self,
@@ -249,18 +237,11 @@ class QueueCommands:
 
     # Queues, schedules, batches and cluster settings
 
-    def set_queue(
-        self, session: str, number: int, low: int, queue: str, settings: str
-    ) -> Future[dict[str, Any]]:
+    def set_queue(self, session: str, number: int, low: int, queue: str, settings: str) -> Future[dict[str, Any]]:
         """Change the queue settings named in the JSON object `settings`. Returns {"settings": JSON object}."""
         arguments = commands.check_set_queue(queue, parse_json_param(settings, "settings"))
         return self._propose_command(
-            "SetQueue",
-            arguments,
-            lambda _, result: {"settings": canonical_unchecked(result)},
-            session,
-            number,
-            low,
+            "SetQueue", arguments, lambda _, result: {"settings": canonical_unchecked(result)}, session, number, low
         )
 
     def drop_queue(self, session: str, number: int, low: int, queue: str) -> Future[dict[str, Any]]:
@@ -268,9 +249,7 @@ class QueueCommands:
         arguments = commands.check_drop_queue(queue)
         return self._propose_command("DropQueue", arguments, default_response, session, number, low)
 
-    def set_schedule(
-        self, session: str, number: int, low: int, name: str, schedule: str
-    ) -> Future[dict[str, Any]]:
+    def set_schedule(self, session: str, number: int, low: int, name: str, schedule: str) -> Future[dict[str, Any]]:
         """Create or replace a periodic schedule. Returns {"schedule": JSON object} with `version` and `due_ms`.
 
         `schedule` is a JSON object with `job`, either `every_ms` or `cron`, and optionally zone, overlap and
@@ -281,12 +260,7 @@ class QueueCommands:
         if options.get("zone") is not None:
             time_zone(options["zone"])  # raises BadArgument if this host lacks the time zone
         return self._propose_command(
-            "SetSchedule",
-            arguments,
-            lambda _, result: {"schedule": canonical_unchecked(result)},
-            session,
-            number,
-            low,
+            "SetSchedule", arguments, lambda _, result: {"schedule": canonical_unchecked(result)}, session, number, low
         )
 
     def drop_schedule(self, session: str, number: int, low: int, name: str) -> Future[dict[str, Any]]:

@@ -77,26 +77,19 @@ class QueueReads:
         """
         criteria = parse_json_param(filter, "filter")
         if not isinstance(criteria, dict) or not set(criteria) <= set(LIST_FILTERS):
-            raise BadArgument(
-                f"filter must be an object of any of {', '.join(LIST_FILTERS)}, not {filter[:80]}"
-            )
+            raise BadArgument(f"filter must be an object of any of {', '.join(LIST_FILTERS)}, not {filter[:80]}")
         full = bool_validator("whole")(criteria.pop("whole", None) or False)
         self._await_barrier_unless_stale(stale)
         with self._backend.queue.open_reader() as reader, reader.read_transaction():
             page = reader.list(**{key: value for key, value in criteria.items() if value is not None})
-            jobs, last_id = (
-                _encode_full_jobs(reader, page["jobs"]) if full else (canonical_unchecked(page["jobs"]), "")
-            )
+            jobs, last_id = _encode_full_jobs(reader, page["jobs"]) if full else (canonical_unchecked(page["jobs"]), "")
         return {"jobs": jobs, "next": last_id or page["next"], **self._staleness_field(stale)}
 
     def stats(self, stale: bool = False) -> dict[str, Any]:
         """Return {"stats": JSON object}: job counts by queue and state, rates and health warnings."""
         self._await_barrier_unless_stale(stale)
         with self._backend.queue.open_reader() as reader:
-            stats = {
-                **reader.stats(self._backend.now_ms()),
-                "troubles": self._backend.health_report()["troubles"],
-            }
+            stats = {**reader.stats(self._backend.now_ms()), "troubles": self._backend.health_report()["troubles"]}
         return {"stats": canonical_unchecked(stats), **self._staleness_field(stale)}
 
     def get_cluster(self, stale: bool = False) -> dict[str, Any]:
@@ -113,9 +106,7 @@ class QueueReads:
     def get_queue(self, queue: str, start: str = "", stale: bool = False) -> dict[str, Any]:
         """Return {"queue": JSON object}: a queue's counts and settings, and its active partitions from `start` on."""
         not_found_message = f"there is no queue {queue!r}"
-        return self._read_one(
-            "queue", lambda reader: reader.get_queue(queue, start), stale, not_found_message
-        )
+        return self._read_one("queue", lambda reader: reader.get_queue(queue, start), stale, not_found_message)
 
     def wait(self, jobs: str, timeout_ms: int) -> dict[str, Any]:
         """Wait up to `timeout_ms` until at least one of `jobs`, a JSON list of up to 1,000 IDs, has finished.
@@ -152,20 +143,14 @@ class QueueReads:
 
     def get_batch(self, name: str, stale: bool = False) -> dict[str, Any]:
         """Return {"batch": JSON object}: the status and job counts of the batch with this name or ID."""
-        return self._read_one(
-            "batch", lambda reader: reader.get_batch(name), stale, f"there is no batch {name!r}"
-        )
+        return self._read_one("batch", lambda reader: reader.get_batch(name), stale, f"there is no batch {name!r}")
 
     def list_batches(self, after: str = "", stale: bool = False) -> dict[str, Any]:
         """Return {"batches": JSON list, "next": ID or ""}: up to 1,000 batches older than `after`, newest first."""
         self._await_barrier_unless_stale(stale)
         with self._backend.queue.open_reader() as reader:
             page = reader.list_batches(after)
-        return {
-            "batches": canonical_unchecked(page["batches"]),
-            "next": page["next"],
-            **self._staleness_field(stale),
-        }
+        return {"batches": canonical_unchecked(page["batches"]), "next": page["next"], **self._staleness_field(stale)}
 
     def get_bulk(self, bulk: str, stale: bool = False) -> dict[str, Any]:
         """Return {"bulk": JSON object}: the progress of a Cancel, Retry or Purge that was given a filter."""
@@ -184,11 +169,7 @@ class QueueReads:
         return self._read_one("schedule", find, stale, f"there is no schedule {name!r}")
 
     def _read_one(
-        self,
-        kind: str,
-        find: Callable[[QueueReader], dict[str, Any] | None],
-        stale: bool,
-        not_found_message: str,
+        self, kind: str, find: Callable[[QueueReader], dict[str, Any] | None], stale: bool, not_found_message: str
     ) -> dict[str, Any]:
         """Return the result of `find` as JSON under the key `kind`, or raise a `not_found` fault if it is None."""
         self._await_barrier_unless_stale(stale)
@@ -214,11 +195,7 @@ class QueueReads:
 
     def _flag_missing_time_zone(self, schedule: dict[str, Any]) -> None:
         """On the leader, add a `held` message to a schedule whose time zone this host lacks."""
-        if (
-            self._backend.staleness_ms() is None
-            and "zone" in schedule
-            and not is_known_time_zone(schedule["zone"])
-        ):
+        if self._backend.staleness_ms() is None and "zone" in schedule and not is_known_time_zone(schedule["zone"]):
             schedule["held"] = missing_time_zone_message(self._backend.id, schedule["zone"])
 
     def _await_barrier_unless_stale(self, stale: bool) -> None:

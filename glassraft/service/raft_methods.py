@@ -24,12 +24,7 @@ class RaftMethods:
         self._backend = backend
 
     def request_vote(
-        self,
-        term: int,
-        candidateId: int,
-        lastLogIndex: int,
-        lastLogTerm: int,
-        context: dict[str, Any],
+        self, term: int, candidateId: int, lastLogIndex: int, lastLogTerm: int, context: dict[str, Any]
     ) -> Future[dict[str, Any]]:
         """Request this node's vote for a candidate (§5.2). The reply includes `term` and `voteGranted`.
 
@@ -80,9 +75,7 @@ class RaftMethods:
     def _handle_rpc(self, method: str, params: Sequence[Any]) -> Future[dict[str, Any]]:
         message, context = decode_request(method, params, self._backend.id)
         if context.cluster != self._backend.cluster_id:
-            raise Fault.named(
-                "wrong_cluster", f"n{self._backend.id} belongs to another cluster than n{context.sender}"
-            )
+            raise Fault.named("wrong_cluster", f"n{self._backend.id} belongs to another cluster than n{context.sender}")
         links = self._backend.links
         inbound = links.inbound
         if message.sender in inbound and inbound[message.sender].is_cut:
@@ -109,9 +102,7 @@ class RaftMethods:
 
     def _reply_context(self, metadata: MessageMetadata) -> MessageContext:
         own = self._backend.id, self._backend.cluster_id
-        context = MessageContext(
-            metadata.id, metadata.clock, metadata.wall_ms, *own, metadata.applied, metadata.digest
-        )
+        context = MessageContext(metadata.id, metadata.clock, metadata.wall_ms, *own, metadata.applied, metadata.digest)
         status = metadata.status
         if status is None:
             return context

@@ -60,9 +60,7 @@ class TakeCompletion(Completion):
     def resolve(self, result: Result) -> None:
         if isinstance(result, Applied) and result.outcome.response:
             tokens = dict(result.outcome.response["jobs"])
-            details = self._queue.uncommitted_reader().get_claimed_jobs(
-                [ids.from_text(job) for job in tokens]
-            )
+            details = self._queue.uncommitted_reader().get_claimed_jobs([ids.from_text(job) for job in tokens])
             self.jobs = [job for job in details if job["token"] == tokens[job["id"]]]
         super().resolve(result)
 
@@ -83,8 +81,7 @@ def unwrap_result(backend: QueueBackend, result: Result | None) -> tuple[int, di
 def default_response(index: int, result: dict[str, Any]) -> dict[str, Any]:
     """Return the state machine's result, with nested lists and objects encoded as JSON strings."""
     return {
-        name: canonical_unchecked(value) if isinstance(value, dict | list) else value
-        for name, value in result.items()
+        name: canonical_unchecked(value) if isinstance(value, dict | list) else value for name, value in result.items()
     }
 
 

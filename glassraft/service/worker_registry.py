@@ -60,9 +60,7 @@ def check_worker_info(info: Any) -> Mapping[str, Any]:
 def check_tasks(tasks: Any) -> frozenset[str]:
     """Validate a worker's list of task names and return it as a set, or raise `BadArgument`."""
     if not isinstance(tasks, list) or len(tasks) > MAX_TASKS_PER_WORKER:
-        raise BadArgument(
-            f"tasks must be a list of at most {MAX_TASKS_PER_WORKER:,} names, not {short_repr(tasks)}"
-        )
+        raise BadArgument(f"tasks must be a list of at most {MAX_TASKS_PER_WORKER:,} names, not {short_repr(tasks)}")
     return frozenset(check_name(task, "task") for task in tasks)
 
 
@@ -111,9 +109,7 @@ class WorkerRegistry:
                     )
                 return
             incarnation = info.get("life", "")
-            if (
-                info and incarnation not in record.incarnations
-            ):  # a restart, not one of several that share a name
+            if info and incarnation not in record.incarnations:  # a restart, not one of several that share a name
                 record.incarnations = (*record.incarnations[-3:], incarnation)
                 record.is_quiet = info.get("quiet", False)
                 record.tasks = None
@@ -128,20 +124,14 @@ class WorkerRegistry:
             record = self._workers.get(worker)
             if record is not None:
                 equal_sets = (each.tasks for each in self._workers.values() if each.tasks == tasks)
-                record.tasks = next(
-                    equal_sets, tasks
-                )  # workers with the same tasks share one set, to save memory
+                record.tasks = next(equal_sets, tasks)  # workers with the same tasks share one set, to save memory
                 self._tasks_by_queue.clear()
             return record is not None
 
     def known_tasks(self, worker: str) -> SupportedTasks | None:
         """Return a worker's tasks and a lookup for those of other workers, or None if it has not reported any."""
         record = self._workers.get(worker)
-        return (
-            None
-            if record is None or record.tasks is None
-            else SupportedTasks(record.tasks, self.tasks_for_queue)
-        )
+        return None if record is None or record.tasks is None else SupportedTasks(record.tasks, self.tasks_for_queue)
 
     def tasks_for_queue(self, queue: str) -> frozenset[str] | None:
         """Return the tasks that a queue's workers can run, or None if any worker has not reported its tasks."""
@@ -156,9 +146,7 @@ class WorkerRegistry:
                 self._tasks_by_queue[queue] = now + TASK_CACHE_TTL_S, known
             return known
 
-    def workers_for_queue(
-        self, term: int, queue: str, now: float, leadership_duration_s: float
-    ) -> QueueWorkers:
+    def workers_for_queue(self, term: int, queue: str, now: float, leadership_duration_s: float) -> QueueWorkers:
         """Return a summary of the workers that serve a queue, for explaining why a job is waiting."""
         with self._lock:
             self._reset_if_new_term(term)
@@ -166,9 +154,7 @@ class WorkerRegistry:
             serving = [(name, record) for name, record in self._workers.items() if queue in record.queues]
             serving.sort(key=lambda each: (-each[1].last_contact_at, each[0]))
             active = [
-                each
-                for each in serving
-                if not each[1].is_quiet and now - each[1].last_contact_at < SILENT_AFTER_S
+                each for each in serving if not each[1].is_quiet and now - each[1].last_contact_at < SILENT_AFTER_S
             ]
             return QueueWorkers(
                 active=[name for name, _ in active],
@@ -235,7 +221,5 @@ class WorkerRegistry:
             self._tasks_by_queue.clear()
 
     def _remove_expired(self, now: float) -> None:
-        for name in [
-            name for name, record in self._workers.items() if now - record.last_contact_at > WORKER_EXPIRY_S
-        ]:
+        for name in [name for name, record in self._workers.items() if now - record.last_contact_at > WORKER_EXPIRY_S]:
             del self._workers[name]

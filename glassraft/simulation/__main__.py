@@ -49,9 +49,7 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
     )
     parser.add_argument("--first", type=int, default=0, metavar="N", help="the first of them (default 0)")
     parser.add_argument("--jobs", type=int_at_least(1), default=1, metavar="N", help="processes (default 1)")
-    parser.add_argument(
-        "--executor", metavar="dask://HOST:PORT", help="play the seeds on this Dask cluster instead"
-    )
+    parser.add_argument("--executor", metavar="dask://HOST:PORT", help="play the seeds on this Dask cluster instead")
     parser.add_argument(
         "--failures",
         type=int_at_least(1),
@@ -65,15 +63,10 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
     )
     parser.add_argument("--play", type=Path, metavar="FILE", help="play this scenario alone")
     parser.add_argument(
-        "--shrink",
-        action="store_true",
-        help="with --seed (and --broken NAME): cut it down to what still fails",
+        "--shrink", action="store_true", help="with --seed (and --broken NAME): cut it down to what still fails"
     )
     parser.add_argument(
-        "--broken",
-        choices=["all", *MUTANTS],
-        metavar="NAME",
-        help="a rule of the zoo, or all: how soon each is caught",
+        "--broken", choices=["all", *MUTANTS], metavar="NAME", help="a rule of the zoo, or all: how soon each is caught"
     )
     parser.add_argument(
         "--tries",
@@ -109,9 +102,7 @@ def run_single_seed(case: SimulationCase, record_dir: Path | None) -> int:
     listener = None if record_dir is not None else lambda at, text: print(f"{at:9.4f}  {text}")
     result = case.run(listener, record_dir)
     if record_dir is not None:
-        print(
-            f"event files are in {record_dir}: {quote_command('python', 'visualizer.py', '--logs', record_dir)}"
-        )
+        print(f"event files are in {record_dir}: {quote_command('python', 'visualizer.py', '--logs', record_dir)}")
     print(f"{result.simulated_s:.1f} s simulated in {result.steps:,} steps; {len(result.history)} operations")
     if result.failure:
         print(f"seed {seed} fails {result.failure}")
@@ -156,8 +147,7 @@ def print_seed_summary(summary: SeedSummary, requested_seeds: int) -> int:
     print(format_coverage_table(summary.coverage, summary.seeds))
     rate = summary.seeds / summary.elapsed_s
     per_seed = (
-        f"{summary.simulated_s / summary.seeds:.1f} s simulated and {summary.steps / summary.seeds:,.0f} "
-        "steps a seed"
+        f"{summary.simulated_s / summary.seeds:.1f} s simulated and {summary.steps / summary.seeds:,.0f} steps a seed"
     )
     print(f"\n{summary.seeds:,} seeds in {summary.elapsed_s:.0f} s, {rate:.1f} a second; {per_seed}")
     for seed, failure in sorted(summary.failures.items()):
@@ -165,11 +155,7 @@ def print_seed_summary(summary: SeedSummary, requested_seeds: int) -> int:
         print(f"  python -m glassraft.simulation --seed {seed}")
     if summary.failures:
         shrunk = shrink(make_case(min(summary.failures)))
-        print(
-            f"\nthe shortest that still fails (--shrink tells it):\n{format_schedule(shrunk)}"
-            if shrunk
-            else ""
-        )
+        print(f"\nthe shortest that still fails (--shrink tells it):\n{format_schedule(shrunk)}" if shrunk else "")
         return 1
     if summary.seeds < requested_seeds:
         remaining = requested_seeds - summary.seeds

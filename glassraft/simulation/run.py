@@ -187,9 +187,7 @@ def simulate(
     """
     plan = plan_run(seed)
     settings = settings or plan.settings
-    settings = replace(
-        settings, bounds={current_path(path): value for path, value in settings.bounds.items()}
-    )
+    settings = replace(settings, bounds={current_path(path): value for path, value in settings.bounds.items()})
     schedule = plan.schedule if schedule is None else schedule
     with ExitStack() as stack:
         reached = stack.enter_context(tunables.apply_overrides(settings.bounds))
@@ -204,13 +202,7 @@ def simulate(
         failure = _run_and_check(world, schedule)
         world.coverage.update(reached)
         return Result(
-            seed,
-            failure,
-            world.coverage,
-            world.history.all_operations(),
-            world.steps,
-            world.time.now,
-            schedule,
+            seed, failure, world.coverage, world.history.all_operations(), world.steps, world.time.now, schedule
         )
 
 
@@ -252,9 +244,7 @@ def _make_node_on_files(directory: Path, world: World, id: int, clock: NodeClock
     identity = Identity(f"{VERSION}-", "simulation", id, addresses)
     disk = sqlite_disks.FileDisk(directory, identity, effect, lambda: bool(node.crash_points))
     queue = sqlite_disks.FileQueue(disk, effect)
-    node = Node(
-        world, id, clock, random, disk, queue, lambda node: sqlite_disks.FileSnapshots(node, disk, queue)
-    )
+    node = Node(world, id, clock, random, disk, queue, lambda node: sqlite_disks.FileSnapshots(node, disk, queue))
     return node
 
 
@@ -278,9 +268,7 @@ def _run_and_check(world: World, schedule: FaultSchedule) -> Failure | None:
     except PropertyViolation as violation:
         return Failure(violation.property, violation.details, world.time.now, from_outside=True)
     except Exception as error:
-        return Failure(
-            "A node stopped", f"{type(error).__name__}: {error}", world.time.now, from_outside=False
-        )
+        return Failure("A node stopped", f"{type(error).__name__}: {error}", world.time.now, from_outside=False)
     return None
 
 
@@ -319,9 +307,7 @@ def _drain_and_verify(world: World) -> None:
     world.finished = True
     _await_convergence(world)
     if not _can_serve_read(world):
-        raise PropertyViolation(
-            "Reads are answered", f"none within {READ_TIMEOUT_S:g} s after everything healed"
-        )
+        raise PropertyViolation("Reads are answered", f"none within {READ_TIMEOUT_S:g} s after everything healed")
     _await_convergence(world)  # A Tick may have pruned a finished job during the read.
     for id in world.current_members:
         node = world.nodes[id]
@@ -335,8 +321,7 @@ def _await_convergence(world: World) -> None:
     if not world.run(timeout_s, lambda: _have_nodes_converged(world)):
         applied_indexes = {f"n{id}": world.nodes[id].machine.applied_index for id in world.current_members}
         raise PropertyViolation(
-            "All nodes catch up",
-            f"they have applied {applied_indexes} {timeout_s:g} s after everything healed",
+            "All nodes catch up", f"they have applied {applied_indexes} {timeout_s:g} s after everything healed"
         )
 
 
@@ -364,12 +349,7 @@ def _can_serve_read(world: World) -> bool:
     """Issue a linearizable read and return whether it succeeds within `READ_TIMEOUT_S`."""
     responses: list[CallOutcome] = []
     ClientCall(
-        world,
-        world.make_known_nodes(),
-        make_read_input,
-        responses.append,
-        is_write=False,
-        read=lambda node: True,
+        world, world.make_known_nodes(), make_read_input, responses.append, is_write=False, read=lambda node: True
     )
     return world.run(READ_TIMEOUT_S, lambda: bool(responses)) and responses[0].value is True
 
@@ -393,9 +373,7 @@ def _check_history(world: World, schedule: FaultSchedule) -> None:
     """
     kinds = {type(fault) for phase in schedule for fault in phase.faults}
     max_jump_s = world.settings.clock_skew_s + (MAX_CLOCK_RATE - MIN_CLOCK_RATE) * world.time.now
-    max_jump_s = (
-        float("inf") if Jump in kinds else max_jump_s if Drift in kinds else world.settings.clock_skew_s
-    )
+    max_jump_s = float("inf") if Jump in kinds else max_jump_s if Drift in kinds else world.settings.clock_skew_s
     history = [_shorten_lease(operation, max_jump_s) for operation in world.history.all_operations()]
     violation = find_violation(with_lease_expiries(history, MAX_CLOCK_RATE), JobModel())
     if violation is not None:

@@ -63,9 +63,7 @@ class SeedPool:
     worker_count: int
 
 
-def run_seeds(
-    first: int, count: int, pool: SeedPool, max_failures: int, on_progress: ProgressCallback
-) -> SeedSummary:
+def run_seeds(first: int, count: int, pool: SeedPool, max_failures: int, on_progress: ProgressCallback) -> SeedSummary:
     """Simulate `count` seeds starting at `first`. Stop early after `max_failures` failures or on Ctrl-C."""
     started = time.perf_counter()
     summary = SeedSummary()
@@ -76,9 +74,7 @@ def run_seeds(
     executor = pool.executor
     with suppress(KeyboardInterrupt):
         for part in (
-            map(simulate_batch, batches)
-            if executor is None
-            else _run_in_parallel(batches, executor, pool.worker_count)
+            map(simulate_batch, batches) if executor is None else _run_in_parallel(batches, executor, pool.worker_count)
         ):
             summary.merge(part)
             on_progress(part.seeds)
@@ -115,9 +111,7 @@ def _exit_with_parent() -> None:
         os._exit(1)
 
 
-def _run_in_parallel(
-    batches: Iterator[range], executor: Executor, worker_count: int
-) -> Iterator[SeedSummary]:
+def _run_in_parallel(batches: Iterator[range], executor: Executor, worker_count: int) -> Iterator[SeedSummary]:
     """Yield the summary of each batch as it completes, keeping a bounded number of batches in the executor."""
     running: set[Future[SeedSummary]] = set()
     for batch in batches:

@@ -129,9 +129,7 @@ class _Shrinker:
     def _try_removing_a_chunk(self, chunks: int, count: int) -> bool:
         bounds = [count * number // chunks for number in range(chunks + 1)]
         for first, end in pairwise(bounds):
-            if self.try_smaller_case(
-                replace(self.case, schedule=_without_faults(self.case.schedule, first, end))
-            ):
+            if self.try_smaller_case(replace(self.case, schedule=_without_faults(self.case.schedule, first, end))):
                 return True
         return False
 

@@ -155,9 +155,7 @@ class QueueStore:
         """Create an empty queue file, and sync it and its directory."""
         with new_database(path) as connection:
             schema.create(connection, identity.cluster_id, identity.node_id)
-            connection.execute(
-                "UPDATE applied SET configuration = ?", (identity.encode_initial_configuration(),)
-            )
+            connection.execute("UPDATE applied SET configuration = ?", (identity.encode_initial_configuration(),))
 
     def check_matches_log(self, log: Log) -> None:
         """Raise `WrongFile` unless the queue's last applied entry is in `log` or is the log's base."""
@@ -184,9 +182,7 @@ class QueueStore:
             if not self._has_uncommitted_changes:
                 self.connection.execute("BEGIN IMMEDIATE")
                 self._has_uncommitted_changes = True
-            return self.machine.apply_all(
-                (entry.index, entry.term, entry.kind, entry.command) for entry in entries
-            )
+            return self.machine.apply_all((entry.index, entry.term, entry.kind, entry.command) for entry in entries)
 
     @contextmanager
     def _rollback_on_error(self) -> Iterator[None]:

@@ -33,8 +33,7 @@ from glassraft.util.fsync import sync_database
 SCHEMA = (
     "CREATE TABLE identity (id INTEGER PRIMARY KEY CHECK (id = 1), cluster_id TEXT NOT NULL,"
     " cluster TEXT NOT NULL, node_id INTEGER NOT NULL, members TEXT NOT NULL) STRICT",
-    "CREATE TABLE hard_state (id INTEGER PRIMARY KEY CHECK (id = 1), term INTEGER NOT NULL,"
-    " voted_for INTEGER) STRICT",
+    "CREATE TABLE hard_state (id INTEGER PRIMARY KEY CHECK (id = 1), term INTEGER NOT NULL, voted_for INTEGER) STRICT",
     "CREATE TABLE log (idx INTEGER PRIMARY KEY, term INTEGER NOT NULL, kind TEXT NOT NULL,"
     " command TEXT NOT NULL) STRICT",
     # The first index of each term, so that startup does not have to read the whole log.
@@ -83,13 +82,9 @@ class RaftStore:
                 self.identity = load_identity(self.connection, path)
                 recovery.check_not_retired(self.connection, path, self.identity.node_id)
                 identity.check_matches(self.identity, path)
-                hard_state = fetch_required_row(
-                    self.connection, path, "SELECT term, voted_for FROM hard_state"
-                )
+                hard_state = fetch_required_row(self.connection, path, "SELECT term, voted_for FROM hard_state")
                 self.hard_state = HardState(*hard_state)
-                self.queue_file = str(
-                    fetch_required_row(self.connection, path, "SELECT queue_file FROM snapshot")[0]
-                )
+                self.queue_file = str(fetch_required_row(self.connection, path, "SELECT queue_file FROM snapshot")[0])
                 self.check_log_start()
             self._preallocate_wal()
         except BaseException:
@@ -130,9 +125,7 @@ class RaftStore:
         """Create a Raft file whose log starts after `base`, and sync it and its directory."""
         check_sqlite_version()
         if path.exists():
-            raise WrongFile(
-                f"{path} exists: a new node must not write over it. Move it away, or start without --new"
-            )
+            raise WrongFile(f"{path} exists: a new node must not write over it. Move it away, or start without --new")
         with new_database(path) as connection:
             for statement in SCHEMA:
                 connection.execute(statement)
@@ -141,12 +134,8 @@ class RaftStore:
                 (identity.cluster_id, identity.cluster, identity.node_id, identity.encode_members()),
             )
             connection.execute("INSERT INTO hard_state VALUES (1, ?, NULL)", (base.term,))
-            connection.execute(
-                "INSERT INTO membership VALUES (0, 0, ?)", (identity.encode_initial_configuration(),)
-            )
-            connection.execute(
-                "INSERT INTO snapshot VALUES (1, ?, ?, ?)", (base.index, base.term, queue_file)
-            )
+            connection.execute("INSERT INTO membership VALUES (0, 0, ?)", (identity.encode_initial_configuration(),))
+            connection.execute("INSERT INTO snapshot VALUES (1, ?, ?, ?)", (base.index, base.term, queue_file))
 
     # Reading
 
@@ -161,8 +150,7 @@ class RaftStore:
         base = self.base.index
         if first is not None and first != base + 1:
             raise DamagedFile(
-                f"{self.path} is damaged (its log begins at {first}, after {base} was compacted): "
-                f"{DAMAGED_FILE_REMEDY}"
+                f"{self.path} is damaged (its log begins at {first}, after {base} was compacted): {DAMAGED_FILE_REMEDY}"
             )
 
     def load_log(self) -> Log:
@@ -172,11 +160,7 @@ class RaftStore:
             last_index = self.connection.execute("SELECT max(idx) FROM log").fetchone()[0] or base.index
             terms = self.connection.execute("SELECT term, first_idx FROM terms ORDER BY term").fetchall()
         return Log(
-            base=base,
-            terms=terms,
-            tail=self._read_log_tail(last_index),
-            last_index=last_index,
-            read=self.read_batch,
+            base=base, terms=terms, tail=self._read_log_tail(last_index), last_index=last_index, read=self.read_batch
         )
 
     def load_configurations(self) -> list[tuple[int, Configuration]]:
@@ -192,9 +176,7 @@ class RaftStore:
 
     def _read_membership_rows(self) -> list[tuple[int, str]]:
         with translate_storage_errors(self.path):
-            return self.connection.execute(
-                "SELECT idx, configuration FROM membership ORDER BY idx"
-            ).fetchall()
+            return self.connection.execute("SELECT idx, configuration FROM membership ORDER BY idx").fetchall()
 
     def _read_log_tail(self, last_index: int) -> list[Entry]:
         size, first = 0, last_index + 1
@@ -309,9 +291,7 @@ class RaftStore:
         previous_term = 0
         for entry in entries:
             if entry.term != previous_term:
-                self.connection.execute(
-                    "INSERT OR IGNORE INTO terms VALUES (?, ?)", (entry.term, entry.index)
-                )
+                self.connection.execute("INSERT OR IGNORE INTO terms VALUES (?, ?)", (entry.term, entry.index))
                 previous_term = entry.term
         self.connection.executemany(
             "INSERT INTO log VALUES (?, ?, ?, ?)",
@@ -337,16 +317,12 @@ class RaftStore:
         execute("DELETE FROM log WHERE idx <= ?", (base.index,))
         # Drop the terms that end at or before the base. A term that continues past it starts at base + 1.
         execute(
-            "DELETE FROM terms WHERE first_idx <= ?1"
-            " AND term IS NOT (SELECT term FROM log WHERE idx = ?1 + 1)",
+            "DELETE FROM terms WHERE first_idx <= ?1 AND term IS NOT (SELECT term FROM log WHERE idx = ?1 + 1)",
             (base.index,),
         )
         execute("UPDATE terms SET first_idx = ?1 + 1 WHERE first_idx <= ?1", (base.index,))
         # Keep the last configuration at or before the base, because it stays in effect until the next one.
-        execute(
-            "DELETE FROM membership WHERE idx < (SELECT max(idx) FROM membership WHERE idx <= ?)",
-            (base.index,),
-        )
+        execute("DELETE FROM membership WHERE idx < (SELECT max(idx) FROM membership WHERE idx <= ?)", (base.index,))
 
     def free_bytes(self) -> int:
         """Return the size of the Raft file's free pages. Call only from the thread that calls `save`."""

@@ -57,15 +57,11 @@ def format_retirement_message(node_id: int, successor: str) -> str:
 
 def read_abandoned_nodes(connection: sqlite3.Connection) -> list[AbandonedNode]:
     """Return the members of the old cluster that were excluded when this node was recovered."""
-    rows = _query_if_table_exists(
-        connection, "left_behind", "SELECT cluster_id, node_id, address FROM left_behind"
-    )
+    rows = _query_if_table_exists(connection, "left_behind", "SELECT cluster_id, node_id, address FROM left_behind")
     return [AbandonedNode(*row) for row in rows]
 
 
-def copy_queue(
-    queue_file: Path, names: SnapshotPaths, identity: Identity, at_ms: int
-) -> tuple[LogPosition, str]:
+def copy_queue(queue_file: Path, names: SnapshotPaths, identity: Identity, at_ms: int) -> tuple[LogPosition, str]:
     """Copy a survivor's queue file for the new cluster. The queue must have applied the whole log.
 
     Return the new log's base and the copy's file name. A restart deletes the copy until the Raft file refers to it.
@@ -87,9 +83,7 @@ def copy_queue(
     return base, target.name
 
 
-def force_new_cluster(
-    connection: sqlite3.Connection, identity: Identity, base: LogPosition, queue_file: str
-) -> None:
+def force_new_cluster(connection: sqlite3.Connection, identity: Identity, base: LogPosition, queue_file: str) -> None:
     """Rewrite the Raft file for a new single-node cluster and record the old members. Call within a transaction."""
     execute = connection.execute
     _make_tables(connection)
@@ -105,15 +99,10 @@ def force_new_cluster(
     )
     for table in ("log", "terms", "membership"):
         execute(f"DELETE FROM {table}")
-    execute(
-        "UPDATE identity SET cluster_id = ?, members = ?", (identity.cluster_id, identity.encode_members())
-    )
+    execute("UPDATE identity SET cluster_id = ?, members = ?", (identity.cluster_id, identity.encode_members()))
     execute("UPDATE hard_state SET voted_for = NULL")
     # The index is not 0, so that the old member list in config.json is ignored for the new cluster.
-    execute(
-        "INSERT INTO membership VALUES (?, ?, ?)",
-        (base.index, base.term, identity.encode_initial_configuration()),
-    )
+    execute("INSERT INTO membership VALUES (?, ?, ?)", (base.index, base.term, identity.encode_initial_configuration()))
     execute("UPDATE snapshot SET idx = ?, term = ?, queue_file = ?", (base.index, base.term, queue_file))
 
 

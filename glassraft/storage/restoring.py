@@ -8,13 +8,7 @@ from pathlib import Path
 
 from glassraft.jobqueue import backup_file
 from glassraft.jobqueue.machine.restoring import RestoreParameters, adopt_backup_queue
-from glassraft.storage.identity import (
-    Identity,
-    check_header,
-    check_integrity,
-    connect,
-    translate_storage_errors,
-)
+from glassraft.storage.identity import Identity, check_header, check_integrity, connect, translate_storage_errors
 from glassraft.storage.raft_store import RaftStore
 from glassraft.storage.snapshot_file import check_free_space, last_applied, remove_database
 from glassraft.util.fsync import make_directory_durably, sync_directory, sync_file

@@ -90,9 +90,7 @@ def create(queue_file: Path, target: Path) -> CreatedSnapshot:
 
 def last_applied(connection: sqlite3.Connection, path: Path) -> LogPosition:
     """Return the term and index of the last entry applied to a queue file."""
-    return LogPosition(
-        *fetch_required_row(connection, path, "SELECT applied_term, applied_index FROM applied")
-    )
+    return LogPosition(*fetch_required_row(connection, path, "SELECT applied_term, applied_index FROM applied"))
 
 
 def check_free_space(size: int, target: Path) -> None:
@@ -136,9 +134,7 @@ def verify(path: Path, snapshot: SnapshotMeta, identity: Identity) -> str:
     return configuration
 
 
-def _check_contents(
-    connection: sqlite3.Connection, path: Path, snapshot: SnapshotMeta, identity: Identity
-) -> str:
+def _check_contents(connection: sqlite3.Connection, path: Path, snapshot: SnapshotMeta, identity: Identity) -> str:
     check_header(connection, path)
     result = connection.execute("PRAGMA integrity_check(1)").fetchone()[0]
     if result != "ok":

@@ -45,7 +45,6 @@ class SpaceUsage(NamedTuple):
 def measure_space(connection: sqlite3.Connection) -> SpaceUsage:
     """Return the used and free bytes of a database, including the connection's uncommitted writes."""
     pages, free, size = (
-        connection.execute(f"PRAGMA {name}").fetchone()[0]
-        for name in ("page_count", "freelist_count", "page_size")
+        connection.execute(f"PRAGMA {name}").fetchone()[0] for name in ("page_count", "freelist_count", "page_size")
     )
     return SpaceUsage((pages - free) * size, free * size)

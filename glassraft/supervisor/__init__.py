@@ -5,14 +5,7 @@ worker) first. leader_probe.py finds the leader, admin_client.py sends operator 
 runs temporary clusters. restarter.py, reporter.py and stop_signals.py support cluster.py.
 """
 
-from glassraft.supervisor.leader_probe import (
-    Leader,
-    LeaderWatch,
-    PollResult,
-    ask_state,
-    find_leader,
-    wait_for_leader,
-)
+from glassraft.supervisor.leader_probe import Leader, LeaderWatch, PollResult, ask_state, find_leader, wait_for_leader
 from glassraft.supervisor.process import Exit, ManagedProcess, Status, SupervisorError
 from glassraft.supervisor.stop_signals import StopSignals
 from glassraft.supervisor.supervisor import Action, ActionCheck, Supervisor

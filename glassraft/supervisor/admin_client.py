@@ -51,11 +51,7 @@ def fetch_cluster_id(
 
 
 def add_server(
-    client: LeaderClient,
-    id: int,
-    address: Address,
-    timeout_s: float,
-    report: Callable[[str], None] = lambda text: None,
+    client: LeaderClient, id: int, address: Address, timeout_s: float, report: Callable[[str], None] = lambda text: None
 ) -> None:
     """Add a server and wait until it is a voter, passing delays to `report`. Errors are as for `remove_server`."""
     _change_membership(
@@ -116,9 +112,7 @@ def set_links(
     }
     silent = [f"n{id}" for id, outcome in outcomes.items() if outcome == "silent"]
     if silent and not cut:
-        raise GlassraftError(
-            f"{' and '.join(silent)} did not answer, and may keep links cut: try again once it does"
-        )
+        raise GlassraftError(f"{' and '.join(silent)} did not answer, and may keep links cut: try again once it does")
     for id, others in peers.items():
         if all(outcomes.get(end) != "told" for end in (id, *others)):
             raise GlassraftError(f"neither n{id} nor who is on the other side answers")
@@ -156,9 +150,7 @@ def wait_for_stable_members(client: LeaderClient, timeout_s: float) -> set[int]:
 def _fetch_leader_state(client: LeaderClient) -> dict[str, Any]:
     client.call("Stats", changes=False)  # only the leader serves Stats, so this call locates it
     assert client.known_nodes.leader is not None
-    state: dict[str, Any] = client.connection(client.known_nodes.leader).call(
-        "State", timeout_s=CONTACT_TIMEOUT_S
-    )
+    state: dict[str, Any] = client.connection(client.known_nodes.leader).call("State", timeout_s=CONTACT_TIMEOUT_S)
     return state
 
 

@@ -127,9 +127,7 @@ class LeaderWatch:
         self._config = config
         self._on_change = on_change
         self._on_health_warning = on_trouble
-        self._leaderless_grace_s = (
-            2 * config.timings.election_timeout_s[1] if patience_s is None else patience_s
-        )
+        self._leaderless_grace_s = 2 * config.timings.election_timeout_s[1] if patience_s is None else patience_s
         self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._run, name="leader-watch", daemon=True)
         self._thread.start()
@@ -182,9 +180,7 @@ class _VoterConnections:
         self.health_warnings = state["troubles"]
         for id in state["members"]:
             if id not in self.connections:
-                self.connections[id] = self._make_connection(
-                    *host_port.from_text(state["addresses"][str(id)])
-                )
+                self.connections[id] = self._make_connection(*host_port.from_text(state["addresses"][str(id)]))
         for removed in self.connections.keys() - set(state["members"]):
             self.connections.pop(removed).close()
 

@@ -76,9 +76,7 @@ class LocalCluster:
 
     def __enter__(self) -> Self:
         with contextlib.ExitStack() as stack:
-            self.directory = self._persistent_directory or Path(
-                tempfile.mkdtemp(prefix="glassraft-evaluation-")
-            )
+            self.directory = self._persistent_directory or Path(tempfile.mkdtemp(prefix="glassraft-evaluation-"))
             if self._persistent_directory is None:
                 stack.callback(shutil.rmtree, self.directory, ignore_errors=True)
             for _try in range(MAX_START_ATTEMPTS):
@@ -140,9 +138,7 @@ class LocalCluster:
             # Bootstrap needs every node, so a port collision at one node blocks all the others.
             while not self.supervisor.wait_ready(node, POLL_INTERVAL_S):
                 exits = [self.supervisor.node(each).last_exit for each in self.config.members()]
-                if any(
-                    last_exit is not None and last_exit.returncode == EXIT_PORT_IN_USE for last_exit in exits
-                ):
+                if any(last_exit is not None and last_exit.returncode == EXIT_PORT_IN_USE for last_exit in exits):
                     return False
                 if time.monotonic() > deadline:
                     self._raise_start_failure(node)

@@ -18,15 +18,7 @@ RequestedExit = Literal["killed", "stopped"]
 STOP_GRACE_S = 5.0
 """Seconds that a process is given to stop cleanly before it is killed."""
 
-SIGNAL_NAMES = {
-    1: "SIGHUP",
-    2: "SIGINT",
-    6: "SIGABRT",
-    9: "SIGKILL",
-    11: "SIGSEGV",
-    13: "SIGPIPE",
-    15: "SIGTERM",
-}
+SIGNAL_NAMES = {1: "SIGHUP", 2: "SIGINT", 6: "SIGABRT", 9: "SIGKILL", 11: "SIGSEGV", 13: "SIGPIPE", 15: "SIGTERM"}
 
 
 KILLED_RETURN_CODES = (-9, 1)

@@ -150,9 +150,7 @@ class Supervisor:
         """
         if node.id not in self._nodes:
             self._nodes = {**self._nodes, node.id: self._make_process(node.name)}
-            self.config = self.config.with_members(
-                {**self.config.addresses(), node.id: (node.host, node.port)}
-            )
+            self.config = self.config.with_members({**self.config.addresses(), node.id: (node.host, node.port)})
         self._join_contacts[node.id] = self.config.node(contact)
         self.start(node.id)
 
@@ -275,14 +273,7 @@ class Supervisor:
                 command += ["--from", str(self._backup)]
         if node_id in self._join_contacts:
             node = self.config.node(node_id)
-            command += [
-                "--join",
-                str(self._join_contacts[node_id]),
-                "--host",
-                node.host,
-                "--port",
-                str(node.port),
-            ]
+            command += ["--join", str(self._join_contacts[node_id]), "--host", node.host, "--port", str(node.port)]
         return command
 
     def _default_worker_command(self, tasks: Sequence[str]) -> list[str]:

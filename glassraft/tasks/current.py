@@ -115,9 +115,7 @@ class CurrentJob:
         )
 
     @overload
-    def submit_on_success(
-        self, task: "Submittable[P, Any]", /, *args: P.args, **kwargs: P.kwargs
-    ) -> None: ...
+    def submit_on_success(self, task: "Submittable[P, Any]", /, *args: P.args, **kwargs: P.kwargs) -> None: ...
     @overload
     def submit_on_success(
         self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
@@ -331,9 +329,7 @@ def fetch_dependency_results(dependencies: Sequence[str], queue: "JobQueue") -> 
             raise
         if len(dependencies) > 1:  # At least one ID is a batch or a deleted job, so fetch them one by one.
             return {
-                id: result
-                for each in dependencies
-                for id, result in fetch_dependency_results([each], queue).items()
+                id: result for each in dependencies for id, result in fetch_dependency_results([each], queue).items()
             }
         finished = queue.wait(_list_succeeded_jobs(dependencies[0], queue), 0.0)
     return {id: outcome["result"] for id, outcome in finished.items() if "result" in outcome}

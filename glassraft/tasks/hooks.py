@@ -53,19 +53,14 @@ class HookContext:
         _call_hook("before", self._hooks.before, self._job)
 
     def __exit__(
-        self,
-        error_type: type[BaseException] | None,
-        error: BaseException | None,
-        traceback: TracebackType | None,
+        self, error_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
         if error is not None and not isinstance(error, Snooze | Cancel):
             _call_hook("on_failure", self._hooks.on_failure, self._job, error)
         _call_hook("after", self._hooks.after, self._job)
         if self._around is not None:
             try:
-                self._around.__exit__(
-                    error_type, error, traceback
-                )  # The hook cannot suppress the job's failure.
+                self._around.__exit__(error_type, error, traceback)  # The hook cannot suppress the job's failure.
             except Exception as raised:
                 if raised is not error:  # A @contextmanager re-raises the task's exception.
                     LOG.exception("the hook around failed after %s %s", self._job.id, self._job.task)

@@ -62,10 +62,7 @@ def run_task(
         return _unknown_task_outcome(job)
     with current.job_context(job, channel, whole_process=whole_process) as context:
         try:
-            with (
-                HookContext(Hooks(around=tracing.make_tracing_hook(job)), context),
-                HookContext(hooks, context),
-            ):
+            with HookContext(Hooks(around=tracing.make_tracing_hook(job)), context), HookContext(hooks, context):
                 with _exit_forked_children():
                     result = task.function(*job["args"], **job["kwargs"])
                     if inspect.iscoroutine(result):
@@ -88,10 +85,7 @@ async def run_task_async(
         return _unknown_task_outcome(job)
     with current.job_context(job, channel) as context:
         try:
-            with (
-                HookContext(Hooks(around=tracing.make_tracing_hook(job)), context),
-                HookContext(hooks, context),
-            ):
+            with HookContext(Hooks(around=tracing.make_tracing_hook(job)), context), HookContext(hooks, context):
                 with _exit_forked_children():
                     result = await task.function(*job["args"], **job["kwargs"])
                 return _outcome_from_result(context, result)
@@ -134,9 +128,7 @@ def _exit_forked_children() -> Iterator[None]:
 
 
 def _unknown_task_outcome(job: Mapping[str, Any]) -> AttemptOutcome:
-    return AttemptOutcome(
-        False, error=f"no task {job['task']!r} is known here", retry=False, is_unknown_task=True
-    )
+    return AttemptOutcome(False, error=f"no task {job['task']!r} is known here", retry=False, is_unknown_task=True)
 
 
 def _run_coroutine(coroutine: Any) -> Any:

@@ -13,12 +13,7 @@ from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands.commands import MAX_DEPENDENCIES_PER_COMMAND
 from glassraft.jobqueue.commands.job_options import JOB_OPTIONS
 from glassraft.jobqueue.fields import DEFAULT_LIMITS
-from glassraft.jobqueue.times import (
-    check_not_too_old,
-    parse_duration,
-    parse_timestamp,
-    reject_yyyymmdd_integer,
-)
+from glassraft.jobqueue.times import check_not_too_old, parse_duration, parse_timestamp, reject_yyyymmdd_integer
 
 Duration: TypeAlias = float | str | timedelta
 """A duration: seconds, a string such as `"10m"` or `"1h30m"`, or a `timedelta`."""
@@ -33,25 +28,14 @@ _UNCONVERTED_OPTIONS: Final = (
     *("key", "on_conflict", "after", "on_dependency", "tags", "batch", "partition", "trace"),
 )
 _INSTANT_OPTIONS: Final = ("at", "deadline")
-_TIME_OPTIONS: Final = (
-    "delay",
-    "at",
-    "deadline",
-    "start_within",
-    "timeout",
-    "lease",
-    "retention",
-    "unique_for",
-)
+_TIME_OPTIONS: Final = ("delay", "at", "deadline", "start_within", "timeout", "lease", "retention", "unique_for")
 
 
 def duration_to_ms(duration: Duration) -> int:
     """Convert a duration to whole milliseconds. Raise `BadArgument` if it is invalid."""
     if isinstance(duration, str):
         duration = parse_duration(duration)
-    return _seconds_to_ms(
-        duration.total_seconds() if isinstance(duration, timedelta) else duration, "a timedelta"
-    )
+    return _seconds_to_ms(duration.total_seconds() if isinstance(duration, timedelta) else duration, "a timedelta")
 
 
 def instant_to_ms(value: Instant) -> int:
@@ -68,9 +52,7 @@ def instant_to_ms(value: Instant) -> int:
 
 def _seconds_to_ms(seconds: float, alternative_type: str) -> int:
     if type(seconds) not in (int, float) or not 0 <= seconds < 1e12:
-        raise BadArgument(
-            f"a time must be a number of seconds from 0, or {alternative_type}, not {seconds!r}"
-        )
+        raise BadArgument(f"a time must be a number of seconds from 0, or {alternative_type}, not {seconds!r}")
     return round(seconds * 1_000)
 
 
@@ -95,14 +77,10 @@ def _backoff_to_wire(parts: Mapping[str, Any]) -> dict[str, Any]:
     unknown = set(parts) - {"base", "factor", "cap", "delays"}
     if unknown:
         raise BadArgument(f"backoff has no part {min(unknown)!r}; those known are base, factor, cap, delays")
-    ms: dict[str, Any] = {
-        f"{part}_ms": duration_to_ms(parts[part]) for part in ("base", "cap") if part in parts
-    }
+    ms: dict[str, Any] = {f"{part}_ms": duration_to_ms(parts[part]) for part in ("base", "cap") if part in parts}
     if "delays" in parts:
         if not isinstance(parts["delays"], list | tuple):
-            raise BadArgument(
-                f"backoff's delays must be a list of seconds, not {str(parts['delays'])[:60]!r}"
-            )
+            raise BadArgument(f"backoff's delays must be a list of seconds, not {str(parts['delays'])[:60]!r}")
         ms["delays_ms"] = [duration_to_ms(each) for each in parts["delays"]]
     return ms | ({"factor": _seconds_to_ms(parts["factor"], "a factor")} if "factor" in parts else {})
 
@@ -119,9 +97,7 @@ def _on_dead_to_wire(value: Any) -> Any:
         except BadArgument as error:
             raise BadArgument(f"on_dead: {error}") from None
     # An `on_dead` job cannot have these options, so drop them from the task's defaults.
-    allowed = {
-        option: each for option, each in defaults.items() if option not in ("on_dependency", "on_dead")
-    }
+    allowed = {option: each for option, each in defaults.items() if option not in ("on_dependency", "on_dead")}
     wire = job_to_wire(merge_options(allowed, {"task": name}))
     return wire if len(wire) > 1 else name
 
@@ -155,16 +131,12 @@ def build_job_spec(task: Any, args: Sequence[Any], keywords: Mapping[str, Any]) 
     """Build a job spec from the arguments of `submit`. For a task name, `keywords` holds `kwargs` and job options."""
     if isinstance(task, str):
         if args and "args" in keywords:
-            raise BadArgument(
-                f"task {task!r}: its arguments stand behind the name, or in args=[...], and not in both"
-            )
+            raise BadArgument(f"task {task!r}: its arguments stand behind the name, or in args=[...], and not in both")
         return normalise_job_spec({"task": task, "args": args, **keywords})
     if isinstance(task, Mapping) and "task" in task:
         raise BadArgument("a job that is written out already goes to submit_many([...])")
     if not hasattr(task, "spec"):
-        raise BadArgument(
-            f"{task!r} is no task: put @task before its function, or name one that a worker knows"
-        )
+        raise BadArgument(f"{task!r} is no task: put @task before its function, or name one that a worker knows")
     spec: Mapping[str, Any] = task.spec(*args, **keywords)
     return spec
 
@@ -248,9 +220,7 @@ def _estimate_wire_size(text: str) -> int:
     return len(text) + overhead + 100
 
 
-def split_into_commands(
-    items: Iterable[str], dependency_counts: Iterable[int] = repeat(0)
-) -> Iterator[Sequence[str]]:
+def split_into_commands(items: Iterable[str], dependency_counts: Iterable[int] = repeat(0)) -> Iterator[Sequence[str]]:
     """Split JSON-encoded items into groups that each fit into one command.
 
     `dependency_counts` has one number per item. An oversized item forms its own group, for the nodes to reject.
@@ -260,8 +230,7 @@ def split_into_commands(
     for item, dependencies in zip(items, dependency_counts, strict=False):
         item_size = _estimate_wire_size(item)
         is_full = (
-            len(command) == DEFAULT_LIMITS.max_items
-            or total_dependencies + dependencies > MAX_DEPENDENCIES_PER_COMMAND
+            len(command) == DEFAULT_LIMITS.max_items or total_dependencies + dependencies > MAX_DEPENDENCIES_PER_COMMAND
         )
         if command and (is_full or size + item_size > DEFAULT_LIMITS.max_command_bytes):
             yield command

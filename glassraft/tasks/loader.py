@@ -111,9 +111,7 @@ class _FilePathFinder:
     """An import finder of last resort for this module's submodules, whose names encode file paths."""
 
     @staticmethod
-    def find_spec(
-        fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
-    ) -> ModuleSpec | None:
+    def find_spec(fullname: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
         if not fullname.startswith(f"{__name__}."):
             return None
         name = unquote(fullname.rpartition(".")[2])
@@ -149,11 +147,7 @@ def check_import_conflicts(file: Path, directory: Path, find_source: Callable[[P
             seen.add(sibling)
             pending.append(sibling)
             other = _find_module_file(name)
-            if (
-                other
-                and not os.path.samefile(other, sibling)
-                and not filecmp.cmp(other, sibling, shallow=False)
-            ):
+            if other and not os.path.samefile(other, sibling) and not filecmp.cmp(other, sibling, shallow=False):
                 raise BadArgument(
                     f"{importing} imports {name}, and would get {other} instead of {sibling}: give one of them another "
                     "name, or the two files of tasks a worker each"

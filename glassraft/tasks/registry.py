@@ -235,11 +235,7 @@ EXPLICIT_TASK_MODULES: Final[dict[str, None]] = {}
 def task(function: Callable[P, R], /) -> Task[P, R]: ...
 @overload
 def task(
-    *,
-    name: str = "",
-    retry_on: Errors | None = None,
-    give_up_on: Errors = (),
-    **options: Unpack[TaskOptions],
+    *, name: str = "", retry_on: Errors | None = None, give_up_on: Errors = (), **options: Unpack[TaskOptions]
 ) -> Callable[[Callable[P, R]], Task[P, R]]: ...
 def task(
     function: Callable[..., Any] | None = None,
@@ -285,9 +281,7 @@ def task(
 
     def register(function: Callable[..., Any]) -> Task[..., Any]:
         if not callable(function):
-            raise BadArgument(
-                f"@task stands before a function, and its name is given so: @task(name={function!r})"
-            )
+            raise BadArgument(f"@task stands before a function, and its name is given so: @task(name={function!r})")
         task_name = check_name(name or getattr(function, "__name__", ""), "a task's name")
         check_options(task_name, options)
         new_task = Task(task_name, function, MappingProxyType(options), retry_on, give_up_on)
@@ -354,9 +348,7 @@ def modules_of(tasks: Iterable[Task[..., Any]]) -> list[str]:
     Args:
         tasks: The tasks that the other process needs.
     """
-    modules = {
-        name for task in tasks for name in (task.place.module, getattr(task.function, "__module__", ""))
-    }
+    modules = {name for task in tasks for name in (task.place.module, getattr(task.function, "__module__", ""))}
     return [
         *filter(sys.modules.__contains__, EXPLICIT_TASK_MODULES),
         *sorted(modules - {"", *MAIN_MODULE_NAMES, *EXPLICIT_TASK_MODULES}),

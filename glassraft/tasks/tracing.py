@@ -65,9 +65,7 @@ def _truncate_trace_context(carrier: Mapping[str, str]) -> Mapping[str, str]:
 # Running tasks
 
 
-def make_tracing_hook(
-    job: Mapping[str, Any],
-) -> "Callable[[CurrentJob], AbstractContextManager[None]] | None":
+def make_tracing_hook(job: Mapping[str, Any]) -> "Callable[[CurrentJob], AbstractContextManager[None]] | None":
     """Return an `around` hook that runs a claimed job's task in a span.
 
     Return None if OpenTelemetry is not installed, or if the job has no trace and this process has not imported it.

@@ -68,9 +68,7 @@ def _has_long_string(value: Any, levels: int = 2) -> bool:
         return len(value) >= LONG_STRING_LENGTH
     if kind is not dict and kind is not list and kind is not tuple:
         return False
-    for inner in (
-        islice(value.values(), LONG_STRING_SAMPLE_SIZE) if kind is dict else value[:LONG_STRING_SAMPLE_SIZE]
-    ):
+    for inner in islice(value.values(), LONG_STRING_SAMPLE_SIZE) if kind is dict else value[:LONG_STRING_SAMPLE_SIZE]:
         if type(inner) is str:
             if len(inner) >= LONG_STRING_LENGTH:
                 return True

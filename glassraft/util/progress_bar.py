@@ -26,13 +26,7 @@ class Progress:
     """A progress bar that counts up to `total` steps. It is a context manager, and any thread may update it."""
 
     def __init__(
-        self,
-        title: str,
-        total: int,
-        out: TextIO | None = None,
-        *,
-        in_percent: bool = False,
-        tty_only: bool = False,
+        self, title: str, total: int, out: TextIO | None = None, *, in_percent: bool = False, tty_only: bool = False
     ) -> None:
         """Create the bar. `in_percent` shows a percentage, not a count. `tty_only` writes nothing except to a
         terminal.
@@ -75,12 +69,8 @@ class Progress:
     def _update(self, done: int, note: str) -> None:
         self._done, self._note = done, note or self._note
         if self._rich_progress is not None:
-            self._rich_progress.update(
-                self._rich_progress.task_ids[0], completed=done, words=self._format_status()
-            )
-        elif time.monotonic() - self._drawn_at >= (
-            REDRAW_INTERVAL_S if self._is_tty else LOG_LINE_INTERVAL_S
-        ):
+            self._rich_progress.update(self._rich_progress.task_ids[0], completed=done, words=self._format_status())
+        elif time.monotonic() - self._drawn_at >= (REDRAW_INTERVAL_S if self._is_tty else LOG_LINE_INTERVAL_S):
             self._draw()
 
     def _format_status(self) -> str:
@@ -116,12 +106,7 @@ def _make_rich_bar(title: str, total: int) -> Any:
         from rich.progress import BarColumn, Progress, TextColumn, TimeRemainingColumn
     except ImportError:
         return None
-    columns = (
-        TextColumn("{task.description}"),
-        BarColumn(),
-        TextColumn("{task.fields[words]}"),
-        TimeRemainingColumn(),
-    )
+    columns = (TextColumn("{task.description}"), BarColumn(), TextColumn("{task.fields[words]}"), TimeRemainingColumn())
     bar = Progress(*columns, console=Console(stderr=True), speed_estimate_period=SPEED_ESTIMATE_PERIOD_S)
     bar.add_task(title, total=total, words="")
     return bar

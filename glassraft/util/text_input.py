@@ -20,10 +20,7 @@ _WHITESPACE_RE: Final = re.compile(r"\s*")
 _ITEM_SEPARATOR_RE: Final = re.compile(r"[\s,]*")
 _STRING_OR_BRACKET_RE: Final = re.compile(r'("(?:[^"\\]|\\.)*+")(\s*:)?|[][{}]')
 
-_GENERAL_ERROR_HINTS: Final = (
-    (r"//|/\*|#", "JSON has no comments"),
-    (r"$", "it ends too early"),
-)
+_GENERAL_ERROR_HINTS: Final = ((r"//|/\*|#", "JSON has no comments"), (r"$", "it ends too early"))
 _VALUE_START_ERROR_HINTS: Final = (
     (r"['\u2018-\u201f«»]", 'a text stands in double quotes, "..."'),
     (r"(True|False|None)\b", "the words of JSON are true, false and null"),
@@ -119,9 +116,7 @@ def _reject_nan_or_infinity(name: str) -> NoReturn:
     raise ValueError(f"JSON has no {name}")
 
 
-_decoder: Final = json.JSONDecoder(
-    object_pairs_hook=_dict_with_unique_keys, parse_constant=_reject_nan_or_infinity
-)
+_decoder: Final = json.JSONDecoder(object_pairs_hook=_dict_with_unique_keys, parse_constant=_reject_nan_or_infinity)
 
 
 def _decode_value(text: str, start: int, name: object) -> tuple[Any, int]:
@@ -161,22 +156,16 @@ def _explain_syntax_error(text: str, error: json.JSONDecodeError) -> str:
         return r"a backslash in a text is written twice, \\"
     if "control character" in error.msg:
         return r"a text ends in the line in which it begins; a line's end in it is written \n, a tab \t"
-    if re.compile(r",?\s*[]}]").match(text, error.pos) and text[: error.pos + 1].rstrip(" \t\n]}").endswith(
-        ","
-    ):
+    if re.compile(r",?\s*[]}]").match(text, error.pos) and text[: error.pos + 1].rstrip(" \t\n]}").endswith(","):
         return "the comma before the end is one too many"
-    hints = (
-        _GENERAL_ERROR_HINTS if "delimiter" in error.msg else _GENERAL_ERROR_HINTS + _VALUE_START_ERROR_HINTS
-    )
+    hints = _GENERAL_ERROR_HINTS if "delimiter" in error.msg else _GENERAL_ERROR_HINTS + _VALUE_START_ERROR_HINTS
     for pattern, cause in hints:
         if re.compile(pattern).match(text, error.pos):
             return cause
     return error.msg[:1].lower() + error.msg[1:]
 
 
-def _raise_parse_error(
-    text: str, position: int, name: object, cause: str, prefix: str = "not JSON: "
-) -> NoReturn:
+def _raise_parse_error(text: str, position: int, name: object, cause: str, prefix: str = "not JSON: ") -> NoReturn:
     line = text.count("\n", 0, position) + 1
     column = position - text.rfind("\n", 0, position)
     raise BadArgument(f"{name}:{line}:{column}: {prefix}{cause}") from None

@@ -87,12 +87,7 @@ class JobFetcher:
 
     def _claim_jobs(self, count: int) -> Sequence[Mapping[str, Any]]:
         claimed = self._queue.take(
-            self._worker_name,
-            self._queues,
-            count,
-            lease=self._lease_s,
-            wait=TAKE_WAIT_S,
-            about=self._describe_worker(),
+            self._worker_name, self._queues, count, lease=self._lease_s, wait=TAKE_WAIT_S, about=self._describe_worker()
         )
         is_quiet = getattr(claimed, "is_quiet", False)
         if is_quiet != self.is_quiet:

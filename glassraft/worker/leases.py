@@ -69,9 +69,7 @@ class LeaseRenewer:
             (attempt.job["id"], attempt.job["token"], *(task_progress or ()))
             for attempt, task_progress in zip(due, progress, strict=True)
         ]
-        responses = self._queue.extend(
-            self._worker_name, items, lease=self._lease_s, about=self._describe_worker()
-        )
+        responses = self._queue.extend(self._worker_name, items, lease=self._lease_s, about=self._describe_worker())
         for attempt, task_progress, response in zip(due, progress, responses, strict=True):
             if not response["ok"]:
                 attempt.abort(AbortReason.LEASE_LOST, now)

@@ -50,11 +50,7 @@ def is_import_in_job_process() -> bool:
 def find_unimportable_tasks(tasks: Iterable[Task[..., Any]]) -> set[str]:
     """Return the names of the tasks that other processes cannot import."""
     file = _find_reimported_main_file()
-    return {
-        task.name
-        for task in tasks
-        if _is_defined_in_main(task) and (file is None or _is_defined_at_prompt(task))
-    }
+    return {task.name for task in tasks if _is_defined_in_main(task) and (file is None or _is_defined_at_prompt(task))}
 
 
 def find_modified_task_file(tasks: Iterable[Task[..., Any]], since: float) -> str:

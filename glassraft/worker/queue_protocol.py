@@ -25,14 +25,7 @@ class WorkerQueue(Protocol):
     """
 
     def take(
-        self,
-        worker: str,
-        queues: QueueSelection,
-        count: int,
-        *,
-        lease: float,
-        wait: float,
-        about: Mapping[str, Any],
+        self, worker: str, queues: QueueSelection, count: int, *, lease: float, wait: float, about: Mapping[str, Any]
     ) -> Sequence[dict[str, Any]]:
         """Claim up to `count` jobs, waiting up to `wait` seconds for the first.
 

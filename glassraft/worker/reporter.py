@@ -139,15 +139,10 @@ class Reporter:
             if report.kind == FAIL:
                 level = logging.ERROR
                 if response.get("state") != "dead":  # the traceback is in the job's history
-                    log_message, level = (
-                        log_message.partition("\n")[0] + "; it is tried again",
-                        logging.WARNING,
-                    )
+                    log_message, level = (log_message.partition("\n")[0] + "; it is tried again", logging.WARNING)
             if log_message:
                 LOG.log(level, "%s %s %s", job["id"], job["task"], log_message)
-        elif response["why"] in _LEASE_LOST_REASONS and not (
-            response["why"] == "not_found" and response["state"]
-        ):
+        elif response["why"] in _LEASE_LOST_REASONS and not (response["why"] == "not_found" and response["state"]):
             # A "not_found" response with a state refers to a job named by the completion, not to this job.
             LOG.warning("%s %s came too late: %s", job["id"], job["task"], response["message"])
         else:

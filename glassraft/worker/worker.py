@@ -185,9 +185,7 @@ class Worker:
             queue, self._held, self.name, lease_s, self._describe, self._stopped, self._lease_process
         )
         self._timeout_monitor = TimeoutMonitor(self._held, self._stopped)
-        self._fetcher = JobFetcher(
-            queue, self._held, self.name, weighted, lease_s, self._describe, self._stopping
-        )
+        self._fetcher = JobFetcher(queue, self._held, self.name, weighted, lease_s, self._describe, self._stopping)
         hooks = Hooks(before, after, on_failure, around)
         recycle_policy = RecyclePolicy(max_jobs_per_process, max_memory)
         recycle_policy.check(has_processes=executor == PROCESSES)
@@ -216,9 +214,7 @@ class Worker:
             try:
                 pickle.dumps(setup)
             except (pickle.PicklingError, AttributeError, TypeError) as error:
-                raise BadArgument(
-                    f"hooks for tasks in processes must be functions of a module: {error}"
-                ) from None
+                raise BadArgument(f"hooks for tasks in processes must be functions of a module: {error}") from None
             return ProcessRunner(self.slots, setup, is_async, self)
         if isinstance(executor, str) and executor.startswith(dask_cluster.SCHEME):
             return DaskRunner(executor, setup, self)
@@ -308,9 +304,7 @@ class Worker:
         while not self._stopping.wait(0.5):  # on Windows, a wait without a timeout blocks signals
             pass
         if self._held and not self._stopping_now.is_set():
-            message = (
-                "takes no more jobs; what runs (%d now) may go on for %g s: a second signal gives it back"
-            )
+            message = "takes no more jobs; what runs (%d now) may go on for %g s: a second signal gives it back"
             LOG.info(message, len(self._held), grace_s)
         self._wait_until(lambda: self._stopping_now.is_set() or not self._held, grace_s)
         self._stopping_now.set()
@@ -475,17 +469,9 @@ def _build_report(attempt: Attempt, done: AttemptOutcome, elapsed: str) -> Repor
     reason = attempt.abort_reason
     if done.ok:
         return Report(
-            COMPLETE,
-            attempt,
-            (parse(done.result), done.submit),
-            f"succeeded in {elapsed}",
-            _estimate_report_size(done),
+            COMPLETE, attempt, (parse(done.result), done.submit), f"succeeded in {elapsed}", _estimate_report_size(done)
         )
-    if reason in (
-        AbortReason.WORKER_STOPPING,
-        AbortReason.SHARED_PROCESS_KILLED,
-        AbortReason.START_NOT_REPORTED,
-    ):
+    if reason in (AbortReason.WORKER_STOPPING, AbortReason.SHARED_PROCESS_KILLED, AbortReason.START_NOT_REPORTED):
         return build_release_report(attempt, reason.value, f"is given back: {reason.value}")
     if reason is AbortReason.TIMED_OUT:
         error = f"timed out: it ran longer than {attempt.job['timeout_ms'] / 1_000:g} s"
@@ -494,13 +480,9 @@ def _build_report(attempt: Attempt, done: AttemptOutcome, elapsed: str) -> Repor
         log_message = f"runs again in {done.snooze_s:g} s: {done.error}"
         return build_release_report(attempt, done.error, log_message, delay_s=done.snooze_s)
     if done.cancel:
-        return build_release_report(
-            attempt, done.error, f"is cancelled by its task: {done.error}", cancels_itself=True
-        )
+        return build_release_report(attempt, done.error, f"is cancelled by its task: {done.error}", cancels_itself=True)
     log_message = f"failed after {elapsed}: {done.error}\n{done.traceback}".rstrip()
-    return Report(
-        FAIL, attempt, (done.error, done.traceback, done.retry), log_message, _estimate_report_size(done)
-    )
+    return Report(FAIL, attempt, (done.error, done.traceback, done.retry), log_message, _estimate_report_size(done))
 
 
 def _default_worker_name() -> str:

@@ -24,10 +24,7 @@ from glassraft.rpc.server import RpcServer
 from glassraft.service.service import Service
 
 PEER, APPS = "a-secret-of-nodes", "a-secret-of-apps"
-FILE = {
-    "nodes": {"secret": PEER, "may": ["peer"]},
-    "apps": {"secret": [APPS, "its-older-secret"], "may": ["client"]},
-}
+FILE = {"nodes": {"secret": PEER, "may": ["peer"]}, "apps": {"secret": [APPS, "its-older-secret"], "may": ["client"]}}
 
 
 def submit() -> str:
@@ -109,9 +106,7 @@ def test_only_health_is_shown_to_everybody(serve: Serve) -> None:
     refused.value.close()
 
 
-def test_a_cluster_gets_secrets_without_refusing_a_call(
-    serve: Serve, capfd: pytest.CaptureFixture[str]
-) -> None:
+def test_a_cluster_gets_secrets_without_refusing_a_call(serve: Serve, capfd: pytest.CaptureFixture[str]) -> None:
     server = serve(is_strict=False)
     assert [said(server), said(server), said(server, name="apps", secret=APPS)] == ["done"] * 3
     assert said(server, "Founders") == "done"

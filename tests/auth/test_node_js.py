@@ -27,9 +27,7 @@ client.methodCall("Submit", ["", 0, 0, job], (error, value) => console.log(error
 @pytest.mark.skipif(shutil.which("npm") is None, reason="Node.js is not installed")
 @pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl is not installed")
 def test_it_submits_over_tls_with_a_secret_and_not_without(make_cluster: MakeCluster, tmp_path: Path) -> None:
-    if subprocess.run(
-        ["npm", "install", "--no-audit", "xmlrpc@1.3.2"], cwd=tmp_path, capture_output=True
-    ).returncode:
+    if subprocess.run(["npm", "install", "--no-audit", "xmlrpc@1.3.2"], cwd=tmp_path, capture_output=True).returncode:
         pytest.skip("npm cannot get the package xmlrpc")
     create_secrets_file(tmp_path / "secrets.json")
     make_certificates(tmp_path / "tls", "test", dict.fromkeys((1, 2, 3), "127.0.0.1"))
@@ -40,9 +38,7 @@ def test_it_submits_over_tls_with_a_secret_and_not_without(make_cluster: MakeClu
     def submit(*who: str) -> str:
         port = cluster.config.node(cluster.leader().id).port
         command = ["node", "submit.js", str(port), str(tmp_path / "tls" / "authority.pem"), *who]
-        return subprocess.run(
-            command, cwd=tmp_path, capture_output=True, text=True, timeout=60
-        ).stdout.strip()
+        return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=60).stdout.strip()
 
     with JobQueue(cluster.config.path) as queue:
         assert queue.get(submit("apps", secret))["args"] == ["größe", 1]

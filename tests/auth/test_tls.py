@@ -42,14 +42,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def test_any_name_of_a_cluster_makes_an_authority_that_is_believed(cluster: str, tmp_path: Path) -> None:
     """A certificate has 64 characters for it. None at all, and Python 3.13 believes nothing."""
     make_certificates(tmp_path, cluster, {1: "127.0.0.1"})
-    checked = [
-        "openssl",
-        "verify",
-        "-x509_strict",
-        "-CAfile",
-        tmp_path / CA_FILE_NAME,
-        tmp_path / "node-1.pem",
-    ]
+    checked = ["openssl", "verify", "-x509_strict", "-CAfile", tmp_path / CA_FILE_NAME, tmp_path / "node-1.pem"]
     done = subprocess.run(checked, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
 
@@ -61,9 +54,7 @@ def test_a_file_is_no_folder_for_certificates(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("missing", ["authority.key", CA_FILE_NAME])
-def test_half_of_an_authority_makes_nothing_and_breaks_nothing(
-    folder: Path, tmp_path: Path, missing: str
-) -> None:
+def test_half_of_an_authority_makes_nothing_and_breaks_nothing(folder: Path, tmp_path: Path, missing: str) -> None:
     """A node's machine has no authority.key, and its certificate is what it starts with."""
     shutil.copytree(folder, tmp_path / "tls")
     (tmp_path / "tls" / missing).unlink()
@@ -99,10 +90,7 @@ def echo(value: str) -> str:
 @pytest.fixture
 def server(folder: Path) -> Iterator[RpcServer]:
     server = RpcServer(
-        "127.0.0.1",
-        0,
-        tls=make_server_context(folder, 1),
-        access_policy=AccessPolicy(lambda: None, {}, needs_tls=True),
+        "127.0.0.1", 0, tls=make_server_context(folder, 1), access_policy=AccessPolicy(lambda: None, {}, needs_tls=True)
     )
     server.register_function(echo, "Echo")
     server.start()
@@ -115,9 +103,7 @@ def test_calls_large_and_small_and_many_at_a_time(server: RpcServer, folder: Pat
 
     def call() -> None:
         connection = Connection("127.0.0.1", server.port, access=access)
-        answers.extend(
-            connection.call("Echo", "x" * size, timeout_s=30) == "x" * size for size in (1, 3_000_000, 9)
-        )
+        answers.extend(connection.call("Echo", "x" * size, timeout_s=30) == "x" * size for size in (1, 3_000_000, 9))
         connection.close()
 
     threads = [threading.Thread(target=call) for _ in range(4)]
@@ -183,9 +169,7 @@ def test_what_does_not_fit_is_said(server: RpcServer, folder: Path) -> None:
         pytest.raises(xmlrpc.client.Fault, match="this cluster speaks TLS"),
     ):
         proxy.Echo("a")
-    with pytest.raises(
-        ConnectionFailed, match=r"its certificate is not accepted: .* GLASSRAFT_AUTHORITY names"
-    ):
+    with pytest.raises(ConnectionFailed, match=r"its certificate is not accepted: .* GLASSRAFT_AUTHORITY names"):
         Connection("127.0.0.1", server.port, access=ClientCredentials(uses_tls=True)).call("Echo", "a")
 
 
@@ -202,9 +186,7 @@ def test_a_certificate_that_will_not_do_is_told_while_calls_may_come_without(
         assert connection.call("Echo", "a", timeout_s=10) == "a"
         connection.close()
     server.stop()
-    assert (
-        capfd.readouterr().err.count('ends once access is "required": its certificate is not accepted') == 1
-    )
+    assert capfd.readouterr().err.count('ends once access is "required": its certificate is not accepted') == 1
 
 
 def test_a_node_without_tls_is_spoken_to_only_while_a_cluster_gets_it(folder: Path) -> None:

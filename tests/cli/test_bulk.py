@@ -22,16 +22,10 @@ def test_many_jobs_are_cancelled_retried_and_purged_by_what_they_have_in_common(
 
     listed = json.loads(call("list", "--tag", "red", "--json", *at)[1])["jobs"]
     assert [job["tags"] for job in listed] == [["red"], ["red"]]
-    assert (
-        len(json.loads(call("list", "--batch", "night", "--newer-than", "1h", "--json", *at)[1])["jobs"]) == 3
-    )
+    assert len(json.loads(call("list", "--batch", "night", "--newer-than", "1h", "--json", *at)[1])["jobs"]) == 3
     assert json.loads(call("list", "--older-than", "1h", "--json", *at)[1])["jobs"] == []
 
-    assert call("cancel", "--tag", "red", "--batch", "night", *at) == (
-        0,
-        "2 jobs cancelled or told to stop",
-        "",
-    )
+    assert call("cancel", "--tag", "red", "--batch", "night", *at) == (0, "2 jobs cancelled or told to stop", "")
     assert "night" in call("batches", *at)[1]
     assert call("batches", "close", "night", *at)[1].splitlines()[1] == "  jobs       3  1 ready, 2 cancelled"
     status, out, _ = call("submit", "nap", 0, "--batch", "night", *at)

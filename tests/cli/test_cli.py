@@ -39,9 +39,7 @@ def test_jobs_go_the_whole_way(make_cluster: MakeCluster, call: Any, tmp_path: P
 
     failed = call("submit", "flaky", 1, "--max-attempts", 1, "--wait", *at)
     assert failed.status == 1
-    assert failed.err.splitlines()[-1].endswith(
-        "is dead: RuntimeError: bad luck: this happens with a probability of 1"
-    )
+    assert failed.err.splitlines()[-1].endswith("is dead: RuntimeError: bad luck: this happens with a probability of 1")
 
     napping = call("submit", "nap", 60, *at).out
     answer = call("wait", job, napping, "--within", 0.1, *at)
@@ -51,20 +49,13 @@ def test_jobs_go_the_whole_way(make_cluster: MakeCluster, call: Any, tmp_path: P
 
     listed = call("list", *at).out.splitlines()
     assert [line.split()[0] for line in listed[1:]][:1] == [napping]
-    assert [
-        each["id"] for each in json.loads(call("list", "--task", "word_count", "--json", *at).out)["jobs"]
-    ] == [job]
+    assert [each["id"] for each in json.loads(call("list", "--task", "word_count", "--json", *at).out)["jobs"]] == [job]
     assert "no jobs" in call("list", "--state", "cancelled", *at).out
     shown = call("show", job, *at).out
     assert "completed  -> succeeded" in shown
     assert json.loads(call("show", job, "--json", *at).out)["state"] == "succeeded"
     assert json.loads(call("stats", "--json", *at).out)["states"]["succeeded"] == 2
-    assert call("stats", "--stale", *at).out.splitlines()[0].split() == [
-        "QUEUE",
-        "RUNNING",
-        "SUCCEEDED",
-        "DEAD",
-    ]
+    assert call("stats", "--stale", *at).out.splitlines()[0].split() == ["QUEUE", "RUNNING", "SUCCEEDED", "DEAD"]
 
     missing = call("show", "c16j00", *at)
     assert call("purge", job, *at).out == f"{job}  purged"
@@ -108,18 +99,12 @@ def test_without_a_cluster(call: Any, ports: Ports, tmp_path: Path) -> None:
     ("arguments", "complaint"),
     [
         (["submit", "prims", "1"], "there is no task 'prims' here; those known are "),
-        (
-            ["submit", "primes", "1"],
-            "missing a required argument: 'stop'; it is called primes(start: int, stop: int)",
-        ),
+        (["submit", "primes", "1"], "missing a required argument: 'stop'; it is called primes(start: int, stop: int)"),
         (["submit", "primes", "[1", "2"], "start is int, which '[1' is not"),
         (["submit", "primes", "1", "2", "--kwargs", "{"], "--kwargs:1:2: not JSON: "),
         (["submit", "primes", "1", "2", "--kwargs", "[]"], "--kwargs takes a JSON object"),
         (["submit"], "submit takes a task with its arguments, or --from FILE.jsonl"),
-        (
-            ["submit", "primes", "1", "2", "--from", "jobs.jsonl"],
-            "submit takes a task with its arguments, or",
-        ),
+        (["submit", "primes", "1", "2", "--from", "jobs.jsonl"], "submit takes a task with its arguments, or"),
         (["submit", "--from", "no-such-file"], "no-such-file: cannot be read: "),
         (["queues", "limit", "q", "--max-running", "x"], "so many jobs at a time is a whole number, or none"),
         (["queues", "limit", "q", "--rate", "5"], "--rate takes starts/seconds such as 100/60, or none"),
@@ -188,9 +173,7 @@ def test_a_submission_is_checked_by_the_tasks_of_a_file(tmp_path: Path) -> None:
         ("\n\n1 / 0\n", "ZeroDivisionError: division by zero, at {folder}/reports.py:3"),
     ],
 )
-def test_a_module_that_cannot_be_imported_is_said_in_one_line(
-    tmp_path: Path, text: str | None, complaint: str
-) -> None:
+def test_a_module_that_cannot_be_imported_is_said_in_one_line(tmp_path: Path, text: str | None, complaint: str) -> None:
     file = tmp_path / "reports.py"
     if text is not None:
         file.write_text(text)
@@ -218,15 +201,7 @@ def test_durations() -> None:
 def test_stats_add_up_several_queues() -> None:
     counted = {
         "queues": {"a": {"ready": 1, "submitted": 3}, "b": {"ready": 2, "dead": 1}},
-        "states": {
-            "waiting": 0,
-            "scheduled": 0,
-            "ready": 3,
-            "running": 0,
-            "succeeded": 0,
-            "dead": 1,
-            "cancelled": 0,
-        },
+        "states": {"waiting": 0, "scheduled": 0, "ready": 3, "running": 0, "succeeded": 0, "dead": 1, "cancelled": 0},
         "oldest_ready_ms": {"a": 5_000},
     }
     assert display.format_stats({**counted, "troubles": ["a clock is wrong"]}).startswith(

@@ -60,10 +60,7 @@ def test_the_environment_names_the_cluster_whose_members_change(monkeypatch: pyt
         ("node --id 1 --patience 5", "node takes no --patience"),
         ("node --cluster n1:7401", "node wants the cluster's config.json: node --config FILE"),
         ("--conf c.json node", "options belong behind the command: glassraft node --config FILE"),
-        (
-            "--conf c.json cluster lead",
-            "options belong behind the command: glassraft cluster lead --config FILE",
-        ),
+        ("--conf c.json cluster lead", "options belong behind the command: glassraft cluster lead --config FILE"),
     ],
 )
 def test_what_a_program_does_not_take_is_said_in_one_line(

@@ -20,9 +20,7 @@ from tests.conftest import MakeCluster
 
 
 @pytest.mark.thorough
-def test_a_file_of_jobs_is_submitted_listed_and_exported(
-    make_cluster: MakeCluster, call: Any, tmp_path: Path
-) -> None:
+def test_a_file_of_jobs_is_submitted_listed_and_exported(make_cluster: MakeCluster, call: Any, tmp_path: Path) -> None:
     cluster = make_cluster(1)
     at = ("--cluster", cluster.config.path)
     file = tmp_path / "jobs.jsonl"
@@ -42,17 +40,13 @@ def test_a_file_of_jobs_is_submitted_listed_and_exported(
     status, out, _ = call("list", "--queue", "many", "--limit", 1_100, "--json", *at)
     page = json.loads(out)
     assert len(page["jobs"]) == 1_100
-    rest = json.loads(
-        call("list", "--queue", "many", "--after", page["next"], "--limit", 500, "--json", *at)[1]
-    )
+    rest = json.loads(call("list", "--queue", "many", "--after", page["next"], "--limit", 500, "--json", *at)[1])
     assert [job["id"] for job in (*page["jobs"], *rest["jobs"])] == [i for i in ids[::-1] if i != ids[7]]
     assert rest["next"] == ""
     assert call("list", "--older", "1h", *at)[1] == "no jobs"
     assert call("list", "--newer", "0s", *at)[1] == "no jobs"
 
-    exported = [
-        json.loads(line) for line in call("export", "--queue", "many", "--newer", "1h", *at)[1].splitlines()
-    ]
+    exported = [json.loads(line) for line in call("export", "--queue", "many", "--newer", "1h", *at)[1].splitlines()]
     assert len(exported) == 1_199
     [full] = call("export", "--full", "--limit", 1, *at)[1].splitlines()
     assert json.loads(full)["history"]

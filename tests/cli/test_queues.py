@@ -38,10 +38,7 @@ def test_partitions_are_limited_by_a_default_and_exceptions_by_name(queues: Run,
     assert shown.endswith("partition ada: at most 5 running, no rate")
     _, shown = queues("limit", "q", "--partition", "", "--max-running", 1)
     assert shown.endswith("partition (none): at most 1 running")
-    assert queue.get_queue("q")["exceptions"] == {
-        "": {"max_running": 1},
-        "ada": {"max_running": 5, "rate": None},
-    }
+    assert queue.get_queue("q")["exceptions"] == {"": {"max_running": 1}, "ada": {"max_running": 5, "rate": None}}
     _, shown = queues("limit", "q", "--partition", "ada", "--default")
     assert shown.endswith("partition ada: as each")
     assert "fair, each partition at most 2 running, 10 starts in 1 s" in queues("list")[1]
@@ -70,10 +67,7 @@ def test_a_queue_is_shown_and_dropped_once_it_is_empty(queues: Run, queue: JobQu
         "ada        1      0",
     ]
     status, said = queues("drop", "q")
-    assert (status, said) == (
-        2,
-        "jobs.py: queue 'q' still holds jobs: 1 ready; cancel and purge them first",
-    )
+    assert (status, said) == (2, "jobs.py: queue 'q' still holds jobs: 1 ready; cancel and purge them first")
     queue.cancel(job)
     queue.purge(job)
     assert queues("drop", "q") == (0, "dropped q")
@@ -87,10 +81,7 @@ def test_a_queue_is_shown_and_dropped_once_it_is_empty(queues: Run, queue: JobQu
         (["limit", "q"], "say what to limit"),
         (["limit", "q", "--partition", "ada"], "say what to limit"),
         (["limit", "q", "--default"], "--default is about one partition"),
-        (
-            ["limit", "q", "--partition", "ada", "--default", "--rate", "1/1"],
-            "--default takes the partition's own",
-        ),
+        (["limit", "q", "--partition", "ada", "--default", "--rate", "1/1"], "--default takes the partition's own"),
         (["limit", "q", "--partition-rate", "fast"], "--rate takes starts/seconds"),
         (["limit", "q", "--partition", "ada", "--partition-max-running", "50"], "--partition is about one"),
         (["limit", "q", "--partition", "ada", "--fair", "off"], "--partition is about one partition"),

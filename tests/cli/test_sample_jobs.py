@@ -13,8 +13,7 @@ from glassraft.tasks.registry import TASKS
 
 def slow_primes(start: int, stop: int) -> int:
     return sum(
-        number > 1 and all(number % divisor for divisor in range(2, number))
-        for number in range(start, stop + 1)
+        number > 1 and all(number % divisor for divisor in range(2, number)) for number in range(start, stop + 1)
     )
 
 

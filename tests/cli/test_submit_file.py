@@ -115,18 +115,12 @@ def drawn(draw: random.Random) -> tuple[BaseException | None, bool]:
         (None, True),
         (NoQuorum("none"), False),
         (Fault.named("full", "no room"), False),
-        *[
-            (error, done)
-            for error in (KeyboardInterrupt(), OutcomeUnknown("?"), Killed())
-            for done in (True, False)
-        ],
+        *[(error, done) for error in (KeyboardInterrupt(), OutcomeUnknown("?"), Killed()) for done in (True, False)],
     ]
     return draw.choice(errors)
 
 
-def test_the_same_jobs_again_are_other_jobs(
-    calls: Calls, file: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_the_same_jobs_again_are_other_jobs(calls: Calls, file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["submit", "--from", str(file)]) == main(["submit", "--from", str(file)]) == 0
     assert submitted(calls) == [*range(35), *range(35)]
     said = capsys.readouterr()
@@ -162,9 +156,7 @@ def test_what_is_refused_can_be_mended(calls: Calls, file: Path) -> None:
     assert submitted(calls) == list(range(35))
 
 
-def test_other_jobs_are_not_taken_for_these(
-    calls: Calls, file: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_other_jobs_are_not_taken_for_these(calls: Calls, file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     calls.befalls = [(None, True), (KeyboardInterrupt(), False)]  # type: ignore[list-item]
     assert main(["submit", "--from", str(file)]) == 130
     for change in ("cluster", "option", "file"):
@@ -172,9 +164,7 @@ def test_other_jobs_are_not_taken_for_these(
         if change == "file":
             file.write_text("\n" + file.read_text().replace("[3]", "[33]"))
         capsys.readouterr()
-        assert (
-            main(["submit", "--from", str(file), *(["--priority", "3"] if change == "option" else [])]) == 2
-        )
+        assert main(["submit", "--from", str(file), *(["--priority", "3"] if change == "option" else [])]) == 2
         assert "these are not the jobs, options or cluster with which" in capsys.readouterr().err
     assert submitted(calls) == list(range(10))
     assert main(["submit", "--from", str(file), "--skip", "10"]) == 0
@@ -189,10 +179,7 @@ def test_what_was_under_way_for_too_long_is_not_guessed(
     now = time.time()
     monkeypatch.setattr(time, "time", lambda: now + 86_400)
     assert main(["submit", "--from", str(file)]) == 2
-    assert (
-        "it was too long ago to ask whether all is in: the first 0 jobs are in, and"
-        in capsys.readouterr().err
-    )
+    assert "it was too long ago to ask whether all is in: the first 0 jobs are in, and" in capsys.readouterr().err
     assert submitted(calls) == list(range(10))
     assert main(["submit", "--from", str(file), "--skip", "0"]) == 0
     assert submitted(calls) == [*range(10), *range(35)]
@@ -230,9 +217,7 @@ def test_skip_keeps_what_after_means(calls: Calls, file: Path, capsys: pytest.Ca
     first, second = capsys.readouterr().out.split()
     assert JobQueue(calls).get(second)["after"] == [first]
     assert main(["submit", "--from", str(file), "--skip", "2"]) == 2
-    assert (
-        "jobs.jsonl:3: after: the job at position 1 is skipped; name it by its id" in capsys.readouterr().err
-    )
+    assert "jobs.jsonl:3: after: the job at position 1 is skipped; name it by its id" in capsys.readouterr().err
     assert main(["submit", "--from", str(file), "--skip", "-1"]) == 2
     assert "--skip must be 0 or more, not -1" in capsys.readouterr().err
 
@@ -315,14 +300,10 @@ def test_a_column_of_whole_numbers_with_gaps_is_taken() -> None:
     assert (line.job["priority"], line.job["args"]) == (5, [1.0])
 
 
-def test_what_export_prints_without_arguments_is_refused(
-    calls: Calls, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_what_export_prints_without_arguments_is_refused(calls: Calls, capsys: pytest.CaptureFixture[str]) -> None:
     JobQueue(calls).submit("nap", 1)
     main(["export"])
-    with pytest.raises(
-        BadArgument, match=r"f:1: `export` printed this job without its arguments; export --full"
-    ):
+    with pytest.raises(BadArgument, match=r"f:1: `export` printed this job without its arguments; export --full"):
         parse_jobs(capsys.readouterr().out, "f", {})
 
 
@@ -358,30 +339,14 @@ def test_whatever_a_line_says_it_is_read_or_refused() -> None:
 
 
 def test_blanks_around_names_are_no_part_of_them() -> None:
-    line = {
-        "task": " nap",
-        "queue": "default ",
-        "key": " k ",
-        "tags": [" t"],
-        "partition": "p ",
-        "batch": " b",
-    }
+    line = {"task": " nap", "queue": "default ", "key": " k ", "tags": [" t"], "partition": "p ", "batch": " b"}
     [read] = parse_jobs(json.dumps(line), "f", {})
-    assert read.job == {
-        "task": "nap",
-        "queue": "default",
-        "key": "k",
-        "tags": ["t"],
-        "partition": "p",
-        "batch": "b",
-    }
+    assert read.job == {"task": "nap", "queue": "default", "key": "k", "tags": ["t"], "partition": "p", "batch": "b"}
 
 
 def test_an_accent_is_no_character_of_its_own() -> None:
     """File names on macOS have it so; Python's names of functions never do."""
-    [read] = parse_jobs(
-        json.dumps({"task": "gro\u0308\u00dfe", "args": ["o\u0308"]}), "f", {}, is_checked=False
-    )
+    [read] = parse_jobs(json.dumps({"task": "gro\u0308\u00dfe", "args": ["o\u0308"]}), "f", {}, is_checked=False)
     assert (read.job["task"], read.job["args"]) == ("gr\u00f6\u00dfe", ["o\u0308"])
 
 
@@ -399,15 +364,7 @@ def test_a_kill_at_any_moment_loses_and_doubles_nothing(make_cluster: MakeCluste
     cluster = make_cluster(1)
     file = tmp_path / "jobs.jsonl"
     file.write_text("".join(f'{{"task": "nap", "args": [{number}]}}\n' for number in range(10_000)))
-    command = [
-        sys.executable,
-        jobs.__file__,
-        "submit",
-        "--from",
-        str(file),
-        "--cluster",
-        str(cluster.config.path),
-    ]
+    command = [sys.executable, jobs.__file__, "submit", "--from", str(file), "--cluster", str(cluster.config.path)]
     draw = random.Random(1)
     for kills in range(3):
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as program:

@@ -34,9 +34,7 @@ def of(annotation: Any) -> Callable[..., None]:
     return function
 
 
-@pytest.mark.parametrize(
-    "text", ["1.10", "1234e10", "null", "10115", "5e12345", "true", "[1", "{}", 'say "a"']
-)
+@pytest.mark.parametrize("text", ["1.10", "1234e10", "null", "10115", "5e12345", "true", "[1", "{}", 'say "a"'])
 def test_a_text_stays_what_was_typed(text: str) -> None:
     for annotation in (str, "str", Annotated[str, "a postcode"], Literal["1.10", "null"], Colour):
         assert parse_task_arguments([text], of(annotation)) == [text]
@@ -105,10 +103,7 @@ def test_each_place_has_its_parameter() -> None:
     def function(first: str, *rest: int, by: str = "") -> None: ...
 
     assert parse_task_arguments(["1", "2", "3"], function) == ["1", 2, 3]
-    assert parse_task_arguments(["1", "2"], of(str)) == [
-        "1",
-        2,
-    ]  # one too many, which the call's check refuses
+    assert parse_task_arguments(["1", "2"], of(str)) == ["1", 2]  # one too many, which the call's check refuses
 
 
 @pytest.mark.parametrize(
@@ -135,10 +130,7 @@ def test_what_no_argument_can_be_is_refused(text: str, annotation: Any, words: s
         ("submit --delay 5 nap -5", {"args": ["-5"]}),
         ("wait a --within 5 b", {"ids": ["a", "b"], "within": 5}),
         ("cancel a --json b", {"ids": ["a", "b"]}),
-        (
-            "--json schedules add n --every 5m nap 1",
-            {"name": "n", "task": "nap", "args": ["1"], "json": True},
-        ),
+        ("--json schedules add n --every 5m nap 1", {"name": "n", "task": "nap", "args": ["1"], "json": True}),
     ],
 )
 def test_options_stand_anywhere(line: str, wanted: dict[str, Any]) -> None:
@@ -186,15 +178,9 @@ def test_wrong_options_are_still_told(line: str, complaint: str, capsys: pytest.
 @pytest.mark.parametrize(
     ("typed", "words"),
     [
-        (
-            "--tasks greet.py submit greet",
-            "jobs.py: --tasks belongs behind the command: jobs.py submit --tasks",
-        ),
+        ("--tasks greet.py submit greet", "jobs.py: --tasks belongs behind the command: jobs.py submit --tasks"),
         ("--json --queue q list", "jobs.py: --queue belongs behind the command: jobs.py list --queue"),
-        (
-            "worker greet.py",
-            "jobs.py worker: unrecognized arguments: greet.py; tasks are named with --tasks greet.py",
-        ),
+        ("worker greet.py", "jobs.py worker: unrecognized arguments: greet.py; tasks are named with --tasks greet.py"),
         (
             "worker 'my tasks.py'",
             "jobs.py worker: unrecognized arguments: my tasks.py; tasks are named with "

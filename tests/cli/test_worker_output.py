@@ -27,21 +27,10 @@ def test_a_module_that_sets_logging_up_leaves_the_worker_s_words(monkeypatch: py
 @pytest.mark.parametrize(("level", "told"), [("info", True), ("warning", False)])
 def test_a_log_level_leaves_out_what_went_well(make_cluster: MakeCluster, level: str, told: bool) -> None:
     config = make_cluster(1).config.path
-    command = [
-        sys.executable,
-        ROOT / "jobs.py",
-        "worker",
-        "--config",
-        config,
-        "--supervised",
-        "--log-level",
-        level,
-    ]
+    command = [sys.executable, ROOT / "jobs.py", "worker", "--config", config, "--supervised", "--log-level", level]
     with (
         JobQueue(config) as queue,
-        subprocess.Popen(
-            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT
-        ) as worker,
+        subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT) as worker,
     ):
         good = queue.submit("primes", 1, 100)
         bad = queue.submit("flaky", 1, max_attempts=1)

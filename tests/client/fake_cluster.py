@@ -20,9 +20,7 @@ PATIENCE_S = 20.0
 
 Trouble = Callable[["FakeCluster", int, Callable[[], dict[str, Any]]], dict[str, Any]]
 
-SIGNATURES = {
-    name: inspect.signature(method, eval_str=True) for name, method in Service(1, "").methods().items()
-}
+SIGNATURES = {name: inspect.signature(method, eval_str=True) for name, method in Service(1, "").methods().items()}
 """What a node's methods take: the fakes take the same."""
 
 
@@ -197,9 +195,7 @@ class FakeCluster:
 
     def wait(self, jobs: str, timeout_ms: int) -> dict[str, Any]:
         with self.finished:
-            self.finished.wait_for(
-                lambda: any(job in self.outcomes for job in json.loads(jobs)), timeout_ms / 1000
-            )
+            self.finished.wait_for(lambda: any(job in self.outcomes for job in json.loads(jobs)), timeout_ms / 1000)
             return {"jobs": json.dumps([self.outcomes[j] for j in json.loads(jobs) if j in self.outcomes])}
 
 

@@ -69,9 +69,7 @@ def test_a_job_is_there_once_whatever_became_of_the_first_try(
 
 
 @pytest.mark.parametrize("trouble", [answer_lost, command_lost, deposed])
-def test_the_first_job_of_a_session_is_there_once_too(
-    cluster: FakeCluster, queue: JobQueue, trouble: Trouble
-) -> None:
+def test_the_first_job_of_a_session_is_there_once_too(cluster: FakeCluster, queue: JobQueue, trouble: Trouble) -> None:
     cluster.troubles.append(trouble)
     queue.submit("first")
     queue.submit("second")
@@ -241,9 +239,7 @@ def test_no_cluster(cluster: FakeCluster) -> None:
         queue.submit("t")
 
 
-def test_numbers_that_an_interrupted_caller_never_gave_back_hold_others_up_but_once(
-    cluster: FakeCluster,
-) -> None:
+def test_numbers_that_an_interrupted_caller_never_gave_back_hold_others_up_but_once(cluster: FakeCluster) -> None:
     with hasty(cluster) as queue:
         taken = queue._session_client._shared_session.reserve_number(1.0)
         taken.__enter__()
@@ -254,9 +250,7 @@ def test_numbers_that_an_interrupted_caller_never_gave_back_hold_others_up_but_o
 
 def test_many_tell_what_was_submitted_before_a_failure(cluster: FakeCluster, queue: JobQueue) -> None:
     jobs = [("t", [number]) for number in range(1500)] + [("wrong", [])]
-    with pytest.raises(
-        PartlySubmitted, match="1000 of 1501 jobs were submitted, then: no such task"
-    ) as caught:
+    with pytest.raises(PartlySubmitted, match="1000 of 1501 jobs were submitted, then: no such task") as caught:
         queue.submit_many(jobs)
     assert len(caught.value.submitted) == 1000
     assert isinstance(caught.value.__cause__, Fault)

@@ -159,9 +159,7 @@ def test_nobody_waits_long_for_another(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("is_to_call", [False, True])
-def test_who_is_interrupted_leaves_the_others_served(
-    is_to_call: bool, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_who_is_interrupted_leaves_the_others_served(is_to_call: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     """By Ctrl-C, while he waits or just as he is to call for the others."""
     nodes = Nodes()
 
@@ -200,9 +198,7 @@ def interrupted_beside_another(
     return first
 
 
-def test_who_is_interrupted_just_as_he_is_chosen_to_call_leaves_that_to_others(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_who_is_interrupted_just_as_he_is_chosen_to_call_leaves_that_to_others(monkeypatch: pytest.MonkeyPatch) -> None:
     nodes = Nodes()
     chosen, is_gone = threading.Event(), threading.Event()
 
@@ -305,9 +301,7 @@ def test_who_gets_no_job_of_those_taken_together_waits_by_himself(is_quiet: bool
         queue._call_in_session = take  # type: ignore[method-assign]
         assert queue._get_take_coalescer is not None
         now = time.monotonic()
-        first, hasty, patient = queue._get_take_coalescer("w", '["default"]', 30_000)._send_many(
-            [now, now, now + 60]
-        )
+        first, hasty, patient = queue._get_take_coalescer("w", '["default"]', 30_000)._send_many([now, now, now + 60])
     assert calls == [("Take", "w", '["default"]', 3)]
     assert (first, hasty) == ([{"id": "a1"}], [])
     assert patient == ([] if is_quiet else None)

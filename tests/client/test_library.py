@@ -44,9 +44,7 @@ not_inline = pytest.mark.parametrize("queue", ["cluster", "embedded"], indirect=
 
 
 @pytest.fixture(scope="session", params=["cluster", "embedded", "inline"])
-def queue(
-    request: pytest.FixtureRequest, ports: Ports, tmp_path_factory: pytest.TempPathFactory
-) -> Iterator[JobQueue]:
+def queue(request: pytest.FixtureRequest, ports: Ports, tmp_path_factory: pytest.TempPathFactory) -> Iterator[JobQueue]:
     folder = tmp_path_factory.mktemp(request.param)
     if request.param == "inline":
         with JobQueue.inline() as queue:
@@ -108,11 +106,7 @@ def test_what_a_queue_refuses_is_refused_alike(queue: JobQueue) -> None:
         queue.submit("x" * 300)
     with pytest.raises(Fault) as missing:
         queue.get("c16j00")
-    assert [each.value.name for each in (too_large, bad, missing)] == [
-        "too_large",
-        "bad_argument",
-        "not_found",
-    ]
+    assert [each.value.name for each in (too_large, bad, missing)] == ["too_large", "bad_argument", "not_found"]
 
 
 def test_a_queue_takes_tasks_and_names(queue: JobQueue) -> None:
@@ -166,9 +160,7 @@ def test_a_job_is_tried_again(tmp_path: Path) -> None:
 @pytest.mark.parametrize("job", [tasks.gives_up_on_values.spec("x"), tasks.retries_connections.spec()])
 def test_some_errors_are_not_worth_another_attempt(queue: JobQueue, job: dict[str, object]) -> None:
     [dead] = queue.submit_many([job])
-    with pytest.raises(
-        JobFailed, match=r"is dead: (ValueError: invalid literal|KeyError: 'other')"
-    ) as raised:
+    with pytest.raises(JobFailed, match=r"is dead: (ValueError: invalid literal|KeyError: 'other')") as raised:
         dead.result(LONG_S)
     assert (raised.value.job, raised.value.state) == (dead, "dead")
     assert dead.refresh()["attempt"] == 1
@@ -257,9 +249,7 @@ def test_a_batch_is_closed_with_its_block_and_left_open_where_that_raises(queue:
 
 
 def test_a_death_submits_what_on_failure_says(queue: JobQueue) -> None:
-    [dead] = queue.submit_many(
-        [on_failure(tasks.gives_up.options(tags=["d"]).spec(), ("looks_after", ["x"]))]
-    )
+    [dead] = queue.submit_many([on_failure(tasks.gives_up.options(tags=["d"]).spec(), ("looks_after", ["x"]))])
     assert dead.wait(LONG_S)
     [alert] = [
         job
@@ -447,7 +437,5 @@ def test_what_is_larger_than_a_command_is_split(queue: JobQueue) -> None:
 
 def test_a_result_beyond_the_limit_says_what_to_do_instead(queue: JobQueue) -> None:
     job = queue.submit(tasks.large, 300_000)
-    with pytest.raises(
-        JobFailed, match=r"result is 300,002 bytes .* limit is 262,144: keep what is large in a file"
-    ):
+    with pytest.raises(JobFailed, match=r"result is 300,002 bytes .* limit is 262,144: keep what is large in a file"):
         job.result(timeout=LONG_S)

@@ -229,8 +229,7 @@ def test_times_may_be_python_s_own() -> None:
 
 
 @pytest.mark.parametrize(
-    "nodes",
-    ["n1:7401,n2:7402", ["n1:7401", "n2:7402"], [("n1", 7401), ("n2", 7402)], [["n1", 7401], "n2:7402"]],
+    "nodes", ["n1:7401,n2:7402", ["n1:7401", "n2:7402"], [("n1", 7401), ("n2", 7402)], [["n1", 7401], "n2:7402"]]
 )
 def test_a_cluster_is_named_as_on_the_command_line(nodes: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     expected = (("n1", 7401), ("n2", 7402))

@@ -42,9 +42,7 @@ def test_a_first_command_in_doubt_is_not_sent_again_once_its_session_may_be_forg
     assert outage.now < TTL_S
 
 
-def test_a_first_command_that_was_never_done_waits_on_under_other_sessions(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_a_first_command_that_was_never_done_waits_on_under_other_sessions(monkeypatch: pytest.MonkeyPatch) -> None:
     outage = Outage(monkeypatch, NoQuorum)
     assert SessionClient(outage, TTL_S).call("Submit", "{}") == {"job": "7"}
     sessions, numbers, times = zip(*outage.calls, strict=True)

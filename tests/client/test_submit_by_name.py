@@ -14,9 +14,7 @@ from glassraft.tasks.job_specs import merge_options
 from glassraft.tasks.registry import TASKS
 
 
-@task(
-    name="by name", queue="slow", timeout="1m", start_within=60, unique_for=5, tags=["t"], on_dead="by name"
-)
+@task(name="by name", queue="slow", timeout="1m", start_within=60, unique_for=5, tags=["t"], on_dead="by name")
 def by_name(number: int) -> None:
     """Never run here."""
 
@@ -70,10 +68,7 @@ def test_what_excludes_a_general_option_is_said_instead_of_it() -> None:
 def test_a_job_tells_how_it_came_to_be(queue: JobQueue) -> None:
     first = queue.submit("t", key="k")
     assert (first.how, queue.job(first).how) == ("new", "")
-    assert [job.how for job in queue.submit_many([("t", []), {"task": "t", "key": "k"}])] == [
-        "new",
-        "existing",
-    ]
+    assert [job.how for job in queue.submit_many([("t", []), {"task": "t", "key": "k"}])] == ["new", "existing"]
     assert queue.submit("t", key="k", on_conflict="replace").how == "replaced"
 
     async def again() -> list[str]:
@@ -115,9 +110,7 @@ def test_the_command_line_says_how_the_key_of_a_job_comes_free_that_will_not_run
     queue.cancel(job)
     main(submit)
     said = capsys.readouterr().err
-    assert said.endswith(
-        "nothing was submitted. It is cancelled: retry it, or purge it, which frees the key\n"
-    )
+    assert said.endswith("nothing was submitted. It is cancelled: retry it, or purge it, which frees the key\n")
     main(["purge", job])
     capsys.readouterr()
     main(submit)

@@ -71,9 +71,7 @@ def test_wait_returns_all_once_they_are_finished(cluster: FakeCluster, queue: Jo
     finisher.start()
     finished = queue.wait([*jobs, jobs[0].upper()], PATIENCE_S)
     finisher.join()
-    assert {job: outcome["result"] for job, outcome in finished.items()} == dict(
-        zip(jobs, range(249), strict=True)
-    )
+    assert {job: outcome["result"] for job, outcome in finished.items()} == dict(zip(jobs, range(249), strict=True))
 
 
 def test_wait_returns_what_is_finished_in_time(cluster: FakeCluster, queue: JobQueue) -> None:
@@ -116,19 +114,9 @@ def test_result_of_a_job(cluster: FakeCluster, queue: JobQueue) -> None:
     cluster.finish(job_id(2), state="dead", error="ZeroDivisionError: x")
     with pytest.raises(JobFailed, match="is dead: ZeroDivisionError: x") as caught:
         queue.result(job_id(2))
-    assert (caught.value.job, caught.value.state, caught.value.error) == (
-        job_id(2),
-        "dead",
-        "ZeroDivisionError: x",
-    )
-    cluster.unfinished[job_id(3)] = {
-        "id": job_id(3),
-        "state": "scheduled",
-        "history": [{"error": "KeyError: 'x'"}],
-    }
-    with pytest.raises(
-        NotFinished, match=r"within 0\.05 s, and goes on: it is scheduled, after: KeyError: 'x'"
-    ):
+    assert (caught.value.job, caught.value.state, caught.value.error) == (job_id(2), "dead", "ZeroDivisionError: x")
+    cluster.unfinished[job_id(3)] = {"id": job_id(3), "state": "scheduled", "history": [{"error": "KeyError: 'x'"}]}
+    with pytest.raises(NotFinished, match=r"within 0\.05 s, and goes on: it is scheduled, after: KeyError: 'x'"):
         queue.result(job_id(3), 0.05)
 
 
@@ -151,11 +139,7 @@ def test_a_stale_answer_says_how_old_it_may_be() -> None:
         timeout_s = 1.0
 
         def call(self, method: str, *params: Any, **_: Any) -> dict[str, Any]:
-            told = {
-                "Get": {"job": '{"id": "a100"}'},
-                "List": {"jobs": "[]", "next": ""},
-                "Stats": {"stats": "{}"},
-            }
+            told = {"Get": {"job": '{"id": "a100"}'}, "List": {"jobs": "[]", "next": ""}, "Stats": {"stats": "{}"}}
             return {**told[method], "stale_ms": 40}
 
         def close(self) -> None: ...

@@ -130,9 +130,7 @@ def test_a_client_learns_that_its_session_is_over(make_cluster: MakeCluster, tmp
 @pytest.mark.thorough
 def test_nodes_go_on_meanwhile(make_cluster: MakeCluster, tmp_path: Path) -> None:
     """No election, and what was acknowledged before the backup is in it."""
-    cluster = make_cluster(
-        3, heartbeat_ms=100, election_timeout_ms=(1_000, 2_000)
-    )  # others use the machine, too
+    cluster = make_cluster(3, heartbeat_ms=100, election_timeout_ms=(1_000, 2_000))  # others use the machine, too
     term = cluster.leader().term
     with JobQueue(cluster.config.path) as queue:
         jobs = [job.id for job in queue.submit_many([("t", ["x" * 5_000])] * 500)]

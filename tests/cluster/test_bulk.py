@@ -15,9 +15,7 @@ LONG_S = 120.0
 
 
 @pytest.mark.thorough
-def test_an_operation_on_many_jobs_survives_its_leader_and_nobody_waits_for_it(
-    make_cluster: MakeCluster,
-) -> None:
+def test_an_operation_on_many_jobs_survives_its_leader_and_nobody_waits_for_it(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     with JobQueue(str(cluster.config.path)) as queue:
         queue.submit_many({"task": "t", "tags": ["many"]} for _ in range(JOBS))
@@ -62,9 +60,7 @@ def test_a_large_command_reaches_every_node_whatever_it_grows_to(make_cluster: M
 
     One that the leader takes and no follower would end all replication.
     """
-    cluster = make_cluster(
-        3, election_timeout_ms=(2_000, 4_000)
-    )  # on a busy machine, it takes a node so long to read
+    cluster = make_cluster(3, election_timeout_ms=(2_000, 4_000))  # on a busy machine, it takes a node so long to read
     arguments = ['<r n="7"><v>1</v></r>' * 8_700]
     jobs = json.dumps([{"task": "t", "args": arguments}] * 17)
     calls = LeaderClient(list(cluster.config.addresses().values()))

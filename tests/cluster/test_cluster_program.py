@@ -54,9 +54,7 @@ def test_a_signal_stops_every_node_cleanly(
         assert list(events.read_node(config.folders.logs, node_id))[-1]["event"] == "stop"
 
 
-def test_a_signal_while_the_nodes_start_is_no_failure(
-    make_config: MakeConfig, run_cluster: MakeProgram
-) -> None:
+def test_a_signal_while_the_nodes_start_is_no_failure(make_config: MakeConfig, run_cluster: MakeProgram) -> None:
     program = run_cluster(make_config(3), "--no-worker")
     eventually(program.descendants)
     program.signal(signal.SIGINT)
@@ -128,9 +126,7 @@ def test_a_node_killed_from_elsewhere_is_told_and_not_restarted(
 
 
 @pytest.mark.thorough
-def test_with_too_few_nodes_it_says_that_there_is_no_quorum(
-    make_config: MakeConfig, run_cluster: MakeProgram
-) -> None:
+def test_with_too_few_nodes_it_says_that_there_is_no_quorum(make_config: MakeConfig, run_cluster: MakeProgram) -> None:
     program = run_cluster(make_config(3), "--no-worker")
     program.leader()
     for pid in program.descendants()[:2]:
@@ -203,9 +199,7 @@ def test_a_folder_that_cannot_be_written_is_refused_in_one_line(
     assert "cannot write in the folder" in program.lines[0]
 
 
-def test_another_machines_address_is_refused_with_what_to_do(
-    make_config: MakeConfig, run_cluster: MakeProgram
-) -> None:
+def test_another_machines_address_is_refused_with_what_to_do(make_config: MakeConfig, run_cluster: MakeProgram) -> None:
     config = make_config(1)
     config.path.write_text(config.to_json().replace("127.0.0.1", "192.0.2.1"), encoding="utf-8")
     program = run_cluster(config)
@@ -296,14 +290,10 @@ def test_a_signal_closes_the_window_and_stops_every_node(
 
 
 @pytest.mark.thorough
-def test_its_worker_runs_tasks_of_ones_own(
-    make_config: MakeConfig, run_cluster: MakeProgram, tmp_path: Path
-) -> None:
+def test_its_worker_runs_tasks_of_ones_own(make_config: MakeConfig, run_cluster: MakeProgram, tmp_path: Path) -> None:
     """As the README says it."""
     file = tmp_path / "greet.py"
-    file.write_text(
-        "from glassraft import task\n\n@task(queue='mail')\ndef greet(name):\n    return f'hello {name}'\n"
-    )
+    file.write_text("from glassraft import task\n\n@task(queue='mail')\ndef greet(name):\n    return f'hello {name}'\n")
     config = make_config(1)
     run_cluster(config, "--tasks", str(file)).leader()
     with JobQueue(config.path) as queue:

@@ -15,9 +15,7 @@ def test_payloads_are_limited_as_the_cluster_says(make_cluster: MakeCluster) -> 
     cluster = make_cluster(1)
     with JobQueue(str(cluster.config.path)) as queue:
         large = "x" * 300_000
-        with pytest.raises(
-            Fault, match=r"args is 300,004 bytes of JSON; the limit is 262,144: keep what"
-        ) as caught:
+        with pytest.raises(Fault, match=r"args is 300,004 bytes of JSON; the limit is 262,144: keep what") as caught:
             queue.submit("t", large)
         assert caught.value.name == "too_large"
         assert queue.set_cluster(payload_bytes=400_000)["payload_bytes"] == 400_000
@@ -30,9 +28,7 @@ def test_payloads_are_limited_as_the_cluster_says(make_cluster: MakeCluster) -> 
             queue.submit("t", large)
 
 
-def test_settings_are_changed_and_shown_by_hand(
-    make_cluster: MakeCluster, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_settings_are_changed_and_shown_by_hand(make_cluster: MakeCluster, capsys: pytest.CaptureFixture[str]) -> None:
     at = ("--config", str(make_cluster(1).config.path))
     assert main(["cluster", "set", "max_bytes=20GiB", "unknown_task_for=12h", "max_queues=50", *at]) == 0
     shown = {line.split()[0]: line.split()[1:3] for line in capsys.readouterr().out.splitlines()}

@@ -75,9 +75,7 @@ def ended(cluster: Cluster, since: float) -> list[MessageRecord]:
     return [each for each in fold.messages.values() if each.sent_ts > since and not each.under_way]
 
 
-def between(
-    flights: list[MessageRecord], some: Collection[int], others: Collection[int]
-) -> list[MessageRecord]:
+def between(flights: list[MessageRecord], some: Collection[int], others: Collection[int]) -> list[MessageRecord]:
     """Those from some nodes to others."""
     return [each for each in flights if each.src in some and each.dst in others]
 
@@ -111,9 +109,7 @@ def test_links_are_slow_lossy_or_cut_one_way_as_the_events_show_and_heal(make_cl
 
     for way in ((two, [slow]), ([slow], two)):
         assert all(
-            each.received_ts - each.sent_ts >= 0.149
-            for each in between(flights, *way)
-            if each.received_ts is not None
+            each.received_ts - each.sent_ts >= 0.149 for each in between(flights, *way) if each.received_ts is not None
         )
     both_ways = between(flights, two, [lossy]) + between(flights, [lossy], two)
     assert 0.25 < sum(each.lost is not None for each in both_ways) / len(both_ways) < 0.75

@@ -20,9 +20,7 @@ def led(cluster: Cluster) -> int:
 def waits_s(cluster: Cluster) -> list[float]:
     """How long those wait before they stand who saw that the leader's process has ended, as they wrote it down."""
     told = (event for id in cluster.config.members() for event in read_node(cluster.config.folders.logs, id))
-    return [
-        event["duration"] for event in told if event["event"] == "timer" and event["why"] == "leader_is_gone"
-    ]
+    return [event["duration"] for event in told if event["event"] == "timer" and event["why"] == "leader_is_gone"]
 
 
 @pytest.mark.thorough

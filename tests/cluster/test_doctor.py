@@ -78,9 +78,7 @@ def test_a_cluster_that_is_well_and_then_lacks_a_node(make_cluster: MakeCluster)
 
 
 @pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl is not installed")
-def test_a_node_whose_certificate_is_not_accepted_is_not_to_be_started(
-    make_config: MakeConfig, tmp_path: Path
-) -> None:
+def test_a_node_whose_certificate_is_not_accepted_is_not_to_be_started(make_config: MakeConfig, tmp_path: Path) -> None:
     """It runs."""
     for folder in ("tls", "another"):
         make_certificates(tmp_path / folder, "test", {1: "127.0.0.1"})
@@ -102,9 +100,7 @@ def test_an_authority_that_will_end_or_has_ended(
 ) -> None:
     make_certificates(tmp_path / "tls", "test", {1: "127.0.0.1"})
     config = make_config(1, tls="tls")
-    assert list(check_certificate_authority(config)) == [
-        Finding("TLS", "its authority is valid for 3,650 days")
-    ]
+    assert list(check_certificate_authority(config)) == [Finding("TLS", "its authority is valid for 3,650 days")]
     now = time.time()
     monkeypatch.setattr(doctor_command, "time", SimpleNamespace(time=lambda: now + 3_640.5 * 86_400))
     assert list(check_certificate_authority(config)) == [
@@ -131,14 +127,9 @@ def test_members_that_config_json_does_not_know(make_config: MakeConfig) -> None
     config = make_config(3)
     assert list(check_membership(config, {1: state(), 2: state()})) == [
         Finding("n3", "is listed in config.json, and no member", "take it out there, or let it --join"),
-        Finding(
-            "n4", "is a member at 10.0.0.4:7401 that config.json does not list", "add it there, for clients"
-        ),
+        Finding("n4", "is a member at 10.0.0.4:7401 that config.json does not list", "add it there, for clients"),
     ]
-    assert [finding.about for finding in check_membership(config, {1: state(), 2: state("other")})] == [
-        "n1",
-        "n2",
-    ]
+    assert [finding.about for finding in check_membership(config, {1: state(), 2: state("other")})] == ["n1", "n2"]
 
 
 @pytest.mark.parametrize("old_one_runs", [False, True])
@@ -169,28 +160,17 @@ def test_a_node_that_was_replaced_is_looked_at_where_the_cluster_has_it(
     assert states[3] is seen["10.0.0.3:7401"]
 
 
-def test_a_node_that_was_removed_is_not_to_be_started(
-    make_config: MakeConfig, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_node_that_was_removed_is_not_to_be_started(make_config: MakeConfig, monkeypatch: pytest.MonkeyPatch) -> None:
     """Unless nobody who answers knows a leader, and so who belongs to the cluster."""
     config = make_config(3)
     newest = state(members=(1, 2))
     seen = {1: newest, 2: None, 3: None}
     monkeypatch.setattr(
-        doctor_command,
-        "check_node",
-        lambda config, node, access: ([Finding(node.name, "seen")], seen[node.id]),
+        doctor_command, "check_node", lambda config, node, access: ([Finding(node.name, "seen")], seen[node.id])
     )
-    assert [finding.about for finding in check_nodes(config, load_user_credentials(config))[0]] == [
-        "n1",
-        "n2",
-    ]
+    assert [finding.about for finding in check_nodes(config, load_user_credentials(config))[0]] == ["n1", "n2"]
     newest["leader_id"] = 0
-    assert [finding.about for finding in check_nodes(config, load_user_credentials(config))[0]] == [
-        "n1",
-        "n2",
-        "n3",
-    ]
+    assert [finding.about for finding in check_nodes(config, load_user_credentials(config))[0]] == ["n1", "n2", "n3"]
 
 
 def test_a_member_that_knows_no_leader(make_config: MakeConfig) -> None:
@@ -201,9 +181,7 @@ def test_a_member_that_knows_no_leader(make_config: MakeConfig) -> None:
     assert [finding for finding in told if finding.about == "n2"] == [
         Finding("n2", "knows no leader", NO_CONTACT_REMEDY)
     ]
-    assert [finding.is_so for finding in told if finding.about == "n3"] == [
-        "is listed in config.json, and no member"
-    ]
+    assert [finding.is_so for finding in told if finding.about == "n3"] == ["is listed in config.json, and no member"]
 
 
 def test_a_member_that_the_leader_does_not_hear(make_config: MakeConfig) -> None:

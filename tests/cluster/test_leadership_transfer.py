@@ -17,9 +17,7 @@ CALM = {"heartbeat_ms": 100, "election_timeout_ms": [1500, 3000]}
 
 def why_candidates_stood(cluster: Cluster, since_term: int) -> list[str]:
     """By the nodes' logs, for every election after this term."""
-    lines = [
-        line for file in cluster.config.folders.logs.glob("*.jsonl") for line in file.open(encoding="utf-8")
-    ]
+    lines = [line for file in cluster.config.folders.logs.glob("*.jsonl") for line in file.open(encoding="utf-8")]
     events = [json.loads(line) for line in lines if '"candidate"' in line]
     stood = [each for each in events if each["event"] == "role" and each["role"] == "candidate"]
     return [each["why"] for each in stood if each["term"] > since_term]

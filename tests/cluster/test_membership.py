@@ -71,9 +71,7 @@ def all_jobs(cluster: Cluster) -> list[str]:
     after = ""
     with cluster.connection(cluster.leader().id) as connection:
         while True:
-            page = connection.call(
-                "List", json.dumps({"limit": 500, "after": after or None}), False, timeout_s=8
-            )
+            page = connection.call("List", json.dumps({"limit": 500, "after": after or None}), False, timeout_s=8)
             found += [job["id"] for job in json.loads(page["jobs"])]
             after = page["next"]
             if not after:
@@ -157,9 +155,7 @@ def _add(calls: LeaderClient, id: int, port: int) -> None:
 
 
 @pytest.mark.thorough
-def test_members_from_the_command_line_and_after_a_restart(
-    make_config: MakeConfig, run_cluster: MakeProgram
-) -> None:
+def test_members_from_the_command_line_and_after_a_restart(make_config: MakeConfig, run_cluster: MakeProgram) -> None:
     config = make_config(3)
     program = run_cluster(config, "--no-worker")
     program.leader()
@@ -239,9 +235,7 @@ def test_a_removed_member_joins_again_with_the_files_that_it_has(make_cluster: M
 
 
 @pytest.mark.thorough
-def test_a_member_does_not_serve_where_the_others_do_not_call_it(
-    make_cluster: MakeCluster, ports: Ports
-) -> None:
+def test_a_member_does_not_serve_where_the_others_do_not_call_it(make_cluster: MakeCluster, ports: Ports) -> None:
     """It would reach them, and might lead where nobody can call it."""
     cluster = make_cluster(3)
     moved, contact = kill_a_follower(cluster)

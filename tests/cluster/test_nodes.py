@@ -91,9 +91,7 @@ def test_all_killed_at_once_come_back_with_everything(make_cluster: MakeCluster)
 
 
 @pytest.mark.thorough
-def test_without_a_quorum_submitting_fails_clearly_and_goes_on_after_one_returns(
-    make_cluster: MakeCluster,
-) -> None:
+def test_without_a_quorum_submitting_fails_clearly_and_goes_on_after_one_returns(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     leader = cluster.leader()
     followers = cluster.followers(leader.id)

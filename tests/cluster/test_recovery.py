@@ -59,9 +59,7 @@ def test_the_last_survivor_goes_on_and_others_join(make_cluster: MakeCluster, ru
     cluster.kill(1)
 
     survivor = run_node(config, "--recover", "1,3", id=2)
-    assert first_line(survivor).startswith(
-        "n2 goes on without n1 and n3, as a new cluster. Its log ends with"
-    )
+    assert first_line(survivor).startswith("n2 goes on without n1 and n3, as a new cluster. Its log ends with")
     survivor.leads()
     with JobQueue(config.path) as queue:
         assert {job["id"] for job in queue.list()["jobs"]} == set(jobs)

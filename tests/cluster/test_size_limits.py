@@ -22,9 +22,7 @@ def test_a_nearly_full_disk_refuses_submissions_and_says_what_to_do(make_cluster
         with pytest.raises(
             Fault, match=r"no room on n\d, so nothing more is submitted; its disk has .* free"
         ) as caught:
-            accepted.extend(
-                queue.submit("t") for _ in range(100)
-            )  # a new leader has yet to hear from the others
+            accepted.extend(queue.submit("t") for _ in range(100))  # a new leader has yet to hear from the others
         assert caught.value.name == "full"
         assert len(queue.take("w", count=100)) == len(accepted)
         nodes = eventually(lambda: all_seen(queue))
@@ -55,9 +53,7 @@ def test_one_machine_without_room_holds_up_only_itself(make_cluster: MakeCluster
         # A new leader spares nobody before the third has said that it has room.
         eventually(lambda: all(node["machine"] for node in queue.get_cluster()["nodes"].values()))
         warned = eventually(lambda: queue.stats()["troubles"])
-        assert warned[0].startswith(
-            f"no room on n{short}, so it gets no more entries while the others go on; its disk"
-        )
+        assert warned[0].startswith(f"no room on n{short}, so it gets no more entries while the others go on; its disk")
         before = cluster.state(short)["last_log_index"]
         for _ in range(10):
             queue.submit("t")

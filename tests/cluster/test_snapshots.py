@@ -19,9 +19,7 @@ def files_of(cluster: Cluster, node_id: int) -> set[str]:
 
 
 @pytest.mark.thorough
-def test_a_node_that_was_down_comes_back_by_a_snapshot_while_the_leader_goes_on(
-    make_cluster: MakeCluster,
-) -> None:
+def test_a_node_that_was_down_comes_back_by_a_snapshot_while_the_leader_goes_on(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, limits=FEW_KEPT)
     leader = cluster.leader().id
     follower = cluster.followers(leader)[0]
@@ -51,9 +49,7 @@ def test_a_node_that_was_down_comes_back_by_a_snapshot_while_the_leader_goes_on(
     states = cluster.caught_up()
     assert len({state["digest"] for state in states.values()}) == 1
     assert jobs_of(cluster) == jobs
-    installs = [
-        event for event in read_node(cluster.config.folders.logs, follower) if event["event"] == "install"
-    ]
+    installs = [event for event in read_node(cluster.config.folders.logs, follower) if event["event"] == "install"]
     assert installs
     assert states[follower]["first_log_index"] > end + 1
     eventually(lambda: files_of(cluster, follower) == {f"node-{follower}.queue.{installs[-1]['index']}.db"})

@@ -67,12 +67,8 @@ def schedules(stock: Stock) -> None:
     wanted = json.dumps({"cron": "0 3 * * *", "zone": "Europe/Berlin", "job": {"task": "t", "queue": "q"}})
     assert json.loads(stock.numbered("SetSchedule", "nightly", wanted)["schedule"])["due_ms"]
     assert stock.numbered("RunSchedule", "nightly")["event"] == "fired"
-    assert [each["name"] for each in json.loads(stock.call("ListSchedules", "", False)["schedules"])] == [
-        "nightly"
-    ]
-    assert (
-        json.loads(stock.call("GetSchedule", "nightly", False)["schedule"])["history"][0]["event"] == "fired"
-    )
+    assert [each["name"] for each in json.loads(stock.call("ListSchedules", "", False)["schedules"])] == ["nightly"]
+    assert json.loads(stock.call("GetSchedule", "nightly", False)["schedule"])["history"][0]["event"] == "fired"
     assert stock.numbered("DropSchedule", "nightly") == {}
 
 
@@ -165,13 +161,7 @@ def as_a_peer(stock: Stock) -> None:
     assert stock.call("RequestVote", 0, sender, 0, 0, context)["voteGranted"] is False
     assert stock.call("AppendEntries", 0, sender, 0, 0, "[]", 0, context)["success"] is False
     configuration = '{"learners":[],"voters":[1,2,3]}'
-    whole = {
-        "snapshot": "s",
-        "size": 1,
-        "sha256": "0" * 64,
-        "configuration": configuration,
-        "configurationIndex": 0,
-    }
+    whole = {"snapshot": "s", "size": 1, "sha256": "0" * 64, "configuration": configuration, "configurationIndex": 0}
     chunk = (0, sender, 1, 1, 0, xmlrpc.client.Binary(b"x"), True, context | whole)
     assert stock.call("InstallSnapshot", *chunk)["installed"] is False
     assert stock.call("TimeoutNow", 0, sender, context)["term"] == state["term"]

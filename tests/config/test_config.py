@@ -38,10 +38,7 @@ def test_the_files_own_config_makes_five_nodes_and_says_only_defaults() -> None:
     assert config.log_events is True
     assert (config.allow_faults, bare.allow_faults) == (True, False)
     assert (config.raft.lease_reads, bare.raft.lease_reads) == (False, False)
-    assert (config.raft.quick_elections, bare.raft.quick_elections) == (
-        False,
-        True,
-    )  # so timers are seen to run out
+    assert (config.raft.quick_elections, bare.raft.quick_elections) == (False, True)  # so timers are seen to run out
     assert (config.raft.fewer_messages, bare.raft.fewer_messages) == (
         False,
         True,
@@ -108,20 +105,14 @@ def test_written_files_are_those_of_any_node_and_no_others(tmp_path: Path) -> No
         ({"limits": {"max_batch_entries": 0}}, "limits.max_batch_entries is 0"),
         ({"limits": {"max_connections": -1}}, "limits.max_connections is -1"),
         ({"limits": {"max_body_bytes": 1.5}}, "limits.max_body_bytes is 1.5"),
-        (
-            {"limits": {"max_body_bytes": 1024}},
-            "limits.max_body_bytes is 1024: the largest command needs 22020096",
-        ),
+        ({"limits": {"max_body_bytes": 1024}}, "limits.max_body_bytes is 1024: the largest command needs 22020096"),
         (
             {"limits": {"max_batch_bytes": 8_000_000}},
             "limits.max_batch_bytes is 8000000, more than a fifth of max_body_bytes 25165824",
         ),
         ({"limits": []}, "limits is []; write an object"),
         ({"folders": {"data": ""}}, 'folders.data is ""; write a text'),
-        (
-            {"disk": {"min_free_percent": 91}},
-            "disk.min_free_percent is 91; write a whole number from 0 to 90",
-        ),
+        ({"disk": {"min_free_percent": 91}}, "disk.min_free_percent is 91; write a whole number from 0 to 90"),
         ({"worker": {"slots": 0}}, "worker.slots is 0"),
         ({"log_events": 1}, "log_events is 1; write true or false"),
         ({"raft": {"lease_reads": "yes"}}, 'raft.lease_reads is "yes"; write true or false'),
@@ -173,17 +164,13 @@ def test_a_key_that_is_there_twice_is_refused() -> None:
         parse('{"nodes": [], "nodes": []}', Path("config.json"))
 
 
-def test_a_file_that_is_missing_or_no_text_is_refused(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_file_that_is_missing_or_no_text_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(ConfigError, match="there is no such file"):
         load(tmp_path / "none.json")
     monkeypatch.chdir(tmp_path)
     with pytest.raises(ConfigError, match=r"127\.0\.0\.1: .* a port, as in 127\.0\.0\.1:7401"):
         load("127.0.0.1")
-    with pytest.raises(
-        ConfigError, match=re.escape(f"config.json: there is no such file in {tmp_path}")
-    ) as found:
+    with pytest.raises(ConfigError, match=re.escape(f"config.json: there is no such file in {tmp_path}")) as found:
         load("config.json")
     assert found.value.__suppress_context__, "one traceback is enough"
     (tmp_path / "latin.json").write_bytes(b'{"cluster": "caf\xe9"}')
@@ -228,10 +215,7 @@ def test_an_address_beyond_this_machine_is_warned_about() -> None:
 
 
 def test_the_largest_command_fits_a_call_however_it_grows() -> None:
-    assert (
-        reader.XML_EXPANSION_FACTOR * DEFAULT_LIMITS.max_command_bytes + 64 * 1024
-        < reader.MIN_BODY_LIMIT_BYTES
-    )
+    assert reader.XML_EXPANSION_FACTOR * DEFAULT_LIMITS.max_command_bytes + 64 * 1024 < reader.MIN_BODY_LIMIT_BYTES
 
 
 def test_fewer_nodes_are_the_first_of_the_list() -> None:

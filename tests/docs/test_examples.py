@@ -22,9 +22,7 @@ def as_before(tasks_as_before: None) -> Iterator[None]:
 @pytest.mark.parametrize("path", [ROOT / "README.md", ROOT / "docs" / "guide.md"], ids=lambda path: path.name)
 def test_the_examples_run(path: Path, tmp_path: Path) -> None:
     """One after another, in a queue that runs jobs at once where they name a cluster's."""
-    examples = re.findall(
-        r"^```python\n(.*?)^```", path.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE
-    )
+    examples = re.findall(r"^```python\n(.*?)^```", path.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
     assert examples
     names: dict[str, object] = {"__name__": "__main__"}
     opened: set[object] = set()

@@ -47,9 +47,7 @@ def test_links_lead_somewhere(page: Path) -> None:
 
 
 def test_the_pages_that_the_source_names_are_there() -> None:
-    listed = subprocess.run(
-        ["git", "ls-files", "*.py"], cwd=ROOT, capture_output=True, text=True, check=False
-    )
+    listed = subprocess.run(["git", "ls-files", "*.py"], cwd=ROOT, capture_output=True, text=True, check=False)
     for file in listed.stdout.splitlines():
         for page in re.findall(r"\bdocs/[\w-]+\.md", (ROOT / file).read_text(encoding="utf-8")):
             assert (ROOT / page).exists(), f"{file}: {page}"

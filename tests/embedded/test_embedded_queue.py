@@ -378,9 +378,7 @@ def test_a_disk_that_refuses_is_said_and_nothing_is_served_any_more(
         queue.stats()
 
 
-def test_a_queue_that_could_not_be_opened_is_not_left_open(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_queue_that_could_not_be_opened_is_not_left_open(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(queue: QueueStore) -> None:
         raise DiskFailed("full")
 
@@ -455,16 +453,7 @@ def test_the_fixtures(tmp_path: Path) -> None:
         "    [job] = drain()\n"
         "    assert assert_submitted(plus, 1).result(0) == 2\n"
     )
-    command = [
-        sys.executable,
-        "-m",
-        "pytest",
-        "-q",
-        "-p",
-        "glassraft.pytest_plugin",
-        "--rootdir",
-        str(tmp_path),
-    ]
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "glassraft.pytest_plugin", "--rootdir", str(tmp_path)]
     root = Path(__file__).parents[2]
     done = subprocess.run(
         [*command, "-p", "no:cacheprovider", str(tmp_path / "test_mine.py")],

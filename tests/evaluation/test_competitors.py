@@ -72,9 +72,7 @@ class NotHere(InMemory):
     install_command: ClassVar = "apt-get install it"
 
 
-def test_all_of_the_work_is_measured_and_a_client_goes_on_to_the_next_node(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_all_of_the_work_is_measured_and_a_client_goes_on_to_the_next_node(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(workload, "LOAD_BEFORE_KILL_S", 0.01)
     monkeypatch.setattr(workload, "LOAD_AFTER_KILL_S", 0.01)
     with InMemory() as peer:
@@ -93,9 +91,7 @@ def test_a_peer_that_fails_is_told_and_the_others_are_measured(monkeypatch: pyte
     figures = RoundResult(2.0, 1.5, 1234.0, 99.5, None, 0.25, 40.0)
     monkeypatch.setattr(workload, "measure_round", lambda peer, amount: figures)
     steps: list[str] = []
-    found = cli.measure(
-        [Unstartable, InMemory], 2, workload.QUICK_ROUND, lambda steps_=1, note="": steps.append(note)
-    )
+    found = cli.measure([Unstartable, InMemory], 2, workload.QUICK_ROUND, lambda steps_=1, note="": steps.append(note))
     assert steps == ["Unstartable", "In memory"] * 2  # by turns
     assert found[InMemory].rounds == [figures, figures]
     assert found[Unstartable].failure == "OSError: no room"
@@ -107,17 +103,7 @@ def test_the_table_has_medians_and_names_what_is_not_installed(monkeypatch: pyte
     assert NotHere.find_missing_dependencies() == ["no-such-program", "no_such_package"]
     rounds = [RoundResult(ms, ms / 2, 1000 * ms, 99.5, None, 0.25, 40.0) for ms in (1.0, 9.0, 2.0)]
     table, settings = cli.build_sections({InMemory: CompetitorResults("1", rounds)}, FLOORS)
-    assert table.rows[1] == (
-        "In memory",
-        "2.00",
-        "1.00",
-        "2,000",
-        "100",
-        "-",
-        "0.25",
-        "40",
-        "4.0 / 2.0 / 8.0",
-    )
+    assert table.rows[1] == ("In memory", "2.00", "1.00", "2,000", "100", "-", "0.25", "40", "4.0 / 2.0 / 8.0")
     assert settings.rows[-1] == ("Not here", "not installed", "apt-get install it")
 
 

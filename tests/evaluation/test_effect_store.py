@@ -6,12 +6,7 @@ import pytest
 
 from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import backlog, end_to_end, exactly_once, outage
-from glassraft.evaluation.harness.effect_store import (
-    WRITE_DUPLICATE,
-    WRITE_FENCED,
-    WRITE_RECORDED,
-    EffectStore,
-)
+from glassraft.evaluation.harness.effect_store import WRITE_DUPLICATE, WRITE_FENCED, WRITE_RECORDED, EffectStore
 
 
 @pytest.fixture
@@ -44,9 +39,7 @@ def history(*rows):
 def test_leases_that_overlap_or_tokens_that_do_not_rise_are_seen():
     taken, failed = ("taken", "running", 5), ("failed", "ready", 5)
     assert (
-        exactly_once.find_overlapping_leases(
-            history(("submitted", "ready", 0), taken, failed, ("taken", "running", 9))
-        )
+        exactly_once.find_overlapping_leases(history(("submitted", "ready", 0), taken, failed, ("taken", "running", 9)))
         == []
     )
     assert exactly_once.find_overlapping_leases(history(taken, ("taken", "running", 9))) == [9]

@@ -45,14 +45,7 @@ def test_a_job_of_a_real_cluster_is_followed_to_its_end(capsys):
         cluster.stop()
         assert main(["job-trace", job, "--logs", str(cluster.log_directory)]) == 0
         told = capsys.readouterr().out
-        steps = [
-            "appended",
-            "committed",
-            "(new) -> ready",
-            "ready -> running",
-            "running -> succeeded",
-            "(gone)",
-        ]
+        steps = ["appended", "committed", "(new) -> ready", "ready -> running", "running -> succeeded", "(gone)"]
         places = [told.index(step) for step in steps]
         assert places == sorted(places)
         assert "answered Submit after" in told

@@ -8,12 +8,7 @@ import pytest
 from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.nemesis import checker, cli, plan
 from glassraft.evaluation.nemesis.cluster import combine_link_faults
-from glassraft.evaluation.nemesis.fault_control import (
-    HEALTHY_HOST,
-    ControlFileReader,
-    SkewedClock,
-    write_conditions,
-)
+from glassraft.evaluation.nemesis.fault_control import HEALTHY_HOST, ControlFileReader, SkewedClock, write_conditions
 from glassraft.evaluation.nemesis.faults import CLUSTER_FAULTS, EXCLUSIVE_NODE_FAULTS, OVERLAPPING_NODE_FAULTS
 from glassraft.evaluation.nemesis.report import (
     ClientWait,
@@ -107,11 +102,7 @@ def test_a_read_of_what_was_overwritten_before_it_began_is_found():
 def test_a_value_that_goes_and_comes_back_was_written_twice():
     """Both reads after the second write's answer: 1 may stand before it or after it, and not both."""
     lost, written = op("a", 0, None, "write", 1), op("b", 2, 3, "write", 2, 2)
-    reads = [
-        op("c", 1, 1.5, "read", result=1),
-        op("c", 4, 5, "read", result=2),
-        op("c", 6, 7, "read", result=1),
-    ]
+    reads = [op("c", 1, 1.5, "read", result=1), op("c", 4, 5, "read", result=2), op("c", 6, 7, "read", result=1)]
     assert len(list(checker.check_registers([lost, written, *reads]))) == 1
 
 
@@ -153,18 +144,13 @@ def test_the_table_has_each_kind_with_its_longest_wait():
         FaultRecord("paused", "n1", 1.0, 3.0),
     ]
     lines = format_fault_table(faults, calls).splitlines()
-    assert [line.split() for line in lines[2:4]] == [
-        ["killed", "2", "2.00", "s"],
-        ["paused", "1", "0.50", "s"],
-    ]
+    assert [line.split() for line in lines[2:4]] == [["killed", "2", "2.00", "s"], ["paused", "1", "0.50", "s"]]
 
 
 # The command
 
 
-@pytest.mark.parametrize(
-    "wrong", [["--minutes", "0"], ["--nodes", "4"], ["--broken", "tail-lost-at-a-crash"]]
-)
+@pytest.mark.parametrize("wrong", [["--minutes", "0"], ["--nodes", "4"], ["--broken", "tail-lost-at-a-crash"]])
 def test_what_cannot_be_played_is_refused(wrong, capsys):
     with pytest.raises(SystemExit):
         main(["faults", *wrong])
@@ -206,8 +192,6 @@ def test_where_all_is_well_nothing_is_left(no_cluster, capsys):
 def test_a_short_run_on_real_nodes_keeps_every_promise(tmp_path, capsys):
     pytest.importorskip("matplotlib")
     picture = tmp_path / "run.png"
-    assert main(["faults", "--minutes", "0.1", "--seed", "1", "--plot", str(picture)]) == 0, (
-        capsys.readouterr().out
-    )
+    assert main(["faults", "--minutes", "0.1", "--seed", "1", "--plot", str(picture)]) == 0, capsys.readouterr().out
     assert "every acknowledged job has its effect once" in capsys.readouterr().out
     assert picture.stat().st_size > 10_000

@@ -118,9 +118,7 @@ def test_other_ports_are_tried_where_one_was_taken_meanwhile(monkeypatch):
     """A cluster begins with all its nodes: the others would wait for the one that cannot serve."""
     with socket.create_server(("127.0.0.1", 0)) as somebody:
         tries = iter([[*find_free_ports(1), somebody.getsockname()[1]]])
-        monkeypatch.setattr(
-            local_cluster, "find_free_ports", lambda count: next(tries, None) or find_free_ports(count)
-        )
+        monkeypatch.setattr(local_cluster, "find_free_ports", lambda count: next(tries, None) or find_free_ports(count))
         with LocalCluster(2) as cluster:
             assert cluster.config.node(2).port != somebody.getsockname()[1]
 

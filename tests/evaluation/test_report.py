@@ -122,9 +122,7 @@ def test_comparisons_disturb_links_and_tell_what_came_of_it(
 ) -> None:
     monkeypatch.setattr(load_and_payload, "plan_basic_runs", lambda quick: [])
     monkeypatch.setattr(load_and_payload, "plan_extra_runs", lambda quick: MORE)
-    monkeypatch.setattr(
-        cli, "build_parts", lambda setting: [comparison_sections.build_scenarios_part(setting)]
-    )
+    monkeypatch.setattr(cli, "build_parts", lambda setting: [comparison_sections.build_scenarios_part(setting)])
 
     def none() -> object:
         raise plots.NoMatplotlib("matplotlib is not installed")

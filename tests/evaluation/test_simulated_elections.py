@@ -33,9 +33,7 @@ def test_random_timeouts_end_soon_and_shorter_ones_sooner() -> None:
 
 def test_with_pre_vote_timeouts_that_are_much_alike_split_few_votes() -> None:
     random, line = Random(1), TimeoutRange(150, 155)
-    ours = sorted(
-        simulated_elections.simulate_downtime_s(line, random, with_extensions=True) for _ in range(41)
-    )
+    ours = sorted(simulated_elections.simulate_downtime_s(line, random, with_extensions=True) for _ in range(41))
     assert ours[20] < 0.3 < median_s(line)
 
 

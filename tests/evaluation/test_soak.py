@@ -10,10 +10,7 @@ from glassraft.evaluation.benchmarks.soak import SoakResult, SoakSample
 
 
 def test_the_last_minute_is_compared_with_the_first() -> None:
-    slices = [
-        SoakSample(60.0, 1000.0, 0.5, {1: 40.0, 2: 60.0}),
-        SoakSample(120.0, 900.0, 0.55, {1: 50.0, 2: 75.0}),
-    ]
+    slices = [SoakSample(60.0, 1000.0, 0.5, {1: 40.0, 2: 60.0}), SoakSample(120.0, 900.0, 0.55, {1: 50.0, 2: 75.0})]
     told = soak.format_summary(SoakResult(slices, [0.98, 0.7, 0.96, 1.2, 0.97]))
     assert re.findall(r"\d[\d.]*\d", told) == ["0.90", "1.10", "1.25", "0.97", "0.96", "0.98"]
     assert soak.table_rows(slices)[1:] == [

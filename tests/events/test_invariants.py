@@ -41,11 +41,7 @@ def test_they_hold_whatever_fails(seed: int, tmp_path: Path) -> None:
     [
         ("13_the_bug_of_2015", 1, ["Leader Completeness", "State Machine Safety"]),
         ("06_an_old_entry_on_a_majority", 3, ["Leader Completeness", "State Machine Safety"]),
-        (
-            "12_three_become_five",
-            2,
-            ["Election Safety", "Leader Completeness", "Log Matching", "State Machine Safety"],
-        ),
+        ("12_three_become_five", 2, ["Election Safety", "Leader Completeness", "Log Matching", "State Machine Safety"]),
         ("20_two_votes_in_one_term", 1, ["Election Safety", "One vote a term"]),
     ],
 )
@@ -136,15 +132,10 @@ def test_nothing_is_applied_before_it_is_committed() -> None:
 def test_a_log_that_has_forgotten_its_beginning_accuses_nobody() -> None:
     told = leading()
     assert told.tell(2, "state", 1, role="follower", first_log_index=3, base_term=1, log=[[3, 3, 1]]) == ""
-    assert (
-        told.tell(3, "state", 1, role="follower", first_log_index=3, base_term=0, log=[[3, 3, 1]])
-        == "Log Matching"
-    )
+    assert told.tell(3, "state", 1, role="follower", first_log_index=3, base_term=0, log=[[3, 3, 1]]) == "Log Matching"
 
 
-def test_a_folder_is_checked_from_the_command_line(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_a_folder_is_checked_from_the_command_line(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     for empty in (tmp_path, tmp_path / "missing"):
         assert main([str(empty)]) == 2
         assert "has no event files" in capsys.readouterr().err

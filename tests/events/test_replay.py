@@ -22,11 +22,7 @@ STEPS = st.one_of(
 
 
 @settings(deadline=None)
-@given(
-    steps=st.lists(STEPS, max_size=60),
-    max_bytes=st.sampled_from([600, 3000, 10**6]),
-    ring=st.sampled_from([4, 50]),
-)
+@given(steps=st.lists(STEPS, max_size=60), max_bytes=st.sampled_from([600, 3000, 10**6]), ring=st.sampled_from([4, 50]))
 def test_folding_from_any_state_line_equals_folding_all_and_the_node_itself(steps, max_bytes, ring):
     with tempfile.TemporaryDirectory() as folder:
         node = ModelNode(1, pathlib.Path(folder) / "node-1.jsonl", max_bytes=max_bytes, keep=100, ring=ring)

@@ -71,11 +71,7 @@ def test_an_event_that_is_not_whole_is_said(logs: Path, check: Check) -> None:
 
 @pytest.mark.parametrize(
     ("event", "was", "now"),
-    [
-        (b"receive", b'"sent"', b'"sens"'),
-        (b"receive", b'"from"', b'"form"'),
-        (b"timer", b'"ts":', b'"ts":null,"tz":'),
-    ],
+    [(b"receive", b'"sent"', b'"sens"'), (b"receive", b'"from"', b'"form"'), (b"timer", b'"ts":', b'"ts":null,"tz":')],
 )
 def test_an_event_that_has_no_place_among_others_is_passed_over(
     event: bytes, was: bytes, now: bytes, logs: Path

@@ -115,9 +115,7 @@ class Search:
                     for talk in talks if group else talks[:1]:
                         yield self._talk(servers, id, group, talk), late
 
-    def _talk(
-        self, servers: dict[int, Frozen], id: int, group: tuple[int, ...], talk: Talk
-    ) -> dict[int, Frozen]:
+    def _talk(self, servers: dict[int, Frozen], id: int, group: tuple[int, ...], talk: Talk) -> dict[int, Frozen]:
         """Its timer runs out, or its heartbeat is due; a leader without an entry of its term gets one first."""
         servers = dict(servers)
         leads = servers[id][5] == "leader"

@@ -19,15 +19,7 @@ from tests.explain.harness import Stage
 from tests.explain.loss_search import Search, frozen_node, late
 
 TERMS_FURTHER = 2
-SETTINGS = (
-    "",
-    "",
-    "",
-    "empty_entries=off",
-    "empty_entries=off",
-    "pre_vote=on check_quorum=on",
-    "check_quorum=on",
-)
+SETTINGS = ("", "", "", "empty_entries=off", "empty_entries=off", "pre_vote=on check_quorum=on", "check_quorum=on")
 WORDS = {
     "release": 60, "drop": 8, "duplicate": 3, "timeout": 9, "heartbeat": 8, "propose": 6, "crash": 3, "restart": 3,
 }  # fmt: skip
@@ -67,9 +59,7 @@ def _line(stage: Stage, random: Random) -> str:
     down = [node for node in world.nodes.values() if node.replica is None]
     leaders = [node for node in up if node.server.role == "leader"]
     others = [node for node in up if node not in leaders]
-    fitting = {"timeout": others, "heartbeat": leaders, "propose": leaders, "crash": up, "restart": down}[
-        word
-    ]
+    fitting = {"timeout": others, "heartbeat": leaders, "propose": leaders, "crash": up, "restart": down}[word]
     if not fitting:
         return ""
     return f"{word} n{random.choice(fitting).id}" + (" x" if word == "propose" else "")
@@ -88,9 +78,7 @@ def an_entry(moment: ClusterState, random: Random) -> tuple[int, int] | None:
         for first, last, term in node.log
         for index in range(first, last + 1)
     )
-    open_ones = [
-        entry for entry in sorted(counted) if assess_entry_loss(moment, *entry).verdict != "committed"
-    ]
+    open_ones = [entry for entry in sorted(counted) if assess_entry_loss(moment, *entry).verdict != "committed"]
     most = max((counted[entry] for entry in open_ones), default=0)
     if random.random() < 0.7:
         open_ones = [entry for entry in open_ones if counted[entry] == most]

@@ -7,13 +7,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.events import ReplayedNode
-from glassraft.explain import (
-    Answer,
-    ClusterState,
-    assess_entry_loss,
-    find_majority_overlap,
-    why_not_committed,
-)
+from glassraft.explain import Answer, ClusterState, assess_entry_loss, find_majority_overlap, why_not_committed
 from glassraft.simulation.scenario import parse_transcript, split_by_cluster
 from tests.explain.harness import Stage
 
@@ -24,9 +18,7 @@ Make = Callable[[str], Stage]
 def lesson(name: str, blocks: int | None = None) -> str:
     """The lines of the first blocks of a lesson's first part, without the last that only look."""
     text = (LESSONS / name).read_text(encoding="utf-8")
-    return "\n".join(
-        line for block in parse_transcript(split_by_cluster(text)[0])[:blocks] for line in block.lines
-    )
+    return "\n".join(line for block in parse_transcript(split_by_cluster(text)[0])[:blocks] for line in block.lines)
 
 
 def rows(answer: Answer) -> list[tuple[str, bool | None, str]]:
@@ -45,9 +37,7 @@ def test_figure_8_c_an_old_entry_on_a_majority(stage: Make) -> None:
         ("or one after it is committed", None, "3 is on 1 of 5"),
     ]
     assert answer.section == "§5.4.2"
-    assert answer.conclusion == (
-        "2 more must have entry 3: it is on its way to n2, n3 and n4, n5 does not run."
-    )
+    assert answer.conclusion == ("2 more must have entry 3: it is on its way to n2, n3 and n4, n5 does not run.")
     replaced = why_not_committed(moment, 2, 3)  # that of n5, which is down
     assert rows(replaced)[1] == ("the leader has it", False, "n1 has one of term 2")
 
@@ -91,10 +81,7 @@ def test_a_leader_in_a_minority(stage: Make) -> None:
         propose n1 a
     """).moment()
     answer = why_not_committed(moment, 2, 1)
-    assert rows(answer)[2:] == [
-        ("on a majority", False, "n1 n2: 2 of 5"),
-        ("of the leader's own term", None, "1"),
-    ]
+    assert rows(answer)[2:] == [("on a majority", False, "n1 n2: 2 of 5"), ("of the leader's own term", None, "1")]
     assert answer.section == "§5.3"
     assert answer.conclusion == "n1 reaches only n2: 2 of 5, and 3 are needed."
 
@@ -109,9 +96,7 @@ def test_a_learner_has_it_and_does_not_count(stage: Make) -> None:
     """).moment()
     answer = why_not_committed(moment, 3, 1)
     assert rows(answer)[2] == ("on a majority", False, "n1: 1 of 3")
-    assert answer.conclusion == (
-        "n1 reaches nobody: 1 of 3, and 2 are needed. What learners have does not count: n4."
-    )
+    assert answer.conclusion == ("n1 reaches nobody: 1 of 3, and 2 are needed. What learners have does not count: n4.")
 
 
 def test_a_removed_node_is_told_nothing(stage: Make) -> None:
@@ -141,9 +126,7 @@ def test_what_is_under_way_is_told(stage: Make) -> None:
     assert answer.conclusion == "1 more must have it: it is on its way to n2, n3 does not run."
     cluster.run("release n1 -> n2 AppendEntries")
     answer = why_not_committed(cluster.moment(), 3, 1)
-    assert answer.conclusion == (
-        "n1 must hear that 1 more has it: the answer of n2 is under way, n3 does not run."
-    )
+    assert answer.conclusion == ("n1 must hear that 1 more has it: the answer of n2 is under way, n3 does not run.")
     cluster.run("drop")
     answer = why_not_committed(cluster.moment(), 3, 1)
     assert answer.conclusion == (
@@ -184,9 +167,7 @@ def forgotten(base_term: int, last: int, match: int = 0) -> ClusterState:
     """n1 leads term 3, and n2 follows: their logs begin at 100. n3 fell with entries of term 2, committed up to 40."""
     logs = {"log": [[100, 200, 3]], "first_log_index": 100, "base_term": base_term}
     nodes = [
-        ReplayedNode(
-            1, role="leader", term=3, commit_index=200, match_index={2: 200, 3: match}, **deepcopy(logs)
-        ),
+        ReplayedNode(1, role="leader", term=3, commit_index=200, match_index={2: 200, 3: match}, **deepcopy(logs)),
         ReplayedNode(2, term=3, commit_index=200, **deepcopy(logs)),
         ReplayedNode(3, term=2, commit_index=40, log=[[1, last, 2]]),
     ]
@@ -218,9 +199,5 @@ def test_it_is_not_known_what_was_committed_in_the_place_of_an_entry_that_nobody
 
 def test_an_entry_of_a_later_term_than_what_went_is_another() -> None:
     moment = forgotten(base_term=1, last=60)
-    assert rows(why_not_committed(moment, 50, 2, 3))[1] == (
-        "the leader has it",
-        False,
-        "the log of n1 begins at 100",
-    )
+    assert rows(why_not_committed(moment, 50, 2, 3))[1] == ("the leader has it", False, "the log of n1 begins at 100")
     assert assess_entry_loss(moment, 50, 2).verdict == "can vanish"

@@ -20,9 +20,7 @@ Make = Callable[[str], Stage]
 
 
 def chances(cluster: Stage) -> dict[int, tuple[tuple[int, ...], tuple[int, ...], int]]:
-    return {
-        each.node: (each.now, each.later, each.term) for each in compute_election_chances(cluster.moment())
-    }
+    return {each.node: (each.now, each.later, each.term) for each in compute_election_chances(cluster.moment())}
 
 
 def test_figure_7_who_could_win_and_who_votes_for_the_leader_at_the_top(stage: Make) -> None:
@@ -50,9 +48,7 @@ def test_figure_7_who_could_win_and_who_votes_for_the_leader_at_the_top(stage: M
     assert refused[4].conclusion == (
         "Both logs end in term 6, and n4's is longer: it may have committed entries that n1 lacks."
     )
-    assert refused[5].conclusion == (
-        "n5's log ends in a later term: it may have committed entries that n1 lacks."
-    )
+    assert refused[5].conclusion == ("n5's log ends in a later term: it may have committed entries that n1 lacks.")
 
 
 def test_figure_8_c_who_could_win_and_the_voter_in_both_majorities(stage: Make) -> None:
@@ -102,10 +98,7 @@ def test_a_learner_and_a_removed_node_do_not_stand(stage: Make) -> None:
         add n1 n4
     """).moment()
     answer = why_not_leader(learning, 4)
-    assert (answer.section, answer.conclusion) == (
-        "diss. §4.2.1",
-        "n4 learns: only voters stand for election.",
-    )
+    assert (answer.section, answer.conclusion) == ("diss. §4.2.1", "n4 learns: only voters stand for election.")
     assert 4 not in {each.node for each in compute_election_chances(learning)}
 
     removed = stage("""
@@ -197,9 +190,7 @@ def test_why_one_won_and_not_the_other(stage: Make) -> None:
         ("n4 stood in that term, too", True, "n1 n4: 2 of 5"),
         ("nobody is in a newer term", True, "1"),
     ]
-    assert answer.conclusion == (
-        "Yes. Each votes once in a term, for who asks first: n5 had a majority before n4."
-    )
+    assert answer.conclusion == ("Yes. Each votes once in a term, for who asks first: n5 had a majority before n4.")
     assert why_not_leader(moment, 4).conclusion == (
         "n4 follows n5, which it hears. It stood in term 1, too, but n2, n3 and n5 elected n5."
     )
@@ -229,11 +220,7 @@ def test_the_shorter_log_is_the_more_up_to_date_one_if_it_ends_in_a_later_term(s
     """).moment()
     answer = why_voted(moment, 1, 3, "candidate_log_is_up_to_date", granted=True)
     assert answer.question == "Why did n1 vote for n3?"
-    assert rows(answer)[-1] == (
-        "the candidate's log is as up to date",
-        True,
-        "2 of term 2, n1 has 3 of term 1",
-    )
+    assert rows(answer)[-1] == ("the candidate's log is as up to date", True, "2 of term 2, n1 has 3 of term 1")
     refusal = why_voted(moment, 1, 3, "may_grant_vote", granted=False)
     assert (refusal.question, refusal.section) == ("Why did n1 refuse n3 its vote?", "§5.2")
 

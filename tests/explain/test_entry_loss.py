@@ -67,9 +67,7 @@ def test_an_entry_of_the_leaders_own_term_on_a_majority_is_safe_before_anybody_k
 
 def test_half_of_an_even_cluster_can_make_an_entry_safe(stage: Make) -> None:
     cluster = stage("cluster 4 leader=n1\nheartbeat n1\nhold * -> *\npropose n1 a\nrelease n1 -> n2")
-    assert (
-        assess_entry_loss(cluster.moment(), 2, 1).verdict == "safe"
-    )  # n3 and n4 are two of the three that are needed
+    assert assess_entry_loss(cluster.moment(), 2, 1).verdict == "safe"  # n3 and n4 are two of the three that are needed
 
 
 def test_who_leads_without_an_entry_needs_no_election_to_replace_it(stage: Make) -> None:
@@ -232,10 +230,7 @@ def test_a_learner_elects_nobody_and_a_removed_server_neither(stage: Make) -> No
 @pytest.mark.parametrize(
     ("seeds", "cap"),
     [(range(first, first + 10), 300) for first in range(1, 101, 10)]
-    + [
-        pytest.param(range(first, first + 25), 6_000, marks=pytest.mark.lengthy)
-        for first in range(101, 201, 25)
-    ],
+    + [pytest.param(range(first, first + 25), 6_000, marks=pytest.mark.lengthy) for first in range(101, 201, 25)],
     ids=str,
 )
 def test_what_is_said_of_moments_by_chance_is_so(seeds: range, cap: int) -> None:

@@ -29,9 +29,7 @@ def test_a_leader_that_cannot_reach_a_majority_answers_no_read(stage: Make) -> N
     assert rows(answer)[3] == ("a majority has answered since", False, "n1 n2: 2 of 5")
     assert answer.section == "diss. §6.4"
     assert answer.conclusion == "Another might lead by now: n1 reaches only n2: 2 of 5, and 3 are needed."
-    assert why_read_waits(cluster.moment(), 3).conclusion == (
-        "Only the leader answers: its client is sent on to n1."
-    )
+    assert why_read_waits(cluster.moment(), 3).conclusion == ("Only the leader answers: its client is sent on to n1.")
     cluster.run("heal\nheartbeat n1")
     answered = why_read_waits(cluster.moment(), 1)
     assert (answered.question, answered.conclusion) == ("Is a read at n1 answered?", "Yes, at once.")

@@ -14,14 +14,7 @@ from glassraft.errors import BadArgument, ConfigError
 from glassraft.jobqueue import times
 from glassraft.jobqueue.commands.cron import check_cron
 from glassraft.rpc import codec
-from glassraft.rpc.codec import (
-    MalformedMessage,
-    decode_call,
-    decode_reply,
-    encode_call,
-    encode_fault,
-    encode_reply,
-)
+from glassraft.rpc.codec import MalformedMessage, decode_call, decode_reply, encode_call, encode_fault, encode_reply
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.raft_codec import decode_request, reply_from_struct
 from glassraft.util import text_input
@@ -38,9 +31,7 @@ CALLS = [
 ]
 REPLIES = [
     encode_reply({"voteGranted": True, "term": 3, "id": "n1-1", "clock": 2, "wallMs": 2, "sender": 1}),
-    encode_reply(
-        {"success": False, "term": 3, "matchIndex": 0, "conflictTerm": 2, "conflictIndex": 1} | CONTEXT
-    ),
+    encode_reply({"success": False, "term": 3, "matchIndex": 0, "conflictTerm": 2, "conflictIndex": 1} | CONTEXT),
     encode_reply([1, "a", b"b", 2**40]),
     encode_fault(Fault.named("not_leader", "n1 does not lead", {"leader_id": 2})),
 ]
@@ -93,31 +84,21 @@ PARSERS = {
     "a call": Parser(_call_of_a_peer, CALLS, (MalformedMessage, BadArgument)),
     "a reply": Parser(_reply_of_a_peer, REPLIES, (MalformedMessage, Fault)),
     "JSON": Parser(
-        _of_text(lambda text: text_input.parse_json(text, "f")),
-        _texts(CONFIG, "[1, 2.5e3, null]"),
-        (BadArgument,),
+        _of_text(lambda text: text_input.parse_json(text, "f")), _texts(CONFIG, "[1, 2.5e3, null]"), (BadArgument,)
     ),
     "JSON lines": Parser(
         _of_text(lambda text: list(text_input.iter_json_values(text, "f"))),
         _texts('{"a": 1}\n{"b": [2]}\n', "[1,\n2]"),
         (BadArgument,),
     ),
-    "config.json": Parser(
-        _of_text(lambda text: parse(text, Path("/c/config.json"))), _texts(CONFIG), (ConfigError,)
-    ),
+    "config.json": Parser(_of_text(lambda text: parse(text, Path("/c/config.json"))), _texts(CONFIG), (ConfigError,)),
     "secrets": Parser(_of_text(lambda text: parse_accounts(text, "f")), _texts(ACCOUNTS), (ConfigError,)),
-    "cron": Parser(
-        _of_text(check_cron),
-        _texts("*/5 2-4,6 1 jan mon-fri", "0 3 1 * *", "15 9 * * 7"),
-        (BadArgument,),
-    ),
+    "cron": Parser(_of_text(check_cron), _texts("*/5 2-4,6 1 jan mon-fri", "0 3 1 * *", "15 9 * * 7"), (BadArgument,)),
     "a time": Parser(_of_text(times.parse_duration), _texts("1h30m", "90", "1.5s", "7d"), (BadArgument,)),
     "a moment": Parser(
         _of_text(times.parse_timestamp),
         _texts("2026-12-24T18:00", "2026-12-24T18:00:01.5+01:00", "1700000000"),
         (BadArgument,),
     ),
-    "addresses": Parser(
-        _of_text(parse_cluster_location), _texts("a:1,[::1]:2", "https://a:b@c.example:7401/RPC2"), ()
-    ),
+    "addresses": Parser(_of_text(parse_cluster_location), _texts("a:1,[::1]:2", "https://a:b@c.example:7401/RPC2"), ()),
 }

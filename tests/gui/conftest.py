@@ -141,9 +141,7 @@ class Person(AtTheScreen):
     def drags(self, panel: str, *places: tuple[float, float]) -> None:
         """Draw a line in a panel, from place to place, and let go."""
         canvas = self.window.panels.painters[panel].canvas
-        (x, y), *others = [
-            (canvas.winfo_rootx() + round(x), canvas.winfo_rooty() + round(y)) for x, y in places
-        ]
+        (x, y), *others = [(canvas.winfo_rootx() + round(x), canvas.winfo_rooty() + round(y)) for x, y in places]
         self.does("mousemove", str(x), str(y), "mousedown", "1")
         for x, y in others:
             self.does("mousemove", str(x), str(y))

@@ -90,9 +90,7 @@ class Script:
         if was != term:
             self.write(node, "term", why, was=was)
 
-    def message(
-        self, src: int, dst: int, kind: str, *, received: bool = True, lost: str = "", **fields: Any
-    ) -> None:
+    def message(self, src: int, dst: int, kind: str, *, received: bool = True, lost: str = "", **fields: Any) -> None:
         """A message and, half a millisecond later, its receipt."""
         self._ids += 1
         id, term = f"n{src}-{self._ids}", self.terms[src]
@@ -160,13 +158,9 @@ class Script:
         self.timer(follower)
         if count:
             self.append(follower, count, what, self.terms[leader])
-        self.message(
-            follower, leader, "AppendEntriesReply", success=True, round=round, match=self.ends[follower]
-        )
+        self.message(follower, leader, "AppendEntriesReply", success=True, round=round, match=self.ends[follower])
         if count:
-            self.write(
-                leader, "progress", peer=follower, next=self.ends[follower] + 1, match=self.ends[follower]
-            )
+            self.write(leader, "progress", peer=follower, next=self.ends[follower] + 1, match=self.ends[follower])
 
     def commit(self, node: int, index: int, was: int, holders: list[int] | None = None) -> None:
         """The commit index rises."""
@@ -302,8 +296,6 @@ class CalmCluster:
             last = script.ends[self.leader]
             job = f"9f2{last % 10}"
             for id in (self.leader, *others):
-                script.commit(
-                    id, last, self._committed, [self.leader, *others] if id == self.leader else None
-                )
+                script.commit(id, last, self._committed, [self.leader, *others] if id == self.leader else None)
                 script.apply(id, self._committed + 1, last, (job, "", "ready"))
             self._committed = last

@@ -40,9 +40,7 @@ class BusyCluster:
     def drain(self) -> list[SourceItem]:
         """What has happened since the last call."""
         script, now = self._script, time.time()
-        items: list[SourceItem] = (
-            [] if self._has_begun else [NodeStatus(id, "running", now) for id in MEMBERS]
-        )
+        items: list[SourceItem] = [] if self._has_begun else [NodeStatus(id, "running", now) for id in MEMBERS]
         self._has_begun = True
         script.at = now - script.zero
         due = int(script.at * VOTES_A_SECOND)
@@ -90,9 +88,7 @@ def main() -> None:
         times = sorted(took[at] * 1000 for took in steps)
         print(f"{name}: p50 {times[len(times) // 2]:.1f} ms, p99 {times[len(times) * 99 // 100]:.1f} ms")
     flying = sorted(FLYING)[len(FLYING) // 2]
-    print(
-        f"{len(steps)} steps in {window.frame_count} frames, {flying} messages on their way, {sys.platform}"
-    )
+    print(f"{len(steps)} steps in {window.frame_count} frames, {flying} messages on their way, {sys.platform}")
 
 
 if __name__ == "__main__":

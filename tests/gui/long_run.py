@@ -70,9 +70,7 @@ class Timed(MainWindow):
             self.first_s = passed_s
         if self.frame_count and self._unloaded_events is None:
             count = sum(node.last_seq for node in self.model.fold.nodes.values())
-            print(
-                f"{count:,} events: the first picture after {self.first_s:.1f} s, all after {passed_s:.1f} s"
-            )
+            print(f"{count:,} events: the first picture after {self.first_s:.1f} s, all after {passed_s:.1f} s")
             self.close()
 
 

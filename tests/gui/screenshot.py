@@ -63,9 +63,7 @@ def main() -> int:
     ended, ports = threading.Event(), Ports()
     read, write = os.pipe()
     server = subprocess.Popen(
-        ["Xvfb", "-displayfd", str(write), "-screen", "0", SCREEN],
-        pass_fds=[write],
-        stderr=subprocess.DEVNULL,
+        ["Xvfb", "-displayfd", str(write), "-screen", "0", SCREEN], pass_fds=[write], stderr=subprocess.DEVNULL
     )
     try:
         os.environ["DISPLAY"] = ":" + os.read(read, 16).decode().strip()
@@ -75,9 +73,7 @@ def main() -> int:
             cluster.start()
             cluster.supervisor.worker.start()
             for work in (submit, direct):
-                arguments = (
-                    (cluster, ended) if work is submit else (cluster, Path(sys.argv[1]).resolve(), ended)
-                )
+                arguments = (cluster, ended) if work is submit else (cluster, Path(sys.argv[1]).resolve(), ended)
                 threading.Thread(target=work, args=arguments, daemon=True).start()
             try:
                 with contextlib.closing(ProcessControls(cluster.supervisor)) as controls:

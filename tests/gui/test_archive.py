@@ -84,10 +84,7 @@ def empty(file: Path) -> None:
 
 @pytest.mark.parametrize("change", [cut_off, damaged, foreign, some_text, empty])
 def test_what_is_no_whole_run_is_refused_in_a_line(
-    change: Callable[[Path], None],
-    packed: Path,
-    monkeypatch: pytest.MonkeyPatch,
-    capsys: pytest.CaptureFixture[str],
+    change: Callable[[Path], None], packed: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     change(packed)
     monkeypatch.setattr("sys.argv", ["visualizer.py", "--logs", str(packed)])

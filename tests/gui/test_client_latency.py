@@ -19,9 +19,7 @@ def outages(calls: ClientLatency) -> list[tuple[float, float]]:
 
 
 def test_an_outage_lasts_from_the_first_refusal_to_the_next_answer() -> None:
-    calls = told(
-        (10, 1, "ok"), (11, 0, "not_leader"), (11.5, 0, "not_leader"), (12.3, 500, "ok"), (12.4, 1, "ok")
-    )
+    calls = told((10, 1, "ok"), (11, 0, "not_leader"), (11.5, 0, "not_leader"), (12.3, 500, "ok"), (12.4, 1, "ok"))
     assert outages(calls) == [(11, 12.3)]
 
 

@@ -43,9 +43,7 @@ def opened(display, progress, monkeypatch) -> Iterator[tuple]:
     from glassraft.gui.windows.course import CourseWindow
 
     started = []
-    window = CourseWindow(
-        ROOT, progress, NO_LAUNCHERS, lambda program, arguments, theme: started.append(arguments)
-    )
+    window = CourseWindow(ROOT, progress, NO_LAUNCHERS, lambda program, arguments, theme: started.append(arguments))
     learner = AtTheScreen(window.root, display)
     learner.does("mousemove", "700", "400")
     learner.waits(lambda: bool(window.root.winfo_viewable()))
@@ -70,9 +68,7 @@ def test_every_lesson_and_every_way_out_is_reached_by_keys_alone(opened):
         )
         if window.hovered in [spot.target for spot in window.hit_areas["body"]]:
             top = canvas.canvasy(0) / window.scale
-            assert top - 1 <= box.y0 < box.y1 <= top + window._viewport_height / window.scale + 1, (
-                "it is in sight"
-            )
+            assert top - 1 <= box.y0 < box.y1 <= top + window._viewport_height / window.scale + 1, "it is in sight"
     assert sorted(map(str, reached)) == sorted(map(str, whats))
     lessons = [lesson for chapter in read_course(ROOT / "lessons") for lesson in chapter.lessons]
     assert {("lesson", lesson.number) for lesson in lessons} <= set(reached)
@@ -175,9 +171,7 @@ def test_large_text_and_dark_colours_are_one_click_away(opened):
     small = window.fonts.measure("Learn", "title")
     window.activate(("large",))
     assert window.scale == 1.5 * window.fonts._scale / window.theme.zoom
-    assert window.fonts.measure("Learn", "title") == pytest.approx(
-        small, rel=0.1
-    )  # logical: pixels are larger
+    assert window.fonts.measure("Learn", "title") == pytest.approx(small, rel=0.1)  # logical: pixels are larger
     window.toggle_theme()
     assert window.theme == replace(DARK, zoom=PROJECTOR_ZOOM)
 
@@ -191,9 +185,7 @@ def test_what_cannot_be_opened_is_said(opened, monkeypatch):
     assert window.notice == ""
 
 
-def test_the_first_page_says_which_lesson_has_a_number_that_is_taken(
-    display, progress, tmp_path, monkeypatch
-):
+def test_the_first_page_says_which_lesson_has_a_number_that_is_taken(display, progress, tmp_path, monkeypatch):
     monkeypatch.setenv("DISPLAY", display)
     from glassraft.gui.windows.course import CourseWindow
 
@@ -303,13 +295,7 @@ def test_only_the_game_s_own_parts_count_for_its_best_results(tmp_path, monkeypa
             self._playground = playground
 
         def run(self):
-            for line in (
-                "hold n1 -> n2",
-                "hold n1 -> n3 AppendEntries",
-                "timeout n1",
-                "timeout n2",
-                "release",
-            ):
+            for line in ("hold n1 -> n2", "hold n1 -> n3 AppendEntries", "timeout n1", "timeout n2", "release"):
                 self._playground.run_step(line)
 
     monkeypatch.setattr(playground, "PlaygroundWindow", Player)
@@ -322,9 +308,7 @@ def test_only_the_game_s_own_parts_count_for_its_best_results(tmp_path, monkeypa
         page._progress = LearnerProgress(tmp_path / "glassraft" / "learning.json")
         context = PageContext(LIGHT, lambda text, font: 7.0 * len(text), 1360, 800, None)
         shapes = page.body(context)[0].shapes
-        return [
-            shape.text for shape in shapes if isinstance(shape, Text) and shape.text.startswith("your best, ")
-        ]
+        return [shape.text for shape in shapes if isinstance(shape, Text) and shape.text.startswith("your best, ")]
 
     visualizer.run_scenario(own, 1)
     assert best() == []
@@ -338,25 +322,19 @@ def test_two_windows_remember_what_each_has_noted(tmp_path):
     one.update("lesson 1", done=True)
     other.update("lesson 2", step=3)
     again = LearnerProgress(file)
-    assert (again.is_done("lesson 1"), again.saved_step("lesson 2"), again.saved_step("lesson 3")) == (
-        True,
-        3,
-        0,
-    )
+    assert (again.is_done("lesson 1"), again.saved_step("lesson 2"), again.saved_step("lesson 3")) == (True, 3, 0)
 
 
-@pytest.mark.parametrize(
-    "written", ["", "[1]", '{"lesson 1": 5, "lesson 2": {"step": "x", "best": "y"}}', "\0"]
-)
+@pytest.mark.parametrize("written", ["", "[1]", '{"lesson 1": 5, "lesson 2": {"step": "x", "best": "y"}}', "\0"])
 def test_a_damaged_file_costs_the_marks_alone(tmp_path, written):
     file = tmp_path / "learning.json"
     file.write_text(written)
     progress = LearnerProgress(file)
-    assert (
-        progress.saved_step("lesson 1"),
-        progress.saved_step("lesson 2"),
-        progress.best_score("lesson 2"),
-    ) == (0, 0, None)
+    assert (progress.saved_step("lesson 1"), progress.saved_step("lesson 2"), progress.best_score("lesson 2")) == (
+        0,
+        0,
+        None,
+    )
     progress.update("lesson 1", step=2)
     assert LearnerProgress(file).saved_step("lesson 1") == 2
 

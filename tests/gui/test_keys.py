@@ -19,17 +19,13 @@ def test_the_manual_lists_the_keys_of_a_playground() -> None:
     from glassraft.gui.windows.playground import PlaygroundWindow  # it needs tkinter
 
     rows = "\n".join(
-        f"| `{key.label}` | {key.description} |"
-        for key in PlaygroundWindow.key_bindings
-        if key not in KEY_BINDINGS
+        f"| `{key.label}` | {key.description} |" for key in PlaygroundWindow.key_bindings if key not in KEY_BINDINGS
     )
     assert f"| key | in a playground |\n|---|---|\n{rows}\n\n" in MANUAL.read_text("utf-8")
 
 
 def test_the_list_of_keys_fits_into_the_smallest_window() -> None:
     for keys in (KEY_BINDINGS, PlaygroundWindow.key_bindings):
-        size = help.list_popup_size(
-            [(key.label, key.description) for key in keys], lambda text, font: 7.0 * len(text)
-        )
+        size = help.list_popup_size([(key.label, key.description) for key in keys], lambda text, font: 7.0 * len(text))
         assert size[0] <= MIN_WINDOW_SIZE[0]
         assert size[1] <= MIN_WINDOW_SIZE[1]

@@ -55,9 +55,7 @@ def test_a_number_leads_to_its_lesson(number: int, part: int, file: str) -> None
     assert visualizer.find_lesson(number, part).file.stem == file
 
 
-@pytest.mark.parametrize(
-    ("number", "part", "why"), [(0, 1, "are 1 to 23"), (24, 1, "1 to 23"), (5, 3, "1 to 2")]
-)
+@pytest.mark.parametrize(("number", "part", "why"), [(0, 1, "are 1 to 23"), (24, 1, "1 to 23"), (5, 3, "1 to 2")])
 def test_a_number_without_a_lesson_is_told(number: int, part: int, why: str) -> None:
     with pytest.raises(ConfigError, match=why):
         visualizer.find_lesson(number, part)
@@ -93,13 +91,9 @@ def test_without_a_checkout_there_is_nothing(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    "lesson",
-    read_chapters(ROOT)[BROKEN_RULES_CHAPTER],
-    ids=lambda lesson: f"{lesson.file.stem}-{lesson.part}",
+    "lesson", read_chapters(ROOT)[BROKEN_RULES_CHAPTER], ids=lambda lesson: f"{lesson.file.stem}-{lesson.part}"
 )
-def test_the_window_sees_every_invariant_that_the_files_show_to_be_broken(
-    lesson: Lesson, tmp_path: Path
-) -> None:
+def test_the_window_sees_every_invariant_that_the_files_show_to_be_broken(lesson: Lesson, tmp_path: Path) -> None:
     run_transcript(split_by_cluster(lesson.file.read_text("utf-8"))[lesson.part - 1], Scenario(tmp_path))
     fold, invariants, source = Fold(), InvariantChecker(), RecordedSource(tmp_path)
     for event in read_all(tmp_path):

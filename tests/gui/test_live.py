@@ -56,11 +56,7 @@ def test_a_real_cluster_is_watched_through_a_kill_and_a_pause(
     assert second.id != first.id
     assert model.timelines[first.id].current_span is None
     cluster.supervisor.restart(first.id)
-    watch(
-        model,
-        source,
-        lambda: model.is_running(first.id) and model.node(first.id).last_index >= second.last_index,
-    )
+    watch(model, source, lambda: model.is_running(first.id) and model.node(first.id).last_index >= second.last_index)
     told = [sentence.text for sentence in model.sentences if sentence.node == first.id]
     assert "was killed; its log stays on disk" in told
     assert any(text.startswith("comes up again as process ") for text in told)

@@ -222,9 +222,7 @@ def test_a_window_begins_anew_with_another_cluster(open_window: OpenWindow) -> N
         server.stop(0.0)
 
 
-def test_a_clock_that_is_set_back_stops_no_picture(
-    open_window: OpenWindow, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_clock_that_is_set_back_stops_no_picture(open_window: OpenWindow, monkeypatch: pytest.MonkeyPatch) -> None:
     script, true_time = Script(time.time(), [1]), time.time
     script.start(1)
 

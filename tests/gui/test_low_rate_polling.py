@@ -18,12 +18,7 @@ from glassraft.gui.event_sources import poll_policy
 from glassraft.gui.event_sources.base import EventBatch
 from glassraft.gui.event_sources.fast_scan import ScannedBatch, match_routine_events, scan_batch
 from glassraft.gui.event_sources.live import LiveSource
-from glassraft.gui.event_sources.poll_policy import (
-    BUSY_BYTES_PER_S,
-    FULL_RATE_DURATION_S,
-    PollPolicy,
-    has_too_few_cpus,
-)
+from glassraft.gui.event_sources.poll_policy import BUSY_BYTES_PER_S, FULL_RATE_DURATION_S, PollPolicy, has_too_few_cpus
 from glassraft.gui.scene.playback_controls import LOW_RATE_NOTICE
 from glassraft.gui.state import event_history as tapes
 from glassraft.gui.state.event_history import EventHistory
@@ -98,9 +93,7 @@ def busy(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The event files of three nodes that commit job after job, some together."""
     folder = tmp_path_factory.mktemp("busy")
     jobs = "".join(f"propose n1 {' '.join(f'j{n}x{m}' for m in range(1 + n % 3))}\n" for n in range(60))
-    run_transcript(
-        split_by_cluster(f"cluster 3\ntimeout n1\n{jobs}heartbeat n1\n")[0], Scenario(record=folder)
-    )
+    run_transcript(split_by_cluster(f"cluster 3\ntimeout n1\n{jobs}heartbeat n1\n")[0], Scenario(record=folder))
     return folder
 
 
@@ -114,9 +107,7 @@ def watched(folder: Path, *, glances: bool, every_s: float = 1.0) -> Playback:
             lines = list(together)
             events = [json.loads(line) for line in lines]
             end = max(end, events[-1]["ts"])
-            model.enqueue(
-                [(glances and skimmed(lines)) or EventBatch(id, events, events[-1]["ts"], caught_up=False)]
-            )
+            model.enqueue([(glances and skimmed(lines)) or EventBatch(id, events, events[-1]["ts"], caught_up=False)])
     begin = next(read_node(folder, 1))["ts"] // every_s * every_s
     for step in range(-2, round((end - begin) / every_s) + 3):
         model.advance(begin + step * every_s + 0.18, budget_s=10)
@@ -284,10 +275,7 @@ def submitting() -> Iterator[list[JobQueue]]:
 
 @pytest.mark.thorough
 def test_a_window_glances_at_real_nodes_until_it_is_touched_or_one_is_killed(
-    make_cluster: MakeCluster,
-    open_window: OpenWindow,
-    submitting: list[JobQueue],
-    monkeypatch: pytest.MonkeyPatch,
+    make_cluster: MakeCluster, open_window: OpenWindow, submitting: list[JobQueue], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(poll_policy, "BUSY_BYTES_PER_S", 1)
     monkeypatch.setattr(poll_policy, "FULL_RATE_DURATION_S", 1.5)
@@ -318,9 +306,7 @@ def test_a_window_glances_at_real_nodes_until_it_is_touched_or_one_is_killed(
         killed = model.leader.id
         cluster.supervisor.kill(killed)
         person.waits(lambda: model.leader is not None and model.leader.id != killed, 60)
-        assert any(
-            each.text.startswith("votes for") and each.term == model.leader.term for each in model.sentences
-        )
+        assert any(each.text.startswith("votes for") and each.term == model.leader.term for each in model.sentences)
         submitting.clear()
         person.waits(
             lambda: (

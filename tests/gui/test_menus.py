@@ -20,9 +20,7 @@ def small(open_window: OpenWindow) -> Person:
     person = open_window(CalmCluster(), MEMBERS, launchers=WindowLaunchers(lambda theme: None))
     window = person.window
     window.root.geometry("{}x{}".format(*layout.MIN_WINDOW_SIZE))
-    person.waits(
-        lambda: window.root.winfo_width() == layout.MIN_WINDOW_SIZE[0] and window.model.leader is not None
-    )
+    person.waits(lambda: window.root.winfo_width() == layout.MIN_WINDOW_SIZE[0] and window.model.leader is not None)
     person.points(300, 300)  # keys go to where the pointer is
     person.waits_for_frames(20)
     return person
@@ -44,9 +42,7 @@ def test_a_menu_opens_beside_what_was_clicked_and_a_shaky_hand_starts_nothing(
     spot = next(spot for spot in small.window.panels.hit_areas["cluster"] if spot.target == ("node", node))
     left, top = menu.winfo_rootx() - canvas.winfo_rootx(), menu.winfo_rooty() - canvas.winfo_rooty()
     right, bottom = left + menu.winfo_width(), top + menu.winfo_height()
-    assert (
-        left >= spot.region.x1 or right <= spot.region.x0 or top >= spot.region.y1 or bottom <= spot.region.y0
-    )
+    assert left >= spot.region.x1 or right <= spot.region.x0 or top >= spot.region.y1 or bottom <= spot.region.y0
     assert 0 <= menu.winfo_rootx() <= menu.winfo_screenwidth() - menu.winfo_width()
     assert 0 <= menu.winfo_rooty() <= menu.winfo_screenheight() - menu.winfo_height()
     small.does("mousemove_relative", "3", "3", "click", "1")
@@ -103,9 +99,7 @@ def test_a_menu_lies_beside_its_place_wherever_that_is() -> None:
             left, top = position_popup(place, 240, 200, room)
             assert 0 <= left <= 760
             assert 0 <= top <= 400
-            assert left >= place.x1 or left + 240 <= place.x0 or top >= place.y1 or top + 200 <= place.y0, (
-                place
-            )
+            assert left >= place.x1 or left + 240 <= place.x0 or top >= place.y1 or top + 200 <= place.y0, place
 
 
 @pytest.mark.parametrize(("name", "begins"), [("moment.svg", b"<svg "), ("moment.png", b"\x89PNG")])

@@ -31,9 +31,7 @@ def test_events_count_when_their_time_has_come() -> None:
     script.at = 2.0
     script.elect(1, 2, 3)
     model = Model([1, 2, 3])
-    model.enqueue(
-        [EventBatch(id, [e for e in script.events if e["node"] == id], 1002.0, False) for id in (1, 2, 3)]
-    )
+    model.enqueue([EventBatch(id, [e for e in script.events if e["node"] == id], 1002.0, False) for id in (1, 2, 3)])
     model.advance(1001.0)
     model.advance(1001.0 + STARTUP_DELAY_S)
     assert model.leader is None
@@ -116,9 +114,7 @@ def test_what_was_written_before_a_pause_does_not_end_it() -> None:
     script.start(1)
     model = fed(script, NodeStatus(1, "silent", script.zero + 1))
     script.at = 0.2
-    model.enqueue(
-        [EventBatch(1, [script.write(1, "timer", kind="election", duration=1.0)], script.zero + 6, False)]
-    )
+    model.enqueue([EventBatch(1, [script.write(1, "timer", kind="election", duration=1.0)], script.zero + 6, False)])
     model.advance(script.zero + 6)
     span = model.timelines[1].current_span
     assert span is not None
@@ -134,9 +130,7 @@ def test_a_pause_is_over_with_the_first_that_the_node_writes_after_it() -> None:
     model = fed(script, NodeStatus(1, "silent", script.zero + 1))
     assert model.node_state(1) == "paused"
     script.at = 5
-    model.enqueue(
-        [EventBatch(1, [script.write(1, "timer", kind="election", duration=1.0)], script.zero + 5, False)]
-    )
+    model.enqueue([EventBatch(1, [script.write(1, "timer", kind="election", duration=1.0)], script.zero + 5, False)])
     model.advance(script.zero + 6)
     assert model.node_state(1) == "running"
     model.enqueue([NodeStatus(1, "running", script.zero + 6)])
@@ -158,9 +152,7 @@ def test_a_clock_that_is_ahead_is_set_right() -> None:
 
 @pytest.mark.parametrize("caught_up", [True, False])
 @pytest.mark.parametrize("first", [1, 2])
-def test_a_window_that_opens_on_a_clock_that_is_an_hour_ahead_waits_for_nobody(
-    first: int, caught_up: bool
-) -> None:
+def test_a_window_that_opens_on_a_clock_that_is_an_hour_ahead_waits_for_nobody(first: int, caught_up: bool) -> None:
     script = Script(members=[1, 2, 3])
     script.start(1, 2, 3)
     script.elect(1, 2, 3)
@@ -264,9 +256,7 @@ def test_a_picture_that_is_behind_shows_the_moment_to_which_it_has_come() -> Non
         script.timer(1)
     model, end = Model([1, 2]), script.zero + 20
     model.advance(script.zero - 1)
-    model.enqueue(
-        [EventBatch(id, [e for e in script.events if e["node"] == id], end, False) for id in (1, 2)]
-    )
+    model.enqueue([EventBatch(id, [e for e in script.events if e["node"] == id], end, False) for id in (1, 2)])
     model.advance(end, budget_s=0)
     assert model.lag_s > 15
     assert model.now - model.node(1).timer_started < 0.1
@@ -330,9 +320,7 @@ def test_causes_stand_above_effects_though_clocks_differ_and_batches_come_late()
         events = [event for event in script.events if event["node"] == node]
         model.enqueue([EventBatch(node, events, script.zero + at_s, caught_up=False)])
         model.advance(script.zero + at_s + DISPLAY_DELAY_S)
-    told = [
-        sentence.text.partition(" ")[0] for sentence in model.sentences if sentence.ts > script.zero + 0.9
-    ]
+    told = [sentence.text.partition(" ")[0] for sentence in model.sentences if sentence.ts > script.zero + 0.9]
     assert told == ["heard", "asks", "hears", "votes", "has", "begins"]
     assert [each.ts for each in model.sentences] == sorted(each.ts for each in model.sentences)
 

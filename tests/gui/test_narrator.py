@@ -156,14 +156,7 @@ def test_what_befalls_messages_on_a_link_is_told_once() -> None:
     script = Script()
     script.start(*MEMBERS)
     slow = [[1, 2, 80, 0], [2, 1, 80, 0], [1, 3, 80, 0], [3, 1, 80, 0]]
-    for node, ways in (
-        (1, slow),
-        (2, slow[:2]),
-        (1, [[1, 2, 0, 100]]),
-        (2, [[1, 2, 0, 100]]),
-        (1, []),
-        (2, []),
-    ):
+    for node, ways in ((1, slow), (2, slow[:2]), (1, [[1, 2, 0, 100]]), (2, [[1, 2, 0, 100]]), (1, []), (2, [])):
         script.write(node, "links", cut=[], ways=ways)
     assert [text for text, _ in said(script, 1)[1:]] == [
         "has a bad link with n2 and n3: 80 ms late",
@@ -236,10 +229,7 @@ def test_an_entry_of_an_older_term_on_a_majority_is_not_committed() -> None:
     script.write(1, "role", role="leader", was="candidate", leader_id=1)
     for peer in (2, 3, 4):
         script.write(1, "progress", peer=peer, next=3, match=2)
-    assert said(script, 1)[-1] == (
-        "has entry 2 on n2, n3 and itself, but of an older term: not committed",
-        "§5.4.2",
-    )
+    assert said(script, 1)[-1] == ("has entry 2 on n2, n3 and itself, but of an older term: not committed", "§5.4.2")
 
 
 def test_a_leader_tells_who_comes_and_goes() -> None:
@@ -280,9 +270,7 @@ def test_snapshots_and_what_the_log_forgets() -> None:
         ("forgets its log up to 500: the queue's file holds it", "§7"),
         ("makes a snapshot of its queue up to entry 900, for who needs what the log forgot", "§7"),
     ]
-    assert said(script, 2)[1:] == [
-        ("takes the leader's snapshot for its queue: everything up to entry 900", "§7")
-    ]
+    assert said(script, 2)[1:] == [("takes the leader's snapshot for its queue: everything up to entry 900", "§7")]
 
 
 def test_sentences_are_numbered_and_in_order() -> None:

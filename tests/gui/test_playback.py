@@ -45,9 +45,7 @@ def watched(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, scr
 
 
 def facts(model: Model) -> dict[int, object]:
-    return {
-        id: (model.node(id).whole(), model.node_state(id), model.seconds_since_activity(id)) for id in MEMBERS
-    }
+    return {id: (model.node(id).whole(), model.node_state(id), model.seconds_since_activity(id)) for id in MEMBERS}
 
 
 def test_a_past_moment_is_as_it_was_then(watched: Playback, script: Script) -> None:
@@ -104,9 +102,7 @@ def test_messages_are_on_their_way_as_they_were(watched: Playback, script: Scrip
     glides = watched.model.traffic.animations.values()
     kinds = Counter(glide.flight.kind for glide in glides)
     assert kinds["RequestVote"] == 4
-    assert all(
-        0 <= glide.progress(watched.model.now) < 1 for glide in glides if glide.flight.kind == "RequestVote"
-    )
+    assert all(0 <= glide.progress(watched.model.now) < 1 for glide in glides if glide.flight.kind == "RequestVote")
 
 
 def test_steps_go_through_all_that_happened_and_back(watched: Playback) -> None:
@@ -293,9 +289,7 @@ def test_what_a_node_tells_of_that_is_met_later_can_be_seen_again_though_it_came
     end = script.zero + script.at
     for met, wall in (([1, 2, 3, 4], end + 1), ([5], end + 2)):
         model.advance(wall - 0.5)
-        model.enqueue(
-            [EventBatch(id, [e for e in script.events if e["node"] == id], wall, False) for id in met]
-        )
+        model.enqueue([EventBatch(id, [e for e in script.events if e["node"] == id], wall, False) for id in met])
         model.advance(wall, budget_s=10)
         model.advance(wall + 0.5, budget_s=10)
     assert model.start_time == script.zero
@@ -327,12 +321,7 @@ def test_what_is_too_long_ago_is_forgotten(monkeypatch: pytest.MonkeyPatch, scri
 def test_before_anything_has_happened_there_is_no_past() -> None:
     history = EventHistory()
     watched = Playback(Model(MEMBERS, history), history, live=True)
-    for way in (
-        watched.toggle_pause,
-        lambda: watched.step(-1),
-        lambda: watched.step(1),
-        lambda: watched.seek(5.0),
-    ):
+    for way in (watched.toggle_pause, lambda: watched.step(-1), lambda: watched.step(1), lambda: watched.seek(5.0)):
         way()
         assert watched.is_present
 
@@ -342,9 +331,7 @@ def test_messages_of_a_scenario_arrive_when_they_were_received(script: Script) -
     slow = {id: at + 0.2 for id, at in arrivals.items()}
     finished = watch(script, script.at + 1.0, live=False)
     played = Playback(finished.present, finished._history, live=False, arrival_times=slow)
-    sent = next(
-        event for event in reversed(script.events) if event["event"] == "send" and event["id"] in slow
-    )
+    sent = next(event for event in reversed(script.events) if event["event"] == "send" and event["id"] in slow)
     played.seek(sent["ts"] + 0.1)
     glide = played.model.traffic.animations[sent["id"]]
     assert glide.start + glide.duration_s == pytest.approx(slow[sent["id"]])

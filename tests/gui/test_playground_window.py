@@ -29,13 +29,7 @@ class Player(Person):
         else:
             x, y = (box.x0 + box.x1) / 2, (box.y0 + box.y1) / 2
         canvas = panels.overlay if panel == "list" else panels.painters[panel].canvas
-        self.does(
-            "mousemove",
-            str(canvas.winfo_rootx() + round(x)),
-            str(canvas.winfo_rooty() + round(y)),
-            "click",
-            "1",
-        )
+        self.does("mousemove", str(canvas.winfo_rootx() + round(x)), str(canvas.winfo_rooty() + round(y)), "click", "1")
 
     def after(self, act: Callable[[], None]) -> None:
         """Do something, and wait until a step came of it."""
@@ -213,9 +207,7 @@ def test_a_node_and_a_refusal_are_asked_about(player: Player) -> None:
     player.waits(lambda: player.window.panels.card not in (None, card))
     assert player.window.panels.card.answer.question == "Why does a read at n4 get no answer?"
     at = next(
-        at
-        for at, each in enumerate(player.playground.current.held_messages)
-        if (each.sender, each.receiver) == (2, 4)
+        at for at, each in enumerate(player.playground.current.held_messages) if (each.sender, each.receiver) == (2, 4)
     )
     player.clicks("cluster", ("message", at))
     player.chooses("Why did n2 refuse n4 its vote?")
@@ -241,17 +233,13 @@ def test_a_click_on_a_sentence_asks_why_that_happened_then(player: Player) -> No
 
 
 def test_an_election_begins_by_a_nodes_menu_and_a_message_shows_its_arguments(player: Player) -> None:
-    player.after(
-        lambda: (player.clicks("cluster", ("node", 2)), player.chooses("n2's election timer runs out"))
-    )
+    player.after(lambda: (player.clicks("cluster", ("node", 2)), player.chooses("n2's election timer runs out")))
     player.clicks("cluster", ("message", 0))
     player.waits(lambda: bool(player.window.panels.menu and player.window.panels.menu.winfo_ismapped()))
     assert player.window.panels.menu.entrycget(1, "label") == "with: term 1, lastLogIndex 0, lastLogTerm 0"
 
 
-def test_what_plays_a_saved_run_can_be_pasted(
-    player: Player, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_what_plays_a_saved_run_can_be_pasted(player: Player, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     file = tmp_path / "a run.txt"
     monkeypatch.setattr(type(player.window.panels), "ask_save_path", lambda panels, usual: file)
     player.window.save_script()

@@ -13,9 +13,7 @@ from glassraft.playground.playground import Playground
 
 def drawn(playground):
     watching = PlaygroundState(playground)
-    context = RenderContext(
-        watching.model, ViewState(tab="rules"), LIGHT, lambda text, font: 7.0 * len(text), 600, 340
-    )
+    context = RenderContext(watching.model, ViewState(tab="rules"), LIGHT, lambda text, font: 7.0 * len(text), 600, 340)
     return page.draw(context)
 
 

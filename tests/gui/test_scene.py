@@ -82,9 +82,7 @@ def test_keys_are_unique_in_every_panel(told: Model) -> None:
 
 
 @pytest.mark.parametrize("size", [layout.DEFAULT_WINDOW_SIZE, layout.MIN_WINDOW_SIZE])
-def test_the_columns_of_jobs_have_room_for_what_stands_in_them(
-    told: Model, size: tuple[float, float]
-) -> None:
+def test_the_columns_of_jobs_have_room_for_what_stands_in_them(told: Model, size: tuple[float, float]) -> None:
     job = RecentJob("m355qh8em4cj00", "succeeded", told.now, told.now - 99)
     told.metrics.jobs[job.id] = replace(job, task="a_task_with_quite_a_long_name", finished_at=told.now)
     shapes = by_key(draw("tabs", told, size, tab="jobs"))
@@ -123,9 +121,7 @@ def test_a_candidates_votes_leave_its_term_to_be_read(
 
 def test_killed_and_paused_differ_from_each_other_and_from_running() -> None:
     script = story()
-    model = model_of(
-        script, NodeStatus(4, "refusing", script.zero + 12), NodeStatus(2, "silent", script.zero + 12)
-    )
+    model = model_of(script, NodeStatus(4, "refusing", script.zero + 12), NodeStatus(2, "silent", script.zero + 12))
     shapes = by_key(draw("cluster", model))
     killed, paused, runs = shapes["n4 body"], shapes["n2 body"], shapes["n1 body"]
     assert isinstance(killed, Circle)
@@ -155,8 +151,7 @@ def test_a_cut_link_is_broken_and_crossed_out() -> None:
     assert "link 1 5 cross" in shapes
     assert "link 2 5 cross" not in shapes
     assert any(
-        "right click: connect n1 with n5" in text
-        for text in texts(draw("cluster", model, hovered=("link", 1, 5)))
+        "right click: connect n1 with n5" in text for text in texts(draw("cluster", model, hovered=("link", 1, 5)))
     )
 
 
@@ -288,9 +283,7 @@ def test_next_index_marks_stay_in_sight_when_the_grid_is_full() -> None:
         picture = draw("logs", model, size)
         shapes, width = by_key(picture), layout.layout_panels(*size, 3)["logs"].width
         ahead, behind = shapes["next 2"], shapes["next 3"]
-        last = max(
-            shape.x1 for shape in picture.shapes if isinstance(shape, Rect) and shape.key[:5] == "row 1"
-        )
+        last = max(shape.x1 for shape in picture.shapes if isinstance(shape, Rect) and shape.key[:5] == "row 1")
         assert isinstance(ahead, Polygon)
         assert isinstance(behind, Polygon)
         assert last < ahead.x < width
@@ -313,13 +306,7 @@ def test_buttons_stay_where_they_are_whatever_the_numbers(size: tuple[float, flo
         model.metrics._commit_latencies.clear()
         model.metrics._commit_latencies.extend(p50_s)
         context = RenderContext(
-            model,
-            ViewState(),
-            LIGHT,
-            lambda text, font: 7.6 * len(text),
-            box.width,
-            box.height,
-            features=offer,
+            model, ViewState(), LIGHT, lambda text, font: 7.6 * len(text), box.width, box.height, features=offer
         )
         spots.append(PANEL_RENDERERS["header"](context).hit_areas)
     assert ("key", "s") in [spot.target for spot in spots[0]]
@@ -361,9 +348,7 @@ def test_the_commit_index_is_the_same_wherever_it_stands() -> None:
     pictures = {}
     for name in PANEL_RENDERERS:
         box = layout.layout_panels(*layout.DEFAULT_WINDOW_SIZE, 5)[name]
-        pictures[name] = texts(
-            PANEL_RENDERERS[name](RenderContext(model, view, LIGHT, measure, box.width, box.height))
-        )
+        pictures[name] = texts(PANEL_RENDERERS[name](RenderContext(model, view, LIGHT, measure, box.width, box.height)))
     header, node = pictures["header"], pictures["tabs"]
     assert header[header.index("commit") + 1] == "17"
     assert node[node.index("commit index") + 1] == "15 of 17"
@@ -388,9 +373,7 @@ def test_a_leader_that_died_before_it_could_tell_all_has_more() -> None:
     script.replicate(1, 2, 1, "noop")
     script.append(2, 3)  # what n1 had sent, and did not tell of any more
     assert "and more" not in texts(draw("logs", model_of(script)))
-    assert "and more" in texts(
-        draw("logs", model_of(script, NodeStatus(1, "refusing", script.zero + script.at)))
-    )
+    assert "and more" in texts(draw("logs", model_of(script, NodeStatus(1, "refusing", script.zero + script.at))))
 
 
 def test_an_entry_is_counted_among_those_who_vote() -> None:
@@ -401,8 +384,7 @@ def test_an_entry_is_counted_among_those_who_vote() -> None:
     for follower in (2, 4):
         script.replicate(1, follower, 1, "noop")
     assert any(
-        "on 2 of 3, not committed" in text
-        for text in texts(draw("logs", model_of(script), hovered=("cell", 1, 1, 0)))
+        "on 2 of 3, not committed" in text for text in texts(draw("logs", model_of(script), hovered=("cell", 1, 1, 0)))
     )
 
 
@@ -411,9 +393,7 @@ def test_a_long_sentence_takes_several_lines_and_all_can_be_scrolled_to() -> Non
     script.start(*MEMBERS)
     for number in range(12):
         script.at += 20
-        script.write(
-            1, "trouble", about="x", text=f"{number} " + "words and more words " * 9 + "end", over=False
-        )
+        script.write(1, "trouble", about="x", text=f"{number} " + "words and more words " * 9 + "end", over=False)
     model = model_of(script)
     seen = set()
     for back in range(len(model.sentences)):
@@ -491,9 +471,7 @@ def test_a_reply_sets_out_when_its_request_has_arrived() -> None:
     script.at += 5
     script.replicate(1, 2, 1)
     model = model_of(script)
-    request, reply = (
-        glide for glide in model.traffic.animations.values() if 2 in (glide.flight.src, glide.flight.dst)
-    )
+    request, reply = (glide for glide in model.traffic.animations.values() if 2 in (glide.flight.src, glide.flight.dst))
     assert reply.start == pytest.approx(request.start + 0.65)
 
 
@@ -581,9 +559,7 @@ def test_a_step_of_many_lines_has_a_few_words(line: str, words: str) -> None:
 
 
 def test_the_mark_of_where_one_stands_covers_no_words() -> None:
-    with closing(
-        Playground(["cluster 5", "quiet", "wait 1", "cut n1 n2 | n3 n4 n5", "wait 1", "wait 2"])
-    ) as played:
+    with closing(Playground(["cluster 5", "quiet", "wait 1", "cut n1 n2 | n3 n4 n5", "wait 1", "wait 2"])) as played:
         said = set()
         for here in played.steps:
             context = RenderContext(Model(MEMBERS), ViewState(), LIGHT, measure, 1000, 200)
@@ -642,13 +618,7 @@ def test_text_is_elided_to_its_width() -> None:
 
 
 def test_ticks_are_round() -> None:
-    assert [round_tick_interval(wanted) for wanted in (0.07, 3, 31, 4000, 200_000)] == [
-        0.1,
-        5,
-        60,
-        7200,
-        259_200,
-    ]
+    assert [round_tick_interval(wanted) for wanted in (0.07, 3, 31, 4000, 200_000)] == [0.1, 5, 60, 7200, 259_200]
 
 
 def test_mixing_colours() -> None:

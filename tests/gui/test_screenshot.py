@@ -73,9 +73,7 @@ def test_what_was_not_read_is_said_in_the_picture_and_on_the_error_output(
     assert ElementTree.parse(file).findtext(f"{SVG}title", "").endswith(", not all of it")
 
 
-def test_a_png_has_the_size_and_the_colours_that_are_asked_for(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_png_has_the_size_and_the_colours_that_are_asked_for(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     try:
         typeface.load_typeface("sans", False)
     except visualizer.GlassraftError as error:
@@ -104,11 +102,7 @@ def test_a_scenario_is_pictured_without_being_shown(tmp_path: Path, monkeypatch:
     ],
 )
 def test_what_cannot_be_pictured_is_refused(
-    options: list[str],
-    words: str,
-    tmp_path: Path,
-    monkeypatch: pytest.MonkeyPatch,
-    capsys: pytest.CaptureFixture[str],
+    options: list[str], words: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write_logs(tmp_path)
     monkeypatch.chdir(tmp_path)
@@ -117,15 +111,10 @@ def test_what_cannot_be_pictured_is_refused(
 
 
 @pytest.mark.parametrize(
-    ("needed", "options"),
-    [("main", ["--logs", "."]), ("playground", ["--playground"]), ("course", ["--learn"])],
+    ("needed", "options"), [("main", ["--logs", "."]), ("playground", ["--playground"]), ("course", ["--learn"])]
 )
 def test_where_tk_is_missing_that_is_said_and_what_needs_none(
-    needed: str,
-    options: list[str],
-    tmp_path: Path,
-    monkeypatch: pytest.MonkeyPatch,
-    capsys: pytest.CaptureFixture[str],
+    needed: str, options: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write_logs(tmp_path)
     monkeypatch.chdir(tmp_path)
@@ -187,9 +176,7 @@ def test_each_kind_of_shape_is_drawn_where_it_is() -> None:
         "triangle": Polygon("p", 50, 50, ((0, 0), (20, 0), (0, 20)), fill=red),
     }
     for name, shape in shapes.items():
-        _, colours = pixels(
-            png.render_png((100, 100), "#000000", [(Box(0, 0, 100, 100), DisplayList((shape,)))])
-        )
+        _, colours = pixels(png.render_png((100, 100), "#000000", [(Box(0, 0, 100, 100), DisplayList((shape,)))]))
         area[name] = sum(colour[0] / 255 * count for colour, count in colours.items())
     assert area == pytest.approx(
         {

@@ -28,9 +28,7 @@ def after(folder: Path, *lines: str, size: int = 5) -> Model:
         ("crash n1",),
     ],
 )
-def test_a_node_that_a_scenario_crashed_is_killed_however_short_the_run(
-    lines: tuple[str, ...], tmp_path: Path
-) -> None:
+def test_a_node_that_a_scenario_crashed_is_killed_however_short_the_run(lines: tuple[str, ...], tmp_path: Path) -> None:
     model = after(tmp_path, *lines)
     assert [model.node_state(id) for id in model.ids] == ["killed", *["running"] * 4]
     assert (model.leader.id if model.leader else None) == (4 if len(lines) > 1 else None)

@@ -109,9 +109,7 @@ def test_all_that_led_to_a_commit_lights_up_and_nothing_else(script: Script) -> 
         for shape in draw(script, highlighted_event=(1, commit["clock"])).shapes
         if isinstance(shape, Line) and shape.key.startswith("m ")
     }
-    messages = {
-        event["id"]: event["clock"] < commit["clock"] for event in script.events if event["event"] == "send"
-    }
+    messages = {event["id"]: event["clock"] < commit["clock"] for event in script.events if event["event"] == "send"}
     assert len(lines) == len(messages) == 8
     assert {id: colour == LIGHT.term_colour(1) for id, colour in lines.items()} == messages
 

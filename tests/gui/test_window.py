@@ -43,20 +43,14 @@ pytestmark = needs_xdotool
 def calm(open_window: OpenWindow) -> tuple[Person, CalmCluster]:
     source = CalmCluster()
     person = open_window(source, MEMBERS)
-    person.waits(
-        lambda: person.window.model.leader is not None and bool(person.window.panels.hit_areas.get("cluster"))
-    )
+    person.waits(lambda: person.window.model.leader is not None and bool(person.window.panels.hit_areas.get("cluster")))
     return person, source
 
 
-def test_a_click_opens_a_nodes_menu_and_the_menu_kills_it(
-    calm: tuple[Person, CalmCluster], hands: Hands
-) -> None:
+def test_a_click_opens_a_nodes_menu_and_the_menu_kills_it(calm: tuple[Person, CalmCluster], hands: Hands) -> None:
     person, _ = calm
     person.clicks("cluster", ("node", 2))
-    person.waits(
-        lambda: person.window.panels.menu is not None and bool(person.window.panels.menu.winfo_ismapped())
-    )
+    person.waits(lambda: person.window.panels.menu is not None and bool(person.window.panels.menu.winfo_ismapped()))
     assert person.window.view.selected == 2
     person.presses("Down", "Return")
     person.waits(lambda: hands.asked == [("kill", 2)])
@@ -89,18 +83,14 @@ def test_the_button_submits_jobs(calm: tuple[Person, CalmCluster], hands: Hands)
 
 def test_a_click_on_the_sign_lists_what_must_always_hold(calm: tuple[Person, CalmCluster]) -> None:
     person, _ = calm
-    person.waits(
-        lambda: ("invariants",) in {spot.target for spot in person.window.panels.hit_areas["header"]}
-    )
+    person.waits(lambda: ("invariants",) in {spot.target for spot in person.window.panels.hit_areas["header"]})
     person.clicks("header", ("invariants",))
     person.waits(lambda: person.window.panels.overlay is not None)
     person.presses("Escape")
     person.waits(lambda: person.window.panels.overlay is None)
 
 
-def test_a_node_is_added_by_a_click_and_removed_by_a_key(
-    calm: tuple[Person, CalmCluster], hands: Hands
-) -> None:
+def test_a_node_is_added_by_a_click_and_removed_by_a_key(calm: tuple[Person, CalmCluster], hands: Hands) -> None:
     person, _ = calm
     person.clicks("header", ("key", "a"))
     person.waits(lambda: hands.asked == [("add", 0)])
@@ -141,9 +131,7 @@ def test_keys(calm: tuple[Person, CalmCluster], hands: Hands) -> None:
     person.waits(lambda: window.theme == DARK)
 
 
-def test_links_are_cut_by_a_click_and_all_of_a_node_by_a_key(
-    calm: tuple[Person, CalmCluster], hands: Hands
-) -> None:
+def test_links_are_cut_by_a_click_and_all_of_a_node_by_a_key(calm: tuple[Person, CalmCluster], hands: Hands) -> None:
     person, _ = calm
     person.clicks("cluster", ("link", 1, 2), button=3)
     person.waits(lambda: hands.asked == [("cut", 1)])
@@ -155,9 +143,7 @@ def test_links_are_cut_by_a_click_and_all_of_a_node_by_a_key(
     person.waits(lambda: "cannot cut off n3: not here" in shown(person, "cluster"))
 
 
-def test_a_click_on_a_link_offers_all_that_can_be_done_to_it(
-    calm: tuple[Person, CalmCluster], hands: Hands
-) -> None:
+def test_a_click_on_a_link_offers_all_that_can_be_done_to_it(calm: tuple[Person, CalmCluster], hands: Hands) -> None:
     person, source = calm
     panels = person.window.panels
     asked = {3: ("cut one way", 1), 4: ("slow 80, lossy 0", 1), 7: ("slow 0, lossy 10", 1)}
@@ -185,13 +171,7 @@ def test_a_line_drawn_around_nodes_parts_them_and_one_button_heals_all(
     box = person.window.panels.boxes["cluster"]
     centres = layout.layout_ring(box.width, box.height, tuple(MEMBERS)).centres
     (x4, y4), (x5, y5) = centres[4], centres[5]
-    around = [
-        (x5 - 80, y5 - 70),
-        (x5 + 80, y5 - 60),
-        (x4 + 70, y4 - 60),
-        (x4 + 70, y4 + 60),
-        (x5 - 80, y4 + 60),
-    ]
+    around = [(x5 - 80, y5 - 70), (x5 + 80, y5 - 60), (x4 + 70, y4 - 60), (x4 + 70, y4 + 60), (x5 - 80, y4 + 60)]
     person.drags("cluster", *around)
     person.waits(lambda: hands.asked == [("cut", 6)])
     assert sorted(hands.links) == [(4, 1), (4, 2), (4, 3), (5, 1), (5, 2), (5, 3)]
@@ -205,9 +185,7 @@ def test_a_line_drawn_around_nodes_parts_them_and_one_button_heals_all(
     assert hands.links == [(1, 4), (1, 5)]
 
 
-def test_time_is_stopped_and_gone_through_by_mouse_and_keys(
-    calm: tuple[Person, CalmCluster], hands: Hands
-) -> None:
+def test_time_is_stopped_and_gone_through_by_mouse_and_keys(calm: tuple[Person, CalmCluster], hands: Hands) -> None:
     person, _ = calm
     window, playback = person.window, person.window.playback
     person.waits(lambda: len(window.model.sentences) > 12 and ("key", " ") in places(person))
@@ -258,9 +236,7 @@ def test_it_is_really_on_the_screen(calm: tuple[Person, CalmCluster]) -> None:
     source.kill(1)
     source.kill(5, "silent")
     person.waits(
-        lambda: (
-            person.window.model.node_state(1) == "killed" and person.window.model.node_state(5) == "paused"
-        )
+        lambda: person.window.model.node_state(1) == "killed" and person.window.model.node_state(5) == "paused"
     )
     person.waits_for_frames(5)
     colours = person.looks()
@@ -291,9 +267,7 @@ def test_the_dark_theme_has_no_edges_of_the_light_one(calm: tuple[Person, CalmCl
 
 @pytest.mark.parametrize("count", [1, 5, 7])
 @pytest.mark.parametrize("size", [layout.MIN_WINDOW_SIZE, layout.DEFAULT_WINDOW_SIZE])
-def test_no_text_is_cut_off_or_lies_on_another(
-    open_window: OpenWindow, size: tuple[int, int], count: int
-) -> None:
+def test_no_text_is_cut_off_or_lies_on_another(open_window: OpenWindow, size: tuple[int, int], count: int) -> None:
     source = CalmCluster(list(range(1, count + 1)), jobs_per_s=20)
     person = open_window(source, source.members)
     window = person.window
@@ -347,9 +321,7 @@ class CoreFont(tkinter.font.Font):
         return 6 * len(text.encode("latin-1", "backslashreplace"))
 
 
-def test_what_the_font_lacks_is_written_in_plainer_characters(
-    display: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_what_the_font_lacks_is_written_in_plainer_characters(display: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("DISPLAY", display)
     monkeypatch.setattr(tkinter.font, "Font", CoreFont)
     root = create_root_window()
@@ -357,9 +329,7 @@ def test_what_the_font_lacks_is_written_in_plainer_characters(
         canvas, fonts = tkinter.Canvas(root), Fonts(root, 1.0)
         painter = Painter(canvas, fonts, ImageCache(root), 1.0, "white")
         words = {"keys": "← →", "play": "▶", "cut": "All 66 rules", "own": "§5.2 · für"}
-        painter.paint(
-            DisplayList(tuple(Text(key, 9, 9, text, "black", max_width=60) for key, text in words.items()))
-        )
+        painter.paint(DisplayList(tuple(Text(key, 9, 9, text, "black", max_width=60) for key, text in words.items())))
         written = [canvas.itemcget(item, "text") for item in canvas.find_all() if canvas.type(item) == "text"]
         assert written == ["<- ->", ">", "All 66...", "§5.2 · für"]
         assert fonts.measure("…", "body") == 18
@@ -386,9 +356,7 @@ def test_frozen_and_dead_nodes_freeze_nothing(open_window: OpenWindow) -> None:
 
         def long_enough() -> bool:
             gaps.append(time.monotonic())
-            return (
-                person.window.model.node_state(1) == "paused" and person.window.model.node_state(2) == "down"
-            )
+            return person.window.model.node_state(1) == "paused" and person.window.model.node_state(2) == "down"
 
         wanted = person.window.frame_count + 30
         person.waits(lambda: long_enough() and person.window.frame_count >= wanted)
@@ -484,9 +452,7 @@ thread.join()
 """
 
 
-@pytest.mark.parametrize(
-    ("screen", "scale"), [((800, 600), 800 / 1024), ((1024, 728), 1.0), ((3840, 2120), 1.5)]
-)
+@pytest.mark.parametrize(("screen", "scale"), [((800, 600), 800 / 1024), ((1024, 728), 1.0), ((3840, 2120), 1.5)])
 def test_large_text_and_a_small_screen_leave_room_for_the_whole_window(
     screen: tuple[int, int], scale: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:

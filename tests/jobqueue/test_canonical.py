@@ -49,16 +49,7 @@ def test_the_order_of_keys_makes_no_difference(value: dict[str, int]) -> None:
 
 
 @pytest.mark.parametrize(
-    "value",
-    [
-        math.nan,
-        math.inf,
-        b"bytes",
-        {1: "a key that is no text"},
-        [{"deep": [{None: 1}]}],
-        {1, 2},
-        object(),
-    ],
+    "value", [math.nan, math.inf, b"bytes", {1: "a key that is no text"}, [{"deep": [{None: 1}]}], {1, 2}, object()]
 )
 def test_what_is_not_json_is_refused(value: object) -> None:
     with pytest.raises(BadArgument):

@@ -111,7 +111,5 @@ def test_programs_say_seconds_and_a_date_is_none() -> None:
         "at_ms": 3_786_912_000_000,
         "delay_ms": 60_000,
     }
-    with pytest.raises(
-        BadArgument, match="at: 20261218 is read as seconds since 1970: write a date as a text"
-    ):
+    with pytest.raises(BadArgument, match="at: 20261218 is read as seconds since 1970: write a date as a text"):
         job_to_wire({"at": 20261218})

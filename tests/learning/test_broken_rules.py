@@ -33,9 +33,7 @@ def test_every_rule_that_can_be_broken_has_its_run():
 def test_the_intact_run_breaks_nothing(duel):
     while duel.next_step is not None:
         duel.advance()
-    assert duel.violations or any(duel.last_differing_lines), (
-        "nobody is ever elected, and that breaks no property"
-    )
+    assert duel.violations or any(duel.last_differing_lines), "nobody is ever elected, and that breaks no property"
     told = [line for step in duel.intact.current.path for line in step.transcript]
     assert not [line for line in told if line.startswith("BROKEN")]
 

@@ -38,18 +38,10 @@ def test_a_question_whose_answers_are_all_alike_is_not_answered(line, tmp_path, 
 @pytest.mark.parametrize(
     ("lines", "status", "why"),
     [
-        (
-            "# n1 stands.\n# ? n2 | n2 leads term 1\ntimeout n1\n",
-            1,
-            "not say which answer is right: .*: n1 stands",
-        ),
+        ("# n1 stands.\n# ? n2 | n2 leads term 1\ntimeout n1\n", 1, "not say which answer is right: .*: n1 stands"),
         (f"# {'on and ' * 23}on\ntimeout n1\n", 1, "at most 45 words are read at once, not 47: on and"),
         (f"# Who?\n# ? {'n' * 71}\ntimeout n1\n", 1, "an answer has at most 70 letters: nnn"),
-        (
-            f"# Once more.\ntimeout n1\n\n# {'T' * 41}\ncluster 3\n# So.\ntimeout n1\n",
-            1,
-            "a title has at most 40",
-        ),
+        (f"# Once more.\ntimeout n1\n\n# {'T' * 41}\ncluster 3\n# So.\ntimeout n1\n", 1, "a title has at most 40"),
         ("# n1 jumps.\njump n1\n", 2, r"24_mine\.txt, line 5: 'jump n1': 'jump' is no word of a scenario"),
         ("timeout n1\n", 2, "Lesson 24: Mine: no step follows its scene"),
         ("# So.\ntimeout n1\n\n# Again\ncluster 3\n", 2, "Again: no step follows its scene"),

@@ -4,13 +4,7 @@ from contextlib import closing
 
 import pytest
 
-from glassraft.learning.lesson import (
-    AnswerChoice,
-    LessonError,
-    LessonStep,
-    find_correct_choice,
-    parse_lesson_part,
-)
+from glassraft.learning.lesson import AnswerChoice, LessonError, LessonStep, find_correct_choice, parse_lesson_part
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.simulation.scenario import ScenarioError
 
@@ -61,9 +55,7 @@ def test_a_script_is_read_as_steps():
     )
     assert part.steps == [
         LessonStep("Three servers, and nobody leads yet."),
-        LessonStep(
-            "n1's timer runs out. Who leads?", ("timeout n1",), choices, "It has the votes of a majority."
-        ),
+        LessonStep("n1's timer runs out. Who leads?", ("timeout n1",), choices, "It has the votes of a majority."),
         LessonStep("Its heartbeats go on.", ("heartbeat n1",)),
     ]
 
@@ -75,11 +67,7 @@ def test_what_is_no_lesson_is_refused(text):
 
 
 def test_of_two_answers_that_come_the_first_to_come_is_right():
-    choices = [
-        AnswerChoice("late", "n1   answers a"),
-        AnswerChoice("soon", "n1 commits 2"),
-        AnswerChoice("never"),
-    ]
+    choices = [AnswerChoice("late", "n1   answers a"), AnswerChoice("soon", "n1 commits 2"), AnswerChoice("never")]
     assert find_correct_choice(choices, ["n2 ok", "n1 commits 2", "n1  answers a"]) == 1
     assert find_correct_choice(choices, ["n2 ok"]) == 2
     assert find_correct_choice(choices[:2], ["n2 ok"]) is None
@@ -112,10 +100,7 @@ def test_the_parts_follow_each_other_to_the_end_and_back(guide):
 
 @pytest.mark.parametrize(
     "texts",
-    [
-        (SPLIT.replace("heartbeat n1", "hartbeat n1"), NOBODY),
-        (SPLIT, NOBODY.replace("cluster 3", "cluster 3 size=x")),
-    ],
+    [(SPLIT.replace("heartbeat n1", "hartbeat n1"), NOBODY), (SPLIT, NOBODY.replace("cluster 3", "cluster 3 size=x"))],
 )
 def test_where_a_lesson_cannot_go_on_one_stays(texts):
     """What is wrong in a step, or in the next part's scene, is said as often as one tries."""

@@ -17,9 +17,7 @@ from glassraft.learning.translations import load_translators
 
 LESSONS = Path(__file__).parents[2] / "lessons"
 FILES = [
-    file
-    for folder in (*LESSON_DIRS, QUIZ_DIR, LIVE_LESSONS_DIR)
-    for file in sorted((LESSONS / folder).glob("*.txt"))
+    file for folder in (*LESSON_DIRS, QUIZ_DIR, LIVE_LESSONS_DIR) for file in sorted((LESSONS / folder).glob("*.txt"))
 ]
 
 
@@ -34,9 +32,7 @@ def too_long(part, lowest, say):
             way.step_index, way.has_step_run = at, has_happened
             place.transcript = [choice.expected_line for choice in place.step.choices[:1]]
             place.selected_choice = 1 if len(place.step.choices) > 1 else None
-            stage = RenderContext(
-                model, ViewState(), LIGHT, svg.measure_text, box.width, box.height, lesson_runner=way
-            )
+            stage = RenderContext(model, ViewState(), LIGHT, svg.measure_text, box.width, box.height, lesson_runner=way)
             _, bottom = lesson._draw_body(stage, way, lesson.TEXT_STYLES[-1])
             if bottom > box.height - lesson.FOOTER_HEIGHT:
                 yield f"{bottom - box.height + lesson.FOOTER_HEIGHT:.0f} px too long: {place.step.text}"

@@ -109,12 +109,8 @@ def test_a_language_is_begun_with_what_is_listed(tmp_path, capsys, monkeypatch):
     assert "Français" in [say.language for say in load_translators(tmp_path / "lessons")]
 
 
-@pytest.mark.parametrize(
-    "said", ["{nombre} règles", "{} règles", "{count règles", "{count} } règles", "règles"]
-)
-def test_a_translation_that_cannot_be_filled_in_is_named_and_english_is_said(
-    said, tmp_path, capsys, monkeypatch
-):
+@pytest.mark.parametrize("said", ["{nombre} règles", "{} règles", "{count règles", "{count} } règles", "règles"])
+def test_a_translation_that_cannot_be_filled_in_is_named_and_english_is_said(said, tmp_path, capsys, monkeypatch):
     shutil.copytree(LESSONS, tmp_path / "lessons")
     monkeypatch.setattr(translations, "SCRIPTS_DIR", tmp_path)
     file = tmp_path / "lessons" / "languages" / "french.txt"

@@ -210,9 +210,7 @@ def test_who_does_not_answer_is_waited_for(founding: BootstrapHandshake, other: 
     assert list(founding.handshake_response()["seeds"]) == ["1"]
 
 
-def test_why_nobody_can_speak_with_one_that_is_there_is_told(
-    founding: BootstrapHandshake, other: RpcServer
-) -> None:
+def test_why_nobody_can_speak_with_one_that_is_there_is_told(founding: BootstrapHandshake, other: RpcServer) -> None:
     def founders() -> dict[str, Any]:
         raise Fault.named("unauthorised", "the name or the secret is wrong")
 
@@ -221,9 +219,7 @@ def test_why_nobody_can_speak_with_one_that_is_there_is_told(
 
 
 @pytest.mark.parametrize(
-    "seeds",
-    [{"1": "of another start of n1", "2": "its seed"}, {}],
-    ids=["before this start", "before its own"],
+    "seeds", [{"1": "of another start of n1", "2": "its seed"}, {}], ids=["before this start", "before its own"]
 )
 def test_one_that_has_begun_without_this_node_refuses_it(
     founding: BootstrapHandshake, answers: Callable[..., None], seeds: dict[str, str]

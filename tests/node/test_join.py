@@ -60,11 +60,7 @@ def address(config: Config, *words: str) -> NodeAddress:
 @pytest.mark.parametrize(
     ("contact", "host", "says"),
     [
-        (
-            "192.0.2.1:7401",
-            [],
-            "n3 would serve at 127.0.0.1, where no other machine reaches it: say with --host",
-        ),
+        ("192.0.2.1:7401", [], "n3 would serve at 127.0.0.1, where no other machine reaches it: say with --host"),
         ("192.0.2.1:7401", ["--host", "localhost"], "n3 would serve at localhost, where no"),
         ("127.0.0.1:7401", ["--host", "0.0.0.0"], "to which no other node can connect; write the address"),
         ("127.0.0.1:7401", ["--host", "::"], "to which no other node can connect; write the address"),

@@ -387,9 +387,7 @@ def test_a_data_folder_that_cannot_be_is_told(ports: Ports, tmp_path: Path, run_
 
 @pytest.mark.thorough
 @POSIX
-def test_a_full_disk_stops_the_node_and_nothing_acknowledged_is_lost(
-    config: Config, run_node: RunNode
-) -> None:
+def test_a_full_disk_stops_the_node_and_nothing_acknowledged_is_lost(config: Config, run_node: RunNode) -> None:
     """A limit on the size of its files stands for the end of the disk."""
     run_node(config, "--new").serves().stop()
     node = run_node(config, preexec_fn=no_large_files).leads()
@@ -473,9 +471,7 @@ def test_its_queue_is_readable_with_plain_sqlite_while_it_runs(config: Config, r
     job = node.submit(task="count", args=[1, 2])
     with closing(sqlite3.connect(config.queue_file(1))) as connection:
         row = eventually(
-            lambda: connection.execute(
-                "SELECT task, state, args FROM jobs JOIN arguments ON job = id"
-            ).fetchone()
+            lambda: connection.execute("SELECT task, state, args FROM jobs JOIN arguments ON job = id").fetchone()
         )
         assert row == ("count", "ready", "[1,2]")
         connection.execute("BEGIN")

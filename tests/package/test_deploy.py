@@ -18,12 +18,8 @@ def test_systemd_takes_the_unit(tmp_path: Path) -> None:
     command = "/opt/glassraft/bin/glassraft"
     assert command in text
     unit = tmp_path / "glassraft@1.service"
-    unit.write_text(
-        text.replace(command, shutil.which("true") or "/bin/true").replace("User=glassraft", "User=root")
-    )
-    done = subprocess.run(
-        ["systemd-analyze", "verify", str(unit)], capture_output=True, text=True, timeout=60
-    )
+    unit.write_text(text.replace(command, shutil.which("true") or "/bin/true").replace("User=glassraft", "User=root"))
+    done = subprocess.run(["systemd-analyze", "verify", str(unit)], capture_output=True, text=True, timeout=60)
     assert [line for line in done.stderr.splitlines() if unit.name in line] == []
 
 

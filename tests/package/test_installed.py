@@ -35,9 +35,7 @@ def double(number: int) -> int:
 
 
 def run(*command: object, folder: Path, **environment: str) -> subprocess.CompletedProcess[str]:
-    clean = {
-        name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "GLASSRAFT"))
-    }
+    clean = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "GLASSRAFT"))}
     return subprocess.run(
         [str(part) for part in command],
         cwd=folder,
@@ -122,9 +120,7 @@ def test_servers_run_where_only_the_wheel_is(programs: Path, tmp_path: Path, por
             done = run(programs / "glassraft", *submit, folder=tmp_path)
             assert done.stdout.strip() == "25", done.stderr
             members = run(programs / "glassraft", "cluster", "members", folder=tmp_path)
-            assert [line.split()[0] for line in members.stdout.splitlines()] == ["n1", "n2", "n3"], (
-                members.stderr
-            )
+            assert [line.split()[0] for line in members.stdout.splitlines()] == ["n1", "n2", "n3"], members.stderr
             node = run(programs / "glassraft", "node", "--id", 1, folder=tmp_path)
             assert (node.returncode, "is in use" in node.stderr) == (2, True)
         finally:
@@ -140,9 +136,7 @@ def test_the_command_says_what_it_needs(programs: Path, tmp_path: Path) -> None:
     assert done.stderr.startswith("glassraft: say which cluster: --cluster FILE or HOST:PORT")
     done = run(programs / "glassraft", "worker", "--cluster", "127.0.0.1:1", folder=tmp_path)
     assert (done.returncode, "knows no tasks" in done.stderr) == (2, True)
-    done = run(
-        programs / "glassraft", "worker", "--cluster", "127.0.0.1:1", "--tasks", "nowhere", folder=tmp_path
-    )
+    done = run(programs / "glassraft", "worker", "--cluster", "127.0.0.1:1", "--tasks", "nowhere", folder=tmp_path)
     assert (done.returncode, "No module named 'nowhere'" in done.stderr) == (2, True)
 
 

@@ -30,11 +30,7 @@ def three() -> Iterator[Playground]:
     ("part", "begins", "ends"),
     [
         (0, "Break an invariant: 12 of 12 moves left", "Break an invariant: 9 of 12 moves left"),
-        (
-            1,
-            "Let 3 terms in a row have no leader: 6 of 6 moves left",
-            "Beaten in 6 moves: nobody led terms 1 to 3",
-        ),
+        (1, "Let 3 terms in a row have no leader: 6 of 6 moves left", "Beaten in 6 moves: nobody led terms 1 to 3"),
         (2, "Break an invariant: 3 of 3 moves left", "Beaten in 1 move: One vote a term is broken"),
     ],
 )

@@ -50,9 +50,7 @@ def moment_of_the_election(events: list[Event], killed: Leader) -> ClusterState:
     elected = next(term for term in led if term > killed.term)
     fold = Fold()
     for event in events:
-        is_asked = (
-            event["event"] == "receive" and event["kind"] == "RequestVote" and not event.get("pre_vote")
-        )
+        is_asked = event["event"] == "receive" and event["kind"] == "RequestVote" and not event.get("pre_vote")
         if is_asked and event["msg_term"] == elected:
             break
         fold.apply(event)
@@ -72,15 +70,7 @@ def test_the_playground_is_what_the_real_nodes_told(recorded: tuple[list[Event],
     held = [each.id for each in playground.current.held_messages]
     played = ClusterState.of(fold, real.running, held=held)
     for id, node in real.nodes.items():
-        for name in (
-            "term",
-            "voted_for",
-            "log",
-            "commit_index",
-            "first_log_index",
-            "members",
-            "votes_granted",
-        ):
+        for name in ("term", "voted_for", "log", "commit_index", "first_log_index", "members", "votes_granted"):
             assert getattr(played.node(id), name) == getattr(node, name), (id, name)
     last = max(node.last_index for node in real.nodes.values())
     for id, node in real.nodes.items():
@@ -88,7 +78,5 @@ def test_the_playground_is_what_the_real_nodes_told(recorded: tuple[list[Event],
             asked = index, node.term_at(index), id
             assert str(why_not_committed(played, *asked)) == str(why_not_committed(real, *asked))
     playground.run_holding_messages("flow")
-    assert [event["node"] for event in playground.current.events if event.get("role") == "leader"], (
-        "it goes on"
-    )
+    assert [event["node"] for event in playground.current.events if event.get("role") == "leader"], "it goes on"
     playground.close()

@@ -20,9 +20,7 @@ def fold_of(playground: Playground) -> Fold:
 
 def moment_of(playground: Playground) -> ClusterState:
     running = {id for id, state in playground.current.process_states.items() if state == "running"}
-    return ClusterState.of(
-        fold_of(playground), running, held=[each.id for each in playground.current.held_messages]
-    )
+    return ClusterState.of(fold_of(playground), running, held=[each.id for each in playground.current.held_messages])
 
 
 def played(size: int, lines: Sequence[str]) -> Playground:
@@ -53,9 +51,7 @@ def test_the_nodes_are_what_they_were(lines: Sequence[str]) -> None:
     for id, node in one.nodes.items():
         is_up = before.current.process_states[id] == "running"
         left_out = {"pid"} if is_up else {"pid", "role", "leader_id", "peers"}
-        was, taken = (
-            {k: v for k, v in each.whole().items() if k not in left_out} for each in (node, other.nodes[id])
-        )
+        was, taken = ({k: v for k, v in each.whole().items() if k not in left_out} for each in (node, other.nodes[id]))
         assert taken == was
         assert not is_up or other.nodes[id].votes_granted == node.votes_granted
     assert before.current.process_states == after.current.process_states
@@ -85,15 +81,11 @@ def test_an_entry_of_a_real_cluster_is_lost_as_was_said(dead: Sequence[str]) -> 
         before.run_holding_messages(line)
     moment = moment_of(before)
     entry = moment.node(1).last_index, moment.node(1).last_term
-    after = Playground(
-        [*state_to_script(moment), *build_loss_scenario(with_basic_raft_settings(moment), *entry)]
-    )
+    after = Playground([*state_to_script(moment), *build_loss_scenario(with_basic_raft_settings(moment), *entry)])
     nodes = fold_of(after).nodes.values()
     assert max(node.commit_index for node in nodes) >= entry[0]
     assert all(
-        node.term_at(entry[0]) != entry[1]
-        for node in nodes
-        if after.current.process_states[node.id] == "running"
+        node.term_at(entry[0]) != entry[1] for node in nodes if after.current.process_states[node.id] == "running"
     )
     before.close()
     after.close()

@@ -87,11 +87,7 @@ def ok(sender: int, term: int, match: int, round: int) -> AppendEntriesReply:
 
 
 def refusal(
-    sender: int,
-    term: int,
-    round: int,
-    conflict: tuple[int, int] = (0, 0),
-    why: str = "log_holds_previous_entry",
+    sender: int, term: int, round: int, conflict: tuple[int, int] = (0, 0), why: str = "log_holds_previous_entry"
 ) -> AppendEntriesReply:
     """`conflict` is (index, term)."""
     return AppendEntriesReply(
@@ -235,9 +231,7 @@ class Single:
         """Become leader, by everybody's vote."""
         self.time_out()
         if self.server.pre_vote.current is not None:
-            self.step(
-                *(pre_vote(peer, round=self.server.pre_vote.current.round) for peer in self.server.peers)
-            )
+            self.step(*(pre_vote(peer, round=self.server.pre_vote.current.round) for peer in self.server.peers))
         return self.step(*(vote(peer, self.server.current_term) for peer in self.server.peers))
 
 
@@ -246,9 +240,7 @@ def leader(size: int = 3, **options: Any) -> Single:
     single = Single(size, **options)
     single.lead()
     server = single.server
-    single.step(
-        *(ok(peer, server.current_term, server.log.last_index, server.round) for peer in server.peers)
-    )
+    single.step(*(ok(peer, server.current_term, server.log.last_index, server.round) for peer in server.peers))
     for progress in server.progress.values():
         progress.round_in_flight = None
     single.step()

@@ -138,10 +138,7 @@ def test_a_late_answer_of_an_earlier_term_declines_nothing() -> None:
     assert single.server.transfer is not None
 
 
-@pytest.mark.parametrize(
-    ("size", "target", "why"),
-    [(3, 9, "not_voter"), (1, None, "no_target")],
-)
+@pytest.mark.parametrize(("size", "target", "why"), [(3, 9, "not_voter"), (1, None, "no_target")])
 def test_what_cannot_be_is_refused(size: int, target: int | None, why: str) -> None:
     assert whys(leading(size).step(TransferLeadership("t", target))) == [("t", why)]
 
@@ -153,9 +150,7 @@ def test_nobody_who_answers_is_no_target() -> None:
 
 
 def test_one_transfer_at_a_time() -> None:
-    assert whys(leading().step(TransferLeadership("t", 3), TransferLeadership("u", 2))) == [
-        ("u", "transfer_under_way")
-    ]
+    assert whys(leading().step(TransferLeadership("t", 3), TransferLeadership("u", 2))) == [("u", "transfer_under_way")]
 
 
 def test_only_a_leader_can_hand_over() -> None:
@@ -237,9 +232,7 @@ def test_a_server_that_stops_declines_and_never_stands() -> None:
 
 @pytest.mark.parametrize("size", [2, 3, 5])
 def test_a_cluster_has_the_leader_that_was_asked_for(size: int) -> None:
-    world = cluster(
-        f"cluster {size} leader=n1 pre_vote=on check_quorum=on", "propose n1 a b", "transfer n1 n2"
-    )
+    world = cluster(f"cluster {size} leader=n1 pre_vote=on check_quorum=on", "propose n1 a b", "transfer n1 n2")
     assert only_leader(world) == 2
 
 

@@ -9,17 +9,7 @@ from glassraft.raft.messages import AppendEntriesReply, Entry, RequestVoteReply
 from glassraft.raft.ready import ProposalAppended, Rejected
 from glassraft.raft.settings import Settings
 from tests.raft.cluster import cluster
-from tests.raft.single_server import (
-    Done,
-    Single,
-    append_entries,
-    entry,
-    leader,
-    ok,
-    refusal,
-    request_vote,
-    vote,
-)
+from tests.raft.single_server import Done, Single, append_entries, entry, leader, ok, refusal, request_vote, vote
 
 ADD_4 = ChangeMembership("add 4", "add", 4)
 

@@ -3,17 +3,7 @@
 import pytest
 
 from glassraft.raft.messages import AppendEntriesReply, Message, RequestVoteReply
-from tests.raft.single_server import (
-    ME,
-    Single,
-    append_entries,
-    entries,
-    leader,
-    ok,
-    refusal,
-    request_vote,
-    vote,
-)
+from tests.raft.single_server import ME, Single, append_entries, entries, leader, ok, refusal, request_vote, vote
 
 NEWER = [
     request_vote(term=9),

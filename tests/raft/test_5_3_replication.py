@@ -12,17 +12,7 @@ from glassraft.raft.ready import HardState, ProposalAppended, Rejected
 from glassraft.raft.server import Server
 from glassraft.simulation.scenario.commands.cluster import BASIC_RAFT_SETTINGS
 from tests.raft.cluster import cluster
-from tests.raft.single_server import (
-    Done,
-    Single,
-    append_entries,
-    entries,
-    entry,
-    leader,
-    ok,
-    refusal,
-    request_vote,
-)
+from tests.raft.single_server import Done, Single, append_entries, entries, entry, leader, ok, refusal, request_vote
 
 
 def propose(*commands: str) -> list[Propose]:
@@ -41,10 +31,7 @@ def test_a_command_is_appended_sent_and_placed() -> None:
     done = single.step(*propose("a", "b"))
     assert done.placed == [ProposalAppended("a", 2, 1), ProposalAppended("b", 3, 1)]
     for receiver in (2, 3):
-        assert [(e.index, e.term, e.command) for e in sent(done, receiver).entries] == [
-            (2, 1, "a"),
-            (3, 1, "b"),
-        ]
+        assert [(e.index, e.term, e.command) for e in sent(done, receiver).entries] == [(2, 1, "a"), (3, 1, "b")]
     assert single.terms == [1, 1, 1]
 
 
@@ -248,10 +235,7 @@ def test_batches_are_bounded_in_entries() -> None:
 
 def test_batches_are_bounded_in_bytes_but_hold_at_least_one() -> None:
     single = leader(settings=replace(BASIC_RAFT_SETTINGS, batch_bytes=10))
-    assert [e.command for e in sent(single.step(*propose("four", "four", "four"))).entries] == [
-        "four",
-        "four",
-    ]
+    assert [e.command for e in sent(single.step(*propose("four", "four", "four"))).entries] == ["four", "four"]
     big = leader(settings=replace(BASIC_RAFT_SETTINGS, batch_bytes=10))
     assert [e.command for e in sent(big.step(*propose("x" * 50, "y"))).entries] == ["x" * 50]
 

@@ -64,9 +64,7 @@ def test_who_waits_for_it_is_told() -> None:
     single = leader(3, settings=DEFAULT_SETTINGS)
     single.step(Read("r"))
     single.now += LONGEST_S
-    assert [(refused.completion, refused.why) for refused in single.step(TimerTick()).refused] == [
-        ("r", "not_leader")
-    ]
+    assert [(refused.completion, refused.why) for refused in single.step(TimerTick()).refused] == [("r", "not_leader")]
     assert single.step(Propose("p", "a")).refused[0].why == "not_leader"
 
 

@@ -51,8 +51,7 @@ class UnderLoad(World):
 
     def __init__(self, raft: Settings) -> None:
         fewer = {
-            name: getattr(raft, name) // SCALE
-            for name in ("kept_entries", "kept_for_snapshot", "compact_entries")
+            name: getattr(raft, name) // SCALE for name in ("kept_entries", "kept_for_snapshot", "compact_entries")
         }
         super().__init__(0, scenario_settings(3, 0, replace(raft, **fewer)), REAL_COMPONENTS, make_node)
         self.installs = 0

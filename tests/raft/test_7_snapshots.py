@@ -50,9 +50,7 @@ def chunk(
     return InstallSnapshot(sender, 1, term, snapshot, offset, data, done, round)
 
 
-def wanted(
-    sender: int, request: InstallSnapshot, offset: int, installed: bool = False
-) -> InstallSnapshotReply:
+def wanted(sender: int, request: InstallSnapshot, offset: int, installed: bool = False) -> InstallSnapshotReply:
     return InstallSnapshotReply(sender, 1, request.term, request.round, offset, installed)
 
 
@@ -100,9 +98,7 @@ def test_a_tail_is_kept_and_entries_go_in_strides_one_a_moment() -> None:
     single = leader_of(10, synced=False)
     single.now += 0.01
     done = single.step(StateMachineSynced(11))
-    assert [(note.fields["was"], note.fields["first"]) for note in done.notes if note.event == "compact"] == [
-        (1, 3)
-    ]
+    assert [(note.fields["was"], note.fields["first"]) for note in done.notes if note.event == "compact"] == [(1, 3)]
     for _ in range(10):
         single.wait(0.01)
     assert single.server.log.first_index == 9, "three are kept, and a stride is two"
@@ -154,9 +150,7 @@ def test_entries_that_are_compacted_here_are_taken_for_agreed() -> None:
     single = Single(terms=[1, 1, 1, 1, 1, 1], term=1, applied=6, settings=SMALL)
     single.step(StateMachineSynced(6))
     assert single.server.log.base.index == 2
-    reply = single.step(append_entries(term=1, prev=(1, 1), entries=entries(1, 1, 1, first=2))).the(
-        AppendEntriesReply
-    )
+    reply = single.step(append_entries(term=1, prev=(1, 1), entries=entries(1, 1, 1, first=2))).the(AppendEntriesReply)
     assert (reply.success, reply.match_index) == (True, 4)
     reply = single.step(append_entries(term=1, prev=(1, 1), round=2)).the(AppendEntriesReply)
     assert (reply.success, reply.match_index) == (True, 2), "as far as the log is compacted, at least"
@@ -413,9 +407,7 @@ def test_entries_that_come_with_the_installation_are_saved_behind_it() -> None:
     single = follower(terms=[1, 1])
     snapshot = meta(7, 2)
     receive(single, snapshot)
-    single.step(
-        SnapshotVerified(snapshot), append_entries(term=2, prev=(7, 2), entries=entries(2, 2, first=8))
-    )
+    single.step(SnapshotVerified(snapshot), append_entries(term=2, prev=(7, 2), entries=entries(2, 2, first=8)))
     assert [entry.index for entry in single.disk.contents.entries] == [8, 9]
     assert single.server.durable_index == 9
 
@@ -424,9 +416,7 @@ def test_unsaved_entries_before_the_snapshots_end_are_not_saved_any_more() -> No
     single = follower(terms=[1])
     snapshot = meta(3, 2)
     receive(single, snapshot)
-    single.step(
-        append_entries(term=2, prev=(1, 1), entries=entries(2, 2, 2, first=2)), SnapshotVerified(snapshot)
-    )
+    single.step(append_entries(term=2, prev=(1, 1), entries=entries(2, 2, 2, first=2)), SnapshotVerified(snapshot))
     assert single.disk.contents.base == LogPosition(2, 3)
     assert [(entry.index, entry.term) for entry in single.disk.contents.entries] == [(4, 2)]
 

@@ -6,15 +6,7 @@ from glassraft.raft.messages import AppendEntriesReply, RequestVote, RequestVote
 from glassraft.raft.ready import HardState
 from glassraft.raft.settings import DEFAULT_SETTINGS, Settings
 from tests.raft.cluster import cluster, only_leader
-from tests.raft.single_server import (
-    Single,
-    append_entries,
-    ask_pre_vote,
-    leader,
-    pre_vote,
-    request_vote,
-    vote,
-)
+from tests.raft.single_server import Single, append_entries, ask_pre_vote, leader, pre_vote, request_vote, vote
 
 PRE_VOTE = Settings(check_quorum=False)
 POLITE = "pre_vote=on check_quorum=on"

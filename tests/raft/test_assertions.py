@@ -13,11 +13,7 @@ CHECKS: list[tuple[str, Callable[[Assertions], None], Callable[[Assertions], Non
     ("leader", lambda a: a.one_leader_per_term(False, 1, 2), lambda a: a.one_leader_per_term(True, 1, 2)),
     ("append", lambda a: a.leader_only_appends(False, 2), lambda a: a.leader_only_appends(True, 2)),
     ("stay", lambda a: a.committed_entries_stay(3, 4), lambda a: a.committed_entries_stay(3, 3)),
-    (
-        "commit",
-        lambda a: a.commit_index_never_decreases(3, 3, 3),
-        lambda a: a.commit_index_never_decreases(3, 2, 9),
-    ),
+    ("commit", lambda a: a.commit_index_never_decreases(3, 3, 3), lambda a: a.commit_index_never_decreases(3, 2, 9)),
     (
         "commit end",
         lambda a: a.commit_index_never_decreases(3, 4, 4),
@@ -28,9 +24,7 @@ NAMES = [name for name, _, _ in CHECKS]
 
 
 @pytest.mark.parametrize(("name", "holds", "broken"), CHECKS, ids=NAMES)
-def test_each_invariant(
-    name: str, holds: Callable[[Assertions], None], broken: Callable[[Assertions], None]
-) -> None:
+def test_each_invariant(name: str, holds: Callable[[Assertions], None], broken: Callable[[Assertions], None]) -> None:
     holds(Assertions())
     with pytest.raises(InvariantViolation):
         broken(Assertions())

@@ -24,9 +24,7 @@ def test_names_in_the_table_exist(rule, locations):
     module = None
     for file, name in re.findall(r"\]\(([\w./]+)\.py\)|`([\w.]+)`", locations):
         if file:
-            module = importlib.import_module(
-                "." + file.replace("../", ".").replace("/", "."), "glassraft.raft"
-            )
+            module = importlib.import_module("." + file.replace("../", ".").replace("/", "."), "glassraft.raft")
             continue
         *classes, attribute = name.split(".")
         owner = server if classes == ["CoreServer"] else getattr(module, classes[0]) if classes else module

@@ -3,13 +3,7 @@
 import pytest
 
 from glassraft.raft.inputs import Persisted, Propose, RaftInput, Read, TimerTick
-from glassraft.raft.messages import (
-    AppendEntries,
-    AppendEntriesReply,
-    LogPosition,
-    RequestVote,
-    RequestVoteReply,
-)
+from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition, RequestVote, RequestVoteReply
 from glassraft.raft.ready import HardState, Ready
 from tests.raft.cluster import cluster
 from tests.raft.single_server import Single, append_entries, entries, leader, ok, request_vote, vote
@@ -44,9 +38,7 @@ def test_every_answer_waits(request_: RaftInput) -> None:
 
 
 def test_entries_and_the_term_they_came_with_are_written_together() -> None:
-    ready = ready_after(
-        Single(term=3, terms=[1, 1]), append_entries(term=4, prev=(1, 1), entries=entries(4, first=2))
-    )
+    ready = ready_after(Single(term=3, terms=[1, 1]), append_entries(term=4, prev=(1, 1), entries=entries(4, first=2)))
     assert (ready.hard_state, ready.truncate_from, len(ready.entries)) == ((4, None), 2, 1)
 
 
@@ -147,10 +139,7 @@ def test_a_read_waits_for_the_applying_too() -> None:
     ready = ready_after(single, Propose("t", "a"), Read("r"))
     single.persist(ready)
     after = single.ready()
-    assert ([e.command for e in ready.committed + after.committed], ready.reads + after.reads) == (
-        ["a"],
-        ["r"],
-    )
+    assert ([e.command for e in ready.committed + after.committed], ready.reads + after.reads) == (["a"], ["r"])
 
 
 def test_what_the_disk_had_of_a_log_that_was_cut_since_counts_for_nothing() -> None:
@@ -164,9 +153,7 @@ def test_what_the_disk_had_of_a_log_that_was_cut_since_counts_for_nothing() -> N
 def test_entries_that_came_and_went_in_one_batch_never_reach_the_disk() -> None:
     single = Single(term=1)
     ready = ready_after(
-        single,
-        append_entries(2, term=1, entries=entries(1, 1, 1)),
-        append_entries(3, term=2, entries=entries(2)),
+        single, append_entries(2, term=1, entries=entries(1, 1, 1)), append_entries(3, term=2, entries=entries(2))
     )
     assert [(e.index, e.term) for e in ready.entries] == [(1, 2)]
     single.persist(ready)

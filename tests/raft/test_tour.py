@@ -22,9 +22,7 @@ def source_without_docstring(file, qualified_name):
         node = next(each for each in node.body if getattr(each, "name", None) == name)
     docstring = range(node.body[0].lineno, node.body[0].end_lineno + 1) if ast.get_docstring(node) else ()
     lines = source.splitlines(keepends=True)
-    return dedent(
-        "".join(lines[n - 1] for n in range(node.lineno, node.end_lineno + 1) if n not in docstring)
-    )
+    return dedent("".join(lines[n - 1] for n in range(node.lineno, node.end_lineno + 1) if n not in docstring))
 
 
 def current_excerpt(match):
@@ -45,9 +43,7 @@ def test_excerpts_match_the_source(request):
 def test_example_elects_and_commits_without_loading_an_extension():
     example = re.search(r"```python\n(.*?)```", TOUR.read_text("utf-8"), re.DOTALL)[1]
     program = example + "import sys; print(*sys.modules)"
-    run = subprocess.run(
-        [sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True, timeout=60
-    )
+    run = subprocess.run([sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True, timeout=60)
     assert run.returncode == 0, run.stderr
     assert "glassraft.raft.core" in run.stdout.split()
     assert "glassraft.raft.extensions" not in run.stdout.split()

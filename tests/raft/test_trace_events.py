@@ -86,9 +86,7 @@ class FoldedWorld(World):
         disk = node.disk.contents  # type: ignore[attr-defined]
         assert len(fold.log) == server.log.last.index
         saved = node.disk.last_index
-        assert (
-            saved == len(fold.log) or node._has_pending_work
-        )  # what a turn proposed last, the next one saves
+        assert saved == len(fold.log) or node._has_pending_work  # what a turn proposed last, the next one saves
         unsaved = server.log.slice(saved + 1, max_entries=len(fold.log), max_bytes=sys.maxsize)
         assert fold.log[disk.base.index :] == [*disk.entries, *unsaved]
         progress = {peer: (known.next_index, known.match_index) for peer, known in server.progress.items()}

@@ -90,9 +90,7 @@ def test_it_is_backed_up_and_goes_on_in_a_new_cluster(stored: Path, make_cluster
     new = make_cluster(3, backup=stored / "backup")
     with JobQueue(new.config.path) as queue:
         told = [queue.get(job["id"]) for job in expected["jobs"]]
-        assert [(job["task"], job["args"]) for job in told] == [
-            (job["task"], job["args"]) for job in expected["jobs"]
-        ]
+        assert [(job["task"], job["args"]) for job in told] == [(job["task"], job["args"]) for job in expected["jobs"]]
         eventually(lambda: queue.set_cluster(paused=0))  # once all have said that they know it
         assert queue.submit("double", 21).id > max(job["id"] for job in expected["jobs"])
 

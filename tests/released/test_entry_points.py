@@ -93,11 +93,7 @@ def test_subprocess_program_runs_until_it_reads_its_arguments(command, error):
 @pytest.mark.parametrize(
     "module",
     [
-        *(
-            command
-            for command in OPTIONS
-            if re.fullmatch(r"evaluation\.\w+", command) and "power" not in command
-        ),
+        *(command for command in OPTIONS if re.fullmatch(r"evaluation\.\w+", command) and "power" not in command),
         "evaluation.__main__",
         "evaluation.floors",
         "evaluation.nemesis.command",

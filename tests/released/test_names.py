@@ -55,9 +55,7 @@ def run_python(*arguments):
     return subprocess.run([sys.executable, *arguments], cwd=ROOT, capture_output=True, text=True, timeout=120)
 
 
-@pytest.mark.parametrize(
-    ("module", "names"), [*EF30842.items(), *RELEASED.items()], ids=[*EF30842, *RELEASED]
-)
+@pytest.mark.parametrize(("module", "names"), [*EF30842.items(), *RELEASED.items()], ids=[*EF30842, *RELEASED])
 def test_released_names_can_be_imported(module, names):
     imported = import_or_skip(module)
     assert [name for name in names.split() if not hasattr(imported, name)] == []
@@ -75,10 +73,7 @@ def test_old_path_is_the_same_module_object(old):
 
 def test_no_alias_hides_a_current_module():
     """Importing an old path sets an attribute on its parent, which may be a current package."""
-    current = {
-        each.name.removeprefix("glassraft.")
-        for each in pkgutil.walk_packages(glassraft.__path__, "glassraft.")
-    }
+    current = {each.name.removeprefix("glassraft.") for each in pkgutil.walk_packages(glassraft.__path__, "glassraft.")}
     for old, new in MODULES.items():
         parent, _, child = old.rpartition(".")
         attribute = f"{MODULES.get(parent, parent)}.{child}".lstrip(".")

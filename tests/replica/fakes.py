@@ -34,14 +34,7 @@ from glassraft.raft.ready import INITIAL_HARD_STATE, HardState, SnapshotChunk, S
 from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
 from glassraft.replica.cluster_clock import ClusterClock
-from glassraft.replica.inputs import (
-    CommandRequest,
-    Input,
-    MessageArrived,
-    MessageMetadata,
-    Result,
-    TakeRequest,
-)
+from glassraft.replica.inputs import CommandRequest, Input, MessageArrived, MessageMetadata, Result, TakeRequest
 from glassraft.replica.job_waiters import JobWaiters
 from glassraft.replica.ready_loop import run_once
 from glassraft.replica.recorder import Recorder
@@ -264,12 +257,7 @@ class Bench:
         self.finished = JobWaiters()
         members = tuple(range(1, self.size + 1))
         self.writer = EventWriter(
-            self.id,
-            None,
-            max_bytes=1 << 30,
-            keep=0,
-            ring=4096,
-            whole_state=lambda: state_event_fields(self.replica),
+            self.id, None, max_bytes=1 << 30, keep=0, ring=4096, whole_state=lambda: state_event_fields(self.replica)
         )
         self.replica = Replica(
             make_server=partial(
@@ -309,9 +297,7 @@ class Bench:
 
     def arrives(self, message: Message) -> MessageArrived:
         """A message from another node, whose clocks are right."""
-        return MessageArrived(
-            message, MessageMetadata(f"n{message.sender}-{next(self._ids)}", 1, self.clock.wall_ms())
-        )
+        return MessageArrived(message, MessageMetadata(f"n{message.sender}-{next(self._ids)}", 1, self.clock.wall_ms()))
 
     def pass_time(self, seconds: float) -> None:
         self.clock.now += seconds
@@ -345,13 +331,7 @@ class Bench:
         return waiter
 
     def take(
-        self,
-        name: str = "take",
-        *,
-        wait_s: float = 10.0,
-        count: int = 1,
-        queue: str = "default",
-        **other: Any,
+        self, name: str = "take", *, wait_s: float = 10.0, count: int = 1, queue: str = "default", **other: Any
     ) -> tuple[TakeRequest, Waiter]:
         """A worker that asks for jobs. `other`: session, number, low; is_alive, knows."""
         waiter = Waiter(self.effects, name)

@@ -45,9 +45,7 @@ steps = st.lists(
 
 
 @given(steps=steps, members=st.sampled_from([1, 3, 5]))
-def test_it_never_goes_back_and_never_stands_still(
-    steps: list[tuple[float, str, int, int]], members: int
-) -> None:
+def test_it_never_goes_back_and_never_stands_still(steps: list[tuple[float, str, int, int]], members: int) -> None:
     clock = clock_of(members)
     now = 10.0
     clock.resume_from(NOW_MS - 1000, now)
@@ -70,24 +68,18 @@ def test_it_never_goes_back_and_never_stands_still(
 
 
 @given(wrong=offsets, others=st.lists(st.integers(-50, 50), min_size=2, max_size=2), who=st.integers(1, 3))
-def test_one_wrong_clock_of_three_moves_nothing_beyond_the_right_ones(
-    wrong: int, others: list[int], who: int
-) -> None:
+def test_one_wrong_clock_of_three_moves_nothing_beyond_the_right_ones(wrong: int, others: list[int], who: int) -> None:
     check_one_wrong(3, wrong, others, who)
 
 
 @given(wrong=offsets, others=st.lists(st.integers(-50, 50), min_size=4, max_size=4), who=st.integers(1, 5))
-def test_one_wrong_clock_of_five_moves_nothing_beyond_the_right_ones(
-    wrong: int, others: list[int], who: int
-) -> None:
+def test_one_wrong_clock_of_five_moves_nothing_beyond_the_right_ones(wrong: int, others: list[int], who: int) -> None:
     check_one_wrong(5, wrong, others, who)
 
 
 def check_one_wrong(members: int, wrong: int, others: list[int], who: int) -> None:
     clock, now = clock_of(members), 10.0
-    shows = dict(zip([node for node in range(1, members + 1) if node != who], others, strict=True)) | {
-        who: wrong
-    }
+    shows = dict(zip([node for node in range(1, members + 1) if node != who], others, strict=True)) | {who: wrong}
     for node in range(2, members + 1):
         clock.add_sample(node, wall(now) + shows[node], now)
     stamp = clock.next_timestamp(now, wall(now) + shows[1])
@@ -101,9 +93,7 @@ def test_a_minority_of_wrong_clocks_among_five_moves_nothing() -> None:
 
 
 @given(wrong=offsets, who=st.integers(1, 2))
-def test_with_one_of_three_silent_a_wrong_clock_neither_slows_it_nor_makes_it_leap(
-    wrong: int, who: int
-) -> None:
+def test_with_one_of_three_silent_a_wrong_clock_neither_slows_it_nor_makes_it_leap(wrong: int, who: int) -> None:
     """Of two clocks nobody can say which is wrong: what the three agreed on before goes on."""
     clock = clock_of(3)
     shows = {1: 0, 2: 0} | {who: wrong}
@@ -265,9 +255,7 @@ def test_clocks_that_stay_far_ahead_are_followed() -> None:
 def test_clocks_that_are_set_on_by_a_minute_are_followed_at_once() -> None:
     clock = led()
     hear(clock, 2.0, n2=MAX_TRUSTED_JUMP_MS - 1, n3=MAX_TRUSTED_JUMP_MS - 1)
-    assert (
-        clock.next_timestamp(2.0, wall(2.0) + MAX_TRUSTED_JUMP_MS - 1) == wall(2.0) + MAX_TRUSTED_JUMP_MS - 1
-    )
+    assert clock.next_timestamp(2.0, wall(2.0) + MAX_TRUSTED_JUMP_MS - 1) == wall(2.0) + MAX_TRUSTED_JUMP_MS - 1
 
 
 def test_a_new_leader_begins_where_the_clocks_are_however_long_nobody_led() -> None:

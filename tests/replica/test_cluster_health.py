@@ -30,11 +30,7 @@ def test_what_people_should_see_to_is_told_when_it_begins_and_when_it_is_over() 
     led.turn(told(led, 3, PeerStatus(1, "its disk is full")))
     look_again(led)
     assert troubles(led).keys() == {"room on n3"}
-    assert led.replica.health.nodes["3"] == {
-        "machine": 1,
-        "shortage": "its disk is full",
-        "clock_ahead_ms": 0,
-    }
+    assert led.replica.health.nodes["3"] == {"machine": 1, "shortage": "its disk is full", "clock_ahead_ms": 0}
     led.turn(told(led, 3, PeerStatus(1)))
     look_again(led)
     assert led.replica.health.warnings == ()

@@ -96,9 +96,7 @@ def test_a_leader_from_whom_a_majority_differs_stops() -> None:
     bench.become_leader()
     bench.submit()
     contradicted(bench, 2, 3)
-    with pytest.raises(
-        StateMachineDiverged, match="this leader's queue is not that of n2, n3, n4, a majority"
-    ):
+    with pytest.raises(StateMachineDiverged, match="this leader's queue is not that of n2, n3, n4, a majority"):
         contradicted(bench, 4)
 
 

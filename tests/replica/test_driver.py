@@ -11,14 +11,7 @@ import pytest
 from glassraft.raft.messages import AppendEntries
 from glassraft.replica import driver as drivers
 from glassraft.replica.driver import MAX_INPUTS_PER_ITERATION, MAX_ITERATIONS_PER_CALLER, Driver
-from glassraft.replica.inputs import (
-    Applied,
-    CommandRequest,
-    DeadlineReached,
-    Input,
-    InspectRequest,
-    NotServed,
-)
+from glassraft.replica.inputs import Applied, CommandRequest, DeadlineReached, Input, InspectRequest, NotServed
 from tests.replica.fakes import Bench, MemoryDisk, RealClock, Waiter, accepted
 from tests.support.live_cluster import eventually
 
@@ -215,9 +208,7 @@ def test_a_command_alone_never_waits(stub: Stub, driver: Driver) -> None:
         assert stub.stepped[-1].op == name
 
 
-def test_commands_that_come_while_others_are_under_way_share_the_next_turn(
-    stub: Stub, driver: Driver
-) -> None:
+def test_commands_that_come_while_others_are_under_way_share_the_next_turn(stub: Stub, driver: Driver) -> None:
     stub.pending_proposals = {1: "under way"}
     in_threads(*[lambda: driver.enqueue(command("x"))] * 3)
     assert stub.stepped == []
@@ -272,9 +263,7 @@ def test_a_command_waits_no_longer_than_until_the_next_heartbeat() -> None:
 
 
 def test_the_timer_brings_the_time_when_a_deadline_comes(stub: Stub, driver: Driver) -> None:
-    stub.during = lambda inputs: setattr(
-        stub, "deadline", float("inf") if inputs == [DeadlineReached()] else soon
-    )
+    stub.during = lambda inputs: setattr(stub, "deadline", float("inf") if inputs == [DeadlineReached()] else soon)
     soon = time.monotonic() + 0.05
     driver.enqueue(item("a deadline is made"))
     eventually(lambda: stub.turns[-1] == [DeadlineReached()])
@@ -342,9 +331,7 @@ def test_an_idle_timer_sleeps(stub: Stub, driver: Driver) -> None:
 
 
 def test_look_shows_the_replica_between_two_turns(stub: Stub, driver: Driver) -> None:
-    stub.during = lambda inputs: (
-        [item.callback(stub) for item in inputs if isinstance(item, InspectRequest)] and None
-    )
+    stub.during = lambda inputs: [item.callback(stub) for item in inputs if isinstance(item, InspectRequest)] and None
     seen: list[object] = []
     driver.inspect(seen.append)
     assert seen == [stub]
@@ -352,9 +339,7 @@ def test_look_shows_the_replica_between_two_turns(stub: Stub, driver: Driver) ->
 
 def test_an_error_of_who_looks_is_his_own(stub: Stub, driver: Driver) -> None:
     """It must not reach the turn, which would end the node."""
-    stub.during = lambda inputs: (
-        [item.callback(stub) for item in inputs if isinstance(item, InspectRequest)] and None
-    )
+    stub.during = lambda inputs: [item.callback(stub) for item in inputs if isinstance(item, InspectRequest)] and None
 
     def break_down(replica: object) -> None:
         raise RuntimeError("cannot see")

@@ -74,9 +74,7 @@ def test_a_job_is_found_though_the_wait_is_over_at_once(lone: Bench) -> None:
 
 
 @pytest.mark.parametrize("wait_s", [0, 0.01])
-def test_nobody_is_told_of_nothing_before_the_log_is_applied_as_it_was_then(
-    led: Bench, wait_s: float
-) -> None:
+def test_nobody_is_told_of_nothing_before_the_log_is_applied_as_it_was_then(led: Bench, wait_s: float) -> None:
     led.turn(led.command()[0])
     take, waiter = led.take(wait_s=wait_s)
     led.turn(take)

@@ -175,9 +175,7 @@ def connected(peer: Peer) -> Peer:
 LARGE = "x" * (MAX_CONTROL_MESSAGE_BYTES + 1)
 
 
-def test_a_reply_comes_back_for_each_message_in_order(
-    node: Node, connect: Connect, arrivals: Arrivals
-) -> None:
+def test_a_reply_comes_back_for_each_message_in_order(node: Node, connect: Connect, arrivals: Arrivals) -> None:
     peer = connected(connect(node.port))
     for round in range(1, 51):
         send(peer, round)
@@ -193,9 +191,7 @@ def test_large_messages_go_their_own_way(node: Node, connect: Connect, arrivals:
     eventually(lambda: arrivals.rounds == [1, 2])
 
 
-@pytest.mark.parametrize(
-    ("machine", "then"), [(2, '[[1,1,"command","\\"x\\""]]'), (3, '[[1,1,"command",3]]"x"')]
-)
+@pytest.mark.parametrize(("machine", "then"), [(2, '[[1,1,"command","\\"x\\""]]'), (3, '[[1,1,"command",3]]"x"')])
 def test_commands_go_as_they_are_to_those_whose_program_reads_that(
     machine: int, then: str, node: Node, connect: Connect, arrivals: Arrivals
 ) -> None:
@@ -208,9 +204,7 @@ def test_commands_go_as_they_are_to_those_whose_program_reads_that(
     assert node.entries == ['[[1,1,"command","\\"x\\""]]', then]
 
 
-def test_a_peer_that_comes_back_with_an_older_program_is_not_expected_to(
-    connect: Connect, arrivals: Arrivals
-) -> None:
+def test_a_peer_that_comes_back_with_an_older_program_is_not_expected_to(connect: Connect, arrivals: Arrivals) -> None:
     node = Node()
     node.machine = 3
     peer = connected(connect(node.port))
@@ -236,9 +230,7 @@ def test_a_large_message_holds_no_heartbeat_up(node: Node, connect: Connect, arr
     eventually(lambda: sorted(arrivals.rounds) == [1, 3])
 
 
-def test_nothing_can_be_sent_before_there_is_a_connection(
-    connect: Connect, arrivals: Arrivals, ports: Ports
-) -> None:
+def test_nothing_can_be_sent_before_there_is_a_connection(connect: Connect, arrivals: Arrivals, ports: Ports) -> None:
     peer = connect(ports.take(1)[0])
     send(peer, 1)
     assert arrivals.lost == [("n1-1", "not connected")]
@@ -247,9 +239,7 @@ def test_nothing_can_be_sent_before_there_is_a_connection(
     assert arrivals.lost[1] == ("n1-2", "connection refused")
 
 
-def test_what_was_under_way_when_a_peer_dies_is_lost_and_told_once(
-    connect: Connect, arrivals: Arrivals
-) -> None:
+def test_what_was_under_way_when_a_peer_dies_is_lost_and_told_once(connect: Connect, arrivals: Arrivals) -> None:
     silent = Silent()
     peer = connected(connect(silent.port))
     for round in range(1, 11):
@@ -399,9 +389,7 @@ def test_a_peer_with_which_no_tls_is_agreed_upon_is_told_and_one_that_is_down_is
 ) -> None:
     access = ClientCredentials(uses_tls=True)
     plain = Node()
-    peer = Peer(
-        2, "127.0.0.1", plain.port, node=1, cluster_id=CLUSTER, enqueue=arrivals.append, access=access
-    )
+    peer = Peer(2, "127.0.0.1", plain.port, node=1, cluster_id=CLUSTER, enqueue=arrivals.append, access=access)
     failures: list[int] = []
     pause = peer._wait_before_reconnect
     peer._wait_before_reconnect = lambda count: (failures.append(count), pause(count))
@@ -411,9 +399,7 @@ def test_a_peer_with_which_no_tls_is_agreed_upon_is_told_and_one_that_is_down_is
     eventually(lambda: len(failures) > 6)
     peer.stop()
     [told] = capfd.readouterr().err.splitlines()
-    assert told.startswith(
-        f"n2 cannot be called: 127.0.0.1:{plain.port}: cannot connect: no TLS was agreed upon"
-    )
+    assert told.startswith(f"n2 cannot be called: 127.0.0.1:{plain.port}: cannot connect: no TLS was agreed upon")
 
 
 def test_an_answer_from_another_node_counts_for_nothing(connect: Connect, arrivals: Arrivals) -> None:
@@ -436,9 +422,7 @@ def test_a_server_that_is_full_is_not_hammered(
     connects: list[float] = []
     accept = full.server._reject_connection
     monkeypatch.setattr(
-        full.server,
-        "_reject_connection",
-        lambda accepted: (connects.append(time.monotonic()), accept(accepted)),
+        full.server, "_reject_connection", lambda accepted: (connects.append(time.monotonic()), accept(accepted))
     )
     try:
         with socket.create_connection(("127.0.0.1", full.port)):
@@ -460,9 +444,7 @@ class Vanishing(deque[Any]):
         return super().__getitem__(place)
 
 
-def test_an_answer_that_comes_while_the_next_is_sent_is_no_error(
-    connect: Connect, arrivals: Arrivals
-) -> None:
+def test_an_answer_that_comes_while_the_next_is_sent_is_no_error(connect: Connect, arrivals: Arrivals) -> None:
     silent = Silent()
     try:
         peer = connected(connect(silent.port))
@@ -474,9 +456,7 @@ def test_an_answer_that_comes_while_the_next_is_sent_is_no_error(
         silent.close()
 
 
-def test_stop_leaves_no_thread_also_while_nothing_answers(
-    arrivals: Arrivals, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_stop_leaves_no_thread_also_while_nothing_answers(arrivals: Arrivals, monkeypatch: pytest.MonkeyPatch) -> None:
     """And waits for no time to be over: each is longer here than the test allows."""
     for name in ("CONNECT_TIMEOUT_S", "BULK_TIMEOUT_S", "AUTH_PROBE_INTERVAL_S"):
         monkeypatch.setattr(peers, name, 2 * PATIENCE_S)
@@ -534,9 +514,7 @@ def test_replies_go_to_the_calls_that_they_answer(network: PeerNetwork) -> None:
     for sender, name in ((2, "a"), (3, "b"), (2, "c")):
         request = RequestVote(sender, 1, 1, LogPosition(0, 0)) if name == "c" else append_from(sender)
         network.expect_reply(
-            MessageArrived(
-                request, origin(1), lambda reply, origin, name=name: answered.append((name, reply))
-            )  # type: ignore[misc]
+            MessageArrived(request, origin(1), lambda reply, origin, name=name: answered.append((name, reply)))  # type: ignore[misc]
         )
     to_b = AppendEntriesReply(1, 3, 1, True, 1)
     to_a = AppendEntriesReply(1, 2, 1, True, 1)

@@ -10,13 +10,7 @@ from glassraft.errors import StorageError
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine.machine import Outcome
-from glassraft.raft.messages import (
-    AppendEntries,
-    Entry,
-    LogPosition,
-    RequestVote,
-    RequestVoteReply,
-)
+from glassraft.raft.messages import AppendEntries, Entry, LogPosition, RequestVote, RequestVoteReply
 from glassraft.raft.ready import HardState
 from glassraft.replica.inputs import (
     Applied,

@@ -15,13 +15,7 @@ from glassraft.jobqueue.machine.schedules import Schedule
 from glassraft.raft.messages import AppendEntriesReply
 from glassraft.replica import schedules
 from glassraft.replica.inputs import DeadlineReached
-from glassraft.replica.schedules import (
-    Scheduler,
-    firing_arguments,
-    latest_due_times,
-    time_zone,
-    with_first_due_time,
-)
+from glassraft.replica.schedules import Scheduler, firing_arguments, latest_due_times, time_zone, with_first_due_time
 from tests.replica.fakes import Bench
 from tests.replica.test_long_polls import proposed
 from tests.support.queue_driver import QueueDriver, new_queue
@@ -63,9 +57,7 @@ def test_in_time_it_fires_for_its_due_time(times: dict[str, Any]) -> None:
 @pytest.mark.parametrize("times", [{}, BY_LINE])
 def test_while_the_cluster_is_paused_it_goes_on_from_its_next_time(times: dict[str, Any]) -> None:
     for catch_up in ("one", "none", "all"):
-        text = firing_arguments(
-            schedule(catch_up=catch_up, **times), DUE_MS + 10 * MINUTE_MS + 30_000, is_paused=True
-        )
+        text = firing_arguments(schedule(catch_up=catch_up, **times), DUE_MS + 10 * MINUTE_MS + 30_000, is_paused=True)
         command = json.loads(text or "")
         assert (command["for_ms"], command["next_ms"]) == (None, DUE_MS + 11 * MINUTE_MS)
 
@@ -151,9 +143,7 @@ def test_those_that_cannot_be_fired_do_not_keep_the_others_waiting(
         queue.set_schedule(name, queue.now_ms - 5, cron="* * * * *", zone="Europe/Berlin")
     for name in "def":
         queue.set_schedule(name, queue.now_ms)
-    monkeypatch.setattr(
-        schedules, "firing_arguments", lambda each, *_, **__: each.name if each.every_ms else None
-    )
+    monkeypatch.setattr(schedules, "firing_arguments", lambda each, *_, **__: each.name if each.every_ms else None)
     assert Scheduler().due_firings(queue.machine, 0.0, queue.now_ms) == ["d", "e"]
 
 
@@ -204,9 +194,7 @@ def test_one_firing_at_a_time_is_under_way_and_a_follower_proposes_none() -> Non
     assert led.queue.machine.counts()["ready"] == 4
 
 
-def test_a_leader_without_the_time_zone_fires_what_it_can(
-    queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_leader_without_the_time_zone_fires_what_it_can(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
     queue.set_schedule("lost", queue.now_ms, cron="* * * * *", zone="Europe/Berlin")
     queue.set_schedule("known", queue.now_ms)
 

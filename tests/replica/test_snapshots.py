@@ -12,13 +12,7 @@ import pytest
 from glassraft.jobqueue.machine.machine import StateMachine
 from glassraft.raft.configuration import Configuration
 from glassraft.raft.inputs import SnapshotDamaged, SnapshotFailed, SnapshotVerified, StateMachineSynced
-from glassraft.raft.messages import (
-    AppendEntries,
-    AppendEntriesReply,
-    InstallSnapshot,
-    LogPosition,
-    SnapshotMeta,
-)
+from glassraft.raft.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, LogPosition, SnapshotMeta
 from glassraft.raft.progress import SnapshotTransfer
 from glassraft.raft.ready import SnapshotChunk
 from glassraft.raft.settings import Settings
@@ -49,11 +43,7 @@ def test_a_snapshot_is_written_checked_and_installed_in_this_order() -> None:
         "write 0..4",
         "send InstallSnapshotReply n2",
     ]
-    assert bench.did(bench.arrives(chunk(4, b"4567"))) == [
-        "write 4..8",
-        "send InstallSnapshotReply n2",
-        "check s",
-    ]
+    assert bench.did(bench.arrives(chunk(4, b"4567"))) == ["write 4..8", "send InstallSnapshotReply n2", "check s"]
     bench.queue.machine = _at(bench.queue.machine, 9)
     assert bench.did(SnapshotVerified(META)) == [
         "put in place s",
@@ -64,9 +54,7 @@ def test_a_snapshot_is_written_checked_and_installed_in_this_order() -> None:
     assert bench.server.log.base == META.last
 
 
-def test_a_later_snapshot_that_begins_just_then_does_not_take_the_place_of_the_one_that_is_installed() -> (
-    None
-):
+def test_a_later_snapshot_that_begins_just_then_does_not_take_the_place_of_the_one_that_is_installed() -> None:
     """Both in one Ready: written first, the piece of the later one would end the other before it is installed."""
     bench = Bench()
     bench.turn(bench.arrives(chunk(0, b"01234567")))
@@ -180,10 +168,7 @@ def test_a_snapshot_is_made_read_received_checked_and_placed(kept: Kept) -> None
     kept.receive(snapshot)
     kept.keeper.verify(snapshot)
     assert kept.next() == SnapshotVerified(snapshot)
-    assert kept.keeper.install_file(snapshot) == (
-        "node-1.queue.9.db",
-        IDENTITY.encode_initial_configuration(),
-    )
+    assert kept.keeper.install_file(snapshot) == ("node-1.queue.9.db", IDENTITY.encode_initial_configuration())
     kept.files.queue.switch_to_file("node-1.queue.9.db")
     kept.keeper.remove_old_files()
     kept.keeper.drop()
@@ -203,9 +188,7 @@ def test_a_snapshot_that_is_not_what_it_should_be_is_unsound(kept: Kept) -> None
     assert kept.next() == SnapshotDamaged(other)
 
 
-def test_what_was_begun_anew_meanwhile_is_not_taken_for_checked(
-    kept: Kept, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_what_was_begun_anew_meanwhile_is_not_taken_for_checked(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
     snapshot = kept.make()
     kept.receive(snapshot)
     check = snapshot_file.verify
@@ -251,9 +234,7 @@ def test_people_are_told_who_waits_for_a_snapshot_that_finds_no_room_and_when_th
         assert kept.next() == SnapshotFailed()
     told = troubles()
     assert told.keys() == {"copy for n3"}
-    assert re.search(
-        r"n1, which leads, cannot make one; .* needs [0-9,]+ free on the disk", told["copy for n3"]
-    )
+    assert re.search(r"n1, which leads, cannot make one; .* needs [0-9,]+ free on the disk", told["copy for n3"])
     kept.make()
     assert troubles() == {}
 

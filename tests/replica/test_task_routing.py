@@ -10,12 +10,7 @@ from glassraft.jobqueue.commands.cluster_settings import check_set_cluster
 from glassraft.jobqueue.machine.dispatch.matching import SupportedTasks
 from glassraft.jobqueue.machine.versions import V2
 from glassraft.replica.inputs import Applied, DeadlineReached, NoJobsReady
-from glassraft.service.worker_registry import (
-    MAX_TASKS_PER_WORKER,
-    WORKER_EXPIRY_S,
-    WorkerRegistry,
-    check_tasks,
-)
+from glassraft.service.worker_registry import MAX_TASKS_PER_WORKER, WORKER_EXPIRY_S, WorkerRegistry, check_tasks
 from tests.replica.fakes import Bench, Waiter
 from tests.replica.test_long_polls import jobs, proposed, waiting
 
@@ -23,9 +18,7 @@ ANYTHING: Callable[[str], None] = lambda queue: None  # noqa: E731
 """Another worker of the queue has not said what it knows."""
 
 
-def knows(
-    *tasks: str, others: Callable[[str], frozenset[str] | None] = ANYTHING
-) -> Callable[[], SupportedTasks]:
+def knows(*tasks: str, others: Callable[[str], frozenset[str] | None] = ANYTHING) -> Callable[[], SupportedTasks]:
     return lambda: SupportedTasks(frozenset(tasks), others)
 
 
@@ -84,9 +77,7 @@ def test_what_nobody_knows_is_given_to_somebody_once_all_have_said_so(lone: Benc
 
 
 @pytest.mark.parametrize("count", [2, 300])
-def test_what_nobody_knows_is_handed_out_once_and_again_when_that_makes_it_dead(
-    lone: Bench, count: int
-) -> None:
+def test_what_nobody_knows_is_handed_out_once_and_again_when_that_makes_it_dead(lone: Bench, count: int) -> None:
     """Few jobs are looked at each time; behind many, the leader remembers that there is nothing for now."""
     settings = check_set_cluster({"unknown_task_for_ms": 60_000})
     lone.turn(lone.command()[0]._replace(op="SetCluster", arguments=settings))
@@ -117,9 +108,7 @@ def test_what_nobody_knows_is_handed_out_once_and_again_when_that_makes_it_dead(
     assert (counts["dead"], counts["ready"]) == (count, 1)
 
 
-def test_no_take_names_jobs_before_all_nodes_can_apply_that(
-    lone: Bench, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_no_take_names_jobs_before_all_nodes_can_apply_that(lone: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
     job = submitted(lone.submit(task="b"))
     monkeypatch.setattr(lone.queue.machine._store, "machine_version", V2)
     take, waiter = lone.take("w1", knows=knows("a"))

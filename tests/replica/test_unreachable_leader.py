@@ -71,9 +71,7 @@ def watched(address: tuple[str, int]) -> Iterator[Any]:
         watch.stop()
 
 
-def test_a_leader_counts_as_one_that_cannot_be_called_until_it_answers(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_a_leader_counts_as_one_that_cannot_be_called_until_it_answers(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("PING_TIMEOUT_S", "UNREACHABLE_AFTER_S", "PING_INTERVAL_S"):
         monkeypatch.setattr(leader_watch, name, 0.1)
     silent = socket.create_server(("127.0.0.1", 0))  # as behind a firewall: nobody gets an answer

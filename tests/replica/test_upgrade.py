@@ -32,12 +32,8 @@ NEXT = Capabilities(LATER, {**OPERATIONS, "Greet": greet}, {"Greet": LATER})
 @pytest.fixture
 def world(monkeypatch: pytest.MonkeyPatch) -> Iterator[World]:
     """Three nodes with a leader, and clients who submit without a pause."""
-    monkeypatch.setitem(
-        model.COMMAND_HANDLERS, "Greet", lambda model, arguments: {}
-    )  # the rest is not compared
-    settings = replace(
-        scenario_settings(3, 0, Settings()), client_concurrency=(1, 1, 1), client_interval_s=0.02
-    )
+    monkeypatch.setitem(model.COMMAND_HANDLERS, "Greet", lambda model, arguments: {})  # the rest is not compared
+    settings = replace(scenario_settings(3, 0, Settings()), client_concurrency=(1, 1, 1), client_interval_s=0.02)
     made = World(7, settings, REAL_COMPONENTS, make_node_in_memory)
     made.run(3.0)
     yield made

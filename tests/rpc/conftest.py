@@ -116,9 +116,7 @@ class Served:
     def __init__(self, limits: ServerLimits, **options: Any) -> None:
         self.gate = Gate()
         self.promise = Promise()
-        self.server = RpcServer(
-            "127.0.0.1", 0, limits=limits, name="test", priority_methods=("Vital",), **options
-        )
+        self.server = RpcServer("127.0.0.1", 0, limits=limits, name="test", priority_methods=("Vital",), **options)
         for name, function in {
             "Echo": echo,
             "EchoStruct": echo_struct,

@@ -44,9 +44,7 @@ def test_calls_share_one_connection(served: Any, connect: Connect) -> None:
 
 def test_nobody_listens(ports: Ports) -> None:
     connection = Connection("127.0.0.1", ports.take(1)[0])
-    with pytest.raises(
-        ConnectionFailed, match=r"127\.0\.0\.1:\d+: cannot connect: connection refused"
-    ) as caught:
+    with pytest.raises(ConnectionFailed, match=r"127\.0\.0\.1:\d+: cannot connect: connection refused") as caught:
         connection.call("Ping")
     assert not caught.value.sent
 
@@ -99,9 +97,7 @@ def test_a_large_call_to_a_server_that_does_not_read(listener: socket.socket, co
     assert caught.value.sent
 
 
-def test_an_answer_that_trickles_does_not_outlast_the_timeout(
-    listener: socket.socket, connect: Connect
-) -> None:
+def test_an_answer_that_trickles_does_not_outlast_the_timeout(listener: socket.socket, connect: Connect) -> None:
     connection = connect(listener.getsockname()[1])
     stop = threading.Event()
 
@@ -130,9 +126,7 @@ def answer_once(listener: socket.socket, answer: bytes) -> threading.Thread:
         accepted, _ = listener.accept()
         with accepted:
             request = b""
-            while not (ours := REQUEST_HEADER_PATTERN.match(request)) or len(request) < ours.end() + int(
-                ours[1]
-            ):
+            while not (ours := REQUEST_HEADER_PATTERN.match(request)) or len(request) < ours.end() + int(ours[1]):
                 request += accepted.recv(65536)
             accepted.sendall(answer)
 
@@ -172,10 +166,7 @@ def test_an_interrupted_call_leaves_its_answer_to_nobody(served: Any, connect: C
     with pytest.raises(KeyboardInterrupt):
         connection.call("Gate", silence=SilenceCheck(0.05, 0.05, interrupted))
     served.gate.opened.set()
-    assert [connection.call("Echo", text, timeout_s=PATIENCE_S) for text in ("mine", "too")] == [
-        "mine",
-        "too",
-    ]
+    assert [connection.call("Echo", text, timeout_s=PATIENCE_S) for text in ("mine", "too")] == ["mine", "too"]
 
 
 def test_a_signal_handler_calls_while_its_thread_waits_for_an_answer(served: Any, connect: Connect) -> None:
@@ -194,9 +185,7 @@ def test_a_signal_handler_calls_while_its_thread_waits_for_an_answer(served: Any
     assert connection.call("Echo", "next", timeout_s=PATIENCE_S) == "next"
 
 
-def test_a_kept_connection_that_the_server_closed_is_opened_again(
-    listener: socket.socket, connect: Connect
-) -> None:
+def test_a_kept_connection_that_the_server_closed_is_opened_again(listener: socket.socket, connect: Connect) -> None:
     """Seen before the call is sent, so that nothing is in doubt."""
     connection = connect(listener.getsockname()[1])
     for number in (1, 2):
@@ -307,25 +296,17 @@ def test_macos_has_another_name_for_the_idle_time(monkeypatch: pytest.MonkeyPatc
     idle = socket.TCP_KEEPIDLE
     monkeypatch.delattr(socket, "TCP_KEEPIDLE")
     monkeypatch.setattr(socket, "TCP_KEEPALIVE", idle, raising=False)
-    with (
-        socket.create_server(("127.0.0.1", 0)) as listener,
-        sockets.connect(*listener.getsockname(), 5.0) as opened,
-    ):
+    with socket.create_server(("127.0.0.1", 0)) as listener, sockets.connect(*listener.getsockname(), 5.0) as opened:
         assert opened.getsockopt(socket.IPPROTO_TCP, idle) == 30
 
 
 @pytest.mark.parametrize("has_dont_wait", [True, False])
-def test_a_client_that_does_not_read_holds_up_no_sender(
-    has_dont_wait: bool, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_client_that_does_not_read_holds_up_no_sender(has_dont_wait: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     """Nor on Windows, where a send cannot be told not to wait."""
     if not has_dont_wait:
         monkeypatch.setattr(sockets, "_DONT_WAIT", 0)
     message = bytes(range(250)) * 100_000
-    with (
-        socket.create_server(("127.0.0.1", 0)) as listener,
-        sockets.connect(*listener.getsockname(), 5.0) as opened,
-    ):
+    with socket.create_server(("127.0.0.1", 0)) as listener, sockets.connect(*listener.getsockname(), 5.0) as opened:
         reader, _ = listener.accept()
         with reader:
             sent = sockets.send_nonblocking(opened, message)

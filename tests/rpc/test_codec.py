@@ -23,16 +23,12 @@ from glassraft.rpc.codec import (
 from glassraft.rpc.faults import FAULTS, Fault
 
 # What XML 1.0 can carry (its §2.2, Char); a carriage return must be written as a reference.
-xml_text = st.text(st.characters(codec="utf-8", exclude_categories=("Cc", "Cs"))) | st.text(
-    "\t\n\r <>&;]'\"aé€😀"
-)
+xml_text = st.text(st.characters(codec="utf-8", exclude_categories=("Cc", "Cs"))) | st.text("\t\n\r <>&;]'\"aé€😀")
 xml_text = xml_text.filter(lambda text: "\ufffe" not in text and "\uffff" not in text)
 int64 = st.integers(-(2**63), 2**63 - 1)
 doubles = st.floats(allow_nan=False, allow_infinity=False)
 scalars = st.booleans() | int64 | doubles | xml_text | st.binary()
-values = st.recursive(
-    scalars, lambda inner: st.lists(inner, max_size=4) | st.dictionaries(xml_text, inner, max_size=4)
-)
+values = st.recursive(scalars, lambda inner: st.lists(inner, max_size=4) | st.dictionaries(xml_text, inner, max_size=4))
 
 
 def same(left: Any, right: Any) -> bool:

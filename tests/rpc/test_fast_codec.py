@@ -26,15 +26,10 @@ calls = (
     | st.tuples(st.just("Complete"), st.tuples(texts, naturals, texts))
     | st.tuples(st.just("CompleteMany"), st.tuples(texts))
     | st.tuples(st.just("Wait"), st.tuples(texts, naturals))
-    | st.tuples(
-        st.just("AppendEntries"), st.tuples(*append, st.fixed_dictionaries({**context, "round": naturals}))
-    )
+    | st.tuples(st.just("AppendEntries"), st.tuples(*append, st.fixed_dictionaries({**context, "round": naturals})))
     | st.tuples(
         st.just("AppendEntries"),
-        st.tuples(
-            *append,
-            st.fixed_dictionaries({**context, "applied": naturals, "digest": texts, "round": naturals}),
-        ),
+        st.tuples(*append, st.fixed_dictionaries({**context, "applied": naturals, "digest": texts, "round": naturals})),
     )
     | st.tuples(st.sampled_from(["Submit", "Take"]), st.tuples(texts, st.booleans()))
 )
@@ -43,14 +38,7 @@ replies = (
     | st.fixed_dictionaries({"jobs": texts}, optional={"index": naturals, "quiet": st.booleans()})
     | st.fixed_dictionaries({"state": texts})
     | st.fixed_dictionaries(
-        {
-            **context,
-            "term": naturals,
-            "why": texts,
-            "success": st.booleans(),
-            "round": naturals,
-            "matchIndex": naturals,
-        }
+        {**context, "term": naturals, "why": texts, "success": st.booleans(), "round": naturals, "matchIndex": naturals}
     )
     | st.fixed_dictionaries({"job": naturals})
 )
@@ -104,9 +92,7 @@ def test_damaged_calls_are_read_as_the_parser_reads_them(
 
 @pytest.mark.thorough
 @given(replies, st.randoms(use_true_random=False))
-def test_damaged_replies_are_read_as_the_parser_reads_them(
-    reply: dict[str, Any], chance: random.Random
-) -> None:
+def test_damaged_replies_are_read_as_the_parser_reads_them(reply: dict[str, Any], chance: random.Random) -> None:
     body = damaged(encode_reply(reply), chance)
     known = fast_codec.try_decode_reply(body.decode("ascii")) if body.isascii() else None
     assume(known is not None)

@@ -14,9 +14,7 @@ PATIENCE_S = 20.0
 CALL = encode_call("Echo", ["said"])
 
 
-def post(
-    *headers: str, body: bytes = CALL, line: str = "POST /RPC2 HTTP/1.1", length: str | None = None
-) -> bytes:
+def post(*headers: str, body: bytes = CALL, line: str = "POST /RPC2 HTTP/1.1", length: str | None = None) -> bytes:
     """A request as others write it."""
     lengths = [f"Content-Length: {len(body) if length is None else length}"] if length != "" else []
     kinds = [] if any(header.startswith("Content-Type") for header in headers) else ["Content-Type: text/xml"]

@@ -67,9 +67,7 @@ def test_head_tells_what_get_would(server: RpcServer) -> None:
     assert len(whole) == len(head) + 3
 
 
-def test_a_client_of_http_1_0_keeps_its_connection_where_it_asks_for_that(
-    server: RpcServer, raw: Any
-) -> None:
+def test_a_client_of_http_1_0_keeps_its_connection_where_it_asks_for_that(server: RpcServer, raw: Any) -> None:
     """`ab -k` does; told nothing, it would wait for the connection's end."""
     client = raw(server.port)
     for _ in range(2):
@@ -88,9 +86,7 @@ def test_a_client_of_http_1_0_keeps_its_connection_where_it_asks_for_that(
         (get("/broken"), 500),
     ],
 )
-def test_what_is_refused(
-    server: RpcServer, data: bytes, status: int, capfd: pytest.CaptureFixture[str]
-) -> None:
+def test_what_is_refused(server: RpcServer, data: bytes, status: int, capfd: pytest.CaptureFixture[str]) -> None:
     assert exchange(server, data).startswith(b"HTTP/1.1 %d " % status)
     assert ("GET /broken failed" in capfd.readouterr().err) == (status == 500)
     assert exchange(server, get("/page")).endswith("é\n".encode())

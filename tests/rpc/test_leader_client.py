@@ -136,9 +136,7 @@ def slow_line(monkeypatch: pytest.MonkeyPatch) -> ClientCredentials:
     return SlowAccess()
 
 
-def test_a_long_call_and_its_answer_have_their_time_on_a_slow_line(
-    served: Any, slow_line: ClientCredentials
-) -> None:
+def test_a_long_call_and_its_answer_have_their_time_on_a_slow_line(served: Any, slow_line: ClientCredentials) -> None:
     """A node is silent that says and takes nothing, and not one to which four megabytes are still on their way."""
     with contextlib.closing(
         LeaderClient([("127.0.0.1", served.port)], timeout_s=60.0, try_timeout_s=2.5, access=slow_line)
@@ -174,9 +172,7 @@ def test_a_killed_leader_is_left_for_the_next(nodes: Nodes, calls: LeaderClient)
     assert calls.call("Act") == "from 1"
 
 
-def test_a_call_that_looks_for_a_leader_ends_when_its_client_is_closed(
-    nodes: Nodes, calls: LeaderClient
-) -> None:
+def test_a_call_that_looks_for_a_leader_ends_when_its_client_is_closed(nodes: Nodes, calls: LeaderClient) -> None:
     """Else it would open new connections, and go on for all of its time."""
     with ThreadPoolExecutor() as other:
         began = time.monotonic()
@@ -215,9 +211,7 @@ def test_what_may_pass_is_tried_again(nodes: Nodes, calls: LeaderClient, name: s
     assert calls.call("Act") == "after all"
 
 
-@pytest.mark.parametrize(
-    "name", ["bad_argument", "not_found", "stale_token", "full", "internal", "too_large"]
-)
+@pytest.mark.parametrize("name", ["bad_argument", "not_found", "stale_token", "full", "internal", "too_large"])
 def test_what_is_refused_is_not_tried_again(nodes: Nodes, calls: LeaderClient, name: str) -> None:
     nodes.lead(1)
     nodes.behaviours[1] = fault(name)
@@ -228,8 +222,7 @@ def test_what_is_refused_is_not_tried_again(nodes: Nodes, calls: LeaderClient, n
 
 
 @pytest.mark.parametrize(
-    "name",
-    ["session_expired", "stale_number", "not_member", "already_member", "change_under_way", "not_caught_up"],
+    "name", ["session_expired", "stale_number", "not_member", "already_member", "change_under_way", "not_caught_up"]
 )
 def test_a_refusal_says_nothing_of_an_earlier_try(nodes: Nodes, calls: LeaderClient, name: str) -> None:
     nodes.lead(1)
@@ -265,9 +258,7 @@ def test_no_quorum_after_a_doubt_is_no_promise(nodes: Nodes) -> None:
 
 @pytest.mark.usefixtures("patient")
 def test_nobody_leads(nodes: Nodes) -> None:
-    with pytest.raises(
-        NoQuorum, match=r"no leader: 3 of 3 nodes answer, and none serves \(n does not lead\)"
-    ):
+    with pytest.raises(NoQuorum, match=r"no leader: 3 of 3 nodes answer, and none serves \(n does not lead\)"):
         hasty(nodes).call("Act")
 
 
@@ -365,9 +356,7 @@ def test_a_silent_leader_is_left_once_another_leads(nodes: Nodes, monkeypatch: p
         client.close()
 
 
-def test_a_slow_leader_is_not_left_for_one_that_was_deposed(
-    nodes: Nodes, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_slow_leader_is_not_left_for_one_that_was_deposed(nodes: Nodes, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(leader_client, "LEADER_CHECK_DELAY_S", 0.05)
     nodes.lead(0)
     nodes.says = [{}, {"term": 2, "role": "leader"}, {"term": 3, "role": "follower"}]

@@ -84,38 +84,18 @@ install_replies = st.builds(
     InstallSnapshotReply, st.just(3), st.just(1), naturals, naturals, naturals, st.booleans(), words
 )
 positions = st.builds(LogPosition, naturals, naturals)
-votes = st.builds(
-    RequestVote, st.just(3), st.just(1), naturals, positions, st.just(False), st.booleans(), st.just(0)
-)
-pre_votes = st.builds(
-    RequestVote, st.just(3), st.just(1), naturals, positions, st.just(True), st.just(False), naturals
-)
+votes = st.builds(RequestVote, st.just(3), st.just(1), naturals, positions, st.just(False), st.booleans(), st.just(0))
+pre_votes = st.builds(RequestVote, st.just(3), st.just(1), naturals, positions, st.just(True), st.just(False), naturals)
 vote_replies = st.builds(
     RequestVoteReply, st.just(3), st.just(1), naturals, st.booleans(), words, st.just(False), st.just(0)
 )
 pre_vote_replies = st.builds(
-    RequestVoteReply,
-    st.just(3),
-    st.just(1),
-    naturals,
-    st.booleans(),
-    words,
-    pre_vote=st.just(True),
-    round=naturals,
+    RequestVoteReply, st.just(3), st.just(1), naturals, st.booleans(), words, pre_vote=st.just(True), round=naturals
 )
 wishes = st.builds(TimeoutNow, st.just(3), st.just(1), naturals)
 wish_replies = st.builds(TimeoutNowReply, st.just(3), st.just(1), naturals)
 append_refusals = st.builds(
-    AppendEntriesReply,
-    st.just(3),
-    st.just(1),
-    naturals,
-    st.just(False),
-    naturals,
-    naturals,
-    naturals,
-    naturals,
-    words,
+    AppendEntriesReply, st.just(3), st.just(1), naturals, st.just(False), naturals, naturals, naturals, naturals, words
 )
 append_successes = st.builds(
     AppendEntriesReply,
@@ -139,8 +119,7 @@ def test_a_call_arrives_as_it_was_sent(message: Request, context: MessageContext
 
 
 @given(
-    vote_replies | pre_vote_replies | append_refusals | append_successes | install_replies | wish_replies,
-    contexts(),
+    vote_replies | pre_vote_replies | append_refusals | append_successes | install_replies | wish_replies, contexts()
 )
 def test_a_reply_arrives_as_it_was_sent(reply: Reply, context: MessageContext) -> None:
     kind = type(reply).__name__.removesuffix("Reply")
@@ -300,9 +279,7 @@ def test_calls_and_replies_of_the_wrong_kind_are_refused() -> None:
 
 def test_many_entries_travel_in_little_time() -> None:
     """A leader's full batch: not a measurement, a guard against anything worse than in proportion."""
-    entries = tuple(
-        Entry(i, 5, "command", '{"op":"Submit","a":"' + "x" * 200 + '"}') for i in range(18, 10_018)
-    )
+    entries = tuple(Entry(i, 5, "command", '{"op":"Submit","a":"' + "x" * 200 + '"}') for i in range(18, 10_018))
     message = AppendEntries(3, 1, 5, LogPosition(4, 17), entries, 16, 9)
     method, params = decode_call(encode_call(*encode_request(message, CONTEXT)))
     assert decode_request(method, params, 1)[0] == message

@@ -44,9 +44,7 @@ def test_after_a_short_call_the_reception_reads_the_next(served: Any, raw: Any) 
     assert served.promise.threads[1:] == [RECEPTION] * 3
 
 
-def test_it_goes_on_where_the_system_refuses_to_wait(
-    served: Any, raw: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_it_goes_on_where_the_system_refuses_to_wait(served: Any, raw: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     """As Windows does when one of the connections was closed."""
     client = raw(served.port)
     rest(served, client)

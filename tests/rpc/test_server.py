@@ -131,9 +131,7 @@ def test_a_stock_client_sends_integers_past_32_bits_as_doubles_or_strings(served
         ("system.methodHelp", [], "called with 0 parameters"),
     ],
 )
-def test_a_wrong_parameter_is_named(
-    served: Any, connect: Connect, method: str, params: list[Any], words: str
-) -> None:
+def test_a_wrong_parameter_is_named(served: Any, connect: Connect, method: str, params: list[Any], words: str) -> None:
     with pytest.raises(Fault, match=words) as caught:
         connect(served.port).call(method, *params, timeout_s=PATIENCE_S)
     assert caught.value.name == "bad_argument"
@@ -194,10 +192,7 @@ def test_a_request_in_single_bytes_is_served(served: Any, raw: Any) -> None:
         (b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", b"400"),
         (b"\xff" * 1000, b"400"),
         (b"GET /nothing HTTP/1.1\r\nHost: x\r\n\r\n", b"404"),
-        (
-            b"POST / HTTP/1.1\r\nContent-Type: text/xml\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n",
-            b"400",
-        ),
+        (b"POST / HTTP/1.1\r\nContent-Type: text/xml\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n", b"400"),
         (b"POST / HTTP/1.1\r\nContent-Type: text/xml\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", b"501"),
         (b"POST / HTTP/1.1\r\n" + b"A: b\r\n" * 5000, b"431"),
         (b"POST / HTTP/1.1\r\nContent-Type: text/xml\r\nContent-Length: 99999999\r\n\r\n", b"413"),
@@ -225,9 +220,7 @@ def test_what_is_no_call_is_refused_and_the_connection_closed(
         b"<a>" * 100_000,
     ],
 )
-def test_a_body_that_is_no_call_gets_a_fault_and_the_connection_goes_on(
-    served: Any, raw: Any, body: bytes
-) -> None:
+def test_a_body_that_is_no_call_gets_a_fault_and_the_connection_goes_on(served: Any, raw: Any, body: bytes) -> None:
     client = raw(served.port)
     client.send(build_request("x", body) + ping_call())
     assert b"<int>19</int>" in client.read_answer()[1]
@@ -268,9 +261,7 @@ def test_a_trickle_is_a_stall_too(serve: Serve, raw: Any) -> None:
     deadline = time.monotonic() + PATIENCE_S
     while time.monotonic() < deadline:
         try:
-            client.send(
-                b"POST / HTTP/1.1\r\nA: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"[trickled % 40 :][:1] or b"a"
-            )
+            client.send(b"POST / HTTP/1.1\r\nA: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"[trickled % 40 :][:1] or b"a")
             trickled += 1
             if client.read_some() == b"":
                 break
@@ -314,9 +305,7 @@ def test_a_connection_too_many_is_told_so(serve: Serve, connect: Connect, raw: A
     assert connect(served.port).call("Echo", "a", timeout_s=PATIENCE_S) == "a"
 
 
-def test_a_vital_call_is_served_where_clients_have_all_connections(
-    serve: Serve, connect: Connect, raw: Any
-) -> None:
+def test_a_vital_call_is_served_where_clients_have_all_connections(serve: Serve, connect: Connect, raw: Any) -> None:
     served = serve(max_connections=1, reserved_connections=1)
     client = connect(served.port)
     assert client.call("Echo", "a", timeout_s=PATIENCE_S) == "a"
@@ -330,9 +319,7 @@ def test_a_vital_call_is_served_where_clients_have_all_connections(
     assert peer.call("Vital", "b", timeout_s=PATIENCE_S) == "b"
 
 
-def test_a_connection_of_the_reserve_that_says_nothing_is_closed(
-    serve: Serve, connect: Connect, raw: Any
-) -> None:
+def test_a_connection_of_the_reserve_that_says_nothing_is_closed(serve: Serve, connect: Connect, raw: Any) -> None:
     served = serve(max_connections=1)
     client = connect(served.port)
     assert client.call("Echo", "a", timeout_s=PATIENCE_S) == "a"
@@ -443,9 +430,7 @@ def test_a_later_answer_that_cannot_travel_is_the_servers_fault(served: Any, raw
 
 
 @pytest.mark.parametrize("waits", [False, True])
-def test_a_later_answer_comes_before_the_connections_end(
-    clock: Clock, served: Any, raw: Any, waits: bool
-) -> None:
+def test_a_later_answer_comes_before_the_connections_end(clock: Clock, served: Any, raw: Any, waits: bool) -> None:
     """The client wants the connection closed; it is, after the answer that it waits for."""
     client = raw(served.port)
     client.send(promise_call("Connection: close"))

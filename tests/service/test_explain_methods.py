@@ -107,10 +107,7 @@ def test_who_takes_jobs_of_a_queue(monkeypatch: pytest.MonkeyPatch) -> None:
     assert (
         seen.workers_for_queue(1, "q", now, 10.0).preferred_queues,
         seen.workers_for_queue(1, "p", now, 10.0).preferred_queues,
-    ) == (
-        ["p"],
-        [],
-    )
+    ) == (["p"], [])
     seen.record_contact(1, "w4", now, {}, None)
     assert not seen.workers_for_queue(1, "p", now, 10.0).is_complete
     assert seen.workers_for_queue(1, "q", now + WORKER_EXPIRY_S, 10.0).active == []

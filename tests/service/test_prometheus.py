@@ -80,9 +80,7 @@ def check_histogram(family: str, samples: Samples) -> None:
 def test_every_character_is_escaped() -> None:
     name = 'a"b\\c\nd é'
     page = format_metrics([labelled_metric("m", "Help with \\ and\nlines.", "queue", {name: 0.25})])
-    assert page == (
-        "# HELP m Help with \\\\ and\\nlines.\n# TYPE m gauge\n" + 'm{queue="a\\"b\\\\c\\nd é"} 0.25\n'
-    )
+    assert page == ("# HELP m Help with \\\\ and\\nlines.\n# TYPE m gauge\n" + 'm{queue="a\\"b\\\\c\\nd é"} 0.25\n')
     assert list(checked(page).values()) == [0.25]
 
 
@@ -136,9 +134,7 @@ def test_a_real_cluster_shows_how_it_is(make_cluster: MakeCluster) -> None:
         queue.set_queue("q", paused=True)
     eventually(lambda: all('"ready"' in get(port, "/metrics")[2] for port in ports))  # its file is read
     pages = [get(port, "/metrics") for port in ports]
-    assert {(status, kind) for status, kind, _ in pages} == {
-        (200, "text/plain; version=0.0.4; charset=utf-8")
-    }
+    assert {(status, kind) for status, kind, _ in pages} == {(200, "text/plain; version=0.0.4; charset=utf-8")}
     nodes = [checked(page) for _, _, page in pages]
     leaders = [node for node in nodes if node["glassraft_role", (("role", "leader"),)]]
     assert len(leaders) == 1
@@ -176,8 +172,7 @@ def test_a_node_without_a_leader_is_well_but_not_ready(make_cluster: MakeCluster
 
 
 @pytest.mark.parametrize(
-    ("caught_up_at", "said"),
-    [(-math.inf, "it has not yet all that its leader, n2, has committed"), (99.0, "")],
+    ("caught_up_at", "said"), [(-math.inf, "it has not yet all that its leader, n2, has committed"), (99.0, "")]
 )
 def test_a_node_is_ready_once_it_has_caught_up(caught_up_at: float, said: str) -> None:
     """What it knows to be committed may be as far behind as all that it has."""

@@ -52,13 +52,9 @@ def test_a_job_from_its_submission_to_its_end(lone: Desk) -> None:
     leased = json.loads(lone.call("Take", SESSION, 3, 3, "w1", '["default"]', 2, 30_000, 0)["jobs"])
     assert [item["id"] for item in leased] == [job, more[0]]
     items = [[item["id"], item["token"]] for item in leased]
-    assert all(
-        item["ok"] for item in json.loads(lone.call("Extend", "w1", 30_000, json.dumps(items))["jobs"])
-    )
+    assert all(item["ok"] for item in json.loads(lone.call("Extend", "w1", 30_000, json.dumps(items))["jobs"]))
     assert lone.call("Complete", *items[0], "[1]") == {"state": "succeeded"}
-    assert lone.call("Complete", *items[0], "[1]") == {"state": "succeeded"}, (
-        "asking again gets the first answer"
-    )
+    assert lone.call("Complete", *items[0], "[1]") == {"state": "succeeded"}, "asking again gets the first answer"
     assert lone.call("Fail", *items[1], "broke", "", False) == {"state": "dead"}
     with named("stale_token"):
         lone.call("Complete", *items[1], "[1]")
@@ -84,8 +80,7 @@ def test_jobs_are_cancelled_retried_and_purged(lone: Desk) -> None:
 
 
 @pytest.mark.parametrize(
-    ("method", "asked"),
-    [("Purge", {"batch": "night"}), ("Retry", {"batch": "night"}), ("SetCluster", {"paused": 1})],
+    ("method", "asked"), [("Purge", {"batch": "night"}), ("Retry", {"batch": "night"}), ("SetCluster", {"paused": 1})]
 )
 def test_what_older_nodes_would_do_otherwise_waits_until_all_are_updated(
     lone: Desk, monkeypatch: pytest.MonkeyPatch, method: str, asked: dict[str, Any]
@@ -191,9 +186,7 @@ def test_a_key_that_is_held_is_told(lone: Desk) -> None:
 
 
 def test_a_taken_job_comes_with_what_it_needs(lone: Desk) -> None:
-    lone.call(
-        "Submit", "", 1, 1, '{"task": "add", "args": [1, 2], "kwargs": {"x": null}, "timeout_ms": 5000}'
-    )
+    lone.call("Submit", "", 1, 1, '{"task": "add", "args": [1, 2], "kwargs": {"x": null}, "timeout_ms": 5000}')
     [job] = json.loads(lone.call("Take", "", 1, 1, "w1", '["default"]', 1, 30_000, 0)["jobs"])
     wanted = {"task": "add", "args": [1, 2], "kwargs": {"x": None}, "timeout_ms": 5000, "attempt": 1}
     assert wanted.items() <= job.items()
@@ -260,9 +253,7 @@ def test_an_answer_that_cannot_be_sent_ends_no_node(lone: Desk, error: Exception
     assert not lone.failures
 
 
-def test_an_answer_that_cannot_be_made_is_its_callers_error(
-    lone: Desk, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_an_answer_that_cannot_be_made_is_its_callers_error(lone: Desk, monkeypatch: pytest.MonkeyPatch) -> None:
     """And not the turn's, in which it is made: that would end the node."""
 
     def breaks(*_: object) -> None:
@@ -276,9 +267,7 @@ def test_an_answer_that_cannot_be_made_is_its_callers_error(
 
 
 def test_a_peers_reply_that_cannot_be_sent_ends_no_node(follower: Desk) -> None:
-    follower.bench.replica.network = PeerNetwork(
-        lambda id, address: pytest.fail("it meets nobody"), LinkFaults()
-    )
+    follower.bench.replica.network = PeerNetwork(lambda id, address: pytest.fail("it meets nobody"), LinkFaults())
     follower.client.error = ValueError("a bug")
     append(follower, context=context())
     assert not follower.failures

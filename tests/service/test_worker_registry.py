@@ -23,10 +23,7 @@ def test_takes_and_extends_tell_of_a_worker() -> None:
     seen.record_contact(1, "w1", 10.0, ABOUT, ["a", "b"])
     seen.record_contact(1, "w1", 12.0, {**ABOUT, "running": 2}, None)
     [worker] = seen.list_workers(1, 12.5)
-    assert worker == {
-        **ABOUT,
-        **{"running": 2, "worker": "w1", "queues": ["a", "b"], "seen_ms": 500, "quiet": False},
-    }
+    assert worker == {**ABOUT, **{"running": 2, "worker": "w1", "queues": ["a", "b"], "seen_ms": 500, "quiet": False}}
 
 
 def test_a_worker_that_is_not_heard_of_is_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -7,12 +7,7 @@ from glassraft.simulation import __main__ as command
 from glassraft.simulation.exhaustive.cluster import SearchBounds
 from glassraft.simulation.exhaustive.history import FIGURE_3_PROPERTIES
 from glassraft.simulation.exhaustive.search import search
-from glassraft.simulation.exhaustive.server_state import (
-    FrozenServer,
-    ServerConfig,
-    freeze_server,
-    thaw_server,
-)
+from glassraft.simulation.exhaustive.server_state import FrozenServer, ServerConfig, freeze_server, thaw_server
 from glassraft.simulation.exhaustive.shard import SearchPlan
 from glassraft.simulation.mutants.raft import MUTANTS
 
@@ -54,9 +49,7 @@ def test_nor_with_a_command_a_crash_and_a_late_message() -> None:
 def test_a_broken_rule_is_found_in_the_fewest_moves() -> None:
     result = search(SearchPlan(SMALL, "votes-twice", checked_properties=FIGURE_3_PROPERTIES))
     assert (result.violation, len(result.counterexample)) == ("Election Safety", 2)
-    assert MUTANTS["votes-twice"].violated_property == "One vote a term", (
-        "which is what Election Safety rests on"
-    )
+    assert MUTANTS["votes-twice"].violated_property == "One vote a term", "which is what Election Safety rests on"
 
 
 def test_the_command_tells_what_it_visited(capsys: pytest.CaptureFixture[str]) -> None:
@@ -66,9 +59,7 @@ def test_the_command_tells_what_it_visited(capsys: pytest.CaptureFixture[str]) -
     assert "No property was broken." in told
 
 
-def test_the_command_tells_the_shortest_run_that_breaks_a_property(
-    capsys: pytest.CaptureFixture[str],
-) -> None:
+def test_the_command_tells_the_shortest_run_that_breaks_a_property(capsys: pytest.CaptureFixture[str]) -> None:
     assert command.main(["--exhaustive", "--broken", "votes-twice", "--crashes", "0"]) == 1
     told = capsys.readouterr().out
     assert "1. n1 stands for election: reaches n2" in told

@@ -13,9 +13,7 @@ class History:
         self.operations: list[Operation] = []
         self.now = 0.0
 
-    def add(
-        self, kind: str, argument: object = None, result: object = None, *, lasts: float = 1.0
-    ) -> "History":
+    def add(self, kind: str, argument: object = None, result: object = None, *, lasts: float = 1.0) -> "History":
         self.operations.append(Operation("c1", self.now, self.now + lasts, kind, "job", argument, result))
         self.now += 2.0
         return self
@@ -52,10 +50,7 @@ GOOD = {
     .add("take", 10.0, 9),
     "out of attempts": submitted(max_attempts=1).add("take", 10.0, 5).add("fail", (5, True), "dead"),
     "given back": taken().add("release", 5, "ready").add("take", 10.0, 6).add("complete", 5, REJECTED),
-    "its lease ran out": taken(lease_s=3.0)
-    .add("get", result="running")
-    .add("take", 3.0, 8)
-    .add("extend", 5, REJECTED),
+    "its lease ran out": taken(lease_s=3.0).add("get", result="running").add("take", 3.0, 8).add("extend", 5, REJECTED),
     "a lost completion may count": taken().lose("complete", 5).add("get", result="succeeded"),
     "a lost completion may come late": taken()
     .lose("complete", 5)
@@ -106,9 +101,7 @@ GOOD = {
     .add("get", result="cancelled")
     .add("get", result="waiting")
     .add("get", result="ready"),
-    "its key is another's": submitted(has_key=True)
-    .add("cancel", None, "cancelled")
-    .add("retry", None, REJECTED),
+    "its key is another's": submitted(has_key=True).add("cancel", None, "cancelled").add("retry", None, REJECTED),
     "another with its key brought a deadline": submitted(has_key=True)
     .add("take", 1000.0, 5)
     .add("release", 5, "cancelled"),
@@ -121,21 +114,14 @@ BAD = {
     "a double take": taken().add("take", 1000.0, 6),
     "a token that does not rise": taken(lease_s=1.0).add("get", result="ready").add("take", 1.0, 5),
     "a job that comes back": taken().add("complete", 5, "succeeded").add("take", 10.0, 9),
-    "a stale token completes": taken()
-    .add("release", 5, "ready")
-    .add("take", 10.0, 7)
-    .add("complete", 5, "succeeded"),
+    "a stale token completes": taken().add("release", 5, "ready").add("take", 10.0, 7).add("complete", 5, "succeeded"),
     "a valid token is refused": taken().add("complete", 5, REJECTED),
     "a completion that is undone": taken().add("complete", 5, "succeeded").add("complete", 5, REJECTED),
     "dead before its attempts are over": taken().add("fail", (5, True), "dead"),
     "two jobs of one submission": submitted().add("submit", Submission(), "submitted"),
-    "a refused submission that is there": History()
-    .add("submit", Submission(), REJECTED)
-    .add("get", result="ready"),
+    "a refused submission that is there": History().add("submit", Submission(), REJECTED).add("get", result="ready"),
     "a lease that ran out too early": taken(lease_s=1000.0).add("get", result="ready"),
-    "told to stop, and tried again": taken()
-    .add("cancel", None, "running")
-    .add("fail", (5, True), "scheduled"),
+    "told to stop, and tried again": taken().add("cancel", None, "running").add("fail", (5, True), "scheduled"),
     "cancelled, and taken": submitted().add("cancel", None, "cancelled").add("take", 10.0, 9),
     "a cancellation that is lost": submitted().add("cancel", None, "cancelled").add("get", result="ready"),
     "cancelled twice, once by nobody": submitted().add("get", result="cancelled"),

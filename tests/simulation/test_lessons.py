@@ -43,8 +43,7 @@ def logs_in(block: TranscriptBlock) -> dict[str, str]:
 
 
 @pytest.mark.parametrize(
-    ("part", "refusals"),
-    [(0, "6 refusals: n2 1, n3 1, n6 2, n7 2"), (1, "19 refusals: n2 1, n3 6, n6 5, n7 7")],
+    ("part", "refusals"), [(0, "6 refusals: n2 1, n3 1, n6 2, n7 2"), (1, "19 refusals: n2 1, n3 6, n6 5, n7 7")]
 )
 def test_figure_7(part: int, refusals: str) -> None:
     blocks = parts_of(5)[part]
@@ -160,9 +159,9 @@ ENDS: dict[int, list[list[str]]] = {
 @pytest.mark.parametrize(("number", "ends"), ENDS.items(), ids=lambda value: str(value)[:2])
 def test_a_lesson_ends_as_it_promises(number: int, ends: list[list[str]]) -> None:
     parts = [[line for block in blocks for line in block.outcome] for blocks in parts_of(number)]
-    assert [
-        [line for line in lines if line not in part] for lines, part in zip(ends, parts, strict=True)
-    ] == [[] for _ in ends]
+    assert [[line for line in lines if line not in part] for lines, part in zip(ends, parts, strict=True)] == [
+        [] for _ in ends
+    ]
 
 
 def test_every_lesson_is_one_file_and_ends_with_the_logs() -> None:

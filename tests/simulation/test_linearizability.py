@@ -34,9 +34,7 @@ class Register:
         return [state] if not operation.has_response or result == state else []
 
 
-def op(
-    client: str, call: float, ret: float | None, kind: str, argument: object = None, result: object = None
-):
+def op(client: str, call: float, ret: float | None, kind: str, argument: object = None, result: object = None):
     return Operation(client, call, ret, kind, "x", argument, result)
 
 
@@ -50,10 +48,7 @@ GOOD = {
         op("b", 5, 6, "read", result=0),
         op("b", 7, 8, "read", result=1),
     ],
-    "a write without an answer never happens": [
-        op("a", 0, None, "write", 1),
-        op("b", 5, 6, "read", result=0),
-    ],
+    "a write without an answer never happens": [op("a", 0, None, "write", 1), op("b", 5, 6, "read", result=0)],
     "two writes beside each other, either last": [
         op("a", 0, 5, "write", 1),
         op("b", 0, 5, "write", 2),
@@ -75,10 +70,7 @@ GOOD = {
 }
 
 BAD = {
-    "a stale read": [
-        op("a", 0, 1, "write", 1),
-        op("b", 2, 3, "read", result=0),
-    ],
+    "a stale read": [op("a", 0, 1, "write", 1), op("b", 2, 3, "read", result=0)],
     "a read from before after one from behind": [
         op("a", 0, 9, "write", 1),
         op("b", 1, 2, "read", result=1),
@@ -88,10 +80,7 @@ BAD = {
         op("a", 0, 5, "swap", (0, 1), True),
         op("b", 0, 5, "swap", (0, 2), True),
     ],
-    "a write that happened before it was asked for": [
-        op("b", 0, 1, "read", result=1),
-        op("a", 2, None, "write", 1),
-    ],
+    "a write that happened before it was asked for": [op("b", 0, 1, "read", result=1), op("a", 2, None, "write", 1)],
     "an unanswered write happens once": [
         op("a", 0, None, "write", 1),
         op("c", 1, 2, "read", result=1),
@@ -141,9 +130,7 @@ def test_a_violation_shows_only_what_contradicts() -> None:
 
 def test_keys_are_apart() -> None:
     lost = Operation("a", 0, None, "write", "x", 5)
-    violation = find_violation(
-        [lost, *(Operation("b", 1, 2, "read", key, None, 5) for key in ("x", "y"))], Register()
-    )
+    violation = find_violation([lost, *(Operation("b", 1, 2, "read", key, None, 5) for key in ("x", "y"))], Register())
     assert violation is not None
     assert violation.key == "y"
 
@@ -151,9 +138,7 @@ def test_keys_are_apart() -> None:
 def test_many_operations_are_checked_fast() -> None:
     """Six clients side by side for a thousand rounds: nothing grows with the history's length."""
     history = [
-        op(f"c{client}", 10 * turn, 10 * turn + 5, "write", client)
-        for turn in range(1000)
-        for client in range(6)
+        op(f"c{client}", 10 * turn, 10 * turn + 5, "write", client) for turn in range(1000) for client in range(6)
     ]
     assert find_violation(history, Register()) is None
 
@@ -216,9 +201,7 @@ def test_the_part_shown_is_as_short_as_it_can_be(history: list[Operation]) -> No
     violation = find_key_violation("x", history, Register())
     if violation is None:
         return
-    told = [
-        operation if operation in violation.operations else unanswered(operation) for operation in history
-    ]
+    told = [operation if operation in violation.operations else unanswered(operation) for operation in history]
     assert find_unexplained_response(told, Register()) is not None
     for operation in violation.operations:
         without = [unanswered(other) if other is operation else other for other in told]

@@ -12,13 +12,7 @@ import pytest
 from glassraft.raft.assertions import NoAssertions
 from glassraft.simulation import __main__ as command
 from glassraft.simulation.mutants.raft import MUTANTS
-from glassraft.simulation.mutants.runner import (
-    MAX_SEEDS_PER_TRIAL,
-    MutantResult,
-    format_results,
-    run_seed,
-    run_trial,
-)
+from glassraft.simulation.mutants.runner import MAX_SEEDS_PER_TRIAL, MutantResult, format_results, run_seed, run_trial
 
 DAY = int(os.environ.get("GLASSRAFT_DAY", "1"))
 ROTATING = 2

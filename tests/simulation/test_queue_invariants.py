@@ -216,11 +216,7 @@ def come_too_late(queue: WatchedQueue) -> None:
 
 
 STORIES = [
-    Story(
-        take_more_than_a_partition_may_run,
-        "limit-of-a-partitions-take",
-        ("held_by_a_partition",),
-    ),
+    Story(take_more_than_a_partition_may_run, "limit-of-a-partitions-take", ("held_by_a_partition",)),
     Story(take_turns, "turns-forgotten", ("turns",)),
     Story(retry_with_the_key, "retry-forgets-the-key", ("keys_returned",)),
     Story(key_while_it_runs, "key-freed-at-the-start", ("keys_returned",)),
@@ -228,28 +224,16 @@ STORIES = [
     Story(cancel_and_fail, "failed-after-cancel-is-tried-again", ("stopped",)),
     Story(cancel_and_release, "released-after-cancel-is-ready", ("stopped",)),
     Story(cancel_and_go_on, "grace-without-end", ("graces_over",)),
-    Story(
-        start_too_late,
-        "deadline-looked-at-by-submitters-alone",
-        ("deadline_cancelled",),
-    ),
+    Story(start_too_late, "deadline-looked-at-by-submitters-alone", ("deadline_cancelled",)),
     Story(begin_after_the_first, "first-end-is-enough"),
     Story(begin_after_a_bad_end, "any-end-will-do", ("cascades_cancelled",)),
-    Story(
-        purge_what_is_needed,
-        "removes-what-others-need",
-        ("purges_refused_for_dependents",),
-    ),
+    Story(purge_what_is_needed, "removes-what-others-need", ("purges_refused_for_dependents",)),
     Story(prune_in_time, "pruned-at-once"),
     Story(start_anew, "settings-kept-in-memory", ("held_by_a_pause",)),
     Story(take_more_than_may_run, "limit-of-each-take", ("held_by_max_running",)),
     Story(take_more_than_the_rate, "rate-of-takes"),
     Story(live_through_an_outage, "leases-age-without-a-leader"),
-    Story(
-        ask_again_when_it_is_free,
-        "refusals-are-not-kept",
-        ("keys_refused", "refusals_repeated"),
-    ),
+    Story(ask_again_when_it_is_free, "refusals-are-not-kept", ("keys_refused", "refusals_repeated")),
     Story(come_too_late, "old-numbers-run", ("numbers_below_the_lowest",)),
 ]
 
@@ -424,9 +408,7 @@ def test_a_refusal_after_a_blackout_may_be_of_a_second_run(blackouts: int, is_ke
 def test_an_end_told_again_may_have_left_a_short_history(bounds: dict[str, int], is_kept: bool) -> None:
     """The job was released, taken twice more and done before its worker asked again."""
     history = history_of_one_job(bounds=bounds)
-    answer = CallOutcome(
-        value={"jobs": [{"job": "a100", "ok": False, "why": "stale_token"}]}, was_retried=True
-    )
+    answer = CallOutcome(value={"jobs": [{"job": "a100", "ok": False, "why": "stale_token"}]}, was_retried=True)
     history.record_worker_request("w1", 1.0, "Release", "a100", 29, answer)
     [operation] = history.operations
     assert (operation.return_at is not None) is is_kept

@@ -25,16 +25,12 @@ def test_event_files_fit_the_schema_and_fold_to_the_state(
     for event in read_all(tmp_path):
         assert validate_event(event) == []
         fold.apply(event)
-    folded = {
-        id: (node.term, node.commit_index, node.last_index, node.role) for id, node in fold.nodes.items()
-    }
+    folded = {id: (node.term, node.commit_index, node.last_index, node.role) for id, node in fold.nodes.items()}
     assert folded == ends
 
 
 def test_a_transcript_names_every_fault_and_election() -> None:
     lines: list[str] = []
     result = simulate(5, listener=lambda at, text: lines.append(text))
-    assert sum(line.startswith("fault: ") for line in lines) == sum(
-        len(storm.faults) for storm in result.schedule
-    )
+    assert sum(line.startswith("fault: ") for line in lines) == sum(len(storm.faults) for storm in result.schedule)
     assert sum(" leads term " in line for line in lines) == result.coverage["elections"]

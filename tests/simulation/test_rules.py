@@ -77,9 +77,7 @@ def test_a_run_that_is_called_the_shortest_is_so(name: str) -> None:
     if name == LIVENESS:
         assert (result.violation, result.is_complete) == ("", True)
     else:
-        assert RuleHeader.parse(script_of(name)).length.startswith(
-            f"Shortest: {len(result.counterexample)} moves, "
-        )
+        assert RuleHeader.parse(script_of(name)).length.startswith(f"Shortest: {len(result.counterexample)} moves, ")
 
 
 def test_the_command_finds_a_run_again(capsys: pytest.CaptureFixture[str]) -> None:

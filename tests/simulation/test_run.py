@@ -73,11 +73,7 @@ def test_what_seeds_pass_through_has_a_name() -> None:
 
 def test_same_seed_same_run() -> None:
     first, second = simulate(3), simulate(3)
-    assert (first.steps, first.simulated_s, first.coverage) == (
-        second.steps,
-        second.simulated_s,
-        second.coverage,
-    )
+    assert (first.steps, first.simulated_s, first.coverage) == (second.steps, second.simulated_s, second.coverage)
     assert first.history == second.history
 
 
@@ -140,9 +136,7 @@ class PreviousEntryUnchecked(Rules):
         return prev_log.index <= log.last_index
 
 
-@pytest.mark.parametrize(
-    "rules", [NoLogCheckOnVotes(), PreviousEntryUnchecked()], ids=lambda r: type(r).__name__
-)
+@pytest.mark.parametrize("rules", [NoLogCheckOnVotes(), PreviousEntryUnchecked()], ids=lambda r: type(r).__name__)
 def test_a_broken_rule_is_seen_from_outside(rules: Rules) -> None:
     parts = Components(rules=rules, assertions=NoAssertions())
     failures = (simulate(seed, parts=parts).failure for seed in range(200))

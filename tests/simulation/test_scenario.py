@@ -75,9 +75,7 @@ def test_a_scenario_writes_the_event_files_of_real_nodes(tmp_path: Path) -> None
 
 
 def test_a_scenario_that_is_recorded_has_one_cluster(tmp_path: Path) -> None:
-    with pytest.raises(
-        ScenarioError, match="line 2: 'cluster 3': a scenario that is recorded has one cluster"
-    ):
+    with pytest.raises(ScenarioError, match="line 2: 'cluster 3': a scenario that is recorded has one cluster"):
         run_transcript("cluster 1\ncluster 3\n", Scenario(record=tmp_path))
 
 
@@ -99,9 +97,7 @@ def test_the_command_plays_a_file_and_says_what_is_wrong_with_it(
 def test_the_options_of_a_cluster_are_in_the_documentation() -> None:
     documented = DOCS.read_text(encoding="utf-8")
     assert [
-        option
-        for option in (*OTHER_CLUSTER_OPTIONS, *RAFT_SETTING_OPTIONS)
-        if f"`{option}=" not in documented
+        option for option in (*OTHER_CLUSTER_OPTIONS, *RAFT_SETTING_OPTIONS) if f"`{option}=" not in documented
     ] == []
 
 
@@ -187,17 +183,13 @@ def test_the_kind_of_a_message_can_be_chosen() -> None:
 
 
 def test_what_is_doubled_arrives_twice_and_is_answered_twice() -> None:
-    lines = told(
-        "cluster 3", "hold n1 -> n2", "timeout n1", "duplicate", "drop n1 -> n2 AppendEntries", "release"
-    )
+    lines = told("cluster 3", "hold n1 -> n2", "timeout n1", "duplicate", "drop n1 -> n2 AppendEntries", "release")
     assert lines.count("n1 -> n2 RequestVote last=0@0") == 1
     assert sum("n2 -> n1 vote" in line for line in lines) == 2
 
 
 def test_what_is_turned_around_arrives_last_sent_first() -> None:
-    lines = told(
-        "cluster 3 leader=n1", "hold n1 -> n2", "propose n1 a", "drop", "heartbeat n1", "release n1 -> n2"
-    )
+    lines = told("cluster 3 leader=n1", "hold n1 -> n2", "propose n1 a", "drop", "heartbeat n1", "release n1 -> n2")
     assert lines[0] == "n1 -> n2 AppendEntries prev=1@1 [2@1 a] commit=2"
     lines = told("cluster 3", "hold * -> n3", "timeout n1 n2", "reorder n2 -> n3", "reorder", "release")
     assert [line[:8] for line in lines[:2]] == ["n2 -> n3", "n1 -> n3"]
@@ -428,9 +420,7 @@ def test_links_are_healed_one_by_one() -> None:
 
 def test_a_machine_that_starts_later_can_be_added() -> None:
     lines = told("cluster 3 leader=n1", "machine", "add n1 n4", "logs n4")
-    assert [line.split() for line in lines] == [
-        ["n4", "follower", "term=1", "commit=2", "log", "1", "1", "1"]
-    ]
+    assert [line.split() for line in lines] == [["n4", "follower", "term=1", "commit=2", "log", "1", "1", "1"]]
 
 
 def test_a_cluster_begins_as_its_nodes_were_given() -> None:
@@ -480,9 +470,7 @@ def test_a_queue_is_limited() -> None:
 
 
 def test_a_planned_job_comes_when_it_is_due() -> None:
-    assert told("cluster 1 leader=n1", "plan n1 a every=2", "wait 2", "heartbeat n1", "jobs") == [
-        "n1 holds a ready"
-    ]
+    assert told("cluster 1 leader=n1", "plan n1 a every=2", "wait 2", "heartbeat n1", "jobs") == ["n1 holds a ready"]
 
 
 def test_a_slow_message_that_was_given_up_does_nothing() -> None:

@@ -12,9 +12,7 @@ def case_of(name: str, first: int = 0) -> SimulationCase:
     catch = run_trial(name, first, 100)
     assert catch is not None
     rule = MUTANTS[name]
-    return SimulationCase(
-        catch.seed, settings_for(rule, catch.seed), schedule_for(rule, catch.seed), rule.components
-    )
+    return SimulationCase(catch.seed, settings_for(rule, catch.seed), schedule_for(rule, catch.seed), rule.components)
 
 
 def faults_in(case: SimulationCase) -> int:

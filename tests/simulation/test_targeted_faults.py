@@ -42,12 +42,7 @@ def test_it_comes_to_its_end(story: str) -> None:
 def test_the_transcript_tells_who_hears_whom_and_what_was_held_back() -> None:
     rule = AIMED["late_votes"]
     told: list[str] = []
-    simulate(
-        0,
-        settings_for(rule, 0),
-        schedule=schedule_for(rule, 0),
-        listener=lambda at, text: told.append(text),
-    )
+    simulate(0, settings_for(rule, 0), schedule=schedule_for(rule, 0), listener=lambda at, text: told.append(text))
     assert "from now on hear each other: none" in told
     assert any(text.endswith("messages that were held back arrive") for text in told)
 

@@ -17,10 +17,7 @@ CAUGHT = ("No job starves beside a worker that knows its task", "Every job is fi
 def test_workers_that_know_different_tasks_finish_all_jobs() -> None:
     """Also where the leader looks at few rows at a time, and remembers how far."""
     left = 0
-    with (
-        patch.object(matching, "MAX_ROWS_PER_TASK_SCAN", 3),
-        patch.object(matching, "MIN_ROWS_TO_SAVE_CURSOR", 1),
-    ):
+    with patch.object(matching, "MAX_ROWS_PER_TASK_SCAN", 3), patch.object(matching, "MIN_ROWS_TO_SAVE_CURSOR", 1):
         for seed in SPECIALISTS[:12]:
             result = simulate(seed)
             assert result.failure is None, f"seed {seed} fails {result.failure}"

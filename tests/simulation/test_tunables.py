@@ -48,18 +48,12 @@ def numbers(module: ModuleType, source: ast.Module) -> Iterator[str]:
 def test_each_number_of_a_simulated_node_is_a_bound_or_said_to_be_none() -> None:
     """Other tests of this process may have loaded more than a simulated node needs: the user's side."""
     program = "import sys, glassraft.simulation.run; print(*sys.modules)"
-    run = subprocess.run(
-        [sys.executable, "-c", program], check=True, capture_output=True, text=True, cwd=ROOT
-    )
+    run = subprocess.run([sys.executable, "-c", program], check=True, capture_output=True, text=True, cwd=ROOT)
     loaded = set(run.stdout.split())
-    found = {
-        path for module, source in modules() if module.__name__ in loaded for path in numbers(module, source)
-    }
+    found = {path for module, source in modules() if module.__name__ in loaded for path in numbers(module, source)}
     kept = set(" ".join(EXCLUDED_CONSTANTS.values()).split())
     drawn = {path for path in found if not {path, path.rpartition(".")[0]} & kept}
-    assert drawn == set(TUNABLES), (
-        "tunable_table.py has to say of each number how a run reaches it, or why none does"
-    )
+    assert drawn == set(TUNABLES), "tunable_table.py has to say of each number how a run reaches it, or why none does"
     assert kept <= found | {path.rpartition(".")[0] for path in found}
 
 
@@ -78,11 +72,7 @@ def test_bounds_are_read_when_they_are_needed() -> None:
 def test_whoever_knows_a_bound_has_it_changed() -> None:
     values = {"raft.core.APPLY_BATCH_ENTRIES": 1, "replica.schedules.MAX_CATCH_UP_FIRINGS": 2}
     with tunables.apply_overrides(values):
-        assert (core.APPLY_BATCH_ENTRIES, ready_loop.APPLY_BATCH_ENTRIES, promised.MAX_CATCH_UP_FIRINGS) == (
-            1,
-            1,
-            2,
-        )
+        assert (core.APPLY_BATCH_ENTRIES, ready_loop.APPLY_BATCH_ENTRIES, promised.MAX_CATCH_UP_FIRINGS) == (1, 1, 2)
     assert (core.APPLY_BATCH_ENTRIES, ready_loop.APPLY_BATCH_ENTRIES, promised.MAX_CATCH_UP_FIRINGS) == (
         1_000,
         1_000,

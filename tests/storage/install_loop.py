@@ -74,9 +74,7 @@ def main(folder: Path, seed: str, step: str) -> None:
         file, configuration = keeper.install_file(snapshot)
         killer.reached("placed")
         term += 1
-        files.raft.install(
-            HardState(term, 1), None, [], SnapshotInstallation(snapshot, False), file, configuration
-        )
+        files.raft.install(HardState(term, 1), None, [], SnapshotInstallation(snapshot, False), file, configuration)
         print("has", made.last.index, flush=True)
         killer.reached("installed")
         files.queue.switch_to_file(file)

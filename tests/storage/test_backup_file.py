@@ -26,9 +26,7 @@ def queue_file(path: Path, change: str = "SELECT 1") -> bytes:
 
 def write(path: Path, content: bytes, sha256: str = "") -> Backup:
     pieces = (content[at : at + PIECE] for at in range(0, len(content), PIECE))
-    return backup_file.write(
-        path, pieces, sha256 or hashlib.sha256(content).hexdigest(), 1_700_000_000_000, "1.2"
-    )
+    return backup_file.write(path, pieces, sha256 or hashlib.sha256(content).hexdigest(), 1_700_000_000_000, "1.2")
 
 
 @pytest.fixture
@@ -40,11 +38,7 @@ def test_it_is_read_as_it_was_written(backup: Backup, tmp_path: Path) -> None:
     read = backup_file.read(backup.path)
     read.check()
     assert read == backup
-    assert (read.size, read.made_ms, read.release) == (
-        (tmp_path / "queue.db").stat().st_size,
-        1_700_000_000_000,
-        "1.2",
-    )
+    assert (read.size, read.made_ms, read.release) == ((tmp_path / "queue.db").stat().st_size, 1_700_000_000_000, "1.2")
     with backup_file.open_database(read.path) as connection:
         assert backup_file.read_applied_state(connection, read.path).index == 0
     read.copy_to(tmp_path / "copy.db")
@@ -116,10 +110,7 @@ def changed(at: int) -> Callable[[bytes], bytes]:
         (lambda data: data[:4_096] + data[8_192:], "is damaged: it has"),
         (lambda data: b"", "is no backup"),
         (lambda data: b"PK" + data, "is no backup"),
-        (
-            lambda data: data.replace(b'"glassraft_backup": 1', b'"glassraft_backup": 2'),
-            "by a newer Glassraft",
-        ),
+        (lambda data: data.replace(b'"glassraft_backup": 1', b'"glassraft_backup": 2'), "by a newer Glassraft"),
     ],
     ids=["a bit", "its end", "a page", "empty", "foreign", "newer"],
 )
@@ -137,10 +128,7 @@ def test_what_is_wrong_with_it_is_said(
 @pytest.mark.parametrize("column", ["format", "machine_version"])
 def test_a_newer_queue_is_refused(tmp_path: Path, column: str) -> None:
     backup = write(tmp_path / "backup", queue_file(tmp_path / "q.db", f"UPDATE applied SET {column} = 99"))
-    with (
-        backup_file.open_database(backup.path) as connection,
-        pytest.raises(BadBackup, match=r"newer Glassraft.* 99"),
-    ):
+    with backup_file.open_database(backup.path) as connection, pytest.raises(BadBackup, match=r"newer Glassraft.* 99"):
         backup_file.read_applied_state(connection, backup.path)
 
 

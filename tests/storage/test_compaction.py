@@ -92,9 +92,7 @@ def test_compacting_and_appending_is_what_it_is_for_a_list(steps: list[tuple[int
                     store.compact(LogPosition(model[base - 1].term, base))
                 log = store.load_log()
                 assert log.base.index == base
-                assert [log.term_at(entry.index) for entry in model[base:]] == [
-                    entry.term for entry in model[base:]
-                ]
+                assert [log.term_at(entry.index) for entry in model[base:]] == [entry.term for entry in model[base:]]
                 assert store.read(1, 1000) == model[base:]
         finally:
             store.close()
@@ -103,9 +101,7 @@ def test_compacting_and_appending_is_what_it_is_for_a_list(steps: list[tuple[int
 def test_an_installed_snapshot_takes_the_whole_logs_place(made: Place) -> None:
     store = made.open_raft()
     save(store, submissions(1, 10))
-    store.install(
-        HardState(5, 2), None, [], installation(50, 4, keeps_log=False), "node-1.queue.50.db", CONFIGURATION
-    )
+    store.install(HardState(5, 2), None, [], installation(50, 4, keeps_log=False), "node-1.queue.50.db", CONFIGURATION)
     store.close()
     again = made.open_raft()
     assert again.hard_state == HardState(5, 2)
@@ -115,18 +111,11 @@ def test_an_installed_snapshot_takes_the_whole_logs_place(made: Place) -> None:
     assert again.load_configurations() == [(0, Configuration((1, 2, 3)))]
 
 
-def test_what_follows_an_installed_snapshot_is_kept_truncated_and_saved_in_the_same_transaction(
-    made: Place,
-) -> None:
+def test_what_follows_an_installed_snapshot_is_kept_truncated_and_saved_in_the_same_transaction(made: Place) -> None:
     store = made.open_raft()
     save(store, submissions(1, 10))
     store.install(
-        None,
-        8,
-        submissions(8, 9, term=2),
-        installation(5, 1, keeps_log=True),
-        "node-1.queue.5.db",
-        CONFIGURATION,
+        None, 8, submissions(8, 9, term=2), installation(5, 1, keeps_log=True), "node-1.queue.5.db", CONFIGURATION
     )
     assert store.read(1, 100) == submissions(6, 7) + submissions(8, 9, term=2)
     assert store.load_log().terms == [(6, 7, 1), (8, 9, 2)]

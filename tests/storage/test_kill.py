@@ -35,9 +35,7 @@ def lines_until_killed(program: str, folder: Path, seed: str, kill_after: int) -
 
 def saves_until_killed(folder: Path, seed: str, kill_after: int) -> list[tuple[int, int, int]]:
     """(term, vote, last index) of each save that returned before the process was killed."""
-    saves = [
-        tuple(map(int, line.split())) for line in lines_until_killed("save_loop", folder, seed, kill_after)
-    ]
+    saves = [tuple(map(int, line.split())) for line in lines_until_killed("save_loop", folder, seed, kill_after)]
     return [(term, vote, last) for term, vote, last in saves]
 
 
@@ -84,9 +82,7 @@ def check_installed(files: NodeFiles, folder: Path, expected: int) -> None:
 @pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="there is no SIGKILL")
 @pytest.mark.parametrize("step", STEPS)
-def test_an_installation_is_done_or_not_done_wherever_it_is_killed(
-    made: Place, tmp_path: Path, step: str
-) -> None:
+def test_an_installation_is_done_or_not_done_wherever_it_is_killed(made: Place, tmp_path: Path, step: str) -> None:
     """With a second connection open on the old file."""
     QueueStore.create(tmp_path / "node-2.queue.db", but(node_id=2))
     command = [sys.executable, "-m", "tests.storage.install_loop", str(tmp_path), "seed", step]

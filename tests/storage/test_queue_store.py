@@ -209,16 +209,7 @@ def test_a_queue_that_lost_any_tail_of_its_wal_is_older_and_sound(
 ) -> None:
     path, file, wal, entries, digest = before_the_failure
     random = Random(7)
-    lengths = [
-        0,
-        31,
-        32,
-        33,
-        len(wal) // 2,
-        len(wal) - 1,
-        len(wal),
-        *(random.randrange(len(wal)) for _ in range(20)),
-    ]
+    lengths = [0, 31, 32, 33, len(wal) // 2, len(wal) - 1, len(wal), *(random.randrange(len(wal)) for _ in range(20))]
     found = set()
     for length in lengths:
         path.write_bytes(file)

@@ -22,9 +22,7 @@ from tests.storage.conftest import Place
 from tests.storage.samples import IDENTITY, save, submissions
 
 
-def test_what_a_killed_process_wrote_is_synced_before_it_counts(
-    made: Place, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_what_a_killed_process_wrote_is_synced_before_it_counts(made: Place, monkeypatch: pytest.MonkeyPatch) -> None:
     """The server promises what it finds without another save."""
     synced: list[Path] = []
     monkeypatch.setattr(fsync, "sync_file", synced.append)
@@ -120,9 +118,7 @@ def test_a_save_is_one_transaction(made: Place) -> None:
     assert [statement for statement in statements if statement == "COMMIT"] == [statements[-1]]
 
 
-@pytest.mark.parametrize(
-    "fails_at", ["UPDATE hard_state", "DELETE FROM log", "DELETE FROM terms", "INSERT", "COMMIT"]
-)
+@pytest.mark.parametrize("fails_at", ["UPDATE hard_state", "DELETE FROM log", "DELETE FROM terms", "INSERT", "COMMIT"])
 @pytest.mark.parametrize(
     ("error", "raised"),
     [
@@ -156,9 +152,7 @@ def test_a_full_disk_is_told_and_nothing_of_the_save_is_there(made: Place) -> No
     save(store, submissions(1, 10))
     pages = store.connection.execute("PRAGMA page_count").fetchone()[0]
     store.connection.execute(f"PRAGMA max_page_count = {pages + 1}")
-    with pytest.raises(
-        DiskFailed, match=r"node-1\.raft\.db: database or disk is full: check the disk's space"
-    ):
+    with pytest.raises(DiskFailed, match=r"node-1\.raft\.db: database or disk is full: check the disk's space"):
         store.save(HardState(9, 1), None, submissions(11, 100, text="x" * 1000))
     store.close()
     again = made.open_raft()
@@ -191,9 +185,7 @@ def test_what_the_wal_held_before_does_not_come_back(made: Place, tmp_path: Path
     copy = tmp_path / "copy" / made.raft.name
     copy.parent.mkdir()
     for suffix in ("", "-wal"):
-        copy.with_name(copy.name + suffix).write_bytes(
-            made.raft.with_name(made.raft.name + suffix).read_bytes()
-        )
+        copy.with_name(copy.name + suffix).write_bytes(made.raft.with_name(made.raft.name + suffix).read_bytes())
     again = RaftStore(copy, IDENTITY)
     assert again.hard_state == HardState(4, 1)
     assert again.read(1, 100) == [*submissions(1, 1), *submissions(2, 5, term=4)]

@@ -72,10 +72,7 @@ def test_the_identity_can_be_read_without_opening_the_store(made: Place, tmp_pat
             but(cluster="other"),
             'belongs to the cluster "test", and config.json describes "other".*python cluster.py --fresh',
         ),
-        (
-            but(members={1: "127.0.0.1:7401"}),
-            r"was made for 3 nodes .* now 1 nodes .* quorum changed by hand",
-        ),
+        (but(members={1: "127.0.0.1:7401"}), r"was made for 3 nodes .* now 1 nodes .* quorum changed by hand"),
         (but(members={**IDENTITY.members, 3: "127.0.0.1:9999"}), r"n3 at 127.0.0.1:7403\), and now .*9999"),
         (but(cluster_id="decaf"), r"another cluster of the same name \(id c0ffee, not decaf\)"),
     ],
@@ -99,9 +96,7 @@ def test_a_newer_version_is_refused(made: Place, which: str) -> None:
 
 def test_tables_of_another_format_are_refused(made: Place) -> None:
     change(made.queue, "UPDATE applied SET format = 1")
-    with pytest.raises(
-        WrongFile, match=r"format 1, and this Glassraft reads format \d+: go on with the version"
-    ):
+    with pytest.raises(WrongFile, match=r"format 1, and this Glassraft reads format \d+: go on with the version"):
         made.open()
 
 
@@ -153,13 +148,7 @@ def test_a_truncated_file_is_never_used(place: Place, which: str, kept: float) -
 
 @pytest.mark.parametrize(
     "statement",
-    [
-        "DROP TABLE log",
-        "DROP TABLE identity",
-        "DELETE FROM identity",
-        "DELETE FROM hard_state",
-        "DELETE FROM snapshot",
-    ],
+    ["DROP TABLE log", "DROP TABLE identity", "DELETE FROM identity", "DELETE FROM hard_state", "DELETE FROM snapshot"],
 )
 def test_a_file_that_lacks_what_must_be_there_is_damaged(made: Place, statement: str) -> None:
     change(made.raft, statement)
@@ -239,9 +228,7 @@ def test_a_new_node_does_not_write_over_an_old_ones_files(made: Place) -> None:
 
 
 @pytest.mark.parametrize("files_done", [0, 1])
-def test_a_node_half_made_can_be_made_again(
-    place: Place, monkeypatch: pytest.MonkeyPatch, files_done: int
-) -> None:
+def test_a_node_half_made_can_be_made_again(place: Place, monkeypatch: pytest.MonkeyPatch, files_done: int) -> None:
     """Killed while it made its files: none has its name before it is whole."""
     stamp = sqlite_files.write_header
     calls = itertools.count()
@@ -309,9 +296,7 @@ def test_a_missing_queue_whose_wal_stayed_behind_is_rebuilt_too(place: Place) ->
 def test_a_queue_ahead_of_its_log_is_refused(place: Place) -> None:
     filled(place, 10)
     change(place.raft, "DELETE FROM log WHERE idx > 5")
-    with pytest.raises(
-        WrongFile, match=r"has applied entry 10 of term 1, .*its log ends at 5.*belong together"
-    ):
+    with pytest.raises(WrongFile, match=r"has applied entry 10 of term 1, .*its log ends at 5.*belong together"):
         place.open()
 
 
@@ -329,9 +314,7 @@ def test_another_nodes_queue_is_refused(made: Place, tmp_path: Path) -> None:
     theirs = tmp_path / "theirs"
     node_files.create(theirs / "node-2.raft.db", theirs / "node-2.queue.db", but(node_id=2))
     shutil.copy(theirs / "node-2.queue.db", made.queue)
-    with pytest.raises(
-        WrongFile, match=r"belongs to n2 of the cluster c0ffee, .*put back the file that belongs"
-    ):
+    with pytest.raises(WrongFile, match=r"belongs to n2 of the cluster c0ffee, .*put back the file that belongs"):
         made.open()
 
 
@@ -376,9 +359,7 @@ def test_a_folder_that_cannot_be_made_is_told(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    "open_it",
-    [lambda place: place.open(), lambda place: read_identity(place.raft)],
-    ids=["open", "read_identity"],
+    "open_it", [lambda place: place.open(), lambda place: read_identity(place.raft)], ids=["open", "read_identity"]
 )
 def test_a_path_that_is_a_folder_is_told(place: Place, open_it: Callable[[Place], object]) -> None:
     place.raft.mkdir()

@@ -60,9 +60,7 @@ def test_a_snapshot_says_nothing_of_its_makers_log_or_vote(made: Place, tmp_path
     filled(made)
     snapshot_file.create(made.queue, tmp_path / "s.db")
     with sqlite3.connect(tmp_path / "s.db") as connection:
-        tables = {
-            name for (name,) in connection.execute("SELECT name FROM sqlite_master WHERE type = 'table'")
-        }
+        tables = {name for (name,) in connection.execute("SELECT name FROM sqlite_master WHERE type = 'table'")}
     connection.close()
     assert not tables & {"hard_state", "log", "terms", "membership"}
 
@@ -139,9 +137,7 @@ def test_no_room_for_a_snapshot_leaves_none(made: Place, tmp_path: Path) -> None
         snapshot_file.create(made.queue, tmp_path / "nowhere" / "s.db")
 
 
-def test_a_queue_goes_on_from_a_snapshot_while_somebody_reads_the_old_file(
-    made: Place, tmp_path: Path
-) -> None:
+def test_a_queue_goes_on_from_a_snapshot_while_somebody_reads_the_old_file(made: Place, tmp_path: Path) -> None:
     files = filled(made)
     target = tmp_path / "node-1.queue.20.db"
     snapshot = snapshot_of(made, target)

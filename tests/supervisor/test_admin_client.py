@@ -81,7 +81,5 @@ def test_a_removal_in_doubt_is_done_where_the_server_is_no_member(monkeypatch: p
 def test_a_refusal_says_nothing_of_an_earlier_removal_in_doubt(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(admin_client, "RETRY_INTERVAL_S", 0.0)
     refusal = Fault.named("no_quorum_left", "start the others first")
-    with pytest.raises(
-        OutcomeUnknown, match="is not known: an answer was lost, and now start the others first"
-    ):
+    with pytest.raises(OutcomeUnknown, match="is not known: an answer was lost, and now start the others first"):
         admin_client.remove_server(Answers(LOST, refusal), 3, 5.0)

@@ -56,9 +56,7 @@ def test_a_node_that_says_nothing_is_starting(make_supervisor: MakeSupervisor) -
     assert supervisor.node(1).status == "starting"
 
 
-def test_a_node_that_fails_at_its_start_is_told_with_its_last_line(
-    make_supervisor: MakeSupervisor, ends: Ends
-) -> None:
+def test_a_node_that_fails_at_its_start_is_told_with_its_last_line(make_supervisor: MakeSupervisor, ends: Ends) -> None:
     supervisor = make_supervisor(FAIL)
     supervisor.start(2)
     assert not supervisor.wait_ready(2, 10)
@@ -306,10 +304,7 @@ def test_children_end_when_their_parent_is_killed(tmp_path: Path) -> None:
     )
     root = Path(__file__).parents[2]
     process = subprocess.Popen(
-        [sys.executable, str(parent)],
-        stdout=subprocess.PIPE,
-        text=True,
-        env={**os.environ, "PYTHONPATH": str(root)},
+        [sys.executable, str(parent)], stdout=subprocess.PIPE, text=True, env={**os.environ, "PYTHONPATH": str(root)}
     )
     with process:
         assert process.stdout is not None
@@ -329,15 +324,11 @@ def test_an_ignored_hangup_stays_ignored() -> None:
         "signal.signal(signal.SIGHUP, signal.SIG_IGN); StopSignals();"
         "print(signal.getsignal(signal.SIGHUP) is signal.SIG_IGN, callable(signal.getsignal(signal.SIGTERM)))"
     )
-    assert (
-        subprocess.run([sys.executable, "-c", code], capture_output=True, text=True).stdout == "True True\n"
-    )
+    assert subprocess.run([sys.executable, "-c", code], capture_output=True, text=True).stdout == "True True\n"
 
 
 @posix
-def test_ends_are_noticed_where_whoever_started_this_ignored_them(
-    make_supervisor: MakeSupervisor, ends: Ends
-) -> None:
+def test_ends_are_noticed_where_whoever_started_this_ignored_them(make_supervisor: MakeSupervisor, ends: Ends) -> None:
     """A program gets it from its parent that SIGCHLD is ignored, and then the system keeps no status of a child."""
     before = signal.signal(signal.SIGCHLD, signal.SIG_IGN)
     try:

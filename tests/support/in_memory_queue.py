@@ -83,9 +83,7 @@ class MachineQueue:
     ) -> Sequence[dict[str, Any]]:
         deadline = time.monotonic() + wait
         while True:
-            taken = self.command(
-                "Take", commands.check_take(worker, list(queues), count, round(lease * 1_000))
-            )
+            taken = self.command("Take", commands.check_take(worker, list(queues), count, round(lease * 1_000)))
             self.most_taken = max(self.most_taken, len(taken))
             if taken:
                 with self.lock:

@@ -67,9 +67,7 @@ class QueueDriver:
 
     def command(self, op: str, arguments: str, session: str = "", number: int = 0, low: int = 0) -> Outcome:
         session = commands.check_session(session, number, low)
-        return self.apply(
-            "command", commands.encode_command(op, arguments, self.now_ms, session, number, low)
-        )
+        return self.apply("command", commands.encode_command(op, arguments, self.now_ms, session, number, low))
 
     def answer(self, op: str, arguments: str) -> list[Any]:
         outcome = self.command(op, arguments)
@@ -151,9 +149,7 @@ class QueueDriver:
         meant = {"version": version, "due_ms": due_ms, **other}
         meant.setdefault("for_ms", meant["due_ms"])
         next_ms = meant["due_ms"] + 60_000 if next_ms is None else next_ms
-        return self.told(
-            "FireSchedule", schedule_options.encode_fire_schedule(name, next_ms=next_ms, **meant)
-        )
+        return self.told("FireSchedule", schedule_options.encode_fire_schedule(name, next_ms=next_ms, **meant))
 
     def told(self, op: str, arguments: str) -> dict[str, Any]:
         """What a command that is not about items answers."""

@@ -24,9 +24,7 @@ def start_script(
     )
 
 
-def run_script(
-    text: str, folder: Path, timeout_s: float = 100.0, *, is_typed: bool = False
-) -> tuple[str, str]:
+def run_script(text: str, folder: Path, timeout_s: float = 100.0, *, is_typed: bool = False) -> tuple[str, str]:
     """What the program printed, and what it said of errors. It must succeed."""
     with start_script(text, folder, is_typed=is_typed) as program:
         out, said = program.communicate(timeout=timeout_s)

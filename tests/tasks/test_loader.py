@@ -101,8 +101,7 @@ def test_two_folders_modules_of_one_name_are_refused_with_both_places(tmp_path: 
         text = f"def run():\n    import {kind}_only, helpers\n    return helpers.KIND\n"
         write(tmp_path / kind, **{"tasks.py": f"from glassraft import task\n@task(name={kind!r})\n{text}"})
         write(
-            tmp_path / kind,
-            **{"helpers.py": f"KIND = {kind!r}\n", f"{kind}_only.py": "import same\n", "same.py": ""},
+            tmp_path / kind, **{"helpers.py": f"KIND = {kind!r}\n", f"{kind}_only.py": "import same\n", "same.py": ""}
         )
     assert run(tmp_path, "orders/tasks.py") == {"orders": "orders"}
     (tmp_path / "programs").rename(tmp_path / "before")

@@ -69,11 +69,7 @@ TWICE = {
         3,
         6,
     ),
-    "from one factory": (
-        "from tests.tasks.test_registry import times\na = task(times(2))\nb = task(times(3))\n",
-        3,
-        4,
-    ),
+    "from one factory": ("from tests.tasks.test_registry import times\na = task(times(2))\nb = task(times(3))\n", 3, 4),
     "in a loop": ("for n in 1, 2:\n    task(name='same')(lambda n=n: n)\n", 3, 3),
 }
 
@@ -95,9 +91,7 @@ def test_a_name_that_another_file_s_task_has_is_refused(imported: Import, tmp_pa
 
 
 def test_one_factory_makes_tasks_with_names_of_their_own(imported: Import) -> None:
-    text = (
-        "from tests.tasks.test_registry import times\nfor n in 2, 3:\n    task(name=f'times {n}')(times(n))\n"
-    )
+    text = "from tests.tasks.test_registry import times\nfor n in 2, 3:\n    task(name=f'times {n}')(times(n))\n"
     imported(text)
     assert [registry.TASKS[f"times {n}"](10) for n in (2, 3)] == [20, 30]
 
@@ -170,9 +164,7 @@ def test_an_object_s_method_is_a_task_until_the_object_is_gone() -> None:
 
 def test_other_processes_import_the_module_in_which_a_task_is_registered(imported: Import) -> None:
     """Not only that of the decorator which made the function."""
-    module = imported(
-        "from tests.tasks.test_registry import logged\n@task(name='a')\n@logged\ndef a(): ...\n"
-    )
+    module = imported("from tests.tasks.test_registry import logged\n@task(name='a')\n@logged\ndef a(): ...\n")
     assert registry.modules_of([module.a]) == [module.__name__, __name__]
 
 
@@ -223,9 +215,7 @@ def test_a_part_of_a_folder_is_named_with_it(tmp_path: Path) -> None:
     (tmp_path / "shop").mkdir()
     (tmp_path / "shop" / "orders.py").write_text("from .models import Order")
     file = str(tmp_path / "shop" / "orders.py")
-    with pytest.raises(
-        BadArgument, match=rf"as a part of its folder it is --tasks shop.orders, from {tmp_path}"
-    ):
+    with pytest.raises(BadArgument, match=rf"as a part of its folder it is --tasks shop.orders, from {tmp_path}"):
         load_tasks(Namespace(tasks=[file]))
 
 

@@ -97,20 +97,14 @@ def test_every_way_to_submit_takes_the_context_along(queue: JobQueue) -> None:
             await twin.close()
 
     with span() as mine, using(queue):
-        jobs = [
-            queue.submit("t"),
-            *queue.submit_many([("t", []), {"task": "t"}]),
-            traced_tasks.breaks.submit(),
-        ]
+        jobs = [queue.submit("t"), *queue.submit_many([("t", []), {"task": "t"}]), traced_tasks.breaks.submit()]
         jobs += [queue.batch("b").submit("t"), *asyncio.run(ways())]
     here = f"00-{mine.context.trace_id}-{mine.context.span_id}-01"
     assert [queue.get(job)["trace"] for job in jobs] == [{"traceparent": here}] * 7
     assert "trace" not in queue.get(queue.submit("t")), "nobody's span is current any more"
 
 
-def test_what_a_task_submits_with_its_completion_is_of_its_trace(
-    spans: Callable[[], list[dict[str, Any]]],
-) -> None:
+def test_what_a_task_submits_with_its_completion_is_of_its_trace(spans: Callable[[], list[dict[str, Any]]]) -> None:
     with JobQueue.inline() as queue, span() as mine:
         queue.submit(traced_tasks.tells_baggage, "awaits")
     first, second, _ = spans()
@@ -154,9 +148,7 @@ def test_a_job_with_a_trace_runs_where_the_library_is_not_installed(
     assert spans() == []
 
 
-def test_a_job_without_a_trace_begins_one_where_the_library_is_used(
-    spans: Callable[[], list[dict[str, Any]]],
-) -> None:
+def test_a_job_without_a_trace_begins_one_where_the_library_is_used(spans: Callable[[], list[dict[str, Any]]]) -> None:
     importlib.import_module("opentelemetry.trace")
     with JobQueue.inline() as queue:
         assert "trace" not in queue.submit(traced_tasks.tells_baggage).refresh()
@@ -204,8 +196,7 @@ def test_a_job_keeps_its_trace_and_tells_whoever_takes_it(queue_driver: QueueDri
     queue_driver.submit()
     assert queue_driver.get(job)["trace"] == trace
     taken = [
-        queue_driver.reader.get_claimed_jobs([commands.ids.from_text(job)])
-        for job, _ in queue_driver.take(count=2)
+        queue_driver.reader.get_claimed_jobs([commands.ids.from_text(job)]) for job, _ in queue_driver.take(count=2)
     ]
     assert [each.get("trace") for [each] in taken] == [trace, None]
 

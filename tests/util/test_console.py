@@ -60,9 +60,7 @@ def interrupted() -> int:
     raise KeyboardInterrupt
 
 
-def test_ctrl_c_is_said_in_a_line(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_ctrl_c_is_said_in_a_line(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setattr(sys, "excepthook", sys.__excepthook__)
     assert interrupted() == 130
     assert capsys.readouterr().err == "interrupted\n"
@@ -70,11 +68,7 @@ def test_ctrl_c_is_said_in_a_line(
 
 def test_programs_that_end_without_a_word_at_ctrl_c_still_do() -> None:
     done = subprocess.run(
-        [
-            sys.executable,
-            "-c",
-            "import glassraft.loading; from tests.util.test_console import *; interrupted()",
-        ],
+        [sys.executable, "-c", "import glassraft.loading; from tests.util.test_console import *; interrupted()"],
         cwd=ROOT,
         capture_output=True,
     )
@@ -105,8 +99,7 @@ def test_a_closed_pipe_ends_a_program_quietly(program: list[str]) -> None:
 @pytest.mark.parametrize("unbuffered", ["", "1"])
 def test_what_is_told_keeps_no_program_from_going_on(unbuffered: str) -> None:
     code = (
-        "import sys; from glassraft.util import console; "
-        "console.print_line('x'); console.print_line('y'); sys.exit(3)"
+        "import sys; from glassraft.util import console; console.print_line('x'); console.print_line('y'); sys.exit(3)"
     )
     done = unread(["-c", code], PYTHONUNBUFFERED=unbuffered)
     assert (done.returncode, done.stderr) == (3, b"")
@@ -118,11 +111,7 @@ def unread(program: list[str], **variables: str) -> subprocess.CompletedProcess[
     os.close(read)
     try:
         return subprocess.run(
-            [sys.executable, *program],
-            cwd=ROOT,
-            env=os.environ | variables,
-            stdout=write,
-            stderr=subprocess.PIPE,
+            [sys.executable, *program], cwd=ROOT, env=os.environ | variables, stdout=write, stderr=subprocess.PIPE
         )
     finally:
         os.close(write)

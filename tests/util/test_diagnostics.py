@@ -87,10 +87,6 @@ def test_any_text_can_be_told_also_where_nobody_reads_it_any_more() -> None:
     ascii_alone = {"LC_ALL": "C", "PYTHONUTF8": "0", "PYTHONCOERCECLOCALE": "0"}
     with os.fdopen(write) as unread:
         done = subprocess.run(
-            [sys.executable, "-c", code],
-            env=os.environ | ascii_alone,
-            cwd=ROOT,
-            stdout=unread,
-            stderr=subprocess.PIPE,
+            [sys.executable, "-c", code], env=os.environ | ascii_alone, cwd=ROOT, stdout=unread, stderr=subprocess.PIPE
         )
     assert (done.returncode, done.stderr) == (0, b"")

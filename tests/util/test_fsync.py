@@ -21,17 +21,13 @@ def test_each_new_folder_has_its_name_synced(tmp_path: Path, synced: set[Path]) 
     assert synced == {tmp_path, tmp_path / "a"}
 
 
-def test_a_folder_that_somebody_made_a_moment_ago_has_its_name_synced(
-    tmp_path: Path, synced: set[Path]
-) -> None:
+def test_a_folder_that_somebody_made_a_moment_ago_has_its_name_synced(tmp_path: Path, synced: set[Path]) -> None:
     (tmp_path / "a").mkdir()
     fsync.make_directory_durably(tmp_path / "a")
     assert synced == {tmp_path}
 
 
-def test_a_folder_above_that_may_not_be_read_is_no_obstacle(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_folder_above_that_may_not_be_read_is_no_obstacle(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(folder: Path) -> None:
         raise PermissionError(13, "Permission denied", str(folder))
 

@@ -17,9 +17,7 @@ TEXT = '{"name": "Łódź 邮件"}\n{"name": "b"}\n'
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32"])
 @pytest.mark.parametrize("ends", ["\n", "\r\n"])
 @pytest.mark.parametrize("is_packed", [False, True])
-def test_a_file_is_read_however_it_was_saved(
-    encoding: str, ends: str, is_packed: bool, tmp_path: Path
-) -> None:
+def test_a_file_is_read_however_it_was_saved(encoding: str, ends: str, is_packed: bool, tmp_path: Path) -> None:
     data = TEXT.replace("\n", ends).encode(encoding)
     file = tmp_path / "jobs.jsonl"
     file.write_bytes(gzip.compress(data) if is_packed else data)
@@ -77,14 +75,8 @@ def test_values_stand_in_lines_or_in_a_list(text: str) -> None:
 
 def test_each_value_has_its_line() -> None:
     assert [line for line, _ in text_input.iter_json_values('\n{"a": 1}\n\n{\n"b": 1}\n{}', "f")] == [2, 4, 6]
-    assert [line for line, _ in text_input.iter_json_values('[\n{"a":\n1},\n\n{"b": 1}, {}]', "f")] == [
-        2,
-        5,
-        5,
-    ]
-    assert (
-        list(text_input.iter_json_values(" \n", "f")) == list(text_input.iter_json_values("[ ]", "f")) == []
-    )
+    assert [line for line, _ in text_input.iter_json_values('[\n{"a":\n1},\n\n{"b": 1}, {}]', "f")] == [2, 5, 5]
+    assert list(text_input.iter_json_values(" \n", "f")) == list(text_input.iter_json_values("[ ]", "f")) == []
 
 
 @pytest.mark.parametrize(

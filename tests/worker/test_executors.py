@@ -52,9 +52,7 @@ def start(queue: MachineQueue, monkeypatch: pytest.MonkeyPatch) -> Iterator[Star
         yield start
 
 
-def test_what_a_task_says_counts_in_every_executor(
-    queue: MachineQueue, start: Start, executor: str | Executor
-) -> None:
+def test_what_a_task_says_counts_in_every_executor(queue: MachineQueue, start: Start, executor: str | Executor) -> None:
     """Snooze is no failure, Cancel cancels, GiveUp is dead at once; so are retry_on and give_up_on kept."""
     said = {what: queue.submit("says", what) for what in ("snooze", "cancel", "give up")}
     raised = {
@@ -92,9 +90,7 @@ def test_an_async_job_is_cancelled(queue: MachineQueue, start: Start, tmp_path: 
 
 
 @pytest.mark.parametrize("kind", ["processes", "threads"])
-def test_an_async_job_that_runs_too_long_is_ended(
-    queue: MachineQueue, start: Start, tmp_path: Path, kind: str
-) -> None:
+def test_an_async_job_that_runs_too_long_is_ended(queue: MachineQueue, start: Start, tmp_path: Path, kind: str) -> None:
     job = queue.submit("sleeps_on", str(tmp_path / "begun"), timeout_ms=1_000, max_attempts=1)
     start(kind)
     assert queue.finished(job)["error"] == "timed out: it ran longer than 1 s"
@@ -141,9 +137,7 @@ def test_a_task_may_have_a_pool_of_processes(queue: MachineQueue, start: Start) 
     assert [queue.finished(job, 60.0)["result"] for job in jobs] == [[n, n] for n in range(5)]
 
 
-def test_a_signal_to_all_processes_of_a_worker_ends_no_job(
-    queue: MachineQueue, start: Start, tmp_path: Path
-) -> None:
+def test_a_signal_to_all_processes_of_a_worker_ends_no_job(queue: MachineQueue, start: Start, tmp_path: Path) -> None:
     flag = tmp_path / "go on"
     job = queue.submit("waits_for", str(flag))
     start("processes", slots=1)
@@ -203,14 +197,7 @@ def test_hooks_run_around_the_task_where_it_runs(
     job = queue.submit("hooked", str(lines), "no", max_attempts=1)
     start(executor, **hooks)
     assert queue.finished(job)["error"] == "ValueError: no"
-    assert lines.read_text().split("\n")[:-1] == [
-        "in",
-        "before hooked 1",
-        "task",
-        "failed with no",
-        "after",
-        "out",
-    ]
+    assert lines.read_text().split("\n")[:-1] == ["in", "before hooked 1", "task", "failed with no", "after", "out"]
 
 
 def test_a_hook_that_fails_changes_nothing(
@@ -242,10 +229,7 @@ def test_a_worker_that_is_quiet_takes_no_more_until_it_is_resumed(monkeypatch: p
     """The leader tells it with its next Take; what it knows of workers, `workers.list` shows."""
     monkeypatch.setattr(fetcher, "QUIET_POLL_INTERVAL_S", 0.1)
     monkeypatch.setattr(fetcher, "TAKE_WAIT_S", 0.2)
-    with (
-        JobQueue.embedded() as queue,
-        at_work(Worker(queue, KNOWN, name="w1", slots=3, executor="threads")),
-    ):
+    with JobQueue.embedded() as queue, at_work(Worker(queue, KNOWN, name="w1", slots=3, executor="threads")):
         assert queue.submit("double", 4).result(30) == 8
         [told] = queue.workers.list()
         assert (told["worker"], told["slots"], told["queues"], told["quiet"]) == ("w1", 3, ["default"], False)

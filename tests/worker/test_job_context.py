@@ -207,9 +207,7 @@ def working(queue: MachineQueue, **known: Any) -> Iterator[None]:
     for name, function in known.items():
         registry._tasks[name] = registry.Task(name, function)
     try:
-        with at_work(
-            Worker(queue, {name: registry._tasks[name] for name in known}, slots=2, executor="threads")
-        ):  # type: ignore[arg-type]
+        with at_work(Worker(queue, {name: registry._tasks[name] for name in known}, slots=2, executor="threads")):  # type: ignore[arg-type]
             yield
     finally:
         registry._tasks.clear()

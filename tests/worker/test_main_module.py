@@ -117,9 +117,7 @@ if __name__ == "__main__":
 
 
 def test_a_pool_of_processes_takes_tasks_as_it_takes_functions(tmp_path: Path) -> None:
-    (tmp_path / "shop.py").write_text(
-        "from glassraft import task\n@task\ndef order(n): return n + 1", "utf-8"
-    )
+    (tmp_path / "shop.py").write_text("from glassraft import task\n@task\ndef order(n): return n + 1", "utf-8")
     text = """
 from multiprocessing import get_context
 from glassraft import task

@@ -15,9 +15,7 @@ from tests.support import library_tasks as tasks
 from tests.support.workers import at_work
 
 TAKEN = {"id": "a100", "task": "t", "queue": "default", "attempt": 1, "token": 1, "timeout_ms": None}
-KNOWN = {
-    each.name: each for each in (tasks.plus, tasks.sums_below, tasks.sums_below_async, tasks.sums_one_by_one)
-}
+KNOWN = {each.name: each for each in (tasks.plus, tasks.sums_below, tasks.sums_below_async, tasks.sums_one_by_one)}
 
 
 @pytest.mark.thorough
@@ -60,16 +58,12 @@ def test_what_is_waited_for_again_and_again_is_brought_forward_once() -> None:
         assert [row["event"] for row in shown["history"]] == ["submitted", "updated"]
 
 
-def test_where_all_wait_and_nothing_is_left_to_lend_it_is_said(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_where_all_wait_and_nothing_is_left_to_lend_it_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(attempts, "MIN_LENDABLE_SLOTS", 1)
     monkeypatch.setattr(fetcher, "DEADLOCK_WARNING_DELAY_S", 0.2)
     with JobQueue.embedded() as queue:
         said = threading.Event()
-        monkeypatch.setattr(
-            fetcher.LOG, "warning", lambda text, *_: said.set() if "wait for" in text else None
-        )
+        monkeypatch.setattr(fetcher.LOG, "warning", lambda text, *_: said.set() if "wait for" in text else None)
         with at_work(Worker(queue, KNOWN, slots=1)):
             job = queue.submit(tasks.sums_below, 5)
             assert said.wait(30)

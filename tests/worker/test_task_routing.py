@@ -79,9 +79,7 @@ def test_a_job_that_no_worker_knows_is_handed_out_once_and_runs_as_soon_as_one_d
         for each in [queue.submit("common") for _ in range(5)]:
             queue.result(each, 30)
         assert {queue.get(job)["state"] for job in jobs} == {"ready"}
-        with pytest.raises(
-            NotFinished, match=r"it is ready\. No worker of queue 'default' knows task 'rare'"
-        ):
+        with pytest.raises(NotFinished, match=r"it is ready\. No worker of queue 'default' knows task 'rare'"):
             queue.result(jobs[0], 0)
         with at_work(Worker(queue, {"rare": rare}, name="w2", slots=1, executor="threads")):
             for job in jobs:

@@ -106,9 +106,7 @@ def test_a_job_that_ends_its_program_only_fails(queue: MachineQueue, start: Star
 def test_a_result_that_is_not_json_fails_with_a_clear_error(queue: MachineQueue, start: Start) -> None:
     job = queue.submit("strange", max_attempts=1)
     start()
-    assert queue.finished(job)["error"].startswith(
-        "strange returned what cannot be kept: result: not a JSON value"
-    )
+    assert queue.finished(job)["error"].startswith("strange returned what cannot be kept: result: not a JSON value")
 
 
 def test_wrong_arguments_fail_with_a_clear_error(queue: MachineQueue, start: Start) -> None:
@@ -165,9 +163,7 @@ def nobody_writes(pipe: int) -> bool:
 
 @pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="there are no process groups")
-@pytest.mark.parametrize(
-    ("crashes", "error"), [(False, "timed out"), (True, "the process that ran it died")], ids=str
-)
+@pytest.mark.parametrize(("crashes", "error"), [(False, "timed out"), (True, "the process that ran it died")], ids=str)
 def test_what_a_job_started_ends_with_it(
     queue: MachineQueue, start: Start, tmp_path: Path, crashes: bool, error: str
 ) -> None:
@@ -417,9 +413,7 @@ def test_a_worker_of_a_program_s_own_stops_with_its_first_signal(tmp_path: Path)
     assert (program.returncode, out) == (0, "done\n"), said
 
 
-def test_stopping_lets_jobs_finish_and_takes_no_more(
-    queue: MachineQueue, start: Start, tmp_path: Path
-) -> None:
+def test_stopping_lets_jobs_finish_and_takes_no_more(queue: MachineQueue, start: Start, tmp_path: Path) -> None:
     flag = tmp_path / "go on"
     job = queue.submit("waits_for", str(flag))
     stopping = start()

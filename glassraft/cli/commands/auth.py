@@ -3,12 +3,7 @@
 import argparse
 from pathlib import Path
 
-from glassraft.auth.provisioning import (
-    DEFAULT_ACCOUNTS,
-    change_secret,
-    create_secrets_file,
-    make_certificates,
-)
+from glassraft.auth.provisioning import DEFAULT_ACCOUNTS, change_secret, create_secrets_file, make_certificates
 from glassraft.cli import options as args
 from glassraft.cli.options import CommandRegistry
 from glassraft.config import load
@@ -18,16 +13,12 @@ from glassraft.util.diagnostics import log_info
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    parser = commands.add(
-        "secrets", _run_secrets, "make a file of secrets, or give somebody in it another one"
-    )
+    parser = commands.add("secrets", _run_secrets, "make a file of secrets, or give somebody in it another one")
     parser.add_argument("file", type=Path, metavar="FILE", help='as config.json names it under "secrets"')
     parser.add_argument("name", nargs="?", help="who gets a new secret; he keeps his old ones, too")
     parser.add_argument("--may", metavar="RIGHT,...", help=f"what he may do: {', '.join(RIGHTS)}")
     parser.add_argument("--only-new", action="store_true", help="take his old secrets away, and make none")
-    parser = commands.add(
-        "certs", _run_certs, "make certificates for the nodes, by an authority of one's own"
-    )
+    parser = commands.add("certs", _run_certs, "make certificates for the nodes, by an authority of one's own")
     parser.add_argument("folder", type=Path, metavar="FOLDER", help='as config.json names it under "tls"')
     parser.add_argument(
         "--node",
@@ -58,9 +49,7 @@ def _run_secrets(options: argparse.Namespace) -> int:
 def _run_certs(options: argparse.Namespace) -> None:
     path = args.selected_config_path(options)
     if path is None:
-        raise BadArgument(
-            "certificates are made by config.json, which has the nodes' addresses: --config FILE"
-        )
+        raise BadArgument("certificates are made by config.json, which has the nodes' addresses: --config FILE")
     config = load(path)
     hosts = dict(map(_parse_node_option, options.node)) or {node.id: node.host for node in config.nodes}
     directory: Path = options.folder

@@ -22,9 +22,7 @@ COUNT_SCHEDULES_SQL: Final = "SELECT count(*) FROM schedules"
 def add_commands(commands: CommandRegistry) -> None:
     parser = commands.add("backup", _run_backup, "write the whole queue to a file while its nodes go on")
     parser.add_argument("file", type=Path, metavar="FILE", help="appears whole or not at all")
-    parser.add_argument(
-        "--check", action="store_true", help="see whether a backup is sound, and what is in it"
-    )
+    parser.add_argument("--check", action="store_true", help="see whether a backup is sound, and what is in it")
 
 
 def _run_backup(options: argparse.Namespace) -> None:
@@ -33,9 +31,7 @@ def _run_backup(options: argparse.Namespace) -> None:
         backup.check()
     else:
         with args.open_queue(options) as queue, Progress("read", 100, in_percent=True, tty_only=True) as bar:
-            backup = queue.backup(
-                options.file, lambda received, size: bar.set_completed(100 * received // size)
-            )
+            backup = queue.backup(options.file, lambda received, size: bar.set_completed(100 * received // size))
     print_result(options, _summarise_backup(backup), _format_backup_summary)
 
 

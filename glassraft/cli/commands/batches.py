@@ -14,13 +14,9 @@ def add_commands(commands: CommandRegistry) -> None:
     parser = group.add("show", _run_show, "show one batch, by its name or id")
     parser.add_argument("name", metavar="NAME")
     args.add_stale_option(parser)
-    parser = group.add(
-        "open", _run_open, "open a batch, or go on with the open one of this name; prints its id"
-    )
+    parser = group.add("open", _run_open, "open a batch, or go on with the open one of this name; prints its id")
     parser.add_argument("name", metavar="NAME", nargs="?", default="")
-    parser = group.add(
-        "close", _run_close, "close a batch: what comes after it can begin once its jobs are finished"
-    )
+    parser = group.add("close", _run_close, "close a batch: what comes after it can begin once its jobs are finished")
     parser.add_argument("name", metavar="NAME")
 
 

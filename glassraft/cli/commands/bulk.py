@@ -32,9 +32,7 @@ def add_job_selection_arguments(parser: argparse.ArgumentParser) -> None:
     filters.add_argument("--state", choices=STATES)
     for name in _FILTER_OPTIONS[1:]:
         filters.add_argument(f"--{name}")
-    filters.add_argument(
-        "--older-than", type=parse_duration, metavar="S", help="submitted longer ago: 10m, 2h, 7d"
-    )
+    filters.add_argument("--older-than", type=parse_duration, metavar="S", help="submitted longer ago: 10m, 2h, 7d")
     filters.add_argument("--detach", action="store_true", help="print the operation's id, and do not wait")
 
 

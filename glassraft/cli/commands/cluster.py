@@ -16,14 +16,10 @@ RESET_TO_DEFAULT: Final = "default"
 
 def add_commands(commands: CommandRegistry) -> None:
     """Register `cluster`. Its `run` and membership subcommands are dispatched by launch.py."""
-    group = commands.add_group(
-        "cluster", _run_show, "show how the nodes are and what the cluster allows; change that"
-    )
+    group = commands.add_group("cluster", _run_show, "show how the nodes are and what the cluster allows; change that")
     args.add_stale_option(group.add("show", _run_show, "show how the nodes are, and what the cluster allows"))
     group.add(
-        "run",
-        reject_undispatched_command,
-        "start a cluster on this machine, with the window (cluster run --help)",
+        "run", reject_undispatched_command, "start a cluster on this machine, with the window (cluster run --help)"
     )
     for name, summary in MEMBERSHIP_COMMANDS.items():
         group.add(name, reject_undispatched_command, summary)

@@ -39,9 +39,7 @@ def generate_script(shell: str, program: str, parser: argparse.ArgumentParser) -
     return SCRIPT_GENERATORS[shell](program, list(collect_completions(parser)))
 
 
-def collect_completions(
-    parser: argparse.ArgumentParser, path: tuple[str, ...] = ()
-) -> Iterator[CommandCompletions]:
+def collect_completions(parser: argparse.ArgumentParser, path: tuple[str, ...] = ()) -> Iterator[CommandCompletions]:
     """Yield the completions for `parser` and then, recursively, for each of its subcommands."""
     level = CommandCompletions(path, {}, {}, {})
     nested: dict[str, argparse.ArgumentParser] = {}
@@ -116,10 +114,7 @@ def _generate_fish_script(program: str, all_levels: Sequence[CommandCompletions]
             f"'{'; and '.join(filter(None, (inside_condition, no_subcommand_condition))) or 'true'}'"
         )
         lines.append(f"# {program} {inside}".rstrip())
-        lines += [
-            f"{start} -f -a {name} -d '{_escape_for_fish(summary)}'"
-            for name, summary in level.commands.items()
-        ]
+        lines += [f"{start} -f -a {name} -d '{_escape_for_fish(summary)}'" for name, summary in level.commands.items()]
         for option, summary in level.options.items():
             flag = f"-l {option[2:]}" if option.startswith("--") else f"-s {option[1:]}"
             values = f" -x -a '{' '.join(level.values[option])}'" if option in level.values else ""
@@ -143,9 +138,7 @@ def _command_path_patterns(all_levels: Sequence[CommandCompletions]) -> list[str
     return [f'" {" ".join(level.path)}"' for level in all_levels if level.path]
 
 
-def _format_case_branches(
-    all_levels: Sequence[CommandCompletions], values: bool, variable: str = "words"
-) -> str:
+def _format_case_branches(all_levels: Sequence[CommandCompletions], values: bool, variable: str = "words") -> str:
     """Return the shell `case` branches for each command path or, with `values`, for each option with choices."""
     cases = []
     for level in all_levels:

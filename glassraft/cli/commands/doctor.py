@@ -100,8 +100,7 @@ def run_checks(options: argparse.Namespace, config: Config) -> Iterator[Finding]
     with args.open_queue(options) as queue:
         try:
             cluster = _retry_after_election(
-                queue.get_cluster,
-                lambda status: not any(check_leader_contact(config, states, status["nodes"])),
+                queue.get_cluster, lambda status: not any(check_leader_contact(config, states, status["nodes"]))
             )
             yield from check_leader_contact(config, states, cluster["nodes"])
             for warning in cluster["troubles"]:
@@ -149,12 +148,8 @@ def check_certificate_authority(config: Config) -> Iterator[Finding]:
         return
     with contextlib.suppress(OSError):  # the node checks that follow report an unreadable file
         days = (read_ca_expiry(config.tls / CA_FILE_NAME) - time.time()) / 86_400
-        validity = (
-            f"is valid for {days:,.0f} days" if days > 0 else "has ended, and no node is believed any more"
-        )
-        yield Finding(
-            "TLS", f"its authority {validity}", EXPIRING_CA_REMEDY if days < CERTIFICATE_WARNING_DAYS else ""
-        )
+        validity = f"is valid for {days:,.0f} days" if days > 0 else "has ended, and no node is believed any more"
+        yield Finding("TLS", f"its authority {validity}", EXPIRING_CA_REMEDY if days < CERTIFICATE_WARNING_DAYS else "")
 
 
 def check_local_disk(config: Config) -> Iterator[Finding]:
@@ -164,20 +159,14 @@ def check_local_disk(config: Config) -> Iterator[Finding]:
     disk = shutil.disk_usage(config.folders.data)
     required_bytes = max(config.disk.min_free_bytes, disk.total * config.disk.min_free_percent // 100)
     free = f"{disk.free / 1e9:,.1f} GB are free for {config.folders.data}"
-    remedy = (
-        f"make room: nodes keep {required_bytes / 1e9:,.1f} GB free" if disk.free < required_bytes else ""
-    )
+    remedy = f"make room: nodes keep {required_bytes / 1e9:,.1f} GB free" if disk.free < required_bytes else ""
     yield Finding("this machine", free, remedy)
 
 
-def check_nodes(
-    config: Config, access: ClientCredentials
-) -> tuple[list[Finding], dict[int, Mapping[str, Any]]]:
+def check_nodes(config: Config, access: ClientCredentials) -> tuple[list[Finding], dict[int, Mapping[str, Any]]]:
     """Check every node and return the findings and State responses. A moved member is checked at its new address."""
     results = {node.id: check_node(config, node, access) for node in config.nodes}
-    for node in _find_moved_nodes(
-        config, {id: state for id, (_, state) in results.items() if state is not None}
-    ):
+    for node in _find_moved_nodes(config, {id: state for id, (_, state) in results.items() if state is not None}):
         findings, state = check_node(config, node, access)
         results[node.id] = (
             [
@@ -192,9 +181,7 @@ def check_nodes(
         )
     states = {id: state for id, (_, state) in results.items() if state is not None}
     removed = _find_removed_nodes(config, states) - states.keys()  # `check_membership` reports these
-    return [
-        finding for id, (findings, _) in results.items() if id not in removed for finding in findings
-    ], states
+    return [finding for id, (findings, _) in results.items() if id not in removed for finding in findings], states
 
 
 def _find_removed_nodes(config: Config, states: Mapping[int, Mapping[str, Any]]) -> set[int]:
@@ -222,34 +209,27 @@ def check_node(
         with contextlib.closing(Connection(node.host, node.port, access=access)) as connection:
             ping = connection.call("Ping", timeout_s=RPC_TIMEOUT_S)
             state: Mapping[str, Any] = _retry_after_election(
-                lambda: connection.call("State", timeout_s=RPC_TIMEOUT_S),
-                lambda status: status["leader_id"] != 0,
+                lambda: connection.call("State", timeout_s=RPC_TIMEOUT_S), lambda status: status["leader_id"] != 0
             )
     except ConnectionFailed as error:
         if error.timed_out:
             return [Finding(node.name, f"{node} is silent", "is it paused, or is a firewall between?")], None
         remedy = (
-            _format_certificate_remedy(config, node)
-            if error.is_tls_failure
-            else _format_start_remedy(config, node)
+            _format_certificate_remedy(config, node) if error.is_tls_failure else _format_start_remedy(config, node)
         )
         return [Finding(node.name, str(error), remedy)], None
     except Fault as fault:
         return [Finding(node.name, f"{node} refuses", fault.message)], None
     findings = [Finding(node.name, f"{state['role']} in term {state['term']}, version {ping['version']}")]
     if ping["id"] != node.id:
-        findings = [
-            Finding(node.name, f"n{ping['id']} answers at {node}", "correct the addresses in config.json")
-        ]
+        findings = [Finding(node.name, f"n{ping['id']} answers at {node}", "correct the addresses in config.json")]
     elif ping["version"] == __version__ and ping.get("build") != compute_build_id():
         findings.append(
             Finding(node.name, f"is another build of {__version__} than this program", "update what is older")
         )
     elif ping["version"] != __version__:
         newer = "nodes first, then this program" if ping["version"] < __version__ else "this program"
-        findings.append(
-            Finding(node.name, f"runs {ping['version']}, and here is {__version__}", f"update {newer}")
-        )
+        findings.append(Finding(node.name, f"runs {ping['version']}, and here is {__version__}", f"update {newer}"))
     return [*findings, *check_certificate(config, node, access)], state
 
 
@@ -298,22 +278,16 @@ def check_membership(config: Config, states: Mapping[int, Mapping[str, Any]]) ->
     if not _have_same_cluster_id(states):
         for id, state in states.items():
             yield Finding(
-                f"n{id}",
-                f"belongs to cluster {state['cluster']}",
-                "correct the addresses: not all are of one cluster",
+                f"n{id}", f"belongs to cluster {state['cluster']}", "correct the addresses: not all are of one cluster"
             )
         return
     newest = _most_recent_state(states)
     members, listed = _member_ids(states), set(config.members())
     for id in sorted(listed - members):
-        yield Finding(
-            f"n{id}", "is listed in config.json, and no member", "take it out there, or let it --join"
-        )
+        yield Finding(f"n{id}", "is listed in config.json, and no member", "take it out there, or let it --join")
     for id in sorted(members - listed):
         address = newest["addresses"].get(str(id), "?")
-        yield Finding(
-            f"n{id}", f"is a member at {address} that config.json does not list", "add it there, for clients"
-        )
+        yield Finding(f"n{id}", f"is a member at {address} that config.json does not list", "add it there, for clients")
     for id in sorted(members & states.keys()):
         if not states[id]["leader_id"]:
             yield Finding(f"n{id}", "knows no leader", NO_CONTACT_REMEDY)
@@ -349,9 +323,7 @@ def check_leader_reachable(config: Config, states: Mapping[int, Mapping[str, Any
         yield Finding(f"n{leader}", "leads, and cannot be called", UNREACHABLE_LEADER_REMEDY)
 
 
-def check_unserved_queues(
-    stats: Mapping[str, Any], workers: Sequence[Mapping[str, Any]]
-) -> Iterator[Finding]:
+def check_unserved_queues(stats: Mapping[str, Any], workers: Sequence[Mapping[str, Any]]) -> Iterator[Finding]:
     """Report the queues that have long-waiting jobs and no active worker."""
     served = {queue for worker in workers if not worker["quiet"] for queue in worker["queues"]}
     idle = {queue: s for queue, s in _find_long_waiting_queues(stats).items() if queue not in served}

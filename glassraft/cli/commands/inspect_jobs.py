@@ -31,9 +31,7 @@ EXPLAIN_WAIT_AFTER_S: Final = 3.0
 def add_commands(commands: CommandRegistry) -> None:
     parser = commands.add("list", _run_list, "list jobs, the newest first")
     add_filter_options(parser)
-    parser.add_argument(
-        "--limit", type=int_at_least(1), default=20, metavar="N", help="how many at most (20)"
-    )
+    parser.add_argument("--limit", type=int_at_least(1), default=20, metavar="N", help="how many at most (20)")
     args.add_stale_option(parser)
     parser = commands.add("show", _run_show, "show all about a job, with its history")
     parser.add_argument("id", metavar="ID")
@@ -57,23 +55,15 @@ def add_filter_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--batch", help="its name")
     parser.add_argument("--partition", metavar="NAME")
     parser.add_argument(
-        "--newer-than",
-        "--newer",
-        type=parse_duration,
-        metavar="S",
-        help="submitted no longer ago: 90, 10m, 2h, 7d",
+        "--newer-than", "--newer", type=parse_duration, metavar="S", help="submitted no longer ago: 90, 10m, 2h, 7d"
     )
-    parser.add_argument(
-        "--older-than", "--older", type=parse_duration, metavar="S", help="submitted longer ago"
-    )
+    parser.add_argument("--older-than", "--older", type=parse_duration, metavar="S", help="submitted longer ago")
     parser.add_argument("--after", metavar="ID", help="go on below this job")
 
 
 def _run_list(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
-        jobs = list(
-            iter_matching_jobs(queue, options, min(options.limit + 1, MAX_PAGE_SIZE), options.limit + 1)
-        )
+        jobs = list(iter_matching_jobs(queue, options, min(options.limit + 1, MAX_PAGE_SIZE), options.limit + 1))
     page = {"jobs": jobs[: options.limit], "next": ""}
     if len(jobs) > options.limit:
         page["next"] = jobs[options.limit - 1]["id"]
@@ -155,9 +145,7 @@ def wait_for_jobs(queue: JobQueue, jobs: Sequence[str], within_s: float | None) 
         unfinished = [job for job in jobs if ids.to_text(ids.from_text(job)) not in finished]
         if unfinished and first_s != within_s:
             if reason := describe_wait_reason(queue, unfinished[0]):
-                print(
-                    console.escape_line(f"job {unfinished[0]} waits. {reason}"), file=sys.stderr, flush=True
-                )
+                print(console.escape_line(f"job {unfinished[0]} waits. {reason}"), file=sys.stderr, flush=True)
             finished |= queue.wait(unfinished, None if within_s is None else within_s - first_s)
         return finished
     except KeyboardInterrupt:

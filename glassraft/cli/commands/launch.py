@@ -49,9 +49,7 @@ def reject_undispatched_command(options: argparse.Namespace) -> NoReturn:
 def dispatch_to_script(arguments: Sequence[str]) -> None:
     """Run the script that the arguments select, which then exits. Return if they select no script."""
     try:
-        options, remaining = build_global_parser(allow_abbrev=False, exit_on_error=False).parse_known_args(
-            arguments
-        )
+        options, remaining = build_global_parser(allow_abbrev=False, exit_on_error=False).parse_known_args(arguments)
     except argparse.ArgumentError:
         return  # the main parser reports the error
     for command_path, script in SCRIPTS_BY_COMMAND.items():

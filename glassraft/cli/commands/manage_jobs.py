@@ -20,9 +20,7 @@ def add_commands(commands: CommandRegistry) -> None:
     )
     parser = commands.add("retry", _run_retry, "run dead or cancelled jobs again")
     bulk.add_job_selection_arguments(parser)
-    parser.add_argument(
-        "--attempts", type=int, default=0, metavar="N", help="how many each gets (as at first)"
-    )
+    parser.add_argument("--attempts", type=int, default=0, metavar="N", help="how many each gets (as at first)")
     parser.add_argument("--alone", action="store_true", help="not the jobs that were cancelled because of it")
     bulk.add_job_selection_arguments(
         commands.add("purge", _run_purge, "remove finished jobs, with their results and histories")
@@ -33,9 +31,7 @@ def add_commands(commands: CommandRegistry) -> None:
     parser.add_argument("--kwargs", metavar="JSON", help="its arguments by name, as a JSON object")
     parser.add_argument("--priority", type=int)
     start = parser.add_mutually_exclusive_group()
-    start.add_argument(
-        "--delay", type=parse_duration, metavar="S", help="how long from now before it may run"
-    )
+    start.add_argument("--delay", type=parse_duration, metavar="S", help="how long from now before it may run")
     start.add_argument("--at", type=parse_future_time, metavar="TIME", help="when it may run")
     parser.add_argument("--queue", type=normalise_name)
 

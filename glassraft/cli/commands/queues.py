@@ -21,22 +21,16 @@ def add_commands(commands: CommandRegistry) -> None:
     group = commands.add_group(
         "queues", _run_list, "list queues with their settings; show, pause, resume, limit or drop one"
     )
-    args.add_stale_option(
-        group.add("list", _run_list, "list queues with their settings, and what waits in them")
-    )
+    args.add_stale_option(group.add("list", _run_list, "list queues with their settings, and what waits in them"))
     parser = group.add("show", _run_show, "show a queue with its limits and the partitions that have work")
     parser.add_argument("name", metavar="QUEUE")
-    parser.add_argument(
-        "--start", default="", metavar="PARTITION", help="where there are many: from this one on"
-    )
+    parser.add_argument("--start", default="", metavar="PARTITION", help="where there are many: from this one on")
     args.add_stale_option(parser)
     parser = group.add("pause", partial(_update_settings, paused=True), "hand out no more jobs of a queue")
     parser.add_argument("name", metavar="QUEUE")
     parser = group.add("resume", partial(_update_settings, paused=False), "hand out a queue's jobs again")
     parser.add_argument("name", metavar="QUEUE")
-    _add_limit_options(
-        group.add("limit", _run_limit, "limit how many jobs of a queue or its partitions run, or start")
-    )
+    _add_limit_options(group.add("limit", _run_limit, "limit how many jobs of a queue or its partitions run, or start"))
     parser = group.add("drop", _run_drop, "remove a queue that has no jobs, with its settings and counts")
     parser.add_argument("name", metavar="QUEUE")
 
@@ -140,6 +134,4 @@ def _parse_rate(text: str) -> tuple[int, float]:
     try:
         return int(starts), parse_duration(per_s)
     except (ValueError, BadArgument):
-        raise BadArgument(
-            f"--rate takes starts/seconds such as 100/60, or {NO_LIMIT}, not {text!r}"
-        ) from None
+        raise BadArgument(f"--rate takes starts/seconds such as 100/60, or {NO_LIMIT}, not {text!r}") from None

@@ -50,11 +50,7 @@ def add_commands(commands: CommandRegistry) -> None:
         "'\"a,b\"' is one (default, and those of its tasks)",
     )
     parser.add_argument(
-        "--max-jobs-per-process",
-        type=int,
-        default=0,
-        metavar="N",
-        help="then another takes its place (no limit)",
+        "--max-jobs-per-process", type=int, default=0, metavar="N", help="then another takes its place (no limit)"
     )
     parser.add_argument(
         "--max-memory",
@@ -106,9 +102,7 @@ def _run_worker(options: argparse.Namespace) -> None:
         if options.supervised:
             stop_with_parent(worker.stop_now)
         concurrency = "1 job" if worker.slots == 1 else f"{worker.slots} jobs"
-        print(
-            f"worker {worker.name} runs {concurrency} at a time from {', '.join(worker.queues)}", flush=True
-        )
+        print(f"worker {worker.name} runs {concurrency} at a time from {', '.join(worker.queues)}", flush=True)
         worker.run(_grace_period_s(options))
 
 
@@ -124,9 +118,7 @@ def parse_queues_option(values: Sequence[str]) -> Sequence[str] | Mapping[str, i
     if not weighted:
         return parts
     if len(weighted) < len(parts):
-        raise BadArgument(
-            f"--queues takes names, or a whole weight for each such as A=3,B=1, not {', '.join(parts)}"
-        )
+        raise BadArgument(f"--queues takes names, or a whole weight for each such as A=3,B=1, not {', '.join(parts)}")
     return weighted
 
 

@@ -26,19 +26,11 @@ def add_commands(commands: CommandRegistry) -> None:
     parser.add_argument("name", metavar="NAME")
     add_task_call_arguments(parser)
     times = parser.add_mutually_exclusive_group(required=True)
-    times.add_argument(
-        "--every", type=parse_duration, metavar="S", help="submit the job so often: 90, 10m, 2h"
-    )
-    times.add_argument(
-        "--cron", metavar="LINE", help="minute hour day month weekday, such as '30 2 * * mon-fri'"
-    )
-    parser.add_argument(
-        "--zone", metavar="ZONE", help="whose clocks --cron means, such as Europe/Berlin (UTC)"
-    )
+    times.add_argument("--every", type=parse_duration, metavar="S", help="submit the job so often: 90, 10m, 2h")
+    times.add_argument("--cron", metavar="LINE", help="minute hour day month weekday, such as '30 2 * * mon-fri'")
+    parser.add_argument("--zone", metavar="ZONE", help="whose clocks --cron means, such as Europe/Berlin (UTC)")
     parser.add_argument("--overlap", choices=OVERLAP_POLICIES, help="where the last job is unfinished (skip)")
-    parser.add_argument(
-        "--catch-up", choices=CATCH_UP_POLICIES, help="of what was due while no node led (one)"
-    )
+    parser.add_argument("--catch-up", choices=CATCH_UP_POLICIES, help="of what was due while no node led (one)")
     _add_job_options(parser)
     args.add_stale_option(add("list", _run_list, "list the schedules, and when each is due"))
     parser = add("show", _run_show, "show all about a schedule, with its history")
@@ -53,20 +45,12 @@ def add_commands(commands: CommandRegistry) -> None:
 def _add_job_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--queue", type=normalise_name, help="(default)")
     parser.add_argument("--priority", type=int, help="-1000 to 1000, higher first (0)")
-    parser.add_argument(
-        "--start-within", type=parse_duration, metavar="S", help="after which it is not started"
-    )
-    parser.add_argument(
-        "--retention", type=parse_duration, metavar="S", help="how long it is kept once finished"
-    )
+    parser.add_argument("--start-within", type=parse_duration, metavar="S", help="after which it is not started")
+    parser.add_argument("--retention", type=parse_duration, metavar="S", help="how long it is kept once finished")
     parser.add_argument("--timeout", type=parse_duration, metavar="S", help="how long an attempt may run")
     parser.add_argument("--max-attempts", type=int, metavar="N", help="how often it is tried (10)")
-    parser.add_argument(
-        "--key", type=normalise_name, help="unique in its queue while the job is not finished"
-    )
-    parser.add_argument(
-        "--on-conflict", choices=ON_CONFLICT_CHOICES, help="if another job holds the key (return it)"
-    )
+    parser.add_argument("--key", type=normalise_name, help="unique in its queue while the job is not finished")
+    parser.add_argument("--on-conflict", choices=ON_CONFLICT_CHOICES, help="if another job holds the key (return it)")
 
 
 def _run_add(options: argparse.Namespace) -> None:

@@ -46,54 +46,27 @@ def _add_job_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--queue", type=normalise_name, help="(default)")
     parser.add_argument("--priority", type=int, help="-1000 to 1000, higher first (0)")
     start = parser.add_mutually_exclusive_group()
-    start.add_argument(
-        "--delay", type=parse_duration, metavar="S", help="how long before it may run: 90, 10m, 2h"
-    )
-    start.add_argument(
-        "--at", type=parse_future_time, metavar="TIME", help="when it may run: 2026-12-24T18:00"
-    )
+    start.add_argument("--delay", type=parse_duration, metavar="S", help="how long before it may run: 90, 10m, 2h")
+    start.add_argument("--at", type=parse_future_time, metavar="TIME", help="when it may run: 2026-12-24T18:00")
     end = parser.add_mutually_exclusive_group()
     end.add_argument("--start-within", type=parse_duration, metavar="S", help="after which it is not started")
-    end.add_argument(
-        "--deadline", type=parse_future_time, metavar="TIME", help="when it is not started any more"
-    )
+    end.add_argument("--deadline", type=parse_future_time, metavar="TIME", help="when it is not started any more")
     parser.add_argument("--timeout", type=parse_duration, metavar="S", help="how long an attempt may run")
-    parser.add_argument(
-        "--lease", type=parse_duration, metavar="S", help="after which a silent worker loses it (30)"
-    )
+    parser.add_argument("--lease", type=parse_duration, metavar="S", help="after which a silent worker loses it (30)")
     parser.add_argument("--max-attempts", type=int, metavar="N", help="how often it is tried (10)")
-    parser.add_argument(
-        "--retention", type=parse_duration, metavar="S", help="how long it is kept once finished"
-    )
-    parser.add_argument(
-        "--after", action="append", metavar="ID", help="a job or batch that has to succeed first"
-    )
-    parser.add_argument(
-        "--on-dependency", choices=ON_DEPENDENCY_CHOICES, help="if one of those does not (cancel)"
-    )
-    parser.add_argument(
-        "--partition", type=normalise_name, metavar="NAME", help="whose it is: for limits and fairness"
-    )
-    parser.add_argument(
-        "--key", type=normalise_name, help="unique in its queue while the job is not finished"
-    )
-    parser.add_argument(
-        "--on-conflict", choices=ON_CONFLICT_CHOICES, help="if another job holds the key (return it)"
-    )
+    parser.add_argument("--retention", type=parse_duration, metavar="S", help="how long it is kept once finished")
+    parser.add_argument("--after", action="append", metavar="ID", help="a job or batch that has to succeed first")
+    parser.add_argument("--on-dependency", choices=ON_DEPENDENCY_CHOICES, help="if one of those does not (cancel)")
+    parser.add_argument("--partition", type=normalise_name, metavar="NAME", help="whose it is: for limits and fairness")
+    parser.add_argument("--key", type=normalise_name, help="unique in its queue while the job is not finished")
+    parser.add_argument("--on-conflict", choices=ON_CONFLICT_CHOICES, help="if another job holds the key (return it)")
     parser.add_argument(
         "--unique-for", type=parse_duration, metavar="S", help="how long it keeps its key once finished"
     )
     parser.add_argument(
-        "--tag",
-        dest="tags",
-        type=normalise_name,
-        action="append",
-        metavar="NAME",
-        help="a name to find it by",
+        "--tag", dest="tags", type=normalise_name, action="append", metavar="NAME", help="a name to find it by"
     )
-    parser.add_argument(
-        "--batch", type=normalise_name, metavar="NAME", help="the open batch that it belongs to"
-    )
+    parser.add_argument("--batch", type=normalise_name, metavar="NAME", help="the open batch that it belongs to")
     parser.add_argument("--on-dead", metavar="TASK", help="submitted with its id if it dies")
 
 
@@ -108,10 +81,7 @@ def _run_submit(options: argparse.Namespace) -> int:
     with args.open_queue(options) as queue:
         job = queue.submit(options.task, *arguments, kwargs=kwargs or None, **job_options)
         if job.how != "new":
-            print(
-                f"job {job} holds the key {options.key!r}: {_describe_key_conflict(queue, job)}",
-                file=sys.stderr,
-            )
+            print(f"job {job} holds the key {options.key!r}: {_describe_key_conflict(queue, job)}", file=sys.stderr)
         if not options.wait:
             print_result(options, {"id": job, "how": job.how}, lambda _: job)
             return 0

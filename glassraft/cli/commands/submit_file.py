@@ -80,9 +80,7 @@ def _submit_with_journal(
         ids = journal.ids
         with Progress("submitted", len(jobs), tty_only=True) as progress:
             for command in split_into_commands(jobs[first:], dependency_counts):
-                payloads = map(
-                    _resolve_dependencies, lines[first : first + len(command)], command, repeat(ids)
-                )
+                payloads = map(_resolve_dependencies, lines[first : first + len(command)], command, repeat(ids))
                 ids += journal.submit(queue, command, list(payloads))
                 first += len(command)
                 progress.set_completed(first)
@@ -92,10 +90,7 @@ def _submit_with_journal(
             print(f"{journal.describe_progress()}{resume_hint}", file=sys.stderr)
         raise
     if journal.duplicate_key_count:
-        print(
-            f"{journal.duplicate_key_count} of the jobs were there already: they have the keys",
-            file=sys.stderr,
-        )
+        print(f"{journal.duplicate_key_count} of the jobs were there already: they have the keys", file=sys.stderr)
     journal.clear()
     return ids
 

@@ -16,9 +16,7 @@ MAX_RUNNING_JOBS_FETCHED: Final = 1_000
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    workers = commands.add_group(
-        "workers", _run_list, "list the workers, and what they run; have one take no more"
-    )
+    workers = commands.add_group("workers", _run_list, "list the workers, and what they run; have one take no more")
     workers.add("list", _run_list, "list the workers that were heard of lately, and what they run")
     parser = workers.add("quiet", _run_quiet, "have a worker take no more jobs; what it runs goes on")
     parser.add_argument("worker")
@@ -38,9 +36,7 @@ def fetch_workers(queue: JobQueue) -> Sequence[Mapping[str, Any]]:
     ]
 
 
-def _summarise_worker(
-    name: str, registered: Mapping[str, Any], jobs: Sequence[Mapping[str, Any]]
-) -> Mapping[str, Any]:
+def _summarise_worker(name: str, registered: Mapping[str, Any], jobs: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
     return {
         **registered,
         "worker": name,
@@ -59,9 +55,7 @@ def _run_list(options: argparse.Namespace) -> None:
 def _run_quiet(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         queue.workers.quiet(options.worker)
-    print_result(
-        options, {"worker": options.worker, "quiet": True}, lambda _: f"{options.worker} takes no more jobs"
-    )
+    print_result(options, {"worker": options.worker, "quiet": True}, lambda _: f"{options.worker} takes no more jobs")
 
 
 def _run_resume(options: argparse.Namespace) -> None:

@@ -12,9 +12,7 @@ SIZE_SETTINGS: Final = ("payload_bytes", "max_bytes")
 
 def format_settings(values: Mapping[str, float]) -> str:
     meaning = {name.removesuffix("_ms"): text for name, text in SETTING_DESCRIPTIONS.items()}
-    rows = [
-        [name, format_setting_value(name, value), meaning.get(name, "")] for name, value in values.items()
-    ]
+    rows = [[name, format_setting_value(name, value), meaning.get(name, "")] for name, value in values.items()]
     return format_table(["SETTING", "VALUE", ""], rows)
 
 
@@ -22,13 +20,9 @@ def format_cluster_status(status: Mapping[str, Any]) -> str:
     """Format the cluster's health warnings, each node's status as the leader sees it, and the settings."""
     parts = [f"warning: {text}" for text in status["troubles"]]
     if status["nodes"]:
-        rows = [
-            [f"n{node}", *_format_node_cells(node_status)] for node, node_status in status["nodes"].items()
-        ]
+        rows = [[f"n{node}", *_format_node_cells(node_status)] for node, node_status in status["nodes"].items()]
         parts.append(format_table(["NODE", "CLOCK", "ROOM", "CAN APPLY"], rows))
-    return "\n".join(
-        [*parts, f"machine version {status['machine_version']}", "", format_settings(status["settings"])]
-    )
+    return "\n".join([*parts, f"machine version {status['machine_version']}", "", format_settings(status["settings"])])
 
 
 def _format_node_cells(node_status: Mapping[str, Any]) -> Sequence[str]:

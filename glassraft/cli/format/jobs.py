@@ -35,10 +35,7 @@ def format_table(headers: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
     cells = [headers, *([console.escape_line(cell) for cell in row] for row in rows)]
     widths = [max(console.display_width(row[column]) for row in cells) for column in range(len(headers))]
     lines = [
-        "  ".join(
-            cell + " " * (width - console.display_width(cell))
-            for cell, width in zip(row, widths, strict=True)
-        )
+        "  ".join(cell + " " * (width - console.display_width(cell)) for cell, width in zip(row, widths, strict=True))
         for row in cells
     ]
     return "\n".join(line.rstrip() for line in lines)
@@ -145,9 +142,7 @@ def _format_timings(details: Mapping[str, Any]) -> list[str]:
     if ended and ended[-1] >= taken[-1]:
         parts.append(f"ran {format_duration_ms(ended[-1] - taken[-1])}")
     if "finished_ms" in details:
-        parts.append(
-            f"{format_duration_ms(details['finished_ms'] - details['submitted_ms'])} from submission to end"
-        )
+        parts.append(f"{format_duration_ms(details['finished_ms'] - details['submitted_ms'])} from submission to end")
     return [format_field("timings", ", ".join(parts))] if parts else []
 
 
@@ -201,10 +196,7 @@ def _format_job_counts(statistics: Mapping[str, Any]) -> str:
     if not statistics["queues"]:
         return "no jobs yet"
     used = [state for state in STATES if statistics["states"][state]]
-    rows = [
-        [name, *(str(counts.get(state, 0)) for state in used)]
-        for name, counts in statistics["queues"].items()
-    ]
+    rows = [[name, *(str(counts.get(state, 0)) for state in used)] for name, counts in statistics["queues"].items()]
     if len(rows) > 1:
         rows.append(["(all)", *(str(statistics["states"][state]) for state in used)])
     text = format_table(["QUEUE", *(state.upper() for state in used)], rows)
@@ -213,9 +205,7 @@ def _format_job_counts(statistics: Mapping[str, Any]) -> str:
     for name, rates in statistics.get("rates", {}).items():
         if any(rates.values()):
             values = (rates.get(total, 0.0) for total in _RATE_COUNTERS)
-            text += "\nin the last minute {}: {:.1f}/s in, {:.1f}/s done, {:.1f}/s failed".format(
-                name, *values
-            )
+            text += "\nin the last minute {}: {:.1f}/s in, {:.1f}/s done, {:.1f}/s failed".format(name, *values)
     return text
 
 

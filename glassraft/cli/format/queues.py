@@ -55,11 +55,7 @@ def format_queue_list(listed: Sequence[Mapping[str, Any]]) -> str:
         ]
         for each in listed
     ]
-    return (
-        format_table(["QUEUE", "READY", "SCHEDULED", "RUNNING", "SETTINGS"], rows)
-        if rows
-        else "no queues yet"
-    )
+    return format_table(["QUEUE", "READY", "SCHEDULED", "RUNNING", "SETTINGS"], rows) if rows else "no queues yet"
 
 
 def _summarise_settings(settings: Mapping[str, Any]) -> str:

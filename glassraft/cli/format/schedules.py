@@ -20,22 +20,15 @@ def format_schedule_list(listed: Sequence[Mapping[str, Any]]) -> str:
     ]
     if not rows:
         return "no schedules"
-    warnings = "".join(
-        f"\nwarning: {each['name']} cannot fire: {each['held']}" for each in listed if "held" in each
-    )
+    warnings = "".join(f"\nwarning: {each['name']} cannot fire: {each['held']}" for each in listed if "held" in each)
     return jobs.format_table(["NAME", "TIMES", "NEXT", "LAST JOB", "QUEUE", "TASK"], rows) + warnings
 
 
 def format_schedule_details(details: Mapping[str, Any]) -> str:
     """Format a schedule's settings, job options and history."""
-    lines = [
-        f"{details['name']}  {format_recurrence(details)}",
-        jobs.format_field("next", _format_next_due(details)),
-    ]
+    lines = [f"{details['name']}  {format_recurrence(details)}", jobs.format_field("next", _format_next_due(details))]
     lines += [jobs.format_field("cannot fire", details["held"])] if "held" in details else []
-    lines += [
-        jobs.format_field(key, details[key]) for key in ("overlap", "catch_up", "last_job") if key in details
-    ]
+    lines += [jobs.format_field(key, details[key]) for key in ("overlap", "catch_up", "last_job") if key in details]
     for key, value in sorted(details["job"].items()):
         text = f"{value / 1_000:g} s" if key.endswith("_ms") else jobs.format_value(value)
         lines.append(jobs.format_field(key.removesuffix("_ms"), text))

@@ -119,8 +119,7 @@ def measure(jobs: int) -> tuple[BacklogResult, BacklogResult, list[float]]:
         backlogged.take("held up", [QUEUE], 1, lease=3600.0, wait=5.0)  # Blocks customer 0.
         time.sleep(SETTLE_DELAY_S)
         empty_results, backlog_results = zip(
-            *((measure_round(empty, ROUNDS), measure_round(backlogged, ROUNDS)) for _ in range(ROUNDS)),
-            strict=True,
+            *((measure_round(empty, ROUNDS), measure_round(backlogged, ROUNDS)) for _ in range(ROUNDS)), strict=True
         )
         return (
             _median_result(empty_results),

@@ -176,9 +176,7 @@ class CatchUpRun:
             self._cluster.supervisor.kill(follower)
             load = PipelinedLoad(self._cluster.config, self._cluster.config.node(leader))
             try:
-                self._wait_until(
-                    lambda: self._is_far_behind(leader, last_index), "the log did not go on far enough"
-                )
+                self._wait_until(lambda: self._is_far_behind(leader, last_index), "the log did not go on far enough")
                 baseline_from = time.monotonic()
                 time.sleep(self._size.before_s)
                 committed = self._fetch_node_state(leader)["commit_index"]
@@ -227,9 +225,7 @@ class CatchUpRun:
     def _has_caught_up(self, follower: int, leader: int, committed: int) -> bool:
         """Return whether the follower has applied up to `committed`, and is at most `MAX_LAG_ENTRIES` behind."""
         applied = self._fetch_node_state(follower)["last_applied"]
-        return bool(
-            applied >= max(committed, self._fetch_node_state(leader)["commit_index"] - MAX_LAG_ENTRIES)
-        )
+        return bool(applied >= max(committed, self._fetch_node_state(leader)["commit_index"] - MAX_LAG_ENTRIES))
 
     def _wait_until(self, condition: Callable[[], bool], failure: str) -> None:
         if not poll_until(condition, TIMEOUT_S, POLL_INTERVAL_S):
@@ -237,17 +233,13 @@ class CatchUpRun:
 
     def _read_snapshot_size_mb(self, node: int) -> float:
         self._cluster.stop()
-        installs = [
-            event for event in read_node(self._cluster.log_directory, node) if event["event"] == "install"
-        ]
+        installs = [event for event in read_node(self._cluster.log_directory, node) if event["event"] == "install"]
         if bool(installs) != (self._method == "snapshot"):
             raise GlassraftError(f"n{node} caught up {'by' if installs else 'without'} a snapshot")
         return installs[-1]["size"] / 1e6 if installs else 0.0
 
 
-def measure(
-    method: CatchUpMethod, jobs: int, advance: ProgressCallback, *, is_quick: bool = False
-) -> CatchUpResult:
+def measure(method: CatchUpMethod, jobs: int, advance: ProgressCallback, *, is_quick: bool = False) -> CatchUpResult:
     """Run the benchmark on a new cluster. A quick run retains few log entries, so the follower has to miss fewer.
 
     Raises `GlassraftError` if the follower does not catch up, or does so by the other method.

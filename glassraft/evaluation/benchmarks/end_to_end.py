@@ -40,9 +40,7 @@ START_DELAY_WORKER_OPTIONS = ("--slots", "1")
 """Worker options for measuring the start delay: one slot, with the default process executor."""
 
 
-def measure_throughput(
-    runs: int, jobs: int, advance: ProgressCallback, workers: int = WORKERS
-) -> list[float]:
+def measure_throughput(runs: int, jobs: int, advance: ProgressCallback, workers: int = WORKERS) -> list[float]:
     """Return the jobs per second of each run, all on one cluster. Report one progress step per job."""
     specs: list[tuple[str, list[object]]] = [(NO_OP_TASK, [])] * BATCH_SIZE
     rates = []

@@ -20,12 +20,7 @@ from glassraft.errors import GlassraftError
 from glassraft.evaluation.harness.audit import AuditResult, SubmissionLog, audit_jobs
 from glassraft.evaluation.harness.clients import ClientThreads
 from glassraft.evaluation.harness.cluster_control import count_jobs, find_roles, poll_until
-from glassraft.evaluation.harness.effect_store import (
-    RECORD_EFFECT_TASK,
-    WRITE_DUPLICATE,
-    WRITE_FENCED,
-    EffectStore,
-)
+from glassraft.evaluation.harness.effect_store import RECORD_EFFECT_TASK, WRITE_DUPLICATE, WRITE_FENCED, EffectStore
 from glassraft.evaluation.harness.options import add_count, add_seed
 from glassraft.evaluation.harness.workers import WorkerProcesses
 from glassraft.jobqueue.states import READY, RUNNING, SCHEDULED, UNFINISHED
@@ -111,9 +106,7 @@ class Submitter:
         self.submissions = SubmissionLog()
         self._queue = queue
         self._store_path = store_path
-        self._batches = [
-            range(first, min(first + BATCH_SIZE, jobs + 1)) for first in range(1, jobs + 1, BATCH_SIZE)
-        ]
+        self._batches = [range(first, min(first + BATCH_SIZE, jobs + 1)) for first in range(1, jobs + 1, BATCH_SIZE)]
 
     def run(self, progress: Progress) -> None:
         """Submit all jobs from `CLIENTS` threads, and wait for the responses."""
@@ -121,10 +114,7 @@ class Submitter:
         def submit(marks: Sequence[int]) -> None:
             while self._count_waiting() > MAX_WAITING_JOBS:
                 time.sleep(POLL_INTERVAL_S)
-            specs = (
-                {"task": RECORD_EFFECT_TASK, "args": [self._store_path, mark], "lease": LEASE_S}
-                for mark in marks
-            )
+            specs = ({"task": RECORD_EFFECT_TASK, "args": [self._store_path, mark], "lease": LEASE_S} for mark in marks)
             self.submissions.submit(marks, lambda: self._queue.submit_many(specs))
             progress.advance(len(marks))
 
@@ -168,9 +158,7 @@ class ExactlyOnceResult:
     @property
     def passed(self) -> bool:
         """Whether no guarantee was violated."""
-        return self.audit.passed and not (
-            self.missing_effects or self.duplicate_effects or self.overlapping_leases
-        )
+        return self.audit.passed and not (self.missing_effects or self.duplicate_effects or self.overlapping_leases)
 
     def describe_violations(self) -> Iterator[str]:
         """Yield one message for each kind of violated guarantee."""
@@ -212,9 +200,7 @@ def run_benchmark(jobs: int, seed: int) -> ExactlyOnceResult:
             with Progress("jobs submitted", jobs) as progress:
                 submitter.run(progress)
             poll_until(
-                lambda: killer.has_failed or not count_jobs(queue, *UNFINISHED),
-                FINISH_TIMEOUT_S,
-                POLL_INTERVAL_S,
+                lambda: killer.has_failed or not count_jobs(queue, *UNFINISHED), FINISH_TIMEOUT_S, POLL_INTERVAL_S
             )
             duration_s = time.monotonic() - started_at
         return check_effects(submitter.submissions, queue, store, killer.kills, duration_s)

@@ -63,9 +63,7 @@ def compute_timings(calls: Sequence[TimedCall], started_at: float, ended_at: flo
     """Compute a trial's timings from the clients' calls and the times at which the fault injection began and ended."""
     ends = sorted(call.ended_at for call in calls)
     silence_s = max((later - earlier for earlier, later in pairwise(ends) if later > started_at), default=0.0)
-    longest_s = max(
-        (call.ended_at - call.started_at for call in calls if call.ended_at > started_at), default=0.0
-    )
+    longest_s = max((call.ended_at - call.started_at for call in calls if call.ended_at > started_at), default=0.0)
     ordinary_s = statistics.median(
         [call.ended_at - call.started_at for call in calls if call.ended_at <= started_at] or [0.0]
     )
@@ -189,9 +187,7 @@ def plot_failovers(timings: TimingsByFault, path: Path) -> None:
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     add_count(parser, "--trials", TRIALS, "trials per fault")
-    parser.add_argument(
-        "--leader", choices=SUPPORTED_FAULTS, action="append", help="repeatable (default: all)"
-    )
+    parser.add_argument("--leader", choices=SUPPORTED_FAULTS, action="append", help="repeatable (default: all)")
 
 
 def run_command(options: argparse.Namespace) -> int:

@@ -52,20 +52,13 @@ class MeasurementPlan(NamedTuple):
     @property
     def total_duration_s(self) -> float:
         """Total seconds needed to measure one GUI mode under one load."""
-        return (
-            self.startup_delay_s
-            + self.interval_s
-            + self.intervals * (self.resume_delay_s + 2 * self.interval_s)
-        )
+        return self.startup_delay_s + self.interval_s + self.intervals * (self.resume_delay_s + 2 * self.interval_s)
 
 
 FULL_PLAN: Final = MeasurementPlan()
 QUICK_PLAN: Final = MeasurementPlan(1, 0.8, 0.0)
 
-GUI_OPTIONS_BY_MODE: Final[Mapping[str, Sequence[str]]] = {
-    "left alone": (),
-    "with --no-glancing": ("--no-glancing",),
-}
+GUI_OPTIONS_BY_MODE: Final[Mapping[str, Sequence[str]]] = {"left alone": (), "with --no-glancing": ("--no-glancing",)}
 
 
 class ClientLoad(NamedTuple):
@@ -109,17 +102,12 @@ def compute_overhead(intervals: Sequence[IntervalSample]) -> GuiOverhead:
     around = list(zip(intervals[::2], intervals[1::2], intervals[2::2], strict=False))
     return GuiOverhead(
         [2 * watched.p50_ms / (before.p50_ms + after.p50_ms) for before, watched, after in around],
-        [
-            2 * watched.jobs_per_s / (before.jobs_per_s + after.jobs_per_s)
-            for before, watched, after in around
-        ],
+        [2 * watched.jobs_per_s / (before.jobs_per_s + after.jobs_per_s) for before, watched, after in around],
         [watched.gui_cpu_fraction for _, watched, _ in around],
     )
 
 
-def measure(
-    load: ClientLoad, options: Sequence[str], plan: MeasurementPlan, advance: ProgressCallback
-) -> GuiOverhead:
+def measure(load: ClientLoad, options: Sequence[str], plan: MeasurementPlan, advance: ProgressCallback) -> GuiOverhead:
     """Measure one GUI mode under one load, on a new cluster. Raise `GlassraftError` if the GUI does not open."""
     latencies_ms: list[float] = []
     with (
@@ -147,10 +135,7 @@ def measure(
         time.sleep(plan.startup_delay_s)
         samples = [measure_interval(signal.SIGSTOP, 0.0)]
         for _ in range(plan.intervals):
-            samples += (
-                measure_interval(signal.SIGCONT, plan.resume_delay_s),
-                measure_interval(signal.SIGSTOP, 0.0),
-            )
+            samples += (measure_interval(signal.SIGCONT, plan.resume_delay_s), measure_interval(signal.SIGSTOP, 0.0))
             advance()
     return compute_overhead(samples)
 
@@ -182,9 +167,7 @@ def count_progress_steps(intervals: int) -> int:
 
 def measure_all_modes(plan: MeasurementPlan, advance: ProgressCallback) -> Section:
     """Measure each GUI mode under each load, and return the results as a report section."""
-    rows: list[Sequence[str]] = [
-        ("window", "load", "a call takes", "jobs a second", "the window takes of a core")
-    ]
+    rows: list[Sequence[str]] = [("window", "load", "a call takes", "jobs a second", "the window takes of a core")]
     raw = []
     for (window, options), (name, load) in product(GUI_OPTIONS_BY_MODE.items(), LOADS.items()):
         cost = measure(load, options, plan, advance)
@@ -221,9 +204,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 def run_command(options: argparse.Namespace) -> int:
     if not can_open_gui():
-        raise GlassraftError(
-            "a window is measured on Linux, with Tk and a display: xvfb-run -a python -m ..."
-        )
+        raise GlassraftError("a window is measured on Linux, with Tk and a display: xvfb-run -a python -m ...")
     with Progress("watching", count_progress_steps(options.turns)) as progress:
         result = measure_all_modes(MeasurementPlan(options.turns), progress.advance)
     print(to_markdown([result._replace(raw_data="")]))

@@ -99,9 +99,7 @@ def background_worker(queue: JobQueue) -> Iterator[None]:
         thread.join(2 * STOP_GRACE_S)
 
 
-def run_benchmark(
-    rounds: int, nodes: int, seed: int, advance: ProgressCallback
-) -> tuple[KillLoop, AuditResult]:
+def run_benchmark(rounds: int, nodes: int, seed: int, advance: ProgressCallback) -> tuple[KillLoop, AuditResult]:
     """Run all rounds and audit the jobs. Report one progress step per round.
 
     Raises `GlassraftError` if a node does not restart, or if no leader responds at the end.
@@ -124,9 +122,7 @@ def format_summary(loop: KillLoop, job_audit: AuditResult, seconds: float) -> st
         f"{len(submissions.rejected)} refused",
         f"a submission took {times.p50:.1f} ms (p50), {times.p95:.0f} ms (p95), {times.p99:.0f} ms (p99)",
         *job_audit.describe_violations(),
-        "every acknowledged job is there exactly once and has succeeded"
-        if job_audit.passed
-        else "BROKEN PROMISES",
+        "every acknowledged job is there exactly once and has succeeded" if job_audit.passed else "BROKEN PROMISES",
     ]
     return "\n".join(lines)
 

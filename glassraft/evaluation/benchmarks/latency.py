@@ -70,17 +70,11 @@ class SubmitBenchmark:
         """Measure once: empty requests, sequential submissions, concurrent submissions and batches."""
         leader = self._config.node(wait_for_leader(self._config, LEADER_TIMEOUT_S).id)
         connection = Connection(leader.host, leader.port, access=load_user_credentials(self._config))
-        self._ping_latencies_ms.append(
-            percentiles(time_calls_ms(lambda _: connection.call("Ping"), SAMPLES)).p50
-        )
+        self._ping_latencies_ms.append(percentiles(time_calls_ms(lambda _: connection.call("Ping"), SAMPLES)).p50)
         connection.close()
-        self._sequential_latencies_ms.append(
-            percentiles(time_calls_ms(self._submit, self._size.sequential_requests))
-        )
+        self._sequential_latencies_ms.append(percentiles(time_calls_ms(self._submit, self._size.sequential_requests)))
         concurrent, batches = self._size.concurrent_requests, self._size.batch_requests
-        [concurrent_ms] = time_calls_ms(
-            lambda _: ClientThreads(THREADS, range(concurrent), self._submit).join(), 1
-        )
+        [concurrent_ms] = time_calls_ms(lambda _: ClientThreads(THREADS, range(concurrent), self._submit).join(), 1)
         self._concurrent_rates.append(1000 * concurrent / concurrent_ms)
         jobs = [{"task": "measured", "args": [number]} for number in range(BATCH_SIZE)]
         batches_ms = sum(time_calls_ms(lambda _: self._queue.submit_many(jobs), batches))
@@ -88,9 +82,7 @@ class SubmitBenchmark:
 
     def median_result(self) -> LatencyResult:
         """Return the medians of the runs so far."""
-        p50, p95, p99 = map(
-            statistics.median, zip(*(run.levels for run in self._sequential_latencies_ms), strict=True)
-        )
+        p50, p95, p99 = map(statistics.median, zip(*(run.levels for run in self._sequential_latencies_ms), strict=True))
         sequential = Percentiles(p50, p95, p99, sum(run.count for run in self._sequential_latencies_ms))
         ping, concurrent, batches = map(
             statistics.median, (self._ping_latencies_ms, self._concurrent_rates, self._batch_rates)
@@ -112,10 +104,7 @@ def measure(runs: int) -> tuple[Percentiles, LatencyResult, LatencyResult]:
     commits_ms: list[float] = []
     with contextlib.ExitStack() as stack:
         clusters = [stack.enter_context(LocalCluster(NODES, log_events=each)) for each in (True, False)]
-        benches = [
-            stack.enter_context(contextlib.closing(SubmitBenchmark(cluster, FULL_RUN)))
-            for cluster in clusters
-        ]
+        benches = [stack.enter_context(contextlib.closing(SubmitBenchmark(cluster, FULL_RUN))) for cluster in clusters]
         progress = stack.enter_context(Progress("latency", 2 * runs))
         for _ in range(runs):
             commits_ms += time_sqlite_commits_ms(clusters[0].directory, SAMPLES)
@@ -135,10 +124,7 @@ def format_report(commit_ms: Percentiles, with_events: LatencyResult, without: L
         slow, fast = (getattr(each.sequential_ms, level) for each in both)
         lines.append(
             _format_row(
-                f"one client, {level}",
-                f"{slow:.2f} ms",
-                f"{fast:.2f} ms",
-                _format_percent_increase(slow, fast),
+                f"one client, {level}", f"{slow:.2f} ms", f"{fast:.2f} ms", _format_percent_increase(slow, fast)
             )
         )
     concurrent = [each.concurrent_per_s for each in both]
@@ -149,13 +135,9 @@ def format_report(commit_ms: Percentiles, with_events: LatencyResult, without: L
     ):
         low, high = rates
         lines.append(
-            _format_row(
-                name, f"{low:,.0f} {unit}", f"{high:,.0f} {unit}", _format_percent_increase(high, low)
-            )
+            _format_row(name, f"{low:,.0f} {unit}", f"{high:,.0f} {unit}", _format_percent_increase(high, low))
         )
-    lines.append(
-        _format_row("floor: an empty call (Ping), p50", *(f"{each.ping_ms:.2f} ms" for each in both))
-    )
+    lines.append(_format_row("floor: an empty call (Ping), p50", *(f"{each.ping_ms:.2f} ms" for each in both)))
     lines.append(_format_row("floor: a bare SQLite commit, p50", f"{commit_ms.p50:.2f} ms"))
     lines.append(_format_row("floor: a bare SQLite commit, p99", f"{commit_ms.p99:.2f} ms"))
     return "\n".join(lines)

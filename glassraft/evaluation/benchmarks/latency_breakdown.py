@@ -69,20 +69,8 @@ class EntryTimeline:
         )
         if follower not in self.sent_at or follower not in self.received_at:
             return ()
-        round_trip = (
-            self.sent_at[follower],
-            self.received_at[follower],
-            self.replied_at[follower],
-            reply_received_at,
-        )
-        return (
-            self.requested_at,
-            self.appended_at,
-            *round_trip,
-            self.committed_at,
-            self.applied_at,
-            self.responded_at,
-        )
+        round_trip = (self.sent_at[follower], self.received_at[follower], self.replied_at[follower], reply_received_at)
+        return (self.requested_at, self.appended_at, *round_trip, self.committed_at, self.applied_at, self.responded_at)
 
 
 class TimedCall(NamedTuple):
@@ -110,9 +98,7 @@ def build_timelines(events: Iterable[Mapping[str, Any]]) -> dict[int, EntryTimel
                 times.setdefault(peer, at)
         elif kind == "receive" and event["id"] in by_message:
             entry = by_message[event["id"]]
-            times, peer = (
-                (entry.reply_received_at, event["from"]) if "match" in event else (entry.received_at, node)
-            )
+            times, peer = (entry.reply_received_at, event["from"]) if "match" in event else (entry.received_at, node)
             times.setdefault(peer, at)
         elif kind == "commit" and event["index"] in timelines:  # The first such event is the leader's.
             timelines[event["index"]].committed_at = timelines[event["index"]].committed_at or at

@@ -88,9 +88,7 @@ def run_benchmark(spec: RunSpec, nodes: int, seed: int, advance: ProgressCallbac
 
             def submit(number: int) -> None:
                 if not hasattr(local, "queue"):  # A shared client would coalesce the threads' requests.
-                    local.queue = stack.enter_context(
-                        JobQueue(cluster.config.path, timeout_s=SUBMIT_TIMEOUT_S)
-                    )
+                    local.queue = stack.enter_context(JobQueue(cluster.config.path, timeout_s=SUBMIT_TIMEOUT_S))
                 local.queue.submit("measured", payloads[number % len(payloads)])
                 acknowledged.increment()
                 advance(1, str(spec))

@@ -65,11 +65,7 @@ def succeeded_on_first_attempt(job: Mapping[str, Any]) -> bool:
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
-        "--down",
-        type=positive_float,
-        default=OUTAGE_DURATION_S,
-        metavar="S",
-        help=f"(default {OUTAGE_DURATION_S:g} s)",
+        "--down", type=positive_float, default=OUTAGE_DURATION_S, metavar="S", help=f"(default {OUTAGE_DURATION_S:g} s)"
     )
 
 

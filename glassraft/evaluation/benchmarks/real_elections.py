@@ -75,9 +75,7 @@ def _run_trials(timeouts: TimeoutRange, trials: int, advance: ProgressCallback) 
     return compute_downtimes_s(kills, elections)
 
 
-def compute_downtimes_s(
-    kills: Sequence[NodeTimestamp], elections: Iterable[NodeTimestamp]
-) -> Sequence[float]:
+def compute_downtimes_s(kills: Sequence[NodeTimestamp], elections: Iterable[NodeTimestamp]) -> Sequence[float]:
     """Return the seconds from each kill of a leader to the next election win. `elections` may be in any order."""
     elections = sorted(elections)
     downtimes = []
@@ -100,9 +98,7 @@ def table_rows(
     simulated = ("simulated alike: median", *tail, "simulated plain: median", *tail)
     yield "timeouts", "trials", "median", *tail, *simulated, "the paper's cluster"
     for timeouts, times in real.items():
-        cells = map(
-            simulated_elections.format_percentiles, (times, with_extensions[timeouts], plain[timeouts])
-        )
+        cells = map(simulated_elections.format_percentiles, (times, with_extensions[timeouts], plain[timeouts]))
         yield str(timeouts), str(len(times)), *chain.from_iterable(cells), timeouts.paper_result
 
 

@@ -17,9 +17,7 @@ from glassraft.util.progress_bar import Progress, ProgressCallback
 
 NODES: Final = 3
 RUNS: Final = 60
-SHORT_RUN: Final = RunSize(
-    warm_up_requests=50, sequential_requests=100, concurrent_requests=480, batch_requests=2
-)
+SHORT_RUN: Final = RunSize(warm_up_requests=50, sequential_requests=100, concurrent_requests=480, batch_requests=2)
 """The size of one run. It is short because a host's speed varies more between seconds than most settings cost."""
 
 CONFIGURATIONS: Final[Mapping[str, Mapping[str, Any]]] = {
@@ -36,8 +34,7 @@ def measure(runs: int, advance: ProgressCallback, size: RunSize = SHORT_RUN) -> 
     """Return the median results of `runs` runs for each configuration."""
     with contextlib.ExitStack() as stack:
         clusters = {
-            name: stack.enter_context(LocalCluster(NODES, **arguments))
-            for name, arguments in CONFIGURATIONS.items()
+            name: stack.enter_context(LocalCluster(NODES, **arguments)) for name, arguments in CONFIGURATIONS.items()
         }
         benches = {
             name: stack.enter_context(contextlib.closing(SubmitBenchmark(cluster, size)))

@@ -135,9 +135,7 @@ def measure(
     results = {}
     for timeouts in ranges:
         random = Random(str(timeouts))
-        trial_count = (
-            trials if timeouts.max_ms > timeouts.min_ms else max(1, trials // 10)
-        )  # As in the paper.
+        trial_count = trials if timeouts.max_ms > timeouts.min_ms else max(1, trials // 10)  # As in the paper.
         results[timeouts] = sorted(
             simulate_downtime_s(timeouts, random, with_extensions=with_extensions) for _ in range(trial_count)
         )

@@ -131,11 +131,7 @@ def _measure_round(queue: JobQueue, advance: ProgressCallback) -> float:
 
 
 def _collect_samples(
-    cluster: LocalCluster,
-    clients: ClientThreads,
-    done: Sequence[int],
-    seconds: float,
-    advance: ProgressCallback,
+    cluster: LocalCluster, clients: ClientThreads, done: Sequence[int], seconds: float, advance: ProgressCallback
 ) -> Iterator[SoakSample]:
     """Yield a sample at the end of each interval. Stop early if a client fails."""
     started_at = time.monotonic()
@@ -183,12 +179,7 @@ def table_rows(samples: Sequence[SoakSample]) -> Sequence[Sequence[str]]:
     for each in samples:
         memory = (f"{mb:.1f}" for mb in each.memory_mb.values())
         table.append(
-            (
-                _format_minutes_seconds(each.elapsed_s),
-                f"{each.jobs_per_s:,.0f}",
-                f"{each.cpu_per_job_ms:.2f}",
-                *memory,
-            )
+            (_format_minutes_seconds(each.elapsed_s), f"{each.jobs_per_s:,.0f}", f"{each.cpu_per_job_ms:.2f}", *memory)
         )
     return table
 

@@ -58,15 +58,11 @@ class Competitor(ABC):
     def find_missing_dependencies(cls) -> Sequence[str]:
         """Return the names of the required executables and packages that are not installed."""
         executables = [name for name in cls.required_executables if shutil.which(name) is None]
-        return executables + [
-            name for name in cls.required_packages if importlib.util.find_spec(name) is None
-        ]
+        return executables + [name for name in cls.required_packages if importlib.util.find_spec(name) is None]
 
     def __enter__(self) -> Self:
         with ExitStack() as stack:
-            self.directory = Path(
-                stack.enter_context(TemporaryDirectory(prefix="peer-", ignore_cleanup_errors=True))
-            )
+            self.directory = Path(stack.enter_context(TemporaryDirectory(prefix="peer-", ignore_cleanup_errors=True)))
             self.start(stack)
             self._exit_stack = stack.pop_all()
         return self
@@ -117,7 +113,5 @@ def wait_until(condition: Callable[[], object], description: str, timeout_s: flo
         except Exception as failed:  # Each client library raises its own errors while its server starts.
             error = failed
         if time.monotonic() > deadline:
-            raise GlassraftError(
-                f"{description}: not within {timeout_s:g} s" + (f" ({error!r})" if error else "")
-            )
+            raise GlassraftError(f"{description}: not within {timeout_s:g} s" + (f" ({error!r})" if error else ""))
         time.sleep(POLL_INTERVAL_S)

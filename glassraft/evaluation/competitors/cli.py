@@ -25,15 +25,7 @@ from glassraft.evaluation.harness.plots import BLUE, GREY, create_plot
 from glassraft.evaluation.harness.report_document import Section
 from glassraft.util.progress_bar import Progress, ProgressCallback
 
-COMPETITORS: Final[Sequence[type[Competitor]]] = (
-    Glassraft,
-    GlassraftSharedClient,
-    Etcd,
-    RabbitMq,
-    PySyncObj,
-    Rq,
-    Huey,
-)
+COMPETITORS: Final[Sequence[type[Competitor]]] = (Glassraft, GlassraftSharedClient, Etcd, RabbitMq, PySyncObj, Rq, Huey)
 ROUNDS: Final = 5
 EXPECTED_ROUND_S: Final = 30.0
 """Approximate seconds that one round takes for one competitor."""
@@ -91,9 +83,7 @@ WORKLOAD_DESCRIPTION: Final = (
 )
 
 
-def build_sections(
-    results: Mapping[type[Competitor], CompetitorResults], baseline: HostBaseline
-) -> Iterator[Section]:
+def build_sections(results: Mapping[type[Competitor], CompetitorResults], baseline: HostBaseline) -> Iterator[Section]:
     """Yield two report sections: the table of results, and the competitors' versions and settings."""
     rounds = max((len(each.rounds) for each in results.values()), default=0)
     yield Section(
@@ -116,21 +106,13 @@ def build_sections(
         if competitor.find_missing_dependencies()
     ]
     present = [
-        (
-            competitor.name,
-            each.version,
-            competitor.settings + (f". FAILED: {each.failure}" if each.failure else ""),
-        )
+        (competitor.name, each.version, competitor.settings + (f". FAILED: {each.failure}" if each.failure else ""))
         for competitor, each in results.items()
     ]
-    yield Section(
-        "", "Their settings, and how to install what is missing.", [("", "version", ""), *present, *absent]
-    )
+    yield Section("", "Their settings, and how to install what is missing.", [("", "version", ""), *present, *absent])
 
 
-def _format_row(
-    competitor: type[Competitor], results: CompetitorResults, baseline: HostBaseline
-) -> Sequence[str]:
+def _format_row(competitor: type[Competitor], results: CompetitorResults, baseline: HostBaseline) -> Sequence[str]:
     cells = [_format_number(_median(list(map(figure, results.rounds)))) for figure in COLUMNS.values()]
     single_ms = _median([each.latency_ms for each in results.rounds])
     return competitor.name, *cells, "-" if single_ms is None else baseline.format_multiples(single_ms)
@@ -145,9 +127,7 @@ def plot_comparison(results: Mapping[type[Competitor], CompetitorResults], path:
             medians = [_median(list(map(metric, each.rounds))) for each in results.values()]
             colours = [BLUE if issubclass(competitor, Glassraft) else GREY for competitor in results]
             bars = axes.barh(names, [median or 0.0 for median in medians], color=colours, height=0.65)
-            axes.bar_label(
-                bars, labels=[_format_number(median) for median in medians], padding=3, fontsize=8.5
-            )
+            axes.bar_label(bars, labels=[_format_number(median) for median in medians], padding=3, fontsize=8.5)
             axes.margins(x=0.18)
             axes.set_xticks([])
             axes.spines["bottom"].set_visible(False)
@@ -179,9 +159,7 @@ def run_command(options: argparse.Namespace) -> int:
         size = workload.QUICK_ROUND if options.quick else workload.FULL_ROUND
         results = measure(competitors, options.rounds, size, progress.advance)
     print(
-        report_document.to_markdown(
-            [report_document.build_host_section(baseline), *build_sections(results, baseline)]
-        )
+        report_document.to_markdown([report_document.build_host_section(baseline), *build_sections(results, baseline)])
     )
     failed = [f"{competitor.name}: {each.failure}" for competitor, each in results.items() if each.failure]
     for failure in failed:

@@ -30,12 +30,7 @@ class _Client:
     def submit(self, payload: bytes) -> None:
         key = b"job%d" % next(self._key_counter)
         request = (
-            KEY_FIELD_TAG
-            + _encode_varint(len(key))
-            + key
-            + VALUE_FIELD_TAG
-            + _encode_varint(len(payload))
-            + payload
+            KEY_FIELD_TAG + _encode_varint(len(key)) + key + VALUE_FIELD_TAG + _encode_varint(len(payload)) + payload
         )
         self._put(request, timeout=REQUEST_TIMEOUT_S)
 

@@ -14,9 +14,7 @@ STOP_TIMEOUT_S: Final = 20.0
 class ProcessGroup:
     """A subprocess and its descendants, in their own process group, with their output written to a log file."""
 
-    def __init__(
-        self, command: Sequence[str], log: Path, environment: Mapping[str, str] | None = None
-    ) -> None:
+    def __init__(self, command: Sequence[str], log: Path, environment: Mapping[str, str] | None = None) -> None:
         with log.open("ab") as output:
             self._popen = subprocess.Popen(
                 command,

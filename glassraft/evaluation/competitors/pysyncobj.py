@@ -6,13 +6,7 @@ from contextlib import ExitStack
 from importlib.metadata import version
 from typing import Any, ClassVar
 
-from glassraft.evaluation.competitors.base import (
-    REQUEST_TIMEOUT_S,
-    Client,
-    ReplicatedCompetitor,
-    Worker,
-    wait_until,
-)
+from glassraft.evaluation.competitors.base import REQUEST_TIMEOUT_S, Client, ReplicatedCompetitor, Worker, wait_until
 from glassraft.evaluation.competitors.processes import ProcessGroup
 from glassraft.supervisor.local_cluster import find_free_ports
 

@@ -92,9 +92,7 @@ def main(port: str, directory: str, *ports: str) -> None:
         appendEntriesUseBatch=False, journalFile=f"{path_prefix}.journal", fullDumpFile=f"{path_prefix}.dump"
     )
     methods = RpcMethods(ReplicatedQueue(own, others, settings))
-    with _ThreadedRpcServer(
-        ("127.0.0.1", int(port)), _KeepAliveHandler, logRequests=False, allow_none=True
-    ) as server:
+    with _ThreadedRpcServer(("127.0.0.1", int(port)), _KeepAliveHandler, logRequests=False, allow_none=True) as server:
         server.register_instance(methods)
         server.serve_forever()
 

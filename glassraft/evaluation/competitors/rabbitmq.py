@@ -58,11 +58,7 @@ def _connect(port: int) -> tuple[Any, Any]:
     import pika
 
     parameters = pika.ConnectionParameters(
-        "127.0.0.1",
-        port,
-        socket_timeout=SOCKET_TIMEOUT_S,
-        stack_timeout=SOCKET_TIMEOUT_S,
-        connection_attempts=1,
+        "127.0.0.1", port, socket_timeout=SOCKET_TIMEOUT_S, stack_timeout=SOCKET_TIMEOUT_S, connection_attempts=1
     )
     connection: Any = pika.BlockingConnection(parameters)
     return connection, connection.channel()
@@ -104,9 +100,7 @@ class RabbitMq(ReplicatedCompetitor):
             stack.callback(self._nodes[-1].stop)
             wait_until(partial(_is_accepting_connections, port), f"r{number} of RabbitMQ serves")
         wait_until(
-            lambda: (
-                f"r{self.node_count - 1}@" in self._run_rabbitmqctl("cluster_status", "--formatter", "json")
-            ),
+            lambda: f"r{self.node_count - 1}@" in self._run_rabbitmqctl("cluster_status", "--formatter", "json"),
             "the nodes of RabbitMQ meet",
         )
         connection, channel = _connect(self._ports[0])
@@ -120,8 +114,7 @@ class RabbitMq(ReplicatedCompetitor):
         directory = self.directory / f"r{number}"
         directory.mkdir()
         nodes = (
-            f"cluster_formation.classic_config.nodes.{each + 1} = r{each}@localhost"
-            for each in range(self.node_count)
+            f"cluster_formation.classic_config.nodes.{each + 1} = r{each}@localhost" for each in range(self.node_count)
         )
         settings = (
             f"listeners.tcp.default = 127.0.0.1:{self._ports[number]}",

@@ -73,15 +73,7 @@ class Rq(Competitor):
 
     def start(self, stack: ExitStack) -> None:
         [self._port] = find_free_ports(1)
-        command = [
-            "redis-server",
-            "--port",
-            str(self._port),
-            "--bind",
-            "127.0.0.1",
-            "--dir",
-            str(self.directory),
-        ]
+        command = ["redis-server", "--port", str(self._port), "--bind", "127.0.0.1", "--dir", str(self.directory)]
         command += ["--appendonly", "yes", "--appendfsync", "always", "--save", ""]
         self._node = ProcessGroup(command, self.directory / "log")
         stack.callback(self._node.stop)
@@ -89,9 +81,7 @@ class Rq(Competitor):
 
     @property
     def version(self) -> str:
-        output = subprocess.run(
-            ["redis-server", "--version"], capture_output=True, text=True, check=True
-        ).stdout
+        output = subprocess.run(["redis-server", "--version"], capture_output=True, text=True, check=True).stdout
         return f"{version('rq')}, Redis {output.partition('v=')[2].split()[0]}"
 
     def make_client(self, node: int = 0) -> Client:

@@ -87,9 +87,7 @@ def _total_cpu_time_s(competitor: Competitor) -> float:
 def _measure_submit_throughput(competitor: Competitor, payload: bytes, seconds: float) -> float:
     """Return the jobs submitted per second by `SUBMIT_THREADS` threads, each with its own client."""
     with contextlib.ExitStack() as stack:
-        clients = [
-            stack.enter_context(contextlib.closing(competitor.make_client())) for _ in range(SUBMIT_THREADS)
-        ]
+        clients = [stack.enter_context(contextlib.closing(competitor.make_client())) for _ in range(SUBMIT_THREADS)]
         for client in clients:
             client.submit(payload)
         counts = dict.fromkeys(range(SUBMIT_THREADS), 0)
@@ -114,10 +112,7 @@ def _measure_end_to_end_throughput(competitor: Competitor, jobs: int) -> float |
             if worker is None:
                 return None
             workers.append(stack.enter_context(contextlib.closing(worker)))
-        clients = [
-            stack.enter_context(contextlib.closing(competitor.make_client()))
-            for _ in range(END_TO_END_THREADS)
-        ]
+        clients = [stack.enter_context(contextlib.closing(competitor.make_client())) for _ in range(END_TO_END_THREADS)]
         done = [0] * END_TO_END_THREADS
         running = threading.Event()
         running.set()
@@ -138,9 +133,7 @@ def _measure_end_to_end_throughput(competitor: Competitor, jobs: int) -> float |
             ClientThreads(END_TO_END_THREADS, range(END_TO_END_THREADS), work),
             ClientThreads(END_TO_END_THREADS, range(END_TO_END_THREADS), submit),
         )
-        while sum(done) < jobs // END_TO_END_THREADS * END_TO_END_THREADS and not (
-            working.failed or submitting.failed
-        ):
+        while sum(done) < jobs // END_TO_END_THREADS * END_TO_END_THREADS and not (working.failed or submitting.failed):
             if time.perf_counter() - started_at > MEASUREMENT_TIMEOUT_S:
                 running.clear()
                 raise GlassraftError(

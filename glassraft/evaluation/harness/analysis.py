@@ -149,9 +149,7 @@ class _MessageTracker:
 
     def count_loss_reasons(self, until: float) -> dict[str, int]:
         lost = self._sent_until(until).keys() - self.received
-        return dict(
-            Counter(self.reported_losses.get(id, DEFAULT_LOSS_REASON) for id in sorted(lost)).most_common()
-        )
+        return dict(Counter(self.reported_losses.get(id, DEFAULT_LOSS_REASON) for id in sorted(lost)).most_common())
 
     def _sent_until(self, until: float) -> dict[str, str]:
         return {id: kind for id, (kind, sent_ts) in self.sent.items() if sent_ts <= until}

@@ -80,9 +80,7 @@ def audit_jobs(submissions: SubmissionLog, jobs: Iterable[Mapping[str, Any]]) ->
         lost=sorted(submissions.acknowledged.keys() - occurrences.keys()),
         doubled=sorted(mark for mark, count in occurrences.items() if count > 1),
         unasked=sorted(occurrences.keys() - allowed),
-        renamed=sorted(
-            mark for mark, job in rows if submissions.acknowledged.get(mark, job["id"]) != job["id"]
-        ),
+        renamed=sorted(mark for mark, job in rows if submissions.acknowledged.get(mark, job["id"]) != job["id"]),
         unfinished=sorted(mark for mark, job in rows if job["state"] != "succeeded"),
         wrong=sorted(mark for mark, job in succeeded if job["result"] != mark),
     )

@@ -87,9 +87,7 @@ class EffectStore:
 
     def count_writes(self, outcome: str) -> int:
         """Return the number of writes that had the given outcome."""
-        found = self._connection.execute(
-            "SELECT count(*) FROM writes WHERE outcome = ?", (outcome,)
-        ).fetchone()
+        found = self._connection.execute("SELECT count(*) FROM writes WHERE outcome = ?", (outcome,)).fetchone()
         return int(found[0])
 
 

@@ -120,16 +120,9 @@ def _draw_latency(axes: Any, runs: Sequence[RunResult]) -> None:
     for name, colour, level in PERCENTILE_SERIES:
         commits = [level(result.metrics.commit_ms) for result in runs]
         calls = [level(result.metrics.call_ms) for result in runs]
+        axes.plot(fault_free, [commits[index] for index in fault_free], "o-", color=colour, label=f"commit {name}")
         axes.plot(
-            fault_free, [commits[index] for index in fault_free], "o-", color=colour, label=f"commit {name}"
-        )
-        axes.plot(
-            fault_free,
-            [calls[index] for index in fault_free],
-            "s--",
-            color=colour,
-            mfc="white",
-            label=f"call {name}",
+            fault_free, [calls[index] for index in fault_free], "s--", color=colour, mfc="white", label=f"call {name}"
         )
         axes.plot(killed, [commits[index] for index in killed], "o", color=colour)
         axes.plot(killed, [calls[index] for index in killed], "s", color=colour, mfc="white")
@@ -185,8 +178,6 @@ def _describe_common_parameters(runs: Sequence[RunResult]) -> str:
     if not runs:
         return "no runs"
     spec = runs[0].spec
-    each = (
-        format_size(spec.payload_bytes) if spec.scenario == "messages" else f"{spec.submissions} submissions"
-    )
+    each = format_size(spec.payload_bytes) if spec.scenario == "messages" else f"{spec.submissions} submissions"
     nodes = "" if spec.scenario == "nodes" else f"{runs[0].nodes} nodes, "
     return nodes + each + (" a job" if spec.scenario == "messages" else " each")

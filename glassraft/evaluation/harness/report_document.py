@@ -34,14 +34,8 @@ def build_host_section(baseline: HostBaseline) -> Section:
     rows = (
         ("", ""),
         ("Glassraft", f"{__version__}, build {compute_build_id()}"),
-        (
-            "Python",
-            f"{platform.python_implementation()} {platform.python_version()}, SQLite {sqlite3.sqlite_version}",
-        ),
-        (
-            "machine",
-            f"{platform.system()} {platform.release()}, {platform.machine()}, {os.cpu_count()} processors",
-        ),
+        ("Python", f"{platform.python_implementation()} {platform.python_version()}, SQLite {sqlite3.sqlite_version}"),
+        ("machine", f"{platform.system()} {platform.release()}, {platform.machine()}, {os.cpu_count()} processors"),
         ("measured", time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime())),
         *((name, f"{p50} (p50), {p99} (p99)") for name, p50, _, p99 in floor_rows(baseline)),
     )
@@ -62,8 +56,7 @@ def write_report(sections: Sequence[Section], directory: Path) -> Sequence[Path]
     files = report_paths(directory)
     files[0].write_text(to_markdown(sections) + "\n", "utf-8")
     files[1].write_text(
-        HTML_TEMPLATE.format(body="\n".join(part for each in sections for part in _render_html(each))),
-        "utf-8",
+        HTML_TEMPLATE.format(body="\n".join(part for each in sections for part in _render_html(each))), "utf-8"
     )
     return files
 

@@ -34,9 +34,7 @@ DEFAULT_DURATION_MINUTES: Final = 10.0
 FINAL_CHECK_TIMEOUT_S: Final = 30.0
 """Timeout in seconds for the requests of the final check, after all faults have been healed."""
 
-SUPPORTED_MUTANTS: Final = sorted(
-    name for name, mutant in MUTANTS.items() if mutant.components.make_disk is RaftDisk
-)
+SUPPORTED_MUTANTS: Final = sorted(name for name, mutant in MUTANTS.items() if mutant.components.make_disk is RaftDisk)
 """The mutants that real nodes can run. The others modify the simulator's disk."""
 
 
@@ -70,9 +68,7 @@ class NemesisRun:
             with JobQueue(addresses, timeout_s=FINAL_CHECK_TIMEOUT_S) as queue:
                 self.findings += checker.check_jobs(self.load.promises, queue, self._store_path)
             self._cluster.cluster.stop()
-        (self._directory / "faults.txt").write_text(
-            "".join(f"{fault}\n" for fault in self.faults), encoding="utf-8"
-        )
+        (self._directory / "faults.txt").write_text("".join(f"{fault}\n" for fault in self.faults), encoding="utf-8")
         self.findings += checker.check_registers(self.load.register_history, self._checked_registers)
         self.findings += checker.check_event_logs(self._cluster.cluster.log_directory, started_at)
 

@@ -47,9 +47,7 @@ class RecoveryTimeout(GlassraftError):
 class FaultTestbed:
     """A context manager that runs a cluster and its workers for fault injection. Their files are kept on exit."""
 
-    def __init__(
-        self, nodes: int, directory: Path, rule: str = "", on_crash: Callable[[str], None] = print
-    ) -> None:
+    def __init__(self, nodes: int, directory: Path, rule: str = "", on_crash: Callable[[str], None] = print) -> None:
         """`rule` names a mutant that all nodes run. `on_crash` receives a message if a node exits unexpectedly."""
         self.cluster = LocalCluster(
             nodes,
@@ -165,11 +163,7 @@ class FaultTestbed:
     def _on_node_exit(self, exit_info: Exit) -> None:
         """Report a member's unexpected exit. A joining node may exit if its contact is down, and is restarted."""
         is_member = exit_info.name in {f"n{id}" for id in self.members}
-        if (
-            is_member
-            and exit_info.ending is None
-            and exit_info.returncode not in (EXIT_PORT_IN_USE, EXIT_DISK_FAILED)
-        ):
+        if is_member and exit_info.ending is None and exit_info.returncode not in (EXIT_PORT_IN_USE, EXIT_DISK_FAILED):
             self._on_crash(f"{exit_info.name} ended by itself: {exit_info.reason}")
 
     # Membership changes
@@ -183,9 +177,7 @@ class FaultTestbed:
         deadline = time.monotonic() + RECOVERY_TIMEOUT_S
         while not self._is_voter(id):
             if time.monotonic() > deadline:
-                raise RecoveryTimeout(
-                    f"n{id} is no member {RECOVERY_TIMEOUT_S:g} s after it was started to join"
-                )
+                raise RecoveryTimeout(f"n{id} is no member {RECOVERY_TIMEOUT_S:g} s after it was started to join")
             if not self.cluster.supervisor.node(id).alive:
                 self.cluster.supervisor.start(id)
             time.sleep(POLL_INTERVAL_S)
@@ -212,9 +204,7 @@ class FaultTestbed:
 
     @contextlib.contextmanager
     def _connect_to_leader(self) -> Iterator[LeaderClient]:
-        with contextlib.closing(
-            LeaderClient([*self.config.addresses().values()], timeout_s=RPC_TIMEOUT_S)
-        ) as client:
+        with contextlib.closing(LeaderClient([*self.config.addresses().values()], timeout_s=RPC_TIMEOUT_S)) as client:
             yield client
 
     # Links
@@ -236,9 +226,7 @@ class FaultTestbed:
         yield
         self._update_link_faults(pairs, lambda faults: faults.remove(fault))
 
-    def _update_link_faults(
-        self, pairs: Sequence[LinkDirection], change: Callable[[list[LinkFault]], None]
-    ) -> None:
+    def _update_link_faults(self, pairs: Sequence[LinkDirection], change: Callable[[list[LinkFault]], None]) -> None:
         by_fault: dict[LinkFault, list[LinkDirection]] = defaultdict(list)
         with self._link_lock:
             for pair in pairs:

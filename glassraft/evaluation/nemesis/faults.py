@@ -77,18 +77,14 @@ def _inject_fsync_failure(testbed: FaultTestbed, node: int, planned: PlannedFaul
 @contextmanager
 def _delay_node_links(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
     outbound, inbound = testbed.node_links(node)
-    with testbed.inject_link_fault(
-        [*outbound, *inbound], LinkFault(delay_ms=1 + int(MAX_DELAY_MS * planned.severity))
-    ):
+    with testbed.inject_link_fault([*outbound, *inbound], LinkFault(delay_ms=1 + int(MAX_DELAY_MS * planned.severity))):
         yield
 
 
 @contextmanager
 def _inject_message_loss(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
     outbound, inbound = testbed.node_links(node)
-    with testbed.inject_link_fault(
-        [*outbound, *inbound], LinkFault(loss=1 + int(MAX_LOSS_PERCENT * planned.severity))
-    ):
+    with testbed.inject_link_fault([*outbound, *inbound], LinkFault(loss=1 + int(MAX_LOSS_PERCENT * planned.severity))):
         yield
 
 
@@ -110,9 +106,7 @@ def _replace_member(testbed: FaultTestbed, node: int, planned: PlannedFault) -> 
 
 @contextmanager
 def _delay_all_links(testbed: FaultTestbed, planned: PlannedFault) -> Iterator[None]:
-    with testbed.inject_link_fault(
-        testbed.all_links(), LinkFault(delay_ms=1 + int(MAX_DELAY_MS * planned.severity))
-    ):
+    with testbed.inject_link_fault(testbed.all_links(), LinkFault(delay_ms=1 + int(MAX_DELAY_MS * planned.severity))):
         yield
 
 

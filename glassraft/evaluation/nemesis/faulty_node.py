@@ -66,9 +66,7 @@ def install_mutant(node_module: ModuleType, name: str) -> None:
     from glassraft.simulation.mutants.raft import MUTANTS  # Imported lazily, because it is slow to load.
 
     parts = MUTANTS[name].components
-    patch_attribute(
-        node_module, "Server", partial(parts.server, rules=parts.rules, assertions=parts.assertions)
-    )
+    patch_attribute(node_module, "Server", partial(parts.server, rules=parts.rules, assertions=parts.assertions))
     patch_attribute(queue_store, "StateMachine", partial(StateMachine, store=parts.store))
 
 

@@ -64,9 +64,5 @@ def _generate_faults(random: Random, kinds: Sequence[str]) -> Iterator[PlannedFa
     """Yield faults forever, in rounds that each contain all of `kinds` in a random order."""
     while True:
         for kind in random.sample(kinds, len(kinds)):
-            duration_s = (
-                MIN_FAULT_DURATION_S + (MAX_FAULT_DURATION_S - MIN_FAULT_DURATION_S) * random.random() ** 2
-            )
-            yield PlannedFault(
-                random.uniform(0, MAX_FAULT_DELAY_S), kind, duration_s, random.random(), random.random()
-            )
+            duration_s = MIN_FAULT_DURATION_S + (MAX_FAULT_DURATION_S - MIN_FAULT_DURATION_S) * random.random() ** 2
+            yield PlannedFault(random.uniform(0, MAX_FAULT_DELAY_S), kind, duration_s, random.random(), random.random())

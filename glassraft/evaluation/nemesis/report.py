@@ -47,11 +47,7 @@ def compute_client_waits(requests: Iterable[RequestRecord]) -> list[ClientWait]:
 def longest_wait_s(client_waits: Iterable[ClientWait], started_at: float, ended_at: float) -> float:
     """Return the length of the longest wait that overlaps the given interval, or 0."""
     return max(
-        (
-            wait.until - wait.since
-            for wait in client_waits
-            if wait.since < ended_at and wait.until > started_at
-        ),
+        (wait.until - wait.since for wait in client_waits if wait.since < ended_at and wait.until > started_at),
         default=0.0,
     )
 
@@ -67,9 +63,7 @@ def format_fault_table(faults: Sequence[FaultRecord], requests: Iterable[Request
         rows.append((len(occurrences), kind, longest))
     header = f"{'what went wrong':<20}{'times':>7}{'longest wait of a client':>27}"
     lines = [f"{kind:<20}{count:>7}{longest:>25.2f} s" for count, kind, longest in sorted(rows, reverse=True)]
-    return "\n".join(
-        [header, "-" * len(header), *lines, "(a wait counts for each fault that there was meanwhile)"]
-    )
+    return "\n".join([header, "-" * len(header), *lines, "(a wait counts for each fault that there was meanwhile)"])
 
 
 REQUEST_COLOURS: Final = {READ: plots.BLUE, WRITE: plots.GREEN, SUBMIT: plots.GREY}
@@ -83,14 +77,10 @@ def plot_timeline(faults: Sequence[FaultRecord], requests: Sequence[RequestRecor
         for kind, colour in REQUEST_COLOURS.items():
             successful = [request for request in requests if request.kind == kind and request.succeeded]
             times_ms = [(request.ended_at - request.started_at) * 1000 for request in successful]
-            above.plot(
-                [request.ended_at for request in successful], times_ms, ".", ms=2.5, color=colour, label=kind
-            )
+            above.plot([request.ended_at for request in successful], times_ms, ".", ms=2.5, color=colour, label=kind)
         failed = [request for request in requests if not request.succeeded]
         times_ms = [(request.ended_at - request.started_at) * 1000 for request in failed]
-        above.plot(
-            [request.ended_at for request in failed], times_ms, "x", ms=5, color=plots.PINK, label="no answer"
-        )
+        above.plot([request.ended_at for request in failed], times_ms, "x", ms=5, color=plots.PINK, label="no answer")
         above.set_yscale("log")
         above.yaxis.set_major_formatter(lambda value, _position: f"{value:g}")
         above.set_ylabel("milliseconds (log)")
@@ -99,9 +89,7 @@ def plot_timeline(faults: Sequence[FaultRecord], requests: Sequence[RequestRecor
         for row, kind in enumerate(kinds):
             occurrences = [fault for fault in faults if fault.kind == kind]
             spans = [(fault.started_at, fault.ended_at - fault.started_at) for fault in occurrences]
-            below.broken_barh(
-                spans, (row - 0.35, 0.7), color=plots.ORANGE if kind in OUTAGE_FAULTS else plots.GREY
-            )
+            below.broken_barh(spans, (row - 0.35, 0.7), color=plots.ORANGE if kind in OUTAGE_FAULTS else plots.GREY)
             if len(faults) <= MAX_LABELLED_FAULTS:
                 for fault in occurrences:
                     below.text(fault.started_at, row, fault.victim, fontsize=7, va="center", clip_on=True)

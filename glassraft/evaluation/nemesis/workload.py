@@ -84,9 +84,7 @@ class Workload:
             (read_or_write, ROAMING_RECONNECT_PROBABILITY)
         ] * ROAMING_CLIENTS
         kinds += [(self._submit_job, RECONNECT_PROBABILITY)] * SUBMITTER_CLIENTS
-        clients = ClientThreads(
-            len(kinds), enumerate(kinds, 1), lambda each: self._run_client(each[0], *each[1])
-        )
+        clients = ClientThreads(len(kinds), enumerate(kinds, 1), lambda each: self._run_client(each[0], *each[1]))
         try:
             yield
         finally:
@@ -99,10 +97,7 @@ class Workload:
             nodes = list(self._testbed.config.addresses().values())
             random.shuffle(nodes)
             with closing(JobQueue(nodes, timeout_s=CLIENT_TIMEOUT_S)) as queue:
-                while (
-                    not self._stopped.wait(action(queue, name, random))
-                    and random.random() > reconnect_probability
-                ):
+                while not self._stopped.wait(action(queue, name, random)) and random.random() > reconnect_probability:
                     pass
 
     def history_complete_until(self) -> float:
@@ -118,9 +113,7 @@ class Workload:
             setattr(self, attribute, number)
             return number
 
-    def _read_or_write_register(
-        self, kinds: Sequence[str], queue: JobQueue, name: str, random: Random
-    ) -> float:
+    def _read_or_write_register(self, kinds: Sequence[str], queue: JobQueue, name: str, random: Random) -> float:
         """Read or write a register, and return the pause in seconds.
 
         An operation that definitely failed is left out of the history, so any effect of it counts as a violation.

@@ -65,9 +65,7 @@ def run_command(options: argparse.Namespace) -> int:
                     _report_violation(f"seed {seed}, {trial}", violations, trial, options.keep)
     finally:
         sqlite_disks.remove_run_directory(directory)
-    verdict = (
-        f"{violations:,} times a node broke a promise" if violations else "each node went on as promised"
-    )
+    verdict = f"{violations:,} times a node broke a promise" if violations else "each node went on as promised"
     print(f"{tried:,} power failures: {verdict}")
     return 1 if violations else 0
 

@@ -183,9 +183,7 @@ class Disk:
         for number, (_, change) in enumerate(self._unsynced_names):
             if number < in_order if in_order is not None else random.random() < 0.5:
                 _apply_name_change(names, change)
-        return {
-            name: self._files[file].sample_after_power_loss(random) for name, file in sorted(names.items())
-        }
+        return {name: self._files[file].sample_after_power_loss(random) for name, file in sorted(names.items())}
 
 
 def _draw_surviving_count(changes: int, random: Random) -> int:

@@ -47,9 +47,7 @@ def make_identity(node_id: int, servers: int, cluster: str = "") -> Identity:
     return Identity(f"{VERSION}-{cluster}", "simulation", node_id, members)
 
 
-def describe_state(
-    hard_state: HardState, base: LogPosition, queue_file: str, entries: Sequence[Entry]
-) -> str:
+def describe_state(hard_state: HardState, base: LogPosition, queue_file: str, entries: Sequence[Entry]) -> str:
     """Summarise the term, vote, log and queue file name in a line that differs if any of them differs."""
     content = hashlib.sha256(repr([tuple(entry) for entry in entries]).encode()).hexdigest()[:16]
     return (

@@ -27,10 +27,7 @@ NEW_CLUSTER_TIME_MS: Final = 1_800_000_000_000
 
 
 def start_and_compact(
-    paths: durability_checks.NodePaths,
-    identity: Identity,
-    guarantees: durability_checks.GuaranteeLog,
-    backup: Path,
+    paths: durability_checks.NodePaths, identity: Identity, guarantees: durability_checks.GuaranteeLog, backup: Path
 ) -> None:
     """Open the node's files, append an entry in a new term, apply and compact the log, and close the files."""
     with closing(node_files.open_files(paths.raft_file, identity)) as files:
@@ -46,10 +43,7 @@ def start_and_compact(
 
 
 def restart_after_kill(
-    paths: durability_checks.NodePaths,
-    identity: Identity,
-    guarantees: durability_checks.GuaranteeLog,
-    backup: Path,
+    paths: durability_checks.NodePaths, identity: Identity, guarantees: durability_checks.GuaranteeLog, backup: Path
 ) -> None:
     """Run `start_and_compact` after a kill, skipping preallocation of the write-ahead log so that opening writes
     nothing.
@@ -62,10 +56,7 @@ def restart_after_kill(
 
 
 def recover_as_single_node(
-    paths: durability_checks.NodePaths,
-    identity: Identity,
-    guarantees: durability_checks.GuaranteeLog,
-    backup: Path,
+    paths: durability_checks.NodePaths, identity: Identity, guarantees: durability_checks.GuaranteeLog, backup: Path
 ) -> None:
     """Turn a surviving node into a new single-node cluster, as node/recovery.py does after it has queried the peers."""
     with closing(node_files.open_files(paths.raft_file, identity)) as files:
@@ -80,10 +71,7 @@ def recover_as_single_node(
 
 
 def restore_from_backup(
-    paths: durability_checks.NodePaths,
-    identity: Identity,
-    guarantees: durability_checks.GuaranteeLog,
-    backup: Path,
+    paths: durability_checks.NodePaths, identity: Identity, guarantees: durability_checks.GuaranteeLog, backup: Path
 ) -> None:
     """Initialise a new node from a backup, as node/bootstrap_server.py does."""
     StagedRestore(backup, *paths).finish(identity, NEW_CLUSTER_TIME_MS)
@@ -106,9 +94,7 @@ RESTORED_DIRECTORY: Final = "is restored.n1.0"
 """Name of the directory for the restored node. It is the only directory that does not exist beforehand."""
 
 LIFECYCLE_CASES: Final[
-    Mapping[
-        str, Callable[[durability_checks.NodePaths, Identity, durability_checks.GuaranteeLog, Path], None]
-    ]
+    Mapping[str, Callable[[durability_checks.NodePaths, Identity, durability_checks.GuaranteeLog, Path], None]]
 ] = {
     "starts": start_and_compact,
     "starts again": restart_after_kill,

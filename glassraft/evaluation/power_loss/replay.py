@@ -61,16 +61,10 @@ def replay_steps(recording: Recording) -> Iterator[tuple[int, GuaranteedState, D
             disk.sync(operation)
         else:
             disk.apply_change(timestamp, operation)
-        yield (
-            number,
-            GuaranteedState(durable[durable_count], durable[durable_count + 1], applied, tuple(jobs)),
-            disk,
-        )
+        yield (number, GuaranteedState(durable[durable_count], durable[durable_count + 1], applied, tuple(jobs)), disk)
 
 
-def sample_power_losses(
-    recording: Recording, random: Random, samples_per_step: float = 1.0
-) -> Iterator[PowerLoss]:
+def sample_power_losses(recording: Recording, random: Random, samples_per_step: float = 1.0) -> Iterator[PowerLoss]:
     """Yield `samples_per_step` random power losses after each step, on average: 0.1 gives one per ten steps."""
     for number, guaranteed, disk in replay_steps(recording):
         for _ in range(int(samples_per_step + random.random())):
@@ -79,9 +73,7 @@ def sample_power_losses(
 
 def collect_digests(recordings: Iterable[Recording]) -> dict[int, str]:
     """Return the state machine's digest after each log index. All nodes of a cluster have the same digests."""
-    return {
-        index: digest for recording in recordings for index, digest in recording.find_guarantees("applied")
-    }
+    return {index: digest for recording in recordings for index, digest in recording.find_guarantees("applied")}
 
 
 def get_recorded_identity(recording: Recording) -> Identity:
@@ -106,10 +98,7 @@ def check_recovery(
             return
         with closing(node_files.open_files(paths.raft_file, identity)) as files:
             found = describe_stored_state(files)
-            if (guaranteed.durable or guaranteed.pending) and found not in (
-                guaranteed.durable,
-                guaranteed.pending,
-            ):
+            if (guaranteed.durable or guaranteed.pending) and found not in (guaranteed.durable, guaranteed.pending):
                 raise DurabilityViolation(f"promised was {guaranteed.durable or 'nothing'}; found is {found}")
             _check_queue(files, guaranteed.applied_index, digests)
             if guaranteed.acknowledged_jobs:
@@ -141,9 +130,7 @@ def _check_jobs(files: NodeFiles, jobs: Sequence[str]) -> None:
     reader = queue.uncommitted_reader()
     lost = [job for job in jobs if reader.get(job) is None]
     if lost:
-        raise DurabilityViolation(
-            f"{len(lost)} of {len(jobs)} acknowledged jobs are lost, {lost[0]} the first"
-        )
+        raise DurabilityViolation(f"{len(lost)} of {len(jobs)} acknowledged jobs are lost, {lost[0]} the first")
 
 
 def _check_digest(index: int, digest: str, digests: Mapping[int, str]) -> None:

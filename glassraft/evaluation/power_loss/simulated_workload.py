@@ -57,9 +57,7 @@ class GuaranteeLoggingDisk(sqlite_disks.FileDisk):
     def _log_durable_state(self) -> None:
         contents = self.contents
         self.guarantees.log_durable(
-            durability_checks.describe_state(
-                contents.hard_state, contents.base, contents.queue_file, contents.entries
-            )
+            durability_checks.describe_state(contents.hard_state, contents.base, contents.queue_file, contents.entries)
         )
 
     def open(self) -> Log:
@@ -158,9 +156,7 @@ def make_node(directory: Path, world: World, id: int, clock: NodeClock, random: 
     def effect(name: str) -> None:
         node.before_effect(name)
 
-    disk = GuaranteeLoggingDisk(
-        directory / f"n{id}", durability_checks.make_identity(id, len(world.host_ids)), effect
-    )
+    disk = GuaranteeLoggingDisk(directory / f"n{id}", durability_checks.make_identity(id, len(world.host_ids)), effect)
     queue = GuaranteeLoggingQueue(disk, effect)
     node = Node(world, id, clock, random, disk, queue, lambda node: ThreadedSnapshots(node, disk, queue))
     return node
@@ -170,10 +166,7 @@ def run_simulation(directory: Path, seed: str, seconds: float) -> None:
     """Simulate a fault phase of `seconds` simulated seconds, followed by a recovery phase."""
     random = Random(seed)
     drawn = replace(
-        settings.draw_settings(random, 3),
-        client_concurrency=(4, 4),
-        client_interval_s=0.05,
-        client_loss_rate=0.0,
+        settings.draw_settings(random, 3), client_concurrency=(4, 4), client_interval_s=0.05, client_loss_rate=0.0
     )
     world = World(seed, drawn, REAL_COMPONENTS, lambda *node: make_node(directory, *node))
     (phase,) = plan.draw_schedule(random, (seconds,), FAULT_KINDS, exclusive=True)

@@ -125,9 +125,7 @@ def record_process(
         trace.unlink()
 
 
-def parse_trace(
-    lines: Iterable[str], directory: Path, disks: Mapping[str, Disk] = NO_DISKS
-) -> dict[str, Recording]:
+def parse_trace(lines: Iterable[str], directory: Path, disks: Mapping[str, Disk] = NO_DISKS) -> dict[str, Recording]:
     """Parse strace output into a recording per subdirectory of `directory`. `disks` gives the initial contents."""
     reader = _RecordingBuilder(directory, {name: Recording(disk) for name, disk in disks.items()})
     for call in parse_syscalls(lines):

@@ -58,16 +58,12 @@ def record_restarts(directory: Path, cluster: Recordings, random: Random) -> Rec
     failures = [
         (name, power_loss)
         for name, recording in cluster.items()
-        for power_loss in replay.sample_power_losses(
-            recording, random, RECORDED_RESTARTS * 5 / len(recording.steps)
-        )
+        for power_loss in replay.sample_power_losses(recording, random, RECORDED_RESTARTS * 5 / len(recording.steps))
         if power_loss.guaranteed.durable
     ]
     disks = {
         f"starts.{name}.{number}": Disk(power_loss.surviving_files)
-        for number, (name, power_loss) in enumerate(
-            random.sample(failures, min(RECORDED_RESTARTS, len(failures)))
-        )
+        for number, (name, power_loss) in enumerate(random.sample(failures, min(RECORDED_RESTARTS, len(failures))))
     }
     name, last = failures[-1]
     disks[f"goes on alone.{name}.0"] = Disk(last.surviving_files)
@@ -80,9 +76,7 @@ def record_restarts(directory: Path, cluster: Recordings, random: Random) -> Rec
     write_surviving_files(last, backup)
     file = _create_backup(backup, cluster[name])
     restarts = record_process(
-        ["-m", f"{WORKLOAD_PACKAGE}.lifecycle_workload", f"{directory}", f"{len(cluster)}", f"{file}"],
-        directory,
-        disks,
+        ["-m", f"{WORKLOAD_PACKAGE}.lifecycle_workload", f"{directory}", f"{len(cluster)}", f"{file}"], directory, disks
     )
     for name, restart in restarts.items():
         if name in kills:

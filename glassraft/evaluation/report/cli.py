@@ -20,9 +20,7 @@ DEFAULT_OUT: Final = Path("evaluation-report")
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
-        "--out", type=Path, default=DEFAULT_OUT, help=f"output directory (default {DEFAULT_OUT})"
-    )
+    parser.add_argument("--out", type=Path, default=DEFAULT_OUT, help=f"output directory (default {DEFAULT_OUT})")
     add_quick(parser)
     add_nodes(parser)
     add_seed(parser, "the payloads and kills")
@@ -30,9 +28,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--steady", type=soak.parse_minutes, metavar="MINUTES", help=f"length of the soak test ({default})"
     )
-    parser.add_argument(
-        "--peers", action="store_true", help="also measure the competitors that are installed"
-    )
+    parser.add_argument("--peers", action="store_true", help="also measure the competitors that are installed")
 
 
 def run_command(options: argparse.Namespace) -> int:
@@ -41,9 +37,7 @@ def run_command(options: argparse.Namespace) -> int:
     check_writable(*report_document.report_paths(options.out))
     steady = options.steady or (soak.MIN_DURATION_MINUTES if options.quick else soak.DEFAULT_DURATION_MINUTES)
     baseline = machine_baseline.measure()
-    settings = ReportSettings(
-        options.out, options.quick, options.nodes, options.seed, steady, options.peers, baseline
-    )
+    settings = ReportSettings(options.out, options.quick, options.nodes, options.seed, steady, options.peers, baseline)
     try:
         failures = _run_parts(build_parts(settings), settings)
     except KeyboardInterrupt:
@@ -79,9 +73,7 @@ def _run_parts(parts: Sequence[ReportPart], settings: ReportSettings) -> Sequenc
                     sections.append(section)
                     report_document.write_report(sections, settings.out)
             except Exception as error:  # One failed part must not cost an hour of results.
-                reason = (
-                    str(error) if isinstance(error, GlassraftError) else f"{type(error).__name__}: {error}"
-                )
+                reason = str(error) if isinstance(error, GlassraftError) else f"{type(error).__name__}: {error}"
                 failures.append(f"{part.title}: {reason}")
                 sections.append(Section(f"Not measured: {part.title}", reason))
                 report_document.write_report(sections, settings.out)

@@ -41,9 +41,7 @@ EXPECTED_RUN_S: Final = 5.0
 
 def build_scenarios_part(settings: ReportSettings) -> ReportPart:
     """Return the part that runs all load and payload scenarios, with one progress step per run."""
-    specs = load_and_payload.plan_basic_runs(settings.is_quick) + load_and_payload.plan_extra_runs(
-        settings.is_quick
-    )
+    specs = load_and_payload.plan_basic_runs(settings.is_quick) + load_and_payload.plan_extra_runs(settings.is_quick)
 
     def run(advance: ProgressCallback) -> Iterator[Section]:
         for scenario in dict.fromkeys(spec.scenario for spec in specs):
@@ -57,9 +55,7 @@ def build_scenarios_part(settings: ReportSettings) -> ReportPart:
             yield build_scenario_section(results, scenario)._replace(plot_path=picture)
             yield build_multiples_section(results, settings.baseline)
 
-    return ReportPart(
-        "comparisons", len(specs), (3.0 if settings.is_quick else EXPECTED_RUN_S) * len(specs), run
-    )
+    return ReportPart("comparisons", len(specs), (3.0 if settings.is_quick else EXPECTED_RUN_S) * len(specs), run)
 
 
 def _forward_note(advance: ProgressCallback, steps: int = 1, note: str = "") -> None:
@@ -82,10 +78,7 @@ def build_scenario_section(results: Sequence[RunResult], scenario: Scenario) -> 
 
 def build_multiples_section(results: Sequence[RunResult], baseline: HostBaseline) -> Section:
     """Return a section that gives the runs' latencies as multiples of the host's baseline latencies."""
-    rows = [
-        (str(result.spec), *map(baseline.format_multiples, _latency_percentiles(result)))
-        for result in results
-    ]
+    rows = [(str(result.spec), *map(baseline.format_multiples, _latency_percentiles(result))) for result in results]
     return Section(
         "",
         "These latencies as multiples of an fsync / a commit of SQLite / an empty call.",

@@ -6,14 +6,7 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final
 
-from glassraft.evaluation.benchmarks import (
-    catch_up,
-    failover,
-    kill_loop,
-    outage,
-    real_elections,
-    simulated_elections,
-)
+from glassraft.evaluation.benchmarks import catch_up, failover, kill_loop, outage, real_elections, simulated_elections
 from glassraft.evaluation.harness.report_document import Section
 from glassraft.evaluation.report.section_runner import ReportPart, ReportSettings, format_raw_data
 from glassraft.util.progress_bar import ProgressCallback
@@ -67,9 +60,7 @@ def _build_elections_part(settings: ReportSettings) -> ReportPart:
             "Elections of real processes",
             REAL_ELECTIONS_TEXT,
             (*real_elections.table_rows(real, with_extensions, plain),),
-            settings.try_plot(
-                "real-elections", partial(real_elections.plot_elections, real, with_extensions)
-            ),
+            settings.try_plot("real-elections", partial(real_elections.plot_elections, real, with_extensions)),
             format_raw_data({f"{line}, ms": [1000 * each for each in times] for line, times in real.items()}),
         )
 
@@ -84,9 +75,7 @@ def _build_failover_part(settings: ReportSettings) -> ReportPart:
 
     def run(advance: ProgressCallback) -> Iterator[Section]:
         results = failover.measure(faults, trials, advance, steady_s)
-        silences = {
-            f"{fault}, silence, ms": [1000 * gap.longest_gap_s for gap in results[fault]] for fault in faults
-        }
+        silences = {f"{fault}, silence, ms": [1000 * gap.longest_gap_s for gap in results[fault]] for fault in faults}
         columns = ("silence: median", "worst", "longest call: median", "worst", "ordinary call")
         rows: list[Sequence[str]] = [("the leader is", "trials", *columns)]
         for fault, each in results.items():
@@ -111,8 +100,7 @@ def _build_catch_up_part(settings: ReportSettings) -> ReportPart:
 
     def run(advance: ProgressCallback) -> Iterator[Section]:
         results = {
-            by: catch_up.measure(by, jobs, advance, is_quick=settings.is_quick)
-            for by in catch_up.LIMITS_BY_METHOD
+            by: catch_up.measure(by, jobs, advance, is_quick=settings.is_quick) for by in catch_up.LIMITS_BY_METHOD
         }
         yield Section(
             "A node that was down catches up",
@@ -123,9 +111,7 @@ def _build_catch_up_part(settings: ReportSettings) -> ReportPart:
             catch_up.table_rows(results),
         )
 
-    return ReportPart(
-        "catching up", jobs * len(catch_up.LIMITS_BY_METHOD), 15.0 if settings.is_quick else 100.0, run
-    )
+    return ReportPart("catching up", jobs * len(catch_up.LIMITS_BY_METHOD), 15.0 if settings.is_quick else 100.0, run)
 
 
 def _build_durability_part(settings: ReportSettings) -> ReportPart:

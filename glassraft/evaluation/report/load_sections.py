@@ -31,9 +31,7 @@ def _worker_count(settings: ReportSettings) -> int:
 
 def _build_end_to_end_part(settings: ReportSettings) -> ReportPart:
     runs, jobs, singles = (
-        (1, QUICK_JOBS, 10)
-        if settings.is_quick
-        else (end_to_end.RUNS, end_to_end.JOBS, end_to_end.START_DELAY_SAMPLES)
+        (1, QUICK_JOBS, 10) if settings.is_quick else (end_to_end.RUNS, end_to_end.JOBS, end_to_end.START_DELAY_SAMPLES)
     )
     workers = _worker_count(settings)
 
@@ -70,13 +68,9 @@ def _build_settings_overhead_part(settings: ReportSettings) -> ReportPart:
         )
         rows: list[Sequence[str]] = [("", "p50", "", "p95", "", "p99", "")]
         for name, each in results.items():
-            cells = (
-                (f"{ms:.2f} ms", settings.baseline.format_multiples(ms)) for ms in each.sequential_ms.levels
-            )
+            cells = ((f"{ms:.2f} ms", settings.baseline.format_multiples(ms)) for ms in each.sequential_ms.levels)
             rows.append((name, *chain.from_iterable(cells)))
-        text = (
-            "One client's latencies, with their multiples of an fsync / a commit of SQLite / an empty call."
-        )
+        text = "One client's latencies, with their multiples of an fsync / a commit of SQLite / an empty call."
         yield Section("", text, rows)
 
     return ReportPart("costs", settings_overhead.count_progress_steps(runs), 15.0 + 3.0 * runs, run)

@@ -48,6 +48,4 @@ class ReportPart(NamedTuple):
 
 def format_raw_data(figures: Mapping[str, Sequence[float]], digits: int = 1) -> str:
     """Format raw measurements with one line per series."""
-    return "\n".join(
-        f"{name}: {' '.join(f'{figure:.{digits}f}' for figure in each)}" for name, each in figures.items()
-    )
+    return "\n".join(f"{name}: {' '.join(f'{figure:.{digits}f}' for figure in each)}" for name, each in figures.items())

@@ -54,15 +54,12 @@ class LinkAction(NamedTuple):
         """Return the link fault that results from applying this action to the current `fault`."""
         loss = 0 if fault.is_cut else fault.loss
         return LinkFault(
-            fault.delay_ms if self.delay_ms is None else self.delay_ms,
-            loss if self.loss is None else self.loss,
+            fault.delay_ms if self.delay_ms is None else self.delay_ms, loss if self.loss is None else self.loss
         )
 
 
 CUT_LINK = LinkAction("Cut {} off from {}", "{} and {} exchange nothing any more", 0, 100)
-CUT_ONE_WAY = LinkAction(
-    "Lose all that {} sends to {}", "{} does not reach {} any more", 0, 100, one_way=True
-)
+CUT_ONE_WAY = LinkAction("Lose all that {} sends to {}", "{} does not reach {} any more", 0, 100, one_way=True)
 HEAL_LINK = LinkAction("Connect {} with {}", "{} and {} are connected again", 0, 0)
 DEGRADE_LINK_ACTIONS = (
     *(
@@ -96,11 +93,7 @@ class ActionRunner:
     def drain_notices(self) -> list[str]:
         """Return the new notices about finished and slow actions, without blocking."""
         in_progress = list(self._in_progress.items())  # Copy, because the action threads remove entries.
-        late = [
-            description
-            for description, since in in_progress
-            if time.monotonic() - since > SLOW_ACTION_THRESHOLD_S
-        ]
+        late = [description for description, since in in_progress if time.monotonic() - since > SLOW_ACTION_THRESHOLD_S]
         found = [
             f"still trying to {description}"
             for description in late
@@ -140,23 +133,16 @@ class ActionRunner:
             case "open_log":
                 callback = partial(_open_in_default_app, str(self._controls.log_path(id)))
             case "cut" | "connect":
-                callback = partial(
-                    self._controls.set_links, self._model.node_links(id), cut=action.name == "cut"
-                )
+                callback = partial(self._controls.set_links, self._model.node_links(id), cut=action.name == "cut")
             case name:
                 callback = partial(self._controls.change_node, name, id)
         self._start_if_permitted(
-            f"{action.label.lower()} n{id}",
-            self.can_run_on_node(action, id),
-            callback,
-            action.done_message.format(id),
+            f"{action.label.lower()} n{id}", self.can_run_on_node(action, id), callback, action.done_message.format(id)
         )
 
     def run_first_possible(self, actions: Sequence[NodeAction], id: int) -> None:
         """Run the first of `actions` that is possible on a node. If none is, report why the first is not."""
-        self.run_on_node(
-            next((action for action in actions if self.can_run_on_node(action, id)[0]), actions[0]), id
-        )
+        self.run_on_node(next((action for action in actions if self.can_run_on_node(action, id)[0]), actions[0]), id)
 
     # Link and cluster actions
 
@@ -166,9 +152,7 @@ class ActionRunner:
         wanted = action.apply_to(forward)
         if forward == wanted and (action.one_way or backward == wanted):
             return False, "it is so"
-        return self._controls.can_perform(
-            "disturb_links" if action in DEGRADE_LINK_ACTIONS else "set_links", 0
-        )
+        return self._controls.can_perform("disturb_links" if action in DEGRADE_LINK_ACTIONS else "set_links", 0)
 
     def change_link(self, one: int, other: int, action: LinkAction | None = None) -> None:
         """Apply an action to the link between two nodes. By default, heal a faulty link and cut a healthy one."""
@@ -195,9 +179,7 @@ class ActionRunner:
         """Cut all links between the given nodes and the rest of the cluster."""
         links = [link for id in ids for link in self._model.node_links(id) if link[1] not in ids]
         names = phrases.format_nodes(ids) if ids else "nobody"
-        permission = (
-            self._controls.can_perform("set_links", 0) if links else (False, "that leaves no two parts")
-        )
+        permission = self._controls.can_perform("set_links", 0) if links else (False, "that leaves no two parts")
         callback = partial(self._controls.set_links, links, cut=True)
         self._start_if_permitted(
             f"part {names} from the others", permission, callback, f"{names} cut off from the others"
@@ -216,9 +198,7 @@ class ActionRunner:
         )
 
     def add_node(self) -> None:
-        self._start_if_permitted(
-            "add a node", self._controls.can_perform("add_node", 0), self._controls.add_node
-        )
+        self._start_if_permitted("add a node", self._controls.can_perform("add_node", 0), self._controls.add_node)
 
     @property
     def can_explain_jobs(self) -> bool:
@@ -232,9 +212,7 @@ class ActionRunner:
         def fetch_explanation() -> None:
             self._explanations.put((job, self._controls.why(job)))
 
-        self._start_if_permitted(
-            f"ask why job {job} waits", self._controls.can_perform("why", 0), fetch_explanation
-        )
+        self._start_if_permitted(f"ask why job {job} waits", self._controls.can_perform("why", 0), fetch_explanation)
 
     def drain_explanations(self) -> Sequence[tuple[str, Answer]]:
         """Return the job explanations that have arrived and that the user still awaits, without blocking."""
@@ -247,11 +225,7 @@ class ActionRunner:
         threading.Thread(target=run, name=description, daemon=True).start()
 
     def _start_if_permitted(
-        self,
-        description: str,
-        permission: tuple[bool, str],
-        callback: Callable[[], str | None],
-        done_message: str = "",
+        self, description: str, permission: tuple[bool, str], callback: Callable[[], str | None], done_message: str = ""
     ) -> None:
         """Start `callback` if permitted, and queue a notice: its result, `done_message`, or why it did not run."""
         is_possible, reason = permission
@@ -265,9 +239,7 @@ class ActionRunner:
         """Call `run` on a daemon thread, so that the window does not block."""
         threading.Thread(target=run, name=description, daemon=True).start()
 
-    def _run_and_report(
-        self, description: str, callback: Callable[[], str | None], done_message: str
-    ) -> None:
+    def _run_and_report(self, description: str, callback: Callable[[], str | None], done_message: str) -> None:
         try:
             if notice := callback() or done_message:
                 self._notices.put(notice)

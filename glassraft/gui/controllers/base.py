@@ -68,9 +68,7 @@ class ReadOnlyControls:
     `directory` contains the event files, if any. `why` explains a waiting job, if the cluster is running.
     """
 
-    def __init__(
-        self, reason: str, directory: Path | None = None, why: Callable[[str], Answer] | None = None
-    ) -> None:
+    def __init__(self, reason: str, directory: Path | None = None, why: Callable[[str], Answer] | None = None) -> None:
         self._reason = reason
         self._explain_job = why
         self._directory = directory

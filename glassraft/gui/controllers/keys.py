@@ -59,31 +59,17 @@ KEY_BINDINGS: Final = (
     KeyBinding("L", "hand the lead to it", node_actions=(MAKE_LEADER,), present_only=True),
     KeyBinding("X", "let the cluster go on without it", node_actions=(REMOVE,), present_only=True),
     KeyBinding(
-        "C",
-        "cut it off from all others, or connect it",
-        node_actions=(ISOLATE_NODE, RECONNECT_NODE),
-        present_only=True,
+        "C", "cut it off from all others, or connect it", node_actions=(ISOLATE_NODE, RECONNECT_NODE), present_only=True
     ),
     KeyBinding("O", "open its log file", node_actions=(OPEN_LOG,)),
     KeyBinding(
-        "H",
-        "heal: make all links whole",
-        {"h": lambda window: window.runner.heal_all_links()},
-        present_only=True,
+        "H", "heal: make all links whole", {"h": lambda window: window.runner.heal_all_links()}, present_only=True
     ),
-    KeyBinding(
-        "S", "submit sample jobs", {"s": lambda window: window.runner.submit_sample_jobs()}, present_only=True
-    ),
+    KeyBinding("S", "submit sample jobs", {"s": lambda window: window.runner.submit_sample_jobs()}, present_only=True),
     KeyBinding("A", "add a node", {"a": lambda window: window.runner.add_node()}, present_only=True),
-    KeyBinding(
-        "Y", "ask why the chosen node does not lead", {"y": lambda window: window.explain_selected_node()}
-    ),
-    KeyBinding(
-        "E", "see only what the chosen node can know", {"e": lambda window: window.toggle_node_perspective()}
-    ),
-    KeyBinding(
-        "T", "try from here: a simulated cluster goes on", {"t": lambda window: window.open_playground()}
-    ),
+    KeyBinding("Y", "ask why the chosen node does not lead", {"y": lambda window: window.explain_selected_node()}),
+    KeyBinding("E", "see only what the chosen node can know", {"e": lambda window: window.toggle_node_perspective()}),
+    KeyBinding("T", "try from here: a simulated cluster goes on", {"t": lambda window: window.open_playground()}),
     KeyBinding("M", "lessons: see it happen, then say why", {"m": lambda window: window.open_course()}),
     KeyBinding(
         "← →",
@@ -104,17 +90,13 @@ KEY_BINDINGS: Final = (
         },
     ),
     KeyBinding(
-        "Space",
-        "stop time, or let it go on",
-        {" ": lambda window: window.navigate(window.playback.toggle_pause)},
+        "Space", "stop time, or let it go on", {" ": lambda window: window.navigate(window.playback.toggle_pause)}
     ),
     KeyBinding(",", "one thing back", {",": _make_step_handler(-1)}),
     KeyBinding(".", "one thing on", {".": _make_step_handler(1)}),
     KeyBinding("[", "to the last turn of events", {"[": _make_step_handler(-1, major_only=True)}),
     KeyBinding("]", "to the next turn of events", {"]": _make_step_handler(1, major_only=True)}),
-    KeyBinding(
-        "N", "now: back to live", {"n": lambda window: window.navigate(window.playback.go_to_present)}
-    ),
+    KeyBinding("N", "now: back to live", {"n": lambda window: window.navigate(window.playback.go_to_present)}),
     KeyBinding("I", "save what is shown as a picture", {"i": lambda window: window.save_screenshot()}),
     KeyBinding("D", "dark or light", {"d": lambda window: window.toggle_theme()}),
     KeyBinding("?", "this list", {"?": lambda window: window.show_key_help()}),

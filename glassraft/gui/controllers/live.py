@@ -92,9 +92,7 @@ class ProcessControls:
         self, links: Sequence[Link], *, cut: bool, one_way: bool = False, delay_ms: int = 0, loss: int = 0
     ) -> None:
         addresses = self._supervisor.config.addresses()
-        set_links(
-            addresses, links, cut=cut, one_way=one_way, delay_ms=delay_ms, loss=loss, access=self._access
-        )
+        set_links(addresses, links, cut=cut, one_way=one_way, delay_ms=delay_ms, loss=loss, access=self._access)
 
     def submit_sample_jobs(self) -> str:
         jobs = self._queue.submit_many([*SAMPLE_JOBS, *SLEEP_JOBS])

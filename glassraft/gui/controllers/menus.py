@@ -4,13 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from glassraft.gui.controllers.actions import (
-    CUT_LINK,
-    CUT_ONE_WAY,
-    DEGRADE_LINK_ACTIONS,
-    HEAL_LINK,
-    ActionRunner,
-)
+from glassraft.gui.controllers.actions import CUT_LINK, CUT_ONE_WAY, DEGRADE_LINK_ACTIONS, HEAL_LINK, ActionRunner
 from glassraft.gui.controllers.keys import KEY_BINDINGS, KeyBinding
 
 
@@ -31,12 +25,7 @@ def node_action_items(id: int, runner: ActionRunner) -> Sequence[MenuItem]:
             allowed, reason = runner.can_run_on_node(action, id)
             disabled_reason = "" if allowed else reason or "not now"
             items.append(
-                MenuItem(
-                    f"{action.label} n{id}",
-                    partial(runner.run_on_node, action, id),
-                    key.label,
-                    disabled_reason,
-                )
+                MenuItem(f"{action.label} n{id}", partial(runner.run_on_node, action, id), key.label, disabled_reason)
             )
     return items
 
@@ -49,9 +38,7 @@ def node_inspection_items(id: int, question: str, press: Callable[[str], None]) 
     ]
 
 
-def message_items(
-    description: str, arguments: str, actions: Mapping[str, Callable[[], None]]
-) -> Sequence[MenuItem]:
+def message_items(description: str, arguments: str, actions: Mapping[str, Callable[[], None]]) -> Sequence[MenuItem]:
     """Return the menu of a held playground message: its description and arguments, followed by `actions`."""
     title, _, detail = description.partition(": ")
     return [
@@ -63,9 +50,7 @@ def message_items(
 
 def header_overflow_items(keys: Sequence[KeyBinding], press: Callable[[str], None]) -> Sequence[MenuItem]:
     """Return menu items for the header buttons that do not fit into the window."""
-    return [
-        MenuItem(key.description.capitalize(), partial(press, key.label.lower()), key.label) for key in keys
-    ]
+    return [MenuItem(key.description.capitalize(), partial(press, key.label.lower()), key.label) for key in keys]
 
 
 def link_action_items(one: int, other: int, runner: ActionRunner) -> Sequence[MenuItem]:
@@ -77,11 +62,6 @@ def link_action_items(one: int, other: int, runner: ActionRunner) -> Sequence[Me
         allowed, reason = runner.can_change_link(src, dst, action)
         callback = partial(runner.change_link, src, dst, action)
         items.append(
-            MenuItem(
-                action.label.format(f"n{src}", f"n{dst}"),
-                callback,
-                "",
-                "" if allowed else reason or "not now",
-            )
+            MenuItem(action.label.format(f"n{src}", f"n{dst}"), callback, "", "" if allowed else reason or "not now")
         )
     return items

@@ -108,9 +108,7 @@ def layout_panels(width: float, height: float, nodes: int) -> dict[str, Box]:
     split = WINDOW_MARGIN + round((right - WINDOW_MARGIN - PANEL_GAP) * 0.532)
     main_bottom = time_top - PANEL_GAP
     main_height = main_bottom - HEADER_HEIGHT
-    logs_bottom = HEADER_HEIGHT + min(
-        76 + 42 * max(nodes, 2), round(main_height * (0.5 if nodes <= 5 else 0.54))
-    )
+    logs_bottom = HEADER_HEIGHT + min(76 + 42 * max(nodes, 2), round(main_height * (0.5 if nodes <= 5 else 0.54)))
     return {
         "header": Box(0, 0, width, HEADER_HEIGHT),
         "cluster": Box(WINDOW_MARGIN, HEADER_HEIGHT, split, main_bottom),
@@ -120,9 +118,7 @@ def layout_panels(width: float, height: float, nodes: int) -> dict[str, Box]:
     }
 
 
-def layout_lesson_panels(
-    width: float, height: float, nodes: int, *, max_time_height: float = 112.0
-) -> dict[str, Box]:
+def layout_lesson_panels(width: float, height: float, nodes: int, *, max_time_height: float = 112.0) -> dict[str, Box]:
     """Return the panel boxes of a lesson window, which enlarges the tabs panel to fit the lesson's text.
 
     The logs panel shrinks, and the time panel is at most `max_time_height` pixels high.
@@ -169,13 +165,8 @@ def layout_ring(width: float, height: float, ids: tuple[int, ...]) -> RingLayout
     """Arrange the given nodes on a ring that fits a cluster panel of the given size."""
     count = max(len(ids), 1)
     top, bottom = 40.0, height - 44.0  # Leave space for the title and the legend.
-    directions = [
-        (-math.cos(2 * math.pi * i / count), math.sin(2 * math.pi * i / count)) for i in range(count)
-    ]
-    highest, lowest = (
-        min(direction[0] for direction in directions),
-        max(direction[0] for direction in directions),
-    )
+    directions = [(-math.cos(2 * math.pi * i / count), math.sin(2 * math.pi * i / count)) for i in range(count)]
+    highest, lowest = (min(direction[0] for direction in directions), max(direction[0] for direction in directions))
     available = bottom - top
     radius = max(22.0, min(60.0, available * 0.088, 480.0 / count))
     outer_radius = radius + max(6.0, radius * 0.18)

@@ -32,10 +32,7 @@ def _circle_outlines(shape: Circle) -> Iterator[FilledOutline]:
     if shape.hatch:
         yield shape.hatch, list(_hatch_contours(centre, r - shape.width / 2))
     if shape.outline:
-        yield (
-            shape.outline,
-            _dashed_ring_contours(shape) if shape.dash else _ring_contours(centre, r, shape.width),
-        )
+        yield (shape.outline, _dashed_ring_contours(shape) if shape.dash else _ring_contours(centre, r, shape.width))
 
 
 def _arc_outlines(shape: Arc) -> Iterator[FilledOutline]:
@@ -62,9 +59,7 @@ def _rect_outlines(shape: Rect) -> Iterator[FilledOutline]:
         yield shape.fill, [_rounded_rect_contour(x0, y0, x1, y1, shape.radius)]
     if shape.outline:
         line = shape.width
-        inner = _rounded_rect_contour(
-            x0 + line, y0 + line, x1 - line, y1 - line, max(0.0, shape.radius - line)
-        )
+        inner = _rounded_rect_contour(x0 + line, y0 + line, x1 - line, y1 - line, max(0.0, shape.radius - line))
         yield shape.outline, [_rounded_rect_contour(x0, y0, x1, y1, shape.radius), inner[::-1]]
 
 
@@ -108,10 +103,7 @@ def _dashed_ring_contours(shape: Circle) -> Outline:
     on, off = shape.dash
     count = max(4, round(2 * math.pi * shape.r / (on + off)))
     part = on / (on + off) / count
-    return [
-        _arc_contour((shape.x, shape.y), shape.r, shape.width, i / count, i / count + part)
-        for i in range(count)
-    ]
+    return [_arc_contour((shape.x, shape.y), shape.r, shape.width, i / count, i / count + part) for i in range(count)]
 
 
 def _hatch_contours(centre: Point, r: float) -> Iterator[Sequence[Point]]:

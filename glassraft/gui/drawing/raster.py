@@ -152,9 +152,7 @@ def _paint_ring(
 
 
 @cache
-def _ring_pixels(
-    size: int, centre: float, r: float, half: float
-) -> tuple[tuple[int, int, float, float], ...]:
+def _ring_pixels(size: int, centre: float, r: float, half: float) -> tuple[tuple[int, int, float, float], ...]:
     """Return (x, y, coverage, angle) for every pixel that a ring touches."""
     pixels = []
     outer, inner = r + half + 1, max(0.0, r - half - 1)
@@ -302,9 +300,7 @@ def render_line(
     """Render a straight line. Return the PNG and the x and y of its top-left corner."""
     half = width / 2
     left, top = math.floor(min(x0, x1) - half - 1), math.floor(min(y0, y1) - half - 1)
-    raster = Raster(
-        math.ceil(max(x0, x1) + half + 1) - left, math.ceil(max(y0, y1) + half + 1) - top, background
-    )
+    raster = Raster(math.ceil(max(x0, x1) + half + 1) - left, math.ceil(max(y0, y1) + half + 1) - top, background)
     length = math.hypot(x1 - x0, y1 - y0) or 1.0
     ux, uy, ink = (x1 - x0) / length, (y1 - y0) / length, parse_rgb(colour)
     for y in range(raster.height):
@@ -318,7 +314,5 @@ def render_line(
             dx = x + left + 0.5 - x0
             along = dx * ux + dy * uy
             coverage = half - abs(dx * uy - dy * ux) + 0.5
-            raster.blend_pixel(
-                x, y, ink, min(coverage, 1.0) * min(1.0, max(0.0, min(along, length - along) + 0.5))
-            )
+            raster.blend_pixel(x, y, ink, min(coverage, 1.0) * min(1.0, max(0.0, min(along, length - along) + 0.5)))
     return raster.to_png(), left, top

@@ -187,8 +187,4 @@ def truncate_text(text: str, font: str, width: float, measure: MeasureText) -> s
 
 def visible_text(shape: Text, measure: MeasureText) -> str:
     """Return the string that a `Text` shape displays, after truncation to its `max_width`."""
-    return (
-        shape.text
-        if shape.max_width is None
-        else truncate_text(shape.text, shape.font, shape.max_width, measure)
-    )
+    return shape.text if shape.max_width is None else truncate_text(shape.text, shape.font, shape.max_width, measure)

@@ -51,10 +51,7 @@ def unpack(file: Path) -> "tempfile.TemporaryDirectory[str]":
         with zipfile.ZipFile(file) as archive:
             for member in archive.infolist():
                 if is_event_file(member.filename):
-                    with (
-                        archive.open(member) as packed,
-                        (Path(directory.name) / member.filename).open("wb") as plain,
-                    ):
+                    with archive.open(member) as packed, (Path(directory.name) / member.filename).open("wb") as plain:
                         copyfileobj(packed, plain)
     except (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, OSError) as error:
         directory.cleanup()

@@ -126,9 +126,7 @@ def _merge_apply_events(text: str, is_leader: bool) -> list[Event]:
     event = _parse_leading_fields(text, start, before=',"jobs":') | {"first": int(first[1])}
     if is_leader:
         jobs = _decode(text, start)[0]["jobs"][-MAX_PARSED_JOBS:]
-        event.update(
-            jobs=jobs, counted=_count_job_transitions(text) - Counter((was, state) for _, was, state in jobs)
-        )
+        event.update(jobs=jobs, counted=_count_job_transitions(text) - Counter((was, state) for _, was, state in jobs))
     return [event]
 
 

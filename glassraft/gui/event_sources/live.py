@@ -132,9 +132,7 @@ class LiveSource:
         if not any(poller.cluster_changed for poller in self._pollers.values()):
             return None
         self._stopping.set()
-        return LiveSource(
-            self._nodes, self._log_file, self._access, allow_low_rate=self.poll_policy.allow_low_rate
-        )
+        return LiveSource(self._nodes, self._log_file, self._access, allow_low_rate=self.poll_policy.allow_low_rate)
 
     def drain(self) -> list[SourceItem]:
         return [self._items.get() for _ in range(self._items.qsize())]
@@ -165,9 +163,7 @@ class _NodePoller(threading.Thread):
         self.cluster_changed = False
         """Whether the node has reported a different cluster ID than before."""
         self._items, self._stopping, self._log_path = items, stopping, log
-        self._connection = Connection(
-            node.host, node.port, connect_timeout_s=CONNECT_TIMEOUT_S, access=access
-        )
+        self._connection = Connection(node.host, node.port, connect_timeout_s=CONNECT_TIMEOUT_S, access=access)
         self._policy = policy
         self._scanned_until = 0.0
         """The time up to which the node's events have been fast-scanned."""
@@ -214,9 +210,7 @@ class _NodePoller(threading.Thread):
         response = self._connection.call("Events", self._last_seq, timeout_s=timeout_s)
         text, newest_seq = response["events"], int(response["next"])
         policy.record_bytes(self.node.id, len(text))
-        rare_kinds = (
-            match_routine_events(text, newest_seq - self._last_seq) if policy.allow_low_rate else None
-        )
+        rare_kinds = match_routine_events(text, newest_seq - self._last_seq) if policy.allow_low_rate else None
         if rare_kinds is None:
             policy.request_full_rate()
         elif (until := policy.low_rate_tick(polled_at, SCAN_INTERVAL_S)) is not None:
@@ -326,11 +320,7 @@ class _OverviewPoller(threading.Thread):
 
     def _poll_interval_s(self) -> float:
         """Return the seconds between polls. The interval is longer during low-rate polling, which draws less often."""
-        return (
-            OVERVIEW_INTERVAL_S
-            if self._policy.low_rate_tick(wall_clock()) is None
-            else LOW_RATE_FRAME_INTERVAL_S
-        )
+        return OVERVIEW_INTERVAL_S if self._policy.low_rate_tick(wall_clock()) is None else LOW_RATE_FRAME_INTERVAL_S
 
     def _get_connection(self, node: NodeAddress) -> Connection:
         if node.id not in self._connections:

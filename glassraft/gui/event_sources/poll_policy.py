@@ -88,8 +88,6 @@ class PollPolicy:
         """Round `timestamp` down to a multiple of `interval_s` during low-rate polling. Return None at full rate."""
         now = wall_clock()
         is_allowed = (
-            self.allow_low_rate
-            and now >= self._full_rate_until
-            and abs(time.time() - now) < MAX_CLOCK_ADJUSTMENT_S
+            self.allow_low_rate and now >= self._full_rate_until and abs(time.time() - now) < MAX_CLOCK_ADJUSTMENT_S
         )
         return timestamp - timestamp % interval_s if is_allowed and self._is_busy else None

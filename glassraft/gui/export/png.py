@@ -51,8 +51,6 @@ def _draw_text(raster: Raster, shape: Text) -> None:
     x = shape.x - {"w": 0.0, "e": width}.get(shape.anchor, width / 2)
     y = round(shape.y + size * (face.ascent - face.descent) / 2)
     for character in text:
-        contours = [
-            [(x + size * cx, y + size * cy) for cx, cy in contour] for contour in face.outline(character)
-        ]
+        contours = [[(x + size * cx, y + size * cy) for cx, cy in contour] for contour in face.outline(character)]
         fill_contours(raster, contours, colour)
         x += face.advance_width(character) * size

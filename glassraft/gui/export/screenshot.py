@@ -41,12 +41,7 @@ class ScreenshotOptions:
 
 
 def save_screenshot(
-    directory: Path,
-    label: str,
-    options: ScreenshotOptions,
-    files: Sequence[Path],
-    *,
-    real_timing: bool = False,
+    directory: Path, label: str, options: ScreenshotOptions, files: Sequence[Path], *, real_timing: bool = False
 ) -> None:
     """Save a screenshot of the run recorded in `directory` to each file, as SVG or PNG according to its suffix.
 

@@ -50,17 +50,10 @@ def measure_text(text: str, font: str) -> float:
     size = FONTS[font].size
     if FONTS[font].family == "mono":
         return _MONO_CHARACTER_WIDTH * size * len(text)
-    return (
-        sum(_SANS_CHARACTER_WIDTHS.get(character, 600) for character in text)
-        / 1000
-        * _WEIGHT_WIDTH_FACTOR
-        * size
-    )
+    return sum(_SANS_CHARACTER_WIDTHS.get(character, 600) for character in text) / 1000 * _WEIGHT_WIDTH_FACTOR * size
 
 
-def render_svg(
-    title: str, size: tuple[int, int], background: str, panels: Sequence[tuple[Box, DisplayList]]
-) -> str:
+def render_svg(title: str, size: tuple[int, int], background: str, panels: Sequence[tuple[Box, DisplayList]]) -> str:
     """Render panels on a background colour as an SVG document."""
     width, height = size
     lines = [
@@ -77,8 +70,7 @@ def render_svg(
                 lines.append(_text_element(shape))
             else:
                 lines += [
-                    f'<path fill="{colour}" d="{_path_data(outline)}"/>'
-                    for colour, outline in to_outlines(shape)
+                    f'<path fill="{colour}" d="{_path_data(outline)}"/>' for colour, outline in to_outlines(shape)
                 ]
         lines.append("</svg>")
     return "\n".join([*lines, "</svg>", ""])
@@ -114,6 +106,4 @@ def _escape_xml(text: str) -> str:
 
 
 def _path_data(outline: Outline) -> str:
-    return "".join(
-        "M" + " ".join(f"{round(x, 2):g},{round(y, 2):g}" for x, y in contour) + "Z" for contour in outline
-    )
+    return "".join("M" + " ".join(f"{round(x, 2):g},{round(y, 2):g}" for x, y in contour) + "Z" for contour in outline)

@@ -85,10 +85,7 @@ class Typeface:
         cached = self._outline_cache.get(character)
         if cached is None:
             contours = self._read_glyph_contours(self._glyph_ids.get(ord(character), 0))
-            cached = [
-                [(x / self._units_per_em, -y / self._units_per_em) for x, y in contour]
-                for contour in contours
-            ]
+            cached = [[(x / self._units_per_em, -y / self._units_per_em) for x, y in contour] for contour in contours]
             self._outline_cache[character] = cached
         return cached
 
@@ -119,11 +116,7 @@ class Typeface:
             position = table + 16 + size * 3 + i
             offset = self._unpack(">H", position)[0]
             for character in range(first, min(last, 0xFFFE) + 1):
-                glyph = (
-                    self._unpack(">H", position + offset + 2 * (character - first))[0]
-                    if offset
-                    else character
-                )
+                glyph = self._unpack(">H", position + offset + 2 * (character - first))[0] if offset else character
                 if glyph:
                     yield character, (glyph + delta) % 65536
 
@@ -143,9 +136,7 @@ class Typeface:
         offset = self._table_offsets[b"glyf"] + start
         count = self._unpack(">h", offset)[0]
         return (
-            self._read_simple_glyph(offset + 10, count)
-            if count >= 0
-            else list(self._read_composite_glyph(offset + 10))
+            self._read_simple_glyph(offset + 10, count) if count >= 0 else list(self._read_composite_glyph(offset + 10))
         )
 
     def _read_simple_glyph(self, offset: int, count: int) -> list[list[Point]]:

@@ -55,11 +55,7 @@ class CommitSummariser:
     def __init__(self) -> None:
         self._burst_number = 0
         self._leader_and_term = (0, 0)
-        self._burst_start, self._burst_interval_s, self._is_burst_open = (
-            float("-inf"),
-            MIN_BURST_INTERVAL_S,
-            False,
-        )
+        self._burst_start, self._burst_interval_s, self._is_burst_open = (float("-inf"), MIN_BURST_INTERVAL_S, False)
         self._deferred_commits: deque[_DeferredCommit] = deque()
         self._first_committed = self._last_committed = self._first_applied = 0
         self._job_transitions: Counter[tuple[str, str]] = Counter()
@@ -75,9 +71,7 @@ class CommitSummariser:
             return []
         updates = self._start_burst_if_due(event, node, time)
         is_first = not self._first_committed
-        self._deferred_commits.append(
-            _DeferredCommit(event, node, len(node.members) or len(event["holders"]), time)
-        )
+        self._deferred_commits.append(_DeferredCommit(event, node, len(node.members) or len(event["holders"]), time))
         return updates + (self.flush() if is_first else [])
 
     def on_apply(self, event: Event, node: ReplayedNode, time: EventTime) -> list[BurstUpdate]:
@@ -99,9 +93,7 @@ class CommitSummariser:
             applied = phrases.format_entry_range(self._first_applied, event["last"])
             text = f"runs {applied}: {phrases.describe_job_transitions((self._job_transitions, self._last_job_id))}"
             burst = ("run", 0, self._burst_number)
-            updates.append(
-                BurstUpdate(burst, time, node, event["term"], text, "applied_in_order", event["last"])
-            )
+            updates.append(BurstUpdate(burst, time, node, event["term"], text, "applied_in_order", event["last"]))
         return updates
 
     def flush_overdue(self, now: float) -> list[BurstUpdate]:
@@ -152,8 +144,7 @@ class CommitSummariser:
         first, index, holders = self._first_committed, event["index"], event["holders"]
         result = f"{index} is committed" if first >= index else f"{first} to {index} are committed"
         text = (
-            f"has entry {index} on {phrases.format_nodes(holders, node.id)}: {len(holders)} of {members}, "
-            f"so {result}"
+            f"has entry {index} on {phrases.format_nodes(holders, node.id)}: {len(holders)} of {members}, so {result}"
         )
         burst = ("commit", 0, self._burst_number)
         return BurstUpdate(burst, time, node, event["term"], text, "commit_index_by_majority", index)

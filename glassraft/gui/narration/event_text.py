@@ -100,10 +100,7 @@ class EventDescriber:
         if node.role == "leader":
             return f"hears of term {term}, so it leads no longer", "term_is_newer"
         if leader:
-            return (
-                f"hears that n{leader} leads term {term}, so it gives its election up",
-                "heard_leader_of_its_term",
-            )
+            return (f"hears that n{leader} leads term {term}, so it gives its election up", "heard_leader_of_its_term")
         return f"hears of term {term}, so it gives its election up", "term_is_newer"
 
     def _describe_leader_change(self, event: Event, node: ReplayedNode) -> Description | None:
@@ -124,9 +121,7 @@ class EventDescriber:
                 "candidate_log_is_up_to_date",
             )
         voted = "itself" if node.voted_for == node.id else f"n{node.voted_for}"
-        text = phrases.VOTE_DENIAL_TEMPLATES.get(
-            why, "refuses n{candidate} its vote: " + why.replace("_", " ")
-        )
+        text = phrases.VOTE_DENIAL_TEMPLATES.get(why, "refuses n{candidate} its vote: " + why.replace("_", " "))
         return text.format(candidate=candidate, voted=voted, term=event["term"]), why
 
     def _describe_pre_vote(self, event: Event, node: ReplayedNode) -> Description | None:
@@ -157,10 +152,7 @@ class EventDescriber:
                 return None
             others = [member for member in node.members if member != node.id] or [event["to"]]
             if event.get("pre_vote"):
-                return (
-                    f"heard no leader: in a pre-vote it asks {phrases.format_nodes(others)}",
-                    "majority_would_vote",
-                )
+                return (f"heard no leader: in a pre-vote it asks {phrases.format_nodes(others)}", "majority_would_vote")
             ask = "its vote" if len(others) == 1 else "their votes"
             return f"asks {phrases.format_nodes(others)} for {ask}", "election_timeout_elapsed"
         if kind == "AppendEntriesReply" and not event.get("success", True):
@@ -172,14 +164,9 @@ class EventDescriber:
         if self._is_recent_repeat(event, "refuses", node.id, to, why):
             return None
         if why == "term_is_stale" or event.get("conflict") is None:
-            return (
-                f"refuses what n{to} sends: its term is over, this is term {event['term']}",
-                "term_is_stale",
-            )
+            return (f"refuses what n{to} sends: its term is over, this is term {event['term']}", "term_is_stale")
         term, index = event["conflict"]
-        mismatch = (
-            f"its own entries are of term {term} from {index} on" if term else f"its log ends at {index - 1}"
-        )
+        mismatch = f"its own entries are of term {term} from {index} on" if term else f"its log ends at {index - 1}"
         return f"refuses what n{to} sends: {mismatch}", "log_holds_previous_entry"
 
     def _describe_lost_message(self, event: Event, node: ReplayedNode) -> Description | None:
@@ -204,10 +191,7 @@ class EventDescriber:
     def _describe_compaction(self, event: Event, node: ReplayedNode) -> Description | None:
         if self._is_recent_repeat(event, "compact", node.id):
             return None
-        return (
-            f"forgets its log up to {event['first'] - 1}: the queue's file holds it",
-            "highest_compactable",
-        )
+        return (f"forgets its log up to {event['first'] - 1}: the queue's file holds it", "highest_compactable")
 
     def _describe_snapshot(self, event: Event, node: ReplayedNode) -> Description | None:
         return (
@@ -216,10 +200,7 @@ class EventDescriber:
         )
 
     def _describe_snapshot_retry(self, event: Event, node: ReplayedNode) -> Description | None:
-        return (
-            "will make another snapshot: a follower that had all of this one wants it anew",
-            "snapshot_is_doubted",
-        )
+        return ("will make another snapshot: a follower that had all of this one wants it anew", "snapshot_is_doubted")
 
     def _describe_snapshot_install(self, event: Event, node: ReplayedNode) -> Description | None:
         leader = f"n{node.leader_id}'s snapshot" if node.leader_id else "the leader's snapshot"
@@ -262,10 +243,7 @@ class EventDescriber:
                 "changes_one_server",
             )
         if removed:
-            return (
-                f"goes on without {phrases.format_nodes(removed)}: {len(members)} vote now",
-                "changes_one_server",
-            )
+            return (f"goes on without {phrases.format_nodes(removed)}: {len(members)} vote now", "changes_one_server")
         return None
 
     def _describe_health_warning(self, event: Event, node: ReplayedNode) -> Description | None:

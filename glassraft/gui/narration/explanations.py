@@ -62,9 +62,7 @@ def explain_entry(
         return ExplanationCard(answer, _describe_majority_overlap(state, overlap), majorities=overlap)
     buttons: list[CardButton] = []
     if fate.verdict == "can vanish":
-        buttons.append(
-            ("Show me how", lambda: play(build_loss_scenario(state, *entry), f"how entry {index} is lost"))
-        )
+        buttons.append(("Show me how", lambda: play(build_loss_scenario(state, *entry), f"how entry {index} is lost")))
     if rescue_script := build_commit_scenario(state, *entry):
         buttons.append(("What would save it?", lambda: play(rescue_script, f"what saves entry {index}")))
     return ExplanationCard(answer, f"Can it still vanish? {fate.conclusion}", buttons, overlap)
@@ -103,15 +101,12 @@ def explain_job(model: Model, id: str) -> ExplanationCard:
     """Explain a job's state. Events do not reveal what is blocking a job, so the card cannot report that."""
     job = model.metrics.jobs.get(id)
     if job is None:  # Newer jobs have displaced it since it was drawn.
-        return ExplanationCard(
-            Answer(f"Why does job {id} wait?", (), "It is none of the newest jobs any more.")
-        )
+        return ExplanationCard(Answer(f"Why does job {id} wait?", (), "It is none of the newest jobs any more."))
     since = f"{job.state} for {format_duration(max(0.0, model.now - job.changed_at))}"
     if job.state in (WAITING, SCHEDULED, READY):
         taken = Condition("a worker has taken it", False, since)
         text = (
-            f"It is {job.state}: {STATE_DESCRIPTIONS[job.state]}. Events do not tell more: "
-            "ask while the cluster runs."
+            f"It is {job.state}: {STATE_DESCRIPTIONS[job.state]}. Events do not tell more: ask while the cluster runs."
         )
         return ExplanationCard(Answer(f"Why does job {id} wait?", (taken,), text))
     ended = Condition("it waits no more", True, since)
@@ -126,11 +121,7 @@ def explain_message(state: ClusterState, message: str) -> ExplanationCard | None
     if flight.kind == "RequestVote":
         return ExplanationCard(why_no_vote(state, message))
     is_rejection = flight.kind == "AppendEntriesReply" and not flight.fields["success"]
-    return (
-        ExplanationCard(why_rejected(state, message))
-        if is_rejection or flight.kind == "RequestVoteReply"
-        else None
-    )
+    return ExplanationCard(why_rejected(state, message)) if is_rejection or flight.kind == "RequestVoteReply" else None
 
 
 def explain_next_index(state: ClusterState, id: int) -> ExplanationCard:

@@ -45,9 +45,9 @@ class LinkChangeDescriber:
         self._described_faults |= current
         peers_by_faults: dict[tuple[LinkFault, LinkFault], list[int]] = {}
         for peer in sorted(peers):
-            peers_by_faults.setdefault(
-                (after.get((id, peer), NO_FAULT), after.get((peer, id), NO_FAULT)), []
-            ).append(peer)
+            peers_by_faults.setdefault((after.get((id, peer), NO_FAULT), after.get((peer, id), NO_FAULT)), []).append(
+                peer
+            )
         return "; ".join(
             _describe_links(outgoing, incoming, ids) for (outgoing, incoming), ids in peers_by_faults.items()
         )

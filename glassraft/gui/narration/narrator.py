@@ -89,9 +89,7 @@ class Narrator:
         elif name == "apply":
             updates += self._commit_summariser.on_apply(event, node, time) if node.role == "leader" else []
         elif name == "append" and node.role != "leader":
-            updates += self._catch_up_summariser.on_append(
-                event, node, fold.nodes.get(node.leader_id or 0), time
-            )
+            updates += self._catch_up_summariser.on_append(event, node, fold.nodes.get(node.leader_id or 0), time)
         elif name == "start" and any(each.commit_index for each in fold.nodes.values()):
             self.on_node_returned(id)
         elif name == "membership":  # Earlier commits were decided by a different majority.
@@ -105,13 +103,7 @@ class Narrator:
         subject = 0 if name == "remark" else id
         explain, is_milestone = make_explainer(event, node), name in MILESTONE_EVENTS
         sentence = self.create_sentence(
-            time.ts,
-            subject,
-            event["term"],
-            *description,
-            is_milestone=is_milestone,
-            position=position,
-            explain=explain,
+            time.ts, subject, event["term"], *description, is_milestone=is_milestone, position=position, explain=explain
         )
         if name == "send" and event["kind"] == "RequestVote":
             self._last_vote_request = id, event["term"], sentence
@@ -152,9 +144,7 @@ class Narrator:
         section = phrases.SECTIONS_BY_RULE.get(rule, "")
         return Sentence(serial, ts, node, term, text, section, is_milestone, "", position, rule, explain)
 
-    def describe_violation(
-        self, event: Event, violation: Violation, local_ts: float | None = None
-    ) -> Sentence:
+    def describe_violation(self, event: Event, violation: Violation, local_ts: float | None = None) -> Sentence:
         name, ts = violation.invariant, event["ts"] if local_ts is None else local_ts
         sentence = self.create_sentence(
             ts, event["node"], event["term"], f"breaks {name}: {violation.text}", is_milestone=True

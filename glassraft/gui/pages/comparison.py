@@ -39,12 +39,7 @@ class ComparisonPage:
     """A page that steps through the same scenario with one Raft rule broken and with all rules intact."""
 
     def __init__(
-        self,
-        rule: BrokenRuleLesson,
-        comparison: RuleComparison,
-        navigator: Navigator,
-        *,
-        animate: bool = True,
+        self, rule: BrokenRuleLesson, comparison: RuleComparison, navigator: Navigator, *, animate: bool = True
     ) -> None:
         """If `animate` is false, each step jumps directly to its final state."""
         self._is_animated = animate
@@ -109,9 +104,7 @@ class ComparisonPage:
             else (COMPACT_COMMENTARY_HEIGHT, COMPACT_LOG_ROW_HEIGHT)
         )
         logs_height = 80 + row * nodes if context.height >= MIN_HEIGHT_FOR_LOGS else -PANEL_GAP
-        cluster_height = max(
-            230.0, context.height - commentary_height - logs_height - 2 * PANEL_GAP - PAGE_MARGIN
-        )
+        cluster_height = max(230.0, context.height - commentary_height - logs_height - 2 * PANEL_GAP - PAGE_MARGIN)
         shapes: list[Shape] = []
         for i, (side, view) in enumerate(zip(self._sides, self._views, strict=True)):
             x = PAGE_MARGIN + i * (width + PANEL_GAP)
@@ -126,9 +119,7 @@ class ComparisonPage:
                 playback=side.playback,
                 title=context.translate(ui_strings.INTACT_RUN_TITLE if i else ui_strings.BROKEN_RUN_TITLE),
             )
-            view.commit_indexes = {
-                id: node.commit_index for id, node in side.playback.model.fold.nodes.items()
-            }
+            view.commit_indexes = {id: node.commit_index for id, node in side.playback.model.fold.nodes.items()}
             shapes += move_display_list(draw_panel("cluster", side_context), f"cluster {i}", x, 0).shapes
             if logs_height > 0:
                 log_panel = draw_panel("logs", replace(side_context, height=logs_height))
@@ -141,16 +132,12 @@ class ComparisonPage:
                 x = PAGE_MARGIN + i * (width + PANEL_GAP) + width - 16
                 y = cluster_height + PANEL_GAP + 20
                 shapes.append(
-                    Text(
-                        f"last words {i}", x, y, output, context.theme.ink, "mono", "e", max_width=width - 80
-                    )
+                    Text(f"last words {i}", x, y, output, context.theme.ink, "mono", "e", max_width=width - 80)
                 )
         commentary = self._draw_commentary(
             context, Box(PAGE_MARGIN, top, context.width - PAGE_MARGIN, top + commentary_height)
         )
-        return DisplayList(
-            (*shapes, *commentary.shapes), commentary.hit_areas
-        ), top + commentary_height + PAGE_MARGIN
+        return DisplayList((*shapes, *commentary.shapes), commentary.hit_areas), top + commentary_height + PAGE_MARGIN
 
     @property
     def _visible_violations(self) -> Sequence[str]:
@@ -161,9 +148,7 @@ class ComparisonPage:
         if self._sides[0].playback.is_playing:
             return []
         ended = (
-            [f"{self._rule.violated_property}: {self._rule.consequence}"]
-            if self._comparison.next_step is None
-            else []
+            [f"{self._rule.violated_property}: {self._rule.consequence}"] if self._comparison.next_step is None else []
         )
         return self._comparison.violations or ended
 
@@ -176,16 +161,12 @@ class ComparisonPage:
         for id in sorted(named & layout.centres.keys()):
             centre = layout.centres[id]
             r = layout.timer_radius + 7
-            yield Circle(
-                f"parts {id}", centre[0] + x, centre[1], r, "", context.theme.alarm, 3, layer=Layer.MASKS
-            )
+            yield Circle(f"parts {id}", centre[0] + x, centre[1], r, "", context.theme.alarm, 3, layer=Layer.MASKS)
 
     def _draw_commentary(self, context: PageContext, box: Box) -> DisplayList:
         """Draw the commentary: the first violation, the next step's text or the correct rule, and the buttons."""
         theme, x, max_width = context.theme, box.x0 + 18, box.width - 250
-        plain, strong = (
-            ("lesson", "lesson strong") if context.height >= COMPACT_HEIGHT else ("body", "strong")
-        )
+        plain, strong = ("lesson", "lesson strong") if context.height >= COMPACT_HEIGHT else ("body", "strong")
         comparison, violations, translate = self._comparison, self._visible_violations, context.translate
         count = len(comparison.steps)
         progress = translate(
@@ -204,11 +185,7 @@ class ComparisonPage:
             text = translate(ui_strings.RUNS_DIVERGE_MESSAGE, how=violations[0])
             shapes += draw_paragraph(context, "parted", x, y, text, max_width, strong, theme.alarm)
             y += paragraph_height(context, text, max_width, strong) + 3
-        text = (
-            comparison.next_step.text
-            if comparison.next_step
-            else f"{self._rule.section}: {self._rule.statement}"
-        )
+        text = comparison.next_step.text if comparison.next_step else f"{self._rule.section}: {self._rule.statement}"
         shapes += draw_paragraph(context, "said", x, y, text, max_width, plain)
         areas, right = [], box.x1 - 18
         is_playing = any(side.playback.is_playing for side in self._sides)

@@ -4,16 +4,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import (
-    DisplayList,
-    HitArea,
-    Layer,
-    MeasureText,
-    Rect,
-    Shape,
-    Text,
-    wrap_text,
-)
+from glassraft.gui.drawing.shapes import DisplayList, HitArea, Layer, MeasureText, Rect, Shape, Text, wrap_text
 from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.scene.buttons import draw_button
 from glassraft.gui.state.view_state import Target
@@ -51,9 +42,7 @@ def draw_page_header(context: PageContext, title: str, buttons: Sequence[tuple[T
     ]
     areas = [HitArea(("home",), Box(14, 10, 20 + brand + 30 + context.measure(title, "label"), 46))]
     for target, label in reversed(buttons):
-        box = Box(
-            right - context.measure(label, "strong") - 40, HEADER_CENTRE_Y - 15, right, HEADER_CENTRE_Y + 15
-        )
+        box = Box(right - context.measure(label, "strong") - 40, HEADER_CENTRE_Y - 15, right, HEADER_CENTRE_Y + 15)
         shapes += draw_button(
             theme, f"{target}", label, box, background=theme.window, is_hovered=context.hovered == target
         )
@@ -61,9 +50,7 @@ def draw_page_header(context: PageContext, title: str, buttons: Sequence[tuple[T
         right = box.x0 - 8
     left = 20 + brand + 25 + context.measure(title, "label") + 24
     shapes.append(
-        Text(
-            "notice", left, HEADER_CENTRE_Y, context.notice, theme.ink, "strong", max_width=right - left - 16
-        )
+        Text("notice", left, HEADER_CENTRE_Y, context.notice, theme.ink, "strong", max_width=right - left - 16)
     )
     return DisplayList(tuple(shapes), (areas[0], *reversed(areas[1:])))  # in Tab key order
 
@@ -97,12 +84,5 @@ def paragraph_height(context: PageContext, text: str, max_width: float, font: st
     return len(wrap_text(text, font, max_width, context.measure)) * LINE_HEIGHTS[font]
 
 
-LINE_HEIGHTS: Final = {
-    "lesson": 21.0,
-    "lesson strong": 21.0,
-    "body": 18.0,
-    "label": 18.0,
-    "strong": 18.0,
-    "mono": 17.0,
-}
+LINE_HEIGHTS: Final = {"lesson": 21.0, "lesson strong": 21.0, "body": 18.0, "label": 18.0, "strong": 18.0, "mono": 17.0}
 """Line height in logical pixels, by font name."""

@@ -5,17 +5,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final, Protocol
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import (
-    Circle,
-    DisplayList,
-    HitArea,
-    Layer,
-    Line,
-    Polygon,
-    Shape,
-    Text,
-    wrap_text,
-)
+from glassraft.gui.drawing.shapes import Circle, DisplayList, HitArea, Layer, Line, Polygon, Shape, Text, wrap_text
 from glassraft.gui.pages.context import (
     PAGE_MARGIN,
     PageContext,
@@ -99,13 +89,7 @@ class HomePage(StaticPage):
         shapes: list[Shape] = [
             Text("title", PAGE_MARGIN, 26, translate(ui_strings.HOME_TITLE), theme.ink, "title"),
             *draw_paragraph(
-                context,
-                "about",
-                PAGE_MARGIN,
-                56,
-                translate(ui_strings.HOME_DESCRIPTION),
-                max_width,
-                colour=theme.muted,
+                context, "about", PAGE_MARGIN, 56, translate(ui_strings.HOME_DESCRIPTION), max_width, colour=theme.muted
             ),
         ]
         areas: list[HitArea] = []
@@ -126,14 +110,10 @@ class HomePage(StaticPage):
         """Draw a chapter's title, progress and lesson cards. Return the display list and the next chapter's y."""
         theme, translate, key = context.theme, context.translate, f"chapter {chapter.title}"
         done = sum(self._is_lesson_done(lesson) for lesson in chapter.lessons)
-        minutes = sum(
-            lesson.estimated_minutes for lesson in chapter.lessons if not self._is_lesson_done(lesson)
-        )
+        minutes = sum(lesson.estimated_minutes for lesson in chapter.lessons if not self._is_lesson_done(lesson))
         status = translate(ui_strings.CHAPTER_COMPLETE)
         if minutes:
-            status = translate(
-                ui_strings.CHAPTER_PROGRESS, done=done, count=len(chapter.lessons), minutes=minutes
-            )
+            status = translate(ui_strings.CHAPTER_PROGRESS, done=done, count=len(chapter.lessons), minutes=minutes)
         free = bounds.width - context.measure(chapter.title, "panel") - 12
         shapes: list[Shape] = [
             Text(key, bounds.x0, bounds.y0, chapter.title, theme.ink, "panel"),
@@ -173,19 +153,13 @@ class HomePage(StaticPage):
         theme, key = context.theme, f"lesson {lesson.number}"
         in_progress = self._progress.saved_step(key) and not self._is_lesson_done(lesson)
         yield draw_panel_frame(
-            context,
-            key,
-            box,
-            is_marked=bool(in_progress),
-            is_hovered=context.hovered == ("lesson", lesson.number),
+            context, key, box, is_marked=bool(in_progress), is_hovered=context.hovered == ("lesson", lesson.number)
         )
         yield from _draw_cluster_thumbnail(context, key, lesson, box.x0 + 42, box.y0 + 42)
         for i, line in enumerate(wrap_text(lesson.title, "panel", CARD_SIZE[0] - 96, context.measure)[:3]):
             yield Text(f"{key} title {i}", box.x0 + 82, box.y0 + 28 + i * 18, line, theme.ink, "panel")
         section = lesson.section.split(", ")[0]
-        subtitle = (
-            f"{section} · {lesson.estimated_minutes} min" if section else f"{lesson.estimated_minutes} min"
-        )
+        subtitle = f"{section} · {lesson.estimated_minutes} min" if section else f"{lesson.estimated_minutes} min"
         yield Text(f"{key} place", box.x0 + 82, box.y1 - 20, subtitle, theme.muted, "label")
         if self._is_lesson_done(lesson):
             x, y = box.x1 - 18, box.y1 - 20
@@ -231,9 +205,7 @@ class HomePage(StaticPage):
         count, translate = len(self._rules), context.translate
         shapes: list[Shape] = [
             draw_panel_frame(context, "rules", box),
-            Text(
-                "rules title", x, bounds.y0 + 24, translate(ui_strings.BROKEN_RULES_TITLE), theme.ink, "panel"
-            ),
+            Text("rules title", x, bounds.y0 + 24, translate(ui_strings.BROKEN_RULES_TITLE), theme.ink, "panel"),
             Text(
                 "rules count",
                 right,
@@ -272,9 +244,7 @@ class HomePage(StaticPage):
             areas.append(HitArea(target, Box(x - 8, y, right + 8, y + RULE_ROW_HEIGHT)))
             y += RULE_ROW_HEIGHT
         ink = theme.muted if context.hovered == ("rules",) else theme.ink
-        shapes.append(
-            Text("rules all", x, y + 16, translate(ui_strings.ALL_RULES_LINK, count=count), ink, "strong")
-        )
+        shapes.append(Text("rules all", x, y + 16, translate(ui_strings.ALL_RULES_LINK, count=count), ink, "strong"))
         areas.append(HitArea(("rules",), Box(x - 8, y + 2, x + 80, y + 30)))
         return DisplayList(tuple(shapes), tuple(areas)), bottom
 
@@ -296,9 +266,7 @@ class HomePage(StaticPage):
             ui_strings.LIVENESS_CHALLENGE_BUTTON,
             ui_strings.BROKEN_RULE_CHALLENGE_BUTTON,
         )
-        buttons: list[tuple[Target, str]] = [
-            (("game", part), name) for part, name in enumerate(games, start=1)
-        ]
+        buttons: list[tuple[Target, str]] = [(("game", part), name) for part, name in enumerate(games, start=1)]
         bests = [self._progress.best_score(f"{CHALLENGE_LESSON} {part}") for part in range(1, len(games) + 1)]
         scores = " · ".join("-" if best is None else f"{best:g}" for best in bests)
         status = (
@@ -320,9 +288,7 @@ class HomePage(StaticPage):
         unseen = [rule.description for rule in RULES if rule.name not in seen]
         description = translate(ui_strings.PAPER_DESCRIPTION)
         if seen and unseen:
-            description = translate(
-                ui_strings.PAPER_RULES_SEEN, count=len(RULES), seen=len(seen), next=unseen[0]
-            )
+            description = translate(ui_strings.PAPER_RULES_SEEN, count=len(RULES), seen=len(seen), next=unseen[0])
         return _draw_sidebar_panel(
             context, bounds, ui_strings.PAPER_TITLE, "", description, [(("paper",), ui_strings.OPEN_BUTTON)]
         )
@@ -339,38 +305,24 @@ class HomePage(StaticPage):
             (("motion",), motion),
         ]
         return _draw_sidebar_panel(
-            context,
-            bounds,
-            ui_strings.TEACHERS_TITLE,
-            "",
-            context.translate(ui_strings.TEACHERS_DESCRIPTION),
-            buttons,
+            context, bounds, ui_strings.TEACHERS_TITLE, "", context.translate(ui_strings.TEACHERS_DESCRIPTION), buttons
         )
 
 
 def _draw_sidebar_panel(
-    context: PageContext,
-    bounds: Box,
-    title: str,
-    status: str,
-    description: str,
-    buttons: Sequence[tuple[Target, str]],
+    context: PageContext, bounds: Box, title: str, status: str, description: str, buttons: Sequence[tuple[Target, str]]
 ) -> tuple[DisplayList, float]:
     """Draw a sidebar panel with a title, a description and buttons. Return the display list and its bottom y."""
     theme, x, max_width = context.theme, bounds.x0 + 18, bounds.width - 36
     y = bounds.y0 + 44 + paragraph_height(context, description, max_width, "label")
     texts = [context.translate(name) for _, name in buttons]
-    boxes = _layout_buttons(
-        x, y, max_width, [max(92.0, context.measure(text, "strong") + 32) for text in texts]
-    )
+    boxes = _layout_buttons(x, y, max_width, [max(92.0, context.measure(text, "strong") + 32) for text in texts])
     box = bounds._replace(y1=boxes[-1].y1 + 16)
     shapes: list[Shape] = [
         draw_panel_frame(context, title, box),
         Text(f"{title} title", x, bounds.y0 + 24, context.translate(title), theme.ink, "panel"),
         Text(f"{title} right", bounds.x1 - 18, bounds.y0 + 24, status, theme.muted, "label", "e"),
-        *draw_paragraph(
-            context, f"{title} about", x, bounds.y0 + 48, description, max_width, "label", theme.muted
-        ),
+        *draw_paragraph(context, f"{title} about", x, bounds.y0 + 48, description, max_width, "label", theme.muted),
     ]
     areas = []
     for number, ((target, _), text, button_box) in enumerate(zip(buttons, texts, boxes, strict=True)):
@@ -394,9 +346,7 @@ def _layout_buttons(x: float, y: float, max_width: float, widths: Sequence[float
     return boxes
 
 
-def _draw_cluster_thumbnail(
-    context: PageContext, key: str, lesson: Lesson, x: float, y: float
-) -> Iterator[Shape]:
+def _draw_cluster_thumbnail(context: PageContext, key: str, lesson: Lesson, x: float, y: float) -> Iterator[Shape]:
     """Draw a thumbnail of a lesson's first cluster, with its nodes in the colours of two consecutive terms."""
     theme = context.theme
     count = int(next((word for word in lesson.parts[0].setup_lines[0].split()[1:] if word.isdecimal()), "3"))

@@ -27,31 +27,18 @@ class ListPage(StaticPage):
     """A page with a title, a description and groups of clickable rows under headings."""
 
     def __init__(
-        self,
-        title: str,
-        description: str,
-        chapters: Sequence[tuple[str, Sequence[ListRow]]],
-        navigator: Navigator,
+        self, title: str, description: str, chapters: Sequence[tuple[str, Sequence[ListRow]]], navigator: Navigator
     ) -> None:
-        self._title, self._description, self._chapters, self._navigator = (
-            title,
-            description,
-            chapters,
-            navigator,
-        )
+        self._title, self._description, self._chapters, self._navigator = (title, description, chapters, navigator)
 
     def header(self, context: PageContext) -> DisplayList:
-        return draw_page_header(
-            context, f"{context.translate(ui_strings.LEARN_HEADING)}  /  {self._title}", ()
-        )
+        return draw_page_header(context, f"{context.translate(ui_strings.LEARN_HEADING)}  /  {self._title}", ())
 
     def body(self, context: PageContext) -> tuple[DisplayList, float]:
         theme, width = context.theme, min(MAX_CONTENT_WIDTH, context.width - 2 * PAGE_MARGIN)
         shapes: list[Shape] = [
             Text("title", PAGE_MARGIN, 26, self._title, theme.ink, "title"),
-            *draw_paragraph(
-                context, "about", PAGE_MARGIN, 56, self._description, width, "lesson", theme.muted
-            ),
+            *draw_paragraph(context, "about", PAGE_MARGIN, 56, self._description, width, "lesson", theme.muted),
         ]
         areas: list[HitArea] = []
         y = 92.0

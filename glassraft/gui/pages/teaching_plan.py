@@ -54,9 +54,7 @@ def read_plan(file: Path) -> Sequence[PlanSegment]:
     try:
         lines = file.read_text(encoding="utf-8").splitlines()
     except OSError as error:
-        raise GlassraftError(
-            f"the plan is in docs/lessons.md, which is not here: {error.strerror}"
-        ) from error
+        raise GlassraftError(f"the plan is in docs/lessons.md, which is not here: {error.strerror}") from error
     i = next((i for i, line in enumerate(lines) if line.startswith("| minutes |")), len(lines))
     segments = []
     for line in lines[i + 2 :]:
@@ -88,12 +86,7 @@ class TeachingPlanPage(StaticPage):
     def body(self, context: PageContext) -> tuple[DisplayList, float]:
         shapes: list[Shape] = [
             Text(
-                "title",
-                PAGE_MARGIN,
-                26,
-                context.translate(ui_strings.SESSION_PLAN_BUTTON),
-                context.theme.ink,
-                "title",
+                "title", PAGE_MARGIN, 26, context.translate(ui_strings.SESSION_PLAN_BUTTON), context.theme.ink, "title"
             )
         ]
         areas: list[HitArea] = []
@@ -109,20 +102,13 @@ class TeachingPlanPage(StaticPage):
                 name = context.translate(ui_strings.LESSON_HEADING, number=segment.lesson)
                 is_hovered = context.hovered == target
                 shapes += draw_button(
-                    context.theme,
-                    f"open {i}",
-                    name,
-                    button_box,
-                    background=context.theme.panel,
-                    is_hovered=is_hovered,
+                    context.theme, f"open {i}", name, button_box, background=context.theme.panel, is_hovered=is_hovered
                 )
                 areas.append(HitArea(target, button_box))
             y = box.y1 + 12
         return DisplayList(tuple(shapes), tuple(areas)), y + 20
 
-    def _draw_segment_text(
-        self, context: PageContext, i: int, segment: PlanSegment, box: Box
-    ) -> Iterator[Shape]:
+    def _draw_segment_text(self, context: PageContext, i: int, segment: PlanSegment, box: Box) -> Iterator[Shape]:
         theme, x = context.theme, box.x0 + 18 + TIME_COLUMN_WIDTH
         max_width, y = box.x1 - 18 - x, box.y0 + 24
         yield Text(f"minutes {i}", box.x0 + 18, y, f"{segment.minutes} min", theme.muted, "label")
@@ -135,7 +121,5 @@ class TeachingPlanPage(StaticPage):
     def _segment_height(self, context: PageContext, segment: PlanSegment, width: float) -> float:
         max_width = width - 36 - TIME_COLUMN_WIDTH
         return max(
-            88.0,
-            30
-            + sum(paragraph_height(context, text, max_width, font) + 4 for text, font in segment.paragraphs),
+            88.0, 30 + sum(paragraph_height(context, text, max_width, font) + 4 for text, font in segment.paragraphs)
         )

@@ -6,14 +6,7 @@ from glassraft.gui.drawing.theme import Theme
 
 
 def draw_button(
-    theme: Theme,
-    key: str,
-    label: str,
-    box: Box,
-    *,
-    background: str,
-    is_hovered: bool,
-    is_primary: bool = False,
+    theme: Theme, key: str, label: str, box: Box, *, background: str, is_hovered: bool, is_primary: bool = False
 ) -> tuple[Shape, Shape]:
     """Draw a labelled button on the colour `background`. A primary button is dark and marks the default action."""
     fill, outline, ink = theme.highlight if is_hovered else theme.panel, theme.border, theme.ink
@@ -21,8 +14,6 @@ def draw_button(
         fill, outline, ink = theme.button_hover if is_hovered else theme.button, "", theme.button_text
     centre = (box.x0 + box.x1) / 2, (box.y0 + box.y1) / 2
     return (
-        Rect(
-            key, *box, fill=fill, outline=outline, width=1 if outline else 0, radius=5, background=background
-        ),
+        Rect(key, *box, fill=fill, outline=outline, width=1 if outline else 0, radius=5, background=background),
         Text(f"{key} text", *centre, label, ink, "strong", "center", layer=Layer.TOP),
     )

@@ -55,9 +55,7 @@ def draw(context: RenderContext) -> DisplayList:
 def _draw_title_row(context: RenderContext) -> Iterator[Shape]:
     theme = context.theme
     title = (
-        "Cluster"
-        if context.view.perspective_node is None
-        else f"Cluster, as n{context.view.perspective_node} sees it"
+        "Cluster" if context.view.perspective_node is None else f"Cluster, as n{context.view.perspective_node} sees it"
     )
     title = context.title or title
     yield Text("title", 15, 20, title, theme.ink, "panel")
@@ -91,20 +89,14 @@ def _hint_text(context: RenderContext) -> str:
         return link_hint
     if context.playground_step is not None:
         return "click a message, a timer, a node or a link, or press ?"
-    return (
-        "click a node or a link, or press ?"
-        if context.features.can_fault_links
-        else "click a node, or press ?"
-    )
+    return "click a node or a link, or press ?" if context.features.can_fault_links else "click a node, or press ?"
 
 
 def _draw_node(context: RenderContext, layout: RingLayout, id: int, x: float, y: float) -> Iterator[Shape]:
     x, y = round(x), round(y)
     node, state = context.model.node(id), context.model.node_state(id)
     if context.view.selected == id:
-        yield Circle(
-            f"n{id} halo", x, y, layout.timer_radius + 7, fill=context.theme.highlight, layer=Layer.MASKS
-        )
+        yield Circle(f"n{id} halo", x, y, layout.timer_radius + 7, fill=context.theme.highlight, layer=Layer.MASKS)
     if context.perspective is not None and id in context.perspective:
         known = context.perspective[id]
         yield from node_perspective.draw_peer(context, layout, id, known, x, y)
@@ -118,9 +110,7 @@ def _draw_node(context: RenderContext, layout: RingLayout, id: int, x: float, y:
     yield from _draw_caption(context, layout, id, caption_text(context, node, state), x, y)
 
 
-def _draw_voter_ring(
-    context: RenderContext, layout: RingLayout, id: int, x: float, y: float
-) -> Iterator[Shape]:
+def _draw_voter_ring(context: RenderContext, layout: RingLayout, id: int, x: float, y: float) -> Iterator[Shape]:
     """While an entry is explained, circle a node that voted for the leader, in bold if it also has the entry."""
     if context.majorities is None or id not in context.majorities.electors:
         return
@@ -139,9 +129,7 @@ def _draw_running_node(
     dash = (9.0, 4.0) if node.role == "candidate" else None
     yield Circle(f"{key} body", x, y, r, fill, colour, 3, dash, hatch, background)
     if node.role == "leader":
-        yield Circle(
-            f"{key} second ring", x, y, layout.timer_radius + 1, "", colour, 3, background=background
-        )
+        yield Circle(f"{key} second ring", x, y, layout.timer_radius + 1, "", colour, 3, background=background)
         yield glyphs.draw_crown(
             f"{key} crown", x, y - layout.timer_radius - 11, 13 if not layout.is_compact else 10, colour
         )
@@ -163,22 +151,13 @@ def _draw_node_labels(
     yield Text(f"{key} name", x, y - r * up, key, theme.ink, "node small" if small else "node", "center")
     text = "paused" if paused else f"term {node.term}"
     yield Text(
-        f"{key} term",
-        x,
-        y + r * down,
-        text,
-        theme.ink,
-        "term small" if small else "term",
-        "center",
-        max_width=r * 1.8,
+        f"{key} term", x, y + r * down, text, theme.ink, "term small" if small else "term", "center", max_width=r * 1.8
     )
     if shows_votes and not paused:
         yield from _draw_vote_dots(context, node, x, y + r * (0.68 if small else 0.63), r)
 
 
-def _draw_vote_dots(
-    context: RenderContext, node: ReplayedNode, x: float, y: float, r: float
-) -> Iterator[Shape]:
+def _draw_vote_dots(context: RenderContext, node: ReplayedNode, x: float, y: float, r: float) -> Iterator[Shape]:
     """Draw a candidate's votes as one dot per member: coloured if granted, grey if denied, hollow if unknown."""
     theme, members = context.theme, node.members or [node.id]
     colour, background = theme.term_colour(node.term), theme.term_tint(node.term, NODE_FILL_OPACITY)
@@ -191,14 +170,10 @@ def _draw_vote_dots(
         not_granted = theme.dead_outline if is_denied else theme.panel
         fill = colour if id in node.votes_granted else not_granted
         outline = theme.dead_outline if is_denied else colour
-        yield Circle(
-            f"n{node.id} pip {i}", px, y, size, fill, outline, 1.4, background=background, layer=Layer.TEXT
-        )
+        yield Circle(f"n{node.id} pip {i}", px, y, size, fill, outline, 1.4, background=background, layer=Layer.TEXT)
 
 
-def _draw_inactive_node(
-    context: RenderContext, layout: RingLayout, id: int, x: float, y: float
-) -> Iterator[Shape]:
+def _draw_inactive_node(context: RenderContext, layout: RingLayout, id: int, x: float, y: float) -> Iterator[Shape]:
     theme, r, key = context.theme, layout.node_radius, f"n{id}"
     background = theme.highlight if context.view.selected == id else ""
     yield Circle(f"{key} body", x, y, r, theme.dead_fill, theme.dead_outline, 2, (2.0, 3.2), "", background)
@@ -274,9 +249,7 @@ def caption_text(context: RenderContext, node: ReplayedNode, state: str) -> str:
 def _draw_legend(context: RenderContext) -> Iterator[Shape]:
     theme, y = context.theme, context.height - 26
     leader = context.model.leader
-    term = (
-        leader.term if leader else max((node.term for node in context.model.fold.nodes.values()), default=0)
-    )
+    term = leader.term if leader else max((node.term for node in context.model.fold.nodes.values()), default=0)
     colour, ink = (theme.term_colour(term), theme.text_on_term(term)) if term else (theme.muted, theme.panel)
     x = 24.0
     is_wide = context.width > 620

@@ -37,9 +37,7 @@ def draw(context: RenderContext) -> DisplayList:
     areas: list[HitArea] = []
     if not context.sentences:
         text = "nothing has happened yet"
-        shapes.append(
-            Text("story empty", 16, CONTENT_TOP + ROW_HEIGHT / 2, text, context.theme.muted, "body")
-        )
+        shapes.append(Text("story empty", 16, CONTENT_TOP + ROW_HEIGHT / 2, text, context.theme.muted, "body"))
     top = CONTENT_TOP
     for i, row in enumerate(visible_rows(context)):
         shapes += _draw_row(context, f"story {i}", top + ROW_HEIGHT / 2, row)
@@ -84,10 +82,7 @@ def _layout_row(context: RenderContext, sentence: Sentence) -> EventRow:
     left += 41 if sentence.node else 0
     font = "strong" if sentence.violated_invariant or not sentence.node else "body"
     return EventRow(
-        sentence,
-        font,
-        left,
-        wrap_text(sentence.text, font, _max_text_width(context, sentence, left), context.measure),
+        sentence, font, left, wrap_text(sentence.text, font, _max_text_width(context, sentence, left), context.measure)
     )
 
 

@@ -35,18 +35,14 @@ CONDITION_INDENT = 36.0
 BUTTON_HEIGHT = 30.0
 
 
-def card_size(
-    answer: "Answer", note: str, buttons: Sequence[str], measure: MeasureText
-) -> tuple[float, float]:
+def card_size(answer: "Answer", note: str, buttons: Sequence[str], measure: MeasureText) -> tuple[float, float]:
     rows = 40 + len(answer.conditions) * ROW_HEIGHT + 14
     return _card_width(answer, measure), rows + len(_wrap_conclusion(answer, note, measure)) * LINE_HEIGHT + (
         BUTTON_HEIGHT + 12 if buttons else 0
     ) + 10
 
 
-def draw(
-    context: RenderContext, answer: "Answer", note: str = "", buttons: Sequence[str] = ()
-) -> DisplayList:
+def draw(context: RenderContext, answer: "Answer", note: str = "", buttons: Sequence[str] = ()) -> DisplayList:
     """Draw the explanation card, with `note` below the conclusion. Button i has the target `("answer", i)`."""
     theme, width = context.theme, _card_width(answer, context.measure)
     shapes: list[Shape] = [
@@ -79,31 +75,23 @@ def _card_width(answer: "Answer", measure: MeasureText) -> float:
     rows = [measure(each.words, "body") + measure(each.values, "mono") for each in answer.conditions]
     question = measure(answer.question, "panel") + 90
     return min(
-        MIN_CARD_WIDTH * 1.4,
-        max(MIN_CARD_WIDTH, question, CONDITION_INDENT + 24 + PADDING + max(rows, default=0.0)),
+        MIN_CARD_WIDTH * 1.4, max(MIN_CARD_WIDTH, question, CONDITION_INDENT + 24 + PADDING + max(rows, default=0.0))
     )
 
 
 def _wrap_conclusion(answer: "Answer", note: str, measure: MeasureText) -> list[str]:
     max_width = _card_width(answer, measure) - 2 * PADDING
     return [
-        line
-        for text in (answer.conclusion, note)
-        if text
-        for line in wrap_text(text, "strong", max_width, measure)
+        line for text in (answer.conclusion, note) if text for line in wrap_text(text, "strong", max_width, measure)
     ]
 
 
-def _draw_condition(
-    context: RenderContext, i: int, condition: "Condition", y: float, width: float
-) -> Iterator[Shape]:
+def _draw_condition(context: RenderContext, i: int, condition: "Condition", y: float, width: float) -> Iterator[Shape]:
     """Draw a condition with a tick if it holds, a cross if it does not, or a dot if it is unknown or skipped."""
     theme, key = context.theme, f"condition {i}"
     match condition.holds:
         case True:
-            yield Polygon(
-                key, PADDING + 5, y, glyphs.scale(glyphs.TICK, 5.5), theme.success, layer=Layer.NODES
-            )
+            yield Polygon(key, PADDING + 5, y, glyphs.scale(glyphs.TICK, 5.5), theme.success, layer=Layer.NODES)
         case False:
             yield Polygon(key, PADDING + 5, y, glyphs.scale(glyphs.CROSS, 5), theme.ink, layer=Layer.NODES)
         case None:
@@ -111,6 +99,4 @@ def _draw_condition(
     ink = theme.faint if condition.holds is None else theme.ink
     max_width = width - CONDITION_INDENT - 2 * PADDING - context.measure(condition.words, "body")
     yield Text(f"{key} words", CONDITION_INDENT, y, condition.words, ink, "body")
-    yield Text(
-        f"{key} values", width - PADDING, y, condition.values, theme.muted, "mono", "e", max_width=max_width
-    )
+    yield Text(f"{key} values", width - PADDING, y, condition.values, theme.muted, "mono", "e", max_width=max_width)

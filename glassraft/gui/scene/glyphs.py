@@ -7,15 +7,7 @@ from glassraft.gui.drawing.theme import Theme
 
 DIAMOND: tuple[Point, ...] = ((0, -1), (1, 0), (0, 1), (-1, 0))
 TRIANGLE: tuple[Point, ...] = ((0, -0.55), (1, 0.6), (-1, 0.6))
-CROWN: tuple[Point, ...] = (
-    (-1, -0.42),
-    (-0.52, 0.1),
-    (0, -0.55),
-    (0.52, 0.1),
-    (1, -0.42),
-    (0.93, 0.55),
-    (-0.93, 0.55),
-)
+CROWN: tuple[Point, ...] = ((-1, -0.42), (-0.52, 0.1), (0, -0.55), (0.52, 0.1), (1, -0.42), (0.93, 0.55), (-0.93, 0.55))
 
 
 def scale(corners: tuple[Point, ...], size: float) -> tuple[Point, ...]:
@@ -40,12 +32,7 @@ TICK = _stroke_outline(((-0.62, 0.05), (-0.18, 0.48), (0.62, -0.42)), 0.17)
 
 def _cross_outline(half_width: float) -> tuple[Point, ...]:
     """Return the corners of a diagonal cross whose arms are `2 * half_width` thick."""
-    arm: list[Point] = [
-        (half_width, half_width),
-        (0.7, half_width),
-        (0.7, -half_width),
-        (half_width, -half_width),
-    ]
+    arm: list[Point] = [(half_width, half_width), (0.7, half_width), (0.7, -half_width), (half_width, -half_width)]
     corners = []
     for quarter in range(4):
         angle = -math.pi / 2 * quarter + math.pi / 4
@@ -90,22 +77,12 @@ def draw_vote_request(key: str, x: float, y: float, colour: str, ink: str) -> tu
     )
 
 
-def draw_vote_reply(
-    key: str, x: float, y: float, colour: str, granted: bool, background: str
-) -> tuple[Shape, ...]:
+def draw_vote_reply(key: str, x: float, y: float, colour: str, granted: bool, background: str) -> tuple[Shape, ...]:
     """Draw a RequestVote reply as an outlined diamond with a tick or a cross."""
     mark = TICK if granted else CROSS
     return (
         Polygon(key, x, y, scale(DIAMOND, 11), background, colour, 2, layer=Layer.MESSAGES),
-        Polygon(
-            f"{key} mark",
-            x,
-            y,
-            scale(mark, 5.5),
-            fill=colour,
-            background=background,
-            layer=Layer.MESSAGE_TEXT,
-        ),
+        Polygon(f"{key} mark", x, y, scale(mark, 5.5), fill=colour, background=background, layer=Layer.MESSAGE_TEXT),
     )
 
 
@@ -119,9 +96,7 @@ def draw_append_request(key: str, x: float, y: float, colour: str, ink: str, cou
     )
 
 
-def draw_snapshot_chunk(
-    key: str, x: float, y: float, colour: str, ink: str, progress: float
-) -> tuple[Shape, ...]:
+def draw_snapshot_chunk(key: str, x: float, y: float, colour: str, ink: str, progress: float) -> tuple[Shape, ...]:
     """Draw an InstallSnapshot request as a filled box that shows the percentage of the snapshot sent."""
     return (
         Rect(key, x - 18, y - 11, x + 18, y + 11, fill=colour, layer=Layer.MESSAGES),
@@ -155,14 +130,10 @@ def draw_heartbeat_reply(key: str, x: float, y: float, colour: str, background: 
     return (Circle(key, x, y, 5.5, background, colour, 2, layer=Layer.MESSAGES),)
 
 
-def draw_append_reply(
-    key: str, x: float, y: float, colour: str, success: bool, background: str
-) -> tuple[Shape, ...]:
+def draw_append_reply(key: str, x: float, y: float, colour: str, success: bool, background: str) -> tuple[Shape, ...]:
     """Draw an AppendEntries reply as a ring with a tick, or with a cross for a rejection."""
     mark = TICK if success else CROSS
     return (
         Circle(key, x, y, 8.5, background, colour, 2, layer=Layer.MESSAGES),
-        Polygon(
-            f"{key} mark", x, y, scale(mark, 5), fill=colour, background=background, layer=Layer.MESSAGE_TEXT
-        ),
+        Polygon(f"{key} mark", x, y, scale(mark, 5), fill=colour, background=background, layer=Layer.MESSAGE_TEXT),
     )

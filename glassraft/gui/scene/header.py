@@ -37,9 +37,7 @@ def draw(context: RenderContext) -> DisplayList:
         widest = WIDEST_VALUES.get(name, "00") if context.features.is_live else "00"
         label_width = context.measure(name, "label") + 7
         width = label_width + max(context.measure(each, "value") for each in (value, widest)) + 20
-        if name == COMMIT_LATENCY_LABEL and x + width > right - _min_controls_width(
-            context, buttons, badge_width
-        ):
+        if name == COMMIT_LATENCY_LABEL and x + width > right - _min_controls_width(context, buttons, badge_width):
             break
         colour = theme.ink if name == NO_QUORUM_LABEL else theme.muted
         shapes.append(Text(f"{name} label", x, CENTRE_Y, name, colour, "label"))
@@ -55,9 +53,7 @@ def draw(context: RenderContext) -> DisplayList:
         x += min(available, context.measure(why, "label")) + 20
     areas: list[HitArea] = []
     if badge_width:
-        invariants = _draw_invariants_badge(
-            context, Box(x, CENTRE_Y - 13, x + badge_width - BADGE_GAP, CENTRE_Y + 13)
-        )
+        invariants = _draw_invariants_badge(context, Box(x, CENTRE_Y - 13, x + badge_width - BADGE_GAP, CENTRE_Y + 13))
         shapes += invariants.shapes
         areas += invariants.hit_areas
         x += badge_width
@@ -76,9 +72,7 @@ def draw(context: RenderContext) -> DisplayList:
     available = right - 8 - x
     if context.features.label and available > 60:
         text = context.features.label
-        shapes.append(
-            Text("label", right - 8, CENTRE_Y, text, theme.muted, "label", "e", max_width=available)
-        )
+        shapes.append(Text("label", right - 8, CENTRE_Y, text, theme.muted, "label", "e", max_width=available))
     return DisplayList(tuple(shapes), tuple(areas))
 
 
@@ -99,9 +93,7 @@ def _button_width(context: RenderContext, text: str) -> float:
     return context.measure(text, "strong") + 2 * BUTTON_PADDING
 
 
-def _min_controls_width(
-    context: RenderContext, buttons: Sequence[tuple[str, str]], badge_width: float
-) -> float:
+def _min_controls_width(context: RenderContext, buttons: Sequence[tuple[str, str]], badge_width: float) -> float:
     """Return the width needed for the invariants badge, the first button and, if there are others, "More"."""
     text = [text for _, text in buttons[:1]] + [MORE_LABEL] * (len(buttons) > 1)
     return badge_width + sum(_button_width(context, each) + 8 for each in text)
@@ -115,8 +107,7 @@ def _fit_buttons(
     count = len(buttons)
     while (
         count
-        and sum(widths[:count]) + (_button_width(context, MORE_LABEL) + 8 if count < len(buttons) else 0)
-        > available
+        and sum(widths[:count]) + (_button_width(context, MORE_LABEL) + 8 if count < len(buttons) else 0) > available
     ):
         count -= 1
     shown: list[tuple[Target, str]] = [(("key", key), text) for key, text in buttons[:count]]
@@ -156,11 +147,7 @@ def _invariants_label(context: RenderContext) -> str:
 
 def _invariants_badge_width(context: RenderContext) -> float:
     """Return the width of the invariants badge and the gap after it, or 0 if no node is known yet."""
-    return (
-        context.measure(_invariants_label(context), "strong") + 44 + BADGE_GAP
-        if context.model.fold.nodes
-        else 0.0
-    )
+    return context.measure(_invariants_label(context), "strong") + 44 + BADGE_GAP if context.model.fold.nodes else 0.0
 
 
 def _draw_invariants_badge(context: RenderContext, box: Box) -> DisplayList:

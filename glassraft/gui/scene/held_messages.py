@@ -24,9 +24,7 @@ MIN_MESSAGE_DISTANCE = 27.0
 HIT_RADIUS = 13.0
 
 
-def position_messages(
-    context: RenderContext, ring: RingLayout
-) -> "Iterator[tuple[int, HeldMessage, float, float]]":
+def position_messages(context: RenderContext, ring: RingLayout) -> "Iterator[tuple[int, HeldMessage, float, float]]":
     """Yield (index, message, x, y) for each held message. A message keeps its position unless it gets hidden."""
     waiting = context.playground_step.held_messages if context.playground_step else ()
     copies: Counter[str] = Counter()
@@ -80,9 +78,7 @@ def draw(context: RenderContext, ring: RingLayout) -> DisplayList:
     for index, message, x, y in position_messages(context, ring):
         if context.view.perspective_node not in (None, message.sender):
             continue  # A node knows only about the messages that it sent.
-        areas.append(
-            HitArea(("message", index), Box(x - HIT_RADIUS, y - HIT_RADIUS, x + HIT_RADIUS, y + HIT_RADIUS))
-        )
+        areas.append(HitArea(("message", index), Box(x - HIT_RADIUS, y - HIT_RADIUS, x + HIT_RADIUS, y + HIT_RADIUS)))
         flight = context.model.fold.messages.get(message.id)
         if flight is None:
             continue
@@ -90,9 +86,7 @@ def draw(context: RenderContext, ring: RingLayout) -> DisplayList:
         shapes += messages.draw_message(context.theme, glide, x, y, f"w {index}")
         if message.is_set_aside or context.view.hovered == ("message", index):
             colour = context.theme.muted if message.is_set_aside else context.theme.ink
-            shapes.append(
-                Circle(f"w {index} ring", x, y, 17, "", colour, 1.5, (4.0, 3.0), layer=Layer.MESSAGES)
-            )
+            shapes.append(Circle(f"w {index} ring", x, y, 17, "", colour, 1.5, (4.0, 3.0), layer=Layer.MESSAGES))
     return DisplayList(tuple(shapes), tuple(areas))
 
 
@@ -128,12 +122,7 @@ def format_arguments(model: Model, message: "HeldMessage") -> str:
 
 
 _LOG_POSITION_NAMES = {"last": ("lastLogTerm", "lastLogIndex"), "prev": ("prevLogTerm", "prevLogIndex")}
-_ARGUMENT_NAMES = {
-    "count": "entries",
-    "commit": "leaderCommit",
-    "granted": "voteGranted",
-    "success": "success",
-}
+_ARGUMENT_NAMES = {"count": "entries", "commit": "leaderCommit", "granted": "voteGranted", "success": "success"}
 """The Raft paper's name for each RPC argument, by its field name in events."""
 
 

@@ -38,10 +38,7 @@ def list_popup_size(rows: Sequence[tuple[str, str]], measure: MeasureText) -> tu
 
 
 def _column_width(rows: Sequence[tuple[str, str]], measure: MeasureText) -> float:
-    return max(
-        MIN_COLUMN_WIDTH,
-        DESCRIPTION_INDENT + max(measure(description, "body") for _, description in rows) + 24,
-    )
+    return max(MIN_COLUMN_WIDTH, DESCRIPTION_INDENT + max(measure(description, "body") for _, description in rows) + 24)
 
 
 def draw_list_popup(
@@ -54,9 +51,7 @@ def draw_list_popup(
         x = row // column_length * _column_width(rows, context.measure)
         y = 60 + row % column_length * ROW_HEIGHT
         width = max(26.0, context.measure(key, "mono") + 14)
-        shapes.append(
-            Rect(f"key {row} cap", x + 22, y - 9, x + 22 + width, y + 9, context.theme.highlight, radius=4)
-        )
+        shapes.append(Rect(f"key {row} cap", x + 22, y - 9, x + 22 + width, y + 9, context.theme.highlight, radius=4))
         shapes.append(Text(f"key {row}", x + 22 + width / 2, y, key, context.theme.ink, "mono", "center"))
         colour = context.theme.alarm if description in alarms else context.theme.ink
         shapes.append(Text(f"key {row} words", x + DESCRIPTION_INDENT, y, description, colour, "body"))

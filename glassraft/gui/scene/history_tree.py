@@ -54,9 +54,7 @@ def draw(context: RenderContext, current_step: "HistoryStep") -> DisplayList:
     pitch = min(MAX_ROW_HEIGHT, (context.height - CONTENT_TOP - 14) / len(shown))
     deepest = max(len(row.steps[-1].path) for row in rows) - 1
     name_width = max(context.measure(row.steps[0].branch_name, "label") for row in rows) + 18
-    available = (
-        context.width - LEFT_MARGIN - RIGHT_MARGIN - min(MAX_NAME_WIDTH, max(MIN_NAME_WIDTH, name_width))
-    )
+    available = context.width - LEFT_MARGIN - RIGHT_MARGIN - min(MAX_NAME_WIDTH, max(MIN_NAME_WIDTH, name_width))
     step_px = min(MAX_STEP_WIDTH, available / max(1, deepest))
     count = f"{len(rows)} runs" if len(rows) > 1 else ""
     if max_rows < len(rows):
@@ -87,9 +85,7 @@ def _draw_title_row(context: RenderContext, current_step: "HistoryStep", count: 
         fill = theme.highlight if context.view.hovered == ("key", key) else theme.panel
         shapes.append(Rect(f"control {key}", *box, fill=fill, outline=theme.border, width=1, radius=5))
         middle = (box.x0 + box.x1) / 2
-        shapes.append(
-            Text(f"control {key} text", middle, 22, label, theme.ink, "strong", "center", layer=Layer.TOP)
-        )
+        shapes.append(Text(f"control {key} text", middle, 22, label, theme.ink, "strong", "center", layer=Layer.TOP))
         areas.append(HitArea(("key", key), box))
         x = box.x1 + 6
     available = context.width - x - context.measure(count, "label") - 50
@@ -142,12 +138,7 @@ class _RunRow:
     """One run of a playground, drawn as a row of steps."""
 
     def __init__(
-        self,
-        context: RenderContext,
-        steps: "Sequence[HistoryStep]",
-        y: float,
-        step_px: float,
-        on_path: set[int],
+        self, context: RenderContext, steps: "Sequence[HistoryStep]", y: float, step_px: float, on_path: set[int]
     ) -> None:
         self._context, self._steps, self._y, self._step_width = context, steps, round(y), step_px
         self._start_depth = len(steps[0].path) - 1
@@ -175,12 +166,7 @@ class _RunRow:
         if last:
             yield Line(f"{key} all", ((self._step_x(0), y), (self._step_x(last), y)), theme.timer, 2)
         if self._steps_on_path > 1:
-            yield Line(
-                f"{key} done",
-                ((self._step_x(0), y), (self._step_x(self._steps_on_path - 1), y)),
-                theme.ink,
-                3,
-            )
+            yield Line(f"{key} done", ((self._step_x(0), y), (self._step_x(self._steps_on_path - 1), y)), theme.ink, 3)
 
     def draw_steps(self, current_step: "HistoryStep") -> Iterator[Shape]:
         """Draw a dot per step, a larger mark for notable steps, the labels that fit, and the run's name."""
@@ -213,13 +199,7 @@ class _RunRow:
         if name:
             x = self._step_x(len(self._steps) - 1) + 12
             yield Text(
-                f"run {self._steps[0].serial} name",
-                x,
-                y,
-                name,
-                theme.ink,
-                "label",
-                max_width=context.width - x - 12,
+                f"run {self._steps[0].serial} name", x, y, name, theme.ink, "label", max_width=context.width - x - 12
             )
 
     def hit_areas(self) -> Iterator[HitArea]:

@@ -20,9 +20,7 @@ CONTENT_TOP = 41.0
 def draw(context: RenderContext) -> DisplayList:
     """Draw the job counts above the newest jobs. Clicking a job explains why it is waiting."""
     if context.playground_step is not None:
-        return DisplayList(
-            (*_draw_counts(context), *playground_jobs.draw_submissions(context, CONTENT_TOP + 64))
-        )
+        return DisplayList((*_draw_counts(context), *playground_jobs.draw_submissions(context, CONTENT_TOP + 64)))
     shown = _visible_jobs(context)
     tops = [CONTENT_TOP + 64 + row * ROW_HEIGHT for row in range(len(shown))]
     areas = [
@@ -64,22 +62,9 @@ def _draw_job_rows(context: RenderContext, shown: Sequence[RecentJob]) -> Iterat
         yield Text(f"{key} task", task_x, y, job.task or "…", theme.ink, "body", max_width=max_width)
         strong = job.state in ("running", "dead")
         yield Text(
-            f"{key} state",
-            state_x,
-            y,
-            job.state,
-            theme.ink if strong else theme.muted,
-            "strong" if strong else "body",
+            f"{key} state", state_x, y, job.state, theme.ink if strong else theme.muted, "strong" if strong else "body"
         )
-        yield Text(
-            f"{key} time",
-            context.width - 17,
-            y,
-            _format_job_duration(context, job),
-            theme.muted,
-            "label",
-            "e",
-        )
+        yield Text(f"{key} time", context.width - 17, y, _format_job_duration(context, job), theme.muted, "label", "e")
 
 
 def _visible_jobs(context: RenderContext) -> Sequence[RecentJob]:
@@ -99,11 +84,7 @@ def max_scroll(context: RenderContext) -> int:
 def _format_job_duration(context: RenderContext, job: RecentJob) -> str:
     if job.state in FINISHED_STATES and job.submitted_at is not None and job.finished_at is not None:
         return f"after {format_duration(job.finished_at - job.submitted_at)}"
-    return (
-        f"for {format_duration(max(0.0, context.model.now - job.changed_at))}"
-        if context.features.is_live
-        else ""
-    )
+    return f"for {format_duration(max(0.0, context.model.now - job.changed_at))}" if context.features.is_live else ""
 
 
 def format_rate(value: float) -> str:

@@ -5,17 +5,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import (
-    Circle,
-    DisplayList,
-    HitArea,
-    Layer,
-    Polygon,
-    Rect,
-    Shape,
-    Text,
-    wrap_text,
-)
+from glassraft.gui.drawing.shapes import Circle, DisplayList, HitArea, Layer, Polygon, Rect, Shape, Text, wrap_text
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.buttons import draw_button
 from glassraft.gui.scene.context import RenderContext
@@ -41,10 +31,7 @@ class TextStyle(NamedTuple):
     choice_height: float
 
 
-TEXT_STYLES: Final = (
-    TextStyle("lesson", "lesson strong", 20.0, 28.0),
-    TextStyle("body", "strong", 16.0, 23.0),
-)
+TEXT_STYLES: Final = (TextStyle("lesson", "lesson strong", 20.0, 28.0), TextStyle("body", "strong", 16.0, 23.0))
 """The sizes of lesson text, largest first. The first that fits the panel is used."""
 
 
@@ -56,15 +43,7 @@ def draw(context: RenderContext) -> DisplayList:
     title = runner.title.rpartition(": ")[2]  # The course page already shows the lesson's number and section.
     head = (
         Text("lesson title", PADDING, CONTENT_TOP, title, theme.ink, "panel", max_width=max_width - 170),
-        Text(
-            "lesson place",
-            PADDING + max_width,
-            CONTENT_TOP,
-            _progress_label(runner),
-            theme.muted,
-            "label",
-            "e",
-        ),
+        Text("lesson place", PADDING + max_width, CONTENT_TOP, _progress_label(runner), theme.muted, "label", "e"),
     )
     for style in TEXT_STYLES:
         body, bottom = _draw_body(context, runner, style)
@@ -96,9 +75,7 @@ def _draw_body(context: RenderContext, runner: "LessonRunner", style: TextStyle)
         y += style.choice_height
     if is_revealed and runner.step.explanation:
         y += 4
-        for i, line in enumerate(
-            wrap_text(runner.step.explanation, style.bold_font, max_width, context.measure)
-        ):
+        for i, line in enumerate(wrap_text(runner.step.explanation, style.bold_font, max_width, context.measure)):
             shapes.append(Text(f"seen {i}", PADDING, y, line, ink, style.bold_font))
             y += style.line_height
     return DisplayList(tuple(shapes), tuple(areas)), y - style.line_height / 2
@@ -141,9 +118,7 @@ def _draw_choice(context: RenderContext, runner: "LessonRunner", i: int, box: Bo
     yield Rect(f"choice {i}", *box, fill=fill, outline=outline, width=1, radius=5, background=theme.panel)
     middle = (box.y0 + box.y1) / 2
     if correct is None or i not in (correct, runner.selected_choice):
-        yield Text(
-            f"choice {i} letter", box.x0 + 12, middle, "ABCDEF"[i], theme.muted, "mono", layer=Layer.TOP
-        )
+        yield Text(f"choice {i} letter", box.x0 + 12, middle, "ABCDEF"[i], theme.muted, "mono", layer=Layer.TOP)
     else:
         figure, colour = (glyphs.TICK, theme.success) if i == correct else (glyphs.CROSS, theme.ink)
         mark = glyphs.scale(figure, 5.5)
@@ -151,9 +126,7 @@ def _draw_choice(context: RenderContext, runner: "LessonRunner", i: int, box: Bo
     text = runner.step.choices[i].text
     ink = theme.ink if correct in (None, i) else theme.muted
     max_width = box.width - 44
-    yield Text(
-        f"choice {i} words", box.x0 + 34, middle, text, ink, "body", max_width=max_width, layer=Layer.TOP
-    )
+    yield Text(f"choice {i} words", box.x0 + 34, middle, text, ink, "body", max_width=max_width, layer=Layer.TOP)
 
 
 def _draw_progress_dots(context: RenderContext, runner: "LessonRunner") -> Iterator[Shape]:
@@ -180,9 +153,7 @@ def _draw_navigation_buttons(context: RenderContext, runner: "LessonRunner") -> 
         next_label = ui_strings.STEP_RUNNING_LABEL
     elif context.playback is not None and context.playback.is_playing:
         next_label = ui_strings.SKIP_BUTTON
-    elif (
-        not runner.is_off_script and not runner.is_finished and runner.step.lines and not runner.has_step_run
-    ):
+    elif not runner.is_off_script and not runner.is_finished and runner.step.lines and not runner.has_step_run:
         next_label = ui_strings.RUN_STEP_BUTTON
     right = context.width - PADDING
     width = (
@@ -192,10 +163,7 @@ def _draw_navigation_buttons(context: RenderContext, runner: "LessonRunner") -> 
         )
         + 24
     )
-    boxes = {
-        "on": Box(right - width, y, right, y + 30),
-        "back": Box(right - width - 78, y, right - width - 8, y + 30),
-    }
+    boxes = {"on": Box(right - width, y, right, y + 30), "back": Box(right - width - 78, y, right - width - 8, y + 30)}
     shapes: list[Shape] = []
     for name, text in (("back", ui_strings.BACK_BUTTON), ("on", next_label)):
         is_hovered = context.view.hovered == ("lesson", name)

@@ -65,21 +65,13 @@ def _find_marker_position(layout: RingLayout, link: tuple[int, int], offset: flo
     ]
     captions = [(x, y + layout.caption_offset) for x, y in layout.centres.values()]
     clear = (
-        point
-        for point in candidates
-        if all(abs(point[0] - x) > 80 or abs(point[1] - y) > 18 for x, y in captions)
+        point for point in candidates if all(abs(point[0] - x) > 80 or abs(point[1] - y) > 18 for x, y in captions)
     )
     return next(clear, candidates[0])
 
 
 def _draw_fault_marker(
-    context: RenderContext,
-    key: str,
-    fault: LinkFault,
-    x: float,
-    y: float,
-    colour: str,
-    direction: float | None,
+    context: RenderContext, key: str, fault: LinkFault, x: float, y: float, colour: str, direction: float | None
 ) -> Iterator[Shape]:
     """Draw the marker for a link fault. `direction` is the affected direction's angle, or None for both."""
     x, y, background = round(x), round(y), context.theme.panel
@@ -91,18 +83,14 @@ def _draw_fault_marker(
     elif fault != NO_FAULT:
         text = format_fault_label(fault)
         half = context.measure(text, "cell") / 2 + 6
-        yield Rect(
-            f"{key} label", x - half, y - 9, x + half, y + 9, background, colour, 1, 4, layer=Layer.TOP
-        )
+        yield Rect(f"{key} label", x - half, y - 9, x + half, y + 9, background, colour, 1, 4, layer=Layer.TOP)
         yield Text(f"{key} text", x, y, text, colour, "cell", "center", layer=Layer.TOP)
 
 
 def draw_fault_summary(context: RenderContext) -> tuple[Sequence[Shape], Sequence[HitArea]]:
     """Draw the summary of the active link faults and, if faults can be changed, the "Heal all" button."""
     theme, model = context.theme, context.model
-    text = summarise_faults(
-        (model.link_fault(a, b), model.link_fault(b, a)) for a, b in combinations(model.ids, 2)
-    )
+    text = summarise_faults((model.link_fault(a, b), model.link_fault(b, a)) for a, b in combinations(model.ids, 2))
     if not text:
         return (), ()
     if not context.features.can_fault_links:
@@ -123,23 +111,9 @@ def draw_fault_summary(context: RenderContext) -> tuple[Sequence[Shape], Sequenc
     fill = theme.button_hover if is_hovered else theme.button
     return (
         Rect("heal", *box, fill=fill, radius=5),
+        Text("heal text", (SUMMARY_X + right) / 2, SUMMARY_Y, button_label, theme.button_text, "strong", "center"),
         Text(
-            "heal text",
-            (SUMMARY_X + right) / 2,
-            SUMMARY_Y,
-            button_label,
-            theme.button_text,
-            "strong",
-            "center",
-        ),
-        Text(
-            "in force",
-            right + 9,
-            SUMMARY_Y,
-            text,
-            theme.ink,
-            "label",
-            max_width=_max_summary_width(context, right + 9),
+            "in force", right + 9, SUMMARY_Y, text, theme.ink, "label", max_width=_max_summary_width(context, right + 9)
         ),
     ), (HitArea(("key", "h"), box),)
 
@@ -169,15 +143,9 @@ def hover_hint(context: RenderContext) -> str:
     """Return the hint for the lasso being dragged or the link under the pointer, or "" if there is neither."""
     if len(context.view.lasso) > 1:
         within = nodes_in_lasso(context)
-        return (
-            f"let go: {phrases.format_nodes(within)} parted from the others"
-            if within
-            else "draw around nodes"
-        )
+        return f"let go: {phrases.format_nodes(within)} parted from the others" if within else "draw around nodes"
     match context.view.hovered:
         case ("link", int(one), int(other)):
-            action = (
-                f"connect n{one} with" if context.model.has_link_fault(one, other) else f"cut n{one} off from"
-            )
+            action = f"connect n{one} with" if context.model.has_link_fault(one, other) else f"cut n{one} off from"
             return f"click: slow, lossy, one way … right click: {action} n{other}"
     return ""

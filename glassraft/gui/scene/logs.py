@@ -111,14 +111,10 @@ def _draw_log_row(context: RenderContext, cells: LogGrid, row: int, id: int, fir
     beyond = node.last_index - (first + cells.columns - 1)
     if beyond > 0:
         x = cells.column_x(cells.columns) + 3
-        yield Text(
-            f"{key} beyond", x, middle, f"+{beyond:,}", theme.muted, "mono", max_width=context.width - x - 4
-        )
+        yield Text(f"{key} beyond", x, middle, f"+{beyond:,}", theme.muted, "mono", max_width=context.width - x - 4)
 
 
-def _draw_compacted_prefix(
-    context: RenderContext, cells: LogGrid, key: str, y: float, columns: int
-) -> Iterator[Shape]:
+def _draw_compacted_prefix(context: RenderContext, cells: LogGrid, key: str, y: float, columns: int) -> Iterator[Shape]:
     """Draw a bar across the first `columns` columns of a row, whose entries have been compacted."""
     if columns <= 0:
         return
@@ -149,9 +145,7 @@ def _draw_entry(
     else:
         fill, ink = blend(colour, theme.panel, 0.14), blend(theme.text_on_tint(term), theme.panel, opacity)
         yield Rect(key, x, y, x + cells.cell_size, y + cells.cell_size, fill=fill, outline=colour, width=2)
-    yield Text(
-        f"{key} term", x + cells.cell_size / 2, y + cells.cell_size / 2, str(term), ink, font, "center"
-    )
+    yield Text(f"{key} term", x + cells.cell_size / 2, y + cells.cell_size / 2, str(term), ink, font, "center")
     is_explained = context.majorities is not None and (index, term) == context.majorities.entry
     if is_explained or (hovered is not None and hovered[:3] == ("cell", id, index)):
         yield Rect(
@@ -179,8 +173,7 @@ def _entry_hit_areas(node: ReplayedNode, cells: LogGrid, row: int, first: int) -
         if node.term_at(first + column):
             x = cells.column_x(column)
             yield HitArea(
-                ("cell", node.id, first + column, column),
-                Box(x, y, x + cells.column_pitch, y + cells.cell_size),
+                ("cell", node.id, first + column, column), Box(x, y, x + cells.column_pitch, y + cells.cell_size)
             )
 
 
@@ -199,10 +192,7 @@ def _draw_next_index_markers(context: RenderContext, cells: LogGrid, first: int)
         if not 0 <= column < cells.columns:  # Off the grid: point towards the index.
             column, direction = (-1, -1) if column < 0 else (cells.columns, 1)
             figure = tuple((-direction * y, x) for x, y in figure)
-        x, y = (
-            cells.column_x(column) + cells.cell_size / 2,
-            cells.row_y(row) + cells.cell_size + min(7.0, gap * 0.52),
-        )
+        x, y = (cells.column_x(column) + cells.cell_size / 2, cells.row_y(row) + cells.cell_size + min(7.0, gap * 0.52))
         colour = context.theme.ink if context.view.hovered == ("next", id) else context.theme.muted
         yield Polygon(f"next {id}", x, y, glyphs.scale(figure, size), fill=colour)
 

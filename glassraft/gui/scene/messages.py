@@ -52,10 +52,7 @@ def find_obstacles(context: RenderContext, ring: RingLayout) -> Sequence[Box]:
     """Return the boxes in which a node's caption or a link's fault marker would hide a message."""
     half, drop = context.measure(WIDEST_CAPTION, "label") / 2 + 19, ring.caption_offset
     captions = [Box(x - half, y + drop - 19, x + half, y + drop + 19) for x, y in ring.centres.values()]
-    return [
-        *captions,
-        *(Box(x - 24, y - 20, x + 24, y + 20) for x, y in links.marker_positions(context, ring)),
-    ]
+    return [*captions, *(Box(x - 24, y - 20, x + 24, y + 20) for x, y in links.marker_positions(context, ring))]
 
 
 def _nearest_visible_position(obstacles: Sequence[Box], path: "MessagePath", fraction: float) -> float:
@@ -63,8 +60,7 @@ def _nearest_visible_position(obstacles: Sequence[Box], path: "MessagePath", fra
     if not obstacles:
         return fraction
     candidates = (
-        fraction + SHIFT_STEP * steps
-        for steps in sorted(range(-MAX_SHIFT_STEPS, MAX_SHIFT_STEPS + 1), key=abs)
+        fraction + SHIFT_STEP * steps for steps in sorted(range(-MAX_SHIFT_STEPS, MAX_SHIFT_STEPS + 1), key=abs)
     )
     clear = (
         candidate
@@ -134,9 +130,7 @@ def draw_message(theme: Theme, glide: MessageAnimation, x: float, y: float, key:
     return (Circle(key, x, y, 4.5, fill=theme.muted, layer=Layer.MESSAGES),)
 
 
-def _draw_lost_message(
-    theme: Theme, glide: MessageAnimation, path: MessagePath, fraction: float
-) -> tuple[Shape, ...]:
+def _draw_lost_message(theme: Theme, glide: MessageAnimation, path: MessagePath, fraction: float) -> tuple[Shape, ...]:
     """Draw a lost message as a cross in a ring that expands and fades, with a dashed trail from the sender."""
     x, y = point_on_path(path, LOSS_PROGRESS)
     key, colour = f"m {glide.flight.id}", blend(theme.panel, theme.ink, max(0.0, fraction * 1.5 - 0.5))

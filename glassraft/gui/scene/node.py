@@ -18,11 +18,7 @@ def draw(context: RenderContext) -> DisplayList:
     leader = context.model.leader
     default_id = leader.id if leader else context.model.ids[0]
     return DisplayList(
-        tuple(
-            _draw_node_details(
-                context, default_id if context.view.selected is None else context.view.selected
-            )
-        )
+        tuple(_draw_node_details(context, default_id if context.view.selected is None else context.view.selected))
     )
 
 
@@ -46,9 +42,7 @@ def _draw_node_details(context: RenderContext, id: int) -> Iterator[Shape]:
     for i, (name, value) in enumerate(wide):
         yield Text(f"peer {i} name", 16, top + i * pitch, name, context.theme.muted, "label")
         available = context.width - 128
-        yield Text(
-            f"peer {i} value", 112, top + i * pitch, value, context.theme.ink, "mono", max_width=available
-        )
+        yield Text(f"peer {i} value", 112, top + i * pitch, value, context.theme.ink, "mono", max_width=available)
 
 
 def _draw_field_columns(context: RenderContext, rows: FieldRows, top: float, pitch: float) -> Iterator[Shape]:
@@ -70,10 +64,7 @@ def state_fields(context: RenderContext, node: ReplayedNode) -> FieldRows:
         ("leader", _format_node_id(node.leader_id)),
         ("members", " ".join(f"n{id}" for id in node.members) or "-"),
         ("election timer", timer),
-        (
-            "commit index",
-            f"{commit:,}" + (f" of {highest_commit:,}" if context.is_commit_lagging(node.id) else ""),
-        ),
+        ("commit index", f"{commit:,}" + (f" of {highest_commit:,}" if context.is_commit_lagging(node.id) else "")),
         ("last applied", f"{node.last_applied:,}"),
         ("last entry", f"{node.last_index:,} of term {node.last_term}" if node.last_index else "none"),
         ("process", str(node.pid) if node.pid else "-"),

@@ -25,10 +25,7 @@ def draw_peer(
     theme, r, key = context.theme, layout.node_radius, f"n{id}"
     outline, fill = theme.dead_outline, theme.panel
     if known is not None:
-        outline, fill = (
-            theme.term_tint(known.term, OUTLINE_OPACITY),
-            theme.term_tint(known.term, FILL_OPACITY),
-        )
+        outline, fill = (theme.term_tint(known.term, OUTLINE_OPACITY), theme.term_tint(known.term, FILL_OPACITY))
     yield Circle(f"{key} body", x, y, r, fill, outline, 2, None if known else (2.0, 3.2))
     if context.is_leader(id):
         size = 10 if layout.is_compact else 13

@@ -5,17 +5,7 @@ from typing import Final
 
 from glassraft.gui.controllers.keys import BINDINGS_BY_NAME
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import (
-    Circle,
-    DisplayList,
-    HitArea,
-    Layer,
-    Point,
-    Polygon,
-    Rect,
-    Shape,
-    Text,
-)
+from glassraft.gui.drawing.shapes import Circle, DisplayList, HitArea, Layer, Point, Polygon, Rect, Shape, Text
 from glassraft.gui.scene.context import RenderContext
 
 CENTRE_Y: Final = 22.0
@@ -54,19 +44,14 @@ def draw(context: RenderContext) -> DisplayList:
             else _draw_play_pause_button(context, x, is_hovered=is_hovered)
         )
         areas.append(
-            HitArea(
-                ("key", key),
-                Box(x - BUTTON_SPACING / 2, CENTRE_Y - 15, x + BUTTON_SPACING / 2, CENTRE_Y + 15),
-            )
+            HitArea(("key", key), Box(x - BUTTON_SPACING / 2, CENTRE_Y - 15, x + BUTTON_SPACING / 2, CENTRE_Y + 15))
         )
     left = FIRST_BUTTON_X + len(BUTTONS) * BUTTON_SPACING
     text, colour = _time_label_and_colour(context)
     shapes.append(Text("live", left, CENTRE_Y, text, colour, "strong"))
     if not context.shows_latest:
         left += context.measure(text, "strong") + 18
-        back = (
-            f"{'back to live' if context.features.is_live else 'to the end'}  {BINDINGS_BY_NAME['n'].label}"
-        )
+        back = f"{'back to live' if context.features.is_live else 'to the end'}  {BINDINGS_BY_NAME['n'].label}"
         colour = context.theme.ink if context.view.hovered == ("key", "n") else context.theme.success
         shapes.append(Text("to present", left, CENTRE_Y, back, colour, "strong"))
         width = context.measure(back, "strong")
@@ -81,13 +66,7 @@ def _is_playing(context: RenderContext) -> bool:
 
 
 def _draw_step_button(
-    context: RenderContext,
-    key: str,
-    x: float,
-    icon: tuple[Point, ...],
-    bar: float | None,
-    *,
-    is_hovered: bool,
+    context: RenderContext, key: str, x: float, icon: tuple[Point, ...], bar: float | None, *, is_hovered: bool
 ) -> Iterator[Shape]:
     colour = context.theme.ink if is_hovered else context.theme.muted
     yield Polygon(f"time {key}", x, CENTRE_Y, icon, fill=colour)
@@ -121,9 +100,7 @@ def _time_label_and_colour(context: RenderContext) -> tuple[str, str]:
     if context.shows_latest:
         if context.features.is_live and context.model.lag_s > LAG_THRESHOLD_S:
             return f"{context.model.lag_s:.0f} s behind", context.theme.ink
-        return (
-            ("live", context.theme.success) if context.features.is_live else ("recorded", context.theme.muted)
-        )
+        return ("live", context.theme.success) if context.features.is_live else ("recorded", context.theme.muted)
     return f"{context.format_time(context.model.now)} s", context.theme.ink
 
 

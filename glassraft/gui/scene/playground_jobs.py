@@ -27,9 +27,7 @@ def find_submissions(last_step: "HistoryStep") -> list[Submission]:
         for line in step.line.splitlines():
             command, *args = line.split()
             if command == "propose" and not step.error:
-                submissions += [
-                    Submission(job, args[0], "its client waits for an answer") for job in args[1:]
-                ]
+                submissions += [Submission(job, args[0], "its client waits for an answer") for job in args[1:]]
         for output in step.transcript:
             submissions = [_update_outcome(submission, output) for submission in submissions]
     return submissions
@@ -52,15 +50,9 @@ def draw_submissions(context: RenderContext, top: float) -> Iterator[Shape]:
         return
     rows = find_submissions(context.playground_step)[::-1][: max(1, int((context.height - top) / ROW_HEIGHT))]
     if not rows:
-        yield Text(
-            "clients empty", 16, top + 18, "nobody has submitted a job yet", context.theme.muted, "body"
-        )
+        yield Text("clients empty", 16, top + 18, "nobody has submitted a job yet", context.theme.muted, "body")
     for row, submission in enumerate(rows):
         y = top + ROW_HEIGHT / 2 + row * ROW_HEIGHT
-        yield Text(
-            f"client {row}", 16, y, f"{submission.job} to {submission.node}", context.theme.ink, "mono"
-        )
+        yield Text(f"client {row}", 16, y, f"{submission.job} to {submission.node}", context.theme.ink, "mono")
         max_width = context.width - 140
-        yield Text(
-            f"client {row} heard", 124, y, submission.outcome, context.theme.ink, "body", max_width=max_width
-        )
+        yield Text(f"client {row} heard", 124, y, submission.outcome, context.theme.ink, "body", max_width=max_width)

@@ -34,20 +34,13 @@ RULES: Final[Sequence[RaftRule]] = (
     RaftRule("Voters", "one vote a term, for who asks first", "may_grant_vote"),
     RaftRule("Voters", "and only if its log is as up to date as one's own", "candidate_log_is_up_to_date"),
     RaftRule(
-        "Followers",
-        "hear no leader until the timer runs out: stand",
-        "election_timeout_elapsed",
-        "start_election",
+        "Followers", "hear no leader until the timer runs out: stand", "election_timeout_elapsed", "start_election"
     ),
     RaftRule("Followers", "take no entries without the one before them", "log_holds_previous_entry"),
     RaftRule("Followers", "remove what contradicts the leader's entries", "entry_conflicts"),
     RaftRule("Candidates", "with the votes of a majority: lead", "is_majority"),
-    RaftRule(
-        "Candidates", "hear a leader of this term: follow it", "heard_leader_of_its_term", "follow_leader"
-    ),
-    RaftRule(
-        "Leaders", "begin their term with an empty entry", "opens_term_with_empty_entry", "become_leader"
-    ),
+    RaftRule("Candidates", "hear a leader of this term: follow it", "heard_leader_of_its_term", "follow_leader"),
+    RaftRule("Leaders", "begin their term with an empty entry", "opens_term_with_empty_entry", "become_leader"),
     RaftRule("Leaders", "commit what a majority has, if it is of their own term", "commit_index_by_majority"),
     RaftRule("Leaders", "send again and again to who does not answer", "retried_for_ever", "on_undelivered"),
 )

@@ -21,9 +21,7 @@ def draw(context: RenderContext) -> DisplayList:
     done = set(current.path)
     shapes: list[Shape] = []
     areas: list[HitArea] = []
-    for row, step in enumerate(
-        _visible_steps(current, _max_visible_rows(context), context.view.event_list_scroll)
-    ):
+    for row, step in enumerate(_visible_steps(current, _max_visible_rows(context), context.view.event_list_scroll)):
         top, key = CONTENT_TOP + row * ROW_HEIGHT, f"line {row}"
         if step is current:
             box = Box(8, top, context.width - 8, top + ROW_HEIGHT)

@@ -10,18 +10,7 @@ from typing import Final, TypeGuard
 
 from glassraft.events import Event
 from glassraft.gui.drawing.layout import Box, Segment
-from glassraft.gui.drawing.shapes import (
-    Circle,
-    DisplayList,
-    HitArea,
-    Layer,
-    Line,
-    Point,
-    Polygon,
-    Rect,
-    Shape,
-    Text,
-)
+from glassraft.gui.drawing.shapes import Circle, DisplayList, HitArea, Layer, Line, Point, Polygon, Rect, Shape, Text
 from glassraft.gui.narration import phrases
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.context import RenderContext
@@ -82,9 +71,7 @@ def draw(context: RenderContext) -> DisplayList:
     # Look ahead for the receipts of messages that are sent in the visible range.
     lookahead_end = viewport.end + (viewport.end - viewport.start) * LOOKAHEAD_FRACTION
     events = _events_between(context, viewport.start, lookahead_end)
-    messages = [
-        arrow for arrow in build_arrows(events).values() if {arrow.src, arrow.dst} <= viewport.rows.keys()
-    ]
+    messages = [arrow for arrow in build_arrows(events).values() if {arrow.src, arrow.dst} <= viewport.rows.keys()]
     selected = context.view.highlighted_event
     past = None if selected is None else causal_past(*selected, messages)
     shown = messages[-MAX_ARROWS:]
@@ -105,18 +92,14 @@ def draw(context: RenderContext) -> DisplayList:
                     Segment(*line[0], *line[1], ARROW_HIT_TOLERANCE),
                 )
             )
-    shapes += _draw_status_line(
-        context, events, messages, len(shown) < len(messages) or len(events) == MAX_EVENTS
-    )
+    shapes += _draw_status_line(context, events, messages, len(shown) < len(messages) or len(events) == MAX_EVENTS)
     return DisplayList(tuple(shapes), tuple(areas))
 
 
 def message_outcome_time(context: RenderContext, message: str) -> float:
     """Return when a visible message's outcome became known: when its reply arrived, if it had one."""
     viewport = _compute_viewport(context)
-    by_id = build_arrows(
-        _events_between(context, viewport.start, viewport.end + (viewport.end - viewport.start))
-    )
+    by_id = build_arrows(_events_between(context, viewport.start, viewport.end + (viewport.end - viewport.start)))
     request = by_id.get(message)
     if request is None:
         return context.model.now
@@ -152,9 +135,7 @@ def _auto_zoom_span(context: RenderContext, now: float) -> float:
     The span is saved in the view once that many messages have been sent, or at once if the run is recorded.
     """
     sent = [
-        ts
-        for ts, event in _events_between(context, now - AUTO_ZOOM_WINDOW_S, now)
-        if _is_event_of_type(event, "send")
+        ts for ts, event in _events_between(context, now - AUTO_ZOOM_WINDOW_S, now) if _is_event_of_type(event, "send")
     ][-TARGET_MESSAGE_COUNT:]
     span = max(MIN_MESSAGES_SPAN_S, (now - sent[0]) * 1.25) if sent else 1.0
     if len(sent) == TARGET_MESSAGE_COUNT or not context.features.is_live:
@@ -181,10 +162,7 @@ def _draw_node_lines(context: RenderContext, viewport: Viewport) -> Iterator[Sha
         y, lane = viewport.node_y(id), context.latest_model.timelines.get(id) or RoleTimeline()
         yield Text(f"lane {id}", 16, y, f"n{id}", theme.ink, "strong")
         for span in lane.spans:
-            start, end = (
-                max(span.start, viewport.start),
-                min(latest if span.end is None else span.end, latest),
-            )
+            start, end = (max(span.start, viewport.start), min(latest if span.end is None else span.end, latest))
             if start < end:
                 half = 2 if span.role == "leader" else 1
                 colour = theme.term_tint(span.term, 0.55)
@@ -204,9 +182,7 @@ def _draw_node_lines(context: RenderContext, viewport: Viewport) -> Iterator[Sha
 def _draw_time_axis(context: RenderContext, viewport: Viewport) -> Iterator[Shape]:
     zero = context.latest_model.start_time if context.latest_model.start_time is not None else viewport.start
     y = context.height - FOOTER_HEIGHT + 9
-    for ts, label in axis_ticks(
-        viewport.start, viewport.end, zero, (viewport.right - LEFT_MARGIN) / TICK_SPACING_PX
-    ):
+    for ts, label in axis_ticks(viewport.start, viewport.end, zero, (viewport.right - LEFT_MARGIN) / TICK_SPACING_PX):
         x = viewport.time_to_x(ts)
         if LEFT_MARGIN + 10 <= x <= viewport.right - 20:
             yield Text(f"tick {label}", x, y, label, context.theme.muted, "mono", "center")
@@ -250,9 +226,7 @@ def _describe_node_event(event: Event) -> str:
     return "comes up" if event["event"] == "start" else "stops"
 
 
-_NODE_EVENT_TYPES: Final = frozenset(
-    ("start", "stop", "role", "vote", "append", "truncate", "commit", "install")
-)
+_NODE_EVENT_TYPES: Final = frozenset(("start", "stop", "role", "vote", "append", "truncate", "commit", "install"))
 
 
 def _is_node_event(item: event_history.HistoryItem) -> TypeGuard[Event]:
@@ -304,34 +278,22 @@ def _draw_arrow(
         "cause",
         *event_key,
     )
-    is_lit = (
-        past is None
-        or is_selected
-        or (event_key[0] != arrow.src and event_key[1] <= past.get(event_key[0], 0))
-    )
+    is_lit = past is None or is_selected or (event_key[0] != arrow.src and event_key[1] <= past.get(event_key[0], 0))
     term = _message_term(event)
     colour = theme.timer if event.get("pre_vote") else theme.term_colour(term)
     if not is_lit:
         colour = theme.term_tint(term, DIMMED_OPACITY)
     key, (x0, y0), (x1, y1) = f"m {event['id']}", *endpoints
     dash = (3, 3) if arrow.ended_at is None else None
-    yield Line(
-        key, endpoints, theme.ink if is_selected else colour, 2 if is_selected else 1.25, dash, Layer.NODES
-    )
+    yield Line(key, endpoints, theme.ink if is_selected else colour, 2 if is_selected else 1.25, dash, Layer.NODES)
     if arrow.is_lost:
         yield Polygon(f"{key} lost", x1, y1, glyphs.scale(glyphs.CROSS, 5), theme.ink, layer=Layer.MESSAGES)
     if not is_detailed:
         return
     if arrow.received_clock is not None:
-        angle = (
-            round(math.atan2(y1 - y0, x1 - x0) / math.tau * ARROWHEAD_DIRECTIONS)
-            / ARROWHEAD_DIRECTIONS
-            * math.tau
-        )
+        angle = round(math.atan2(y1 - y0, x1 - x0) / math.tau * ARROWHEAD_DIRECTIONS) / ARROWHEAD_DIRECTIONS * math.tau
         yield Polygon(f"{key} tip", x1, y1, _arrowhead_corners(angle), colour, layer=Layer.TEXT)
-    yield from _draw_message_glyph(
-        context, f"{key} kind", round((x0 + x1) / 2), round((y0 + y1) / 2), event, colour
-    )
+    yield from _draw_message_glyph(context, f"{key} kind", round((x0 + x1) / 2), round((y0 + y1) / 2), event, colour)
 
 
 def _message_term(event: Event) -> int:
@@ -385,12 +347,7 @@ def _draw_status_line(
         if is_truncated:
             text = "too many messages to draw them all: ↑ zooms in"
     yield Text(
-        "words",
-        16,
-        context.height - 12,
-        context.truncate_text(text, "label", context.width - 32),
-        colour,
-        "label",
+        "words", 16, context.height - 12, context.truncate_text(text, "label", context.width - 32), colour, "label"
     )
 
 
@@ -403,9 +360,7 @@ def _describe_selection(
     for arrow in messages:
         if _message_event_key(arrow) == event_key:
             return _describe_message(context, arrow)
-    matches = (
-        event for _, event in events if _is_node_event(event) and (event["node"], event["clock"]) == event_key
-    )
+    matches = (event for _, event in events if _is_node_event(event) and (event["node"], event["clock"]) == event_key)
     return next((f"n{event['node']} {_describe_node_event(event)}" for event in matches), "")
 
 

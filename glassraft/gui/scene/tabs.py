@@ -49,9 +49,7 @@ def draw(context: RenderContext) -> DisplayList:
         x += width + gap
     if context.view.event_list_scroll and context.view.tab in ("story", "script"):
         available = context.width - 17 - x
-        hint = next(
-            (label for label in SCROLLED_BACK_HINTS if context.measure(label, "label") <= available), ""
-        )
+        hint = next((label for label in SCROLLED_BACK_HINTS if context.measure(label, "label") <= available), "")
         shapes.append(Text("story back", context.width - 17, 20, hint, theme.muted, "label", "e"))
     body = TAB_RENDERERS[context.view.tab](context)
     return DisplayList((*shapes, *body.shapes), (*areas, *body.hit_areas))

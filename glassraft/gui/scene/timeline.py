@@ -51,9 +51,7 @@ def draw(context: RenderContext) -> DisplayList:
         y = scale.layout.lane_centre_y(row)
         is_up = context.latest_model.node_state(id) in ("running", "paused", "stopped")
         font = "strong" if scale.layout.row_pitch >= 13 else "cell"
-        shapes.append(
-            Text(f"lane {id}", 20, y, f"n{id}", context.theme.ink if is_up else context.theme.faint, font)
-        )
+        shapes.append(Text(f"lane {id}", 20, y, f"n{id}", context.theme.ink if is_up else context.theme.faint, font))
         shapes += _draw_lane(context, scale, context.latest_model.timelines.get(id) or RoleTimeline(), id, y)
     if _has_client_lane(context):
         shapes += _draw_client_lane(context, scale, scale.layout.lane_centre_y(len(ids)))
@@ -74,9 +72,7 @@ def time_at_x(context: RenderContext, x: float) -> float:
 def _compute_time_scale(context: RenderContext) -> TimeScale:
     present = context.latest_model
     rows = len(present.ids) + _has_client_lane(context)
-    return TimeScale(
-        layout_timeline(context.width, context.height, rows), *visible_time_range(context), present.now
-    )
+    return TimeScale(layout_timeline(context.width, context.height, rows), *visible_time_range(context), present.now)
 
 
 def _has_client_lane(context: RenderContext) -> bool:
@@ -96,9 +92,7 @@ def visible_time_range(context: RenderContext) -> tuple[float, float]:
     return start, start + LIVE_SPAN_S
 
 
-def _draw_lane(
-    context: RenderContext, scale: TimeScale, lane: RoleTimeline, id: int, y: float
-) -> Iterator[Shape]:
+def _draw_lane(context: RenderContext, scale: TimeScale, lane: RoleTimeline, id: int, y: float) -> Iterator[Shape]:
     for period in lane.spans:
         if period.start <= scale.now and (period.end is None or period.end >= scale.start):
             yield from _draw_role_span(context, scale, period, id, y)
@@ -107,9 +101,7 @@ def _draw_lane(
             yield from _draw_event_marker(context, scale, lane, mark, id, y)
 
 
-def _draw_role_span(
-    context: RenderContext, scale: TimeScale, period: RoleSpan, id: int, y: float
-) -> Iterator[Shape]:
+def _draw_role_span(context: RenderContext, scale: TimeScale, period: RoleSpan, id: int, y: float) -> Iterator[Shape]:
     theme, layout = context.theme, scale.layout
     x0, x1 = (
         scale.time_to_x(period.start),
@@ -119,9 +111,7 @@ def _draw_role_span(
         return
     half = layout.lane_height / 2
     colour = (
-        theme.term_colour(period.term)
-        if period.role == "leader"
-        else theme.term_tint(period.term, NON_LEADER_OPACITY)
+        theme.term_colour(period.term) if period.role == "leader" else theme.term_tint(period.term, NON_LEADER_OPACITY)
     )
     key = f"span {id} {period.serial}"
     if not period.paused:
@@ -139,9 +129,7 @@ def _draw_event_marker(
     theme, x, key = context.theme, scale.time_to_x(mark.ts), f"mark {id} {mark.serial}"
     if mark.kind == "candidate":
         size = min(8.0, scale.layout.row_pitch * 0.36)
-        yield Polygon(
-            key, x, y, glyphs.scale(glyphs.DIAMOND, size), theme.term_colour(mark.term), layer=Layer.TOP
-        )
+        yield Polygon(key, x, y, glyphs.scale(glyphs.DIAMOND, size), theme.term_colour(mark.term), layer=Layer.TOP)
         return
     if x + 14 > scale.layout.right:
         return
@@ -163,13 +151,9 @@ def _draw_client_lane(context: RenderContext, scale: TimeScale, y: float) -> Ite
     for number, outage in enumerate(calls.outages):
         x0, x1 = scale.time_to_x(outage.start), scale.time_to_x(outage.end)
         if x1 - x0 >= 1:
-            yield Rect(
-                f"outage {number}", x0, y - half, x1, y + half, fill=blend(theme.muted, theme.panel, 0.3)
-            )
+            yield Rect(f"outage {number}", x0, y - half, x1, y + half, fill=blend(theme.muted, theme.panel, 0.3))
     points = [(layout.left, y + half)]
-    for ts, ms in calls.peak_latencies(
-        scale.start, min(scale.end, scale.now), int((layout.right - layout.left) / 3)
-    ):
+    for ts, ms in calls.peak_latencies(scale.start, min(scale.end, scale.now), int((layout.right - layout.left) / 3)):
         x, top = scale.time_to_x(ts), y + half - 2 * half * _latency_bar_height(ms)
         points += [(x, y + half), (x, top), (x, y + half)]
     points.append((scale.time_to_x(scale.now), y + half))
@@ -197,9 +181,7 @@ def _draw_playhead(context: RenderContext, scale: TimeScale) -> Iterator[Shape]:
     bottom = layout.top + layout.rows * layout.row_pitch + 2
     if not context.shows_latest and scale.now <= scale.end:
         end = round(scale.time_to_x(scale.now))
-        yield Line(
-            "present", ((end, layout.top - 4), (end, bottom)), context.theme.success, 1, (3, 3), Layer.TOP
-        )
+        yield Line("present", ((end, layout.top - 4), (end, bottom)), context.theme.success, 1, (3, 3), Layer.TOP)
     yield Line("now", ((x, layout.top - 4), (x, bottom)), ink, 2, layer=Layer.TOP)
     yield Polygon("now head", x, layout.top - 5, ((-6, -4), (6, -4), (0, 4)), fill=ink, layer=Layer.TOP)
 

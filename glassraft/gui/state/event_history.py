@@ -113,10 +113,7 @@ class EventHistory:
             self._start_chunk(max(at, self.last.at), model)
         position = end = HistoryPosition(at, self._length + 1)
         if isinstance(item, ScannedBatch):
-            position, end = (
-                position._replace(at=item.first_ts),
-                position._replace(number=self._length + item.count),
-            )
+            position, end = (position._replace(at=item.first_ts), position._replace(number=self._length + item.count))
         self._length = end.number
         if position.number == 1 or (position < self.first and not self._is_truncated):
             self.first = position
@@ -148,9 +145,7 @@ class EventHistory:
         model: Model = pickle.loads(zlib.decompress(self._chunks[number].checkpoint))
         return model, self._find_items(number, START_POSITION, end)
 
-    def items_between(
-        self, start: HistoryPosition, end: HistoryPosition, limit: int = sys.maxsize
-    ) -> list[TimedItem]:
+    def items_between(self, start: HistoryPosition, end: HistoryPosition, limit: int = sys.maxsize) -> list[TimedItem]:
         """Return the last `limit` items after position `start`, up to and including position `end`."""
         return self._find_items(0, start, end, limit)
 
@@ -161,9 +156,7 @@ class EventHistory:
         lower, upper = (start.at, start.number + 1), (end.at, end.number + 1)
         found: list[HistoryRow] = []
         for number in range(len(self._chunks) - 1, first - 1, -1):
-            is_before_start = (
-                number + 1 < len(self._chunks) and self._chunks[number + 1].start_time < start.at
-            )
+            is_before_start = number + 1 < len(self._chunks) and self._chunks[number + 1].start_time < start.at
             if is_before_start or len(found) >= limit:
                 break
             if self._earliest_position(number) <= end:
@@ -194,9 +187,7 @@ def _expand_scanned_batches(stored: list[StoredRow]) -> list[HistoryRow]:
     rows: list[HistoryRow] = []
     for at, first, item in stored:
         if isinstance(item, ScannedBatch):
-            rows += [
-                (event["ts"], number, event) for number, event in enumerate(json.loads(item.text), first)
-            ]
+            rows += [(event["ts"], number, event) for number, event in enumerate(json.loads(item.text), first)]
         else:
             rows.append((at, first, item))
     return sorted(rows)

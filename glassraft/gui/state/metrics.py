@@ -62,9 +62,7 @@ class Metrics:
 
     def job_counts_by_state(self) -> dict[str, int]:
         """Return the number of jobs in each state, preferring the counts reported by a node."""
-        return (
-            dict(self._overview.counts) if self._overview else {k: n for k, n in self.counts.items() if n > 0}
-        )
+        return dict(self._overview.counts) if self._overview else {k: n for k, n in self.counts.items() if n > 0}
 
     def job_rates(self, now: float) -> tuple[float, float]:
         """Return the jobs submitted per second and finished per second over the last `RATE_WINDOW_S` seconds."""
@@ -77,9 +75,7 @@ class Metrics:
     def commit_p50_ms(self) -> float | None:
         """Return the median time from the leader's append to the commit of recent entries, or None without samples."""
         return (
-            sorted(self._commit_latencies)[len(self._commit_latencies) // 2] * 1000
-            if self._commit_latencies
-            else None
+            sorted(self._commit_latencies)[len(self._commit_latencies) // 2] * 1000 if self._commit_latencies else None
         )
 
     def recent_jobs(self) -> list[RecentJob]:

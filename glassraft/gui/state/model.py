@@ -93,9 +93,7 @@ class Model:
     @property
     def leader(self) -> ReplayedNode | None:
         """The running leader with the highest term, or None."""
-        leaders = [
-            node for node in self.fold.nodes.values() if node.role == "leader" and self.is_running(node.id)
-        ]
+        leaders = [node for node in self.fold.nodes.values() if node.role == "leader" and self.is_running(node.id)]
         return max(leaders, key=lambda node: node.term, default=None)
 
     @property
@@ -193,9 +191,7 @@ class Model:
         while is_late:
             oldest = self._buffer.oldest_time
             is_late = oldest is not None and oldest < self._target_time - MAX_ANIMATED_AGE_S
-            self.now = max(
-                self.now, oldest + CATCH_UP_STEP_S if is_late and oldest is not None else self._target_time
-            )
+            self.now = max(self.now, oldest + CATCH_UP_STEP_S if is_late and oldest is not None else self._target_time)
             if not self._apply_due_items(deadline) or time.thread_time() > deadline:
                 break
         self.traffic.advance(self.now)
@@ -216,9 +212,7 @@ class Model:
                 at = self._last_active.get(item.node, at)  # A kill is detected late, so backdate it.
                 item = replace(item, since=at)
             self.apply_item(
-                at,
-                item,
-                animate=at > self._target_time - MAX_ANIMATED_AGE_S and backlog < MAX_ANIMATED_BACKLOG,
+                at, item, animate=at > self._target_time - MAX_ANIMATED_AGE_S and backlog < MAX_ANIMATED_BACKLOG
             )
             done += 1
             if done % _EVENTS_PER_DEADLINE_CHECK == 0 and time.thread_time() > deadline:
@@ -288,9 +282,7 @@ class Model:
 
     def _apply_event(self, event: Event, at: float, *, animate: bool) -> None:
         id, name = event["node"], event["event"]
-        if (
-            self.start_time is None or at < self.start_time
-        ):  # A node that is contacted later may report earlier events.
+        if self.start_time is None or at < self.start_time:  # A node that is contacted later may report earlier events.
             self.start_time = at
         if "pid" in event:
             self._detect_restart(id, event, at)
@@ -355,9 +347,7 @@ class Model:
         node = self.fold.nodes.get(event["node"])
         if self.invariants is not None and node is not None:
             for violation in self.invariants.take(event, node):
-                sentence = replace(
-                    self._narrator.describe_violation(event, violation, at), position=self._position
-                )
+                sentence = replace(self._narrator.describe_violation(event, violation, at), position=self._position)
                 insert_sentence(self.sentences, sentence)
                 self.violations.append(sentence)
 
@@ -370,11 +360,7 @@ class Model:
 
     def _predates_pause(self, id: int, timeline: RoleTimeline, at: float) -> bool:
         """Return whether an event predates a node's current pause. Such events arrive only after the node resumes."""
-        return (
-            timeline.current_span is not None
-            and timeline.current_span.paused
-            and at <= self.statuses[id].since
-        )
+        return timeline.current_span is not None and timeline.current_span.paused and at <= self.statuses[id].since
 
     def _detect_restart(self, id: int, event: Event, at: float) -> None:
         """Record a kill if an event comes from a new process and the node's previous process did not stop cleanly."""
@@ -390,9 +376,7 @@ class Model:
             )
         if event["event"] == "state":  # The `start` event was no longer available.
             text = f"comes up again as process {pid}"
-            self._add_sentences(
-                [self._narrator.create_sentence(at, id, event["term"], text, position=self._position)]
-            )
+            self._add_sentences([self._narrator.create_sentence(at, id, event["term"], text, position=self._position)])
 
     def _apply_status(self, status: NodeStatus) -> None:
         id, previous, was_killed = status.node, self.statuses.get(status.node), self._indicates_kill(status)
@@ -429,9 +413,7 @@ class Model:
     def _indicates_kill(self, status: NodeStatus) -> bool:
         """Return whether `status` shows that a running node has been killed."""
         timeline = self.timelines.get(status.node)
-        was_running = (
-            self.node(status.node).alive and timeline is not None and timeline.current_span is not None
-        )
+        was_running = self.node(status.node).alive and timeline is not None and timeline.current_span is not None
         return status.state == "refusing" and was_running
 
     def _is_paused(self, id: int) -> bool:

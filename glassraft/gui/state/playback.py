@@ -8,13 +8,7 @@ from typing import Final
 
 from glassraft.gui.event_sources.base import ConnectionState, NodeStatus
 from glassraft.gui.narration.narrator import Sentence
-from glassraft.gui.state.event_history import (
-    START_POSITION,
-    EventHistory,
-    HistoryPosition,
-    TimedItem,
-    position_after,
-)
+from glassraft.gui.state.event_history import START_POSITION, EventHistory, HistoryPosition, TimedItem, position_after
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.traffic import NO_ARRIVAL_TIMES, MessageAnimator
 
@@ -66,11 +60,7 @@ class Playback:
     def violated_invariants(self) -> Sequence[str]:
         """Return the names of the invariants that were violated up to the displayed time."""
         violations = self.present.violations
-        return [
-            each.violated_invariant
-            for each in violations
-            if self.is_present or each.position <= self._position
-        ]
+        return [each.violated_invariant for each in violations if self.is_present or each.position <= self._position]
 
     def items_between(self, start: float, end: float, limit: int) -> list[TimedItem]:
         """Return the last `limit` history items between two times. The range may extend past the displayed time."""

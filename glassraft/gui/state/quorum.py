@@ -39,7 +39,5 @@ def describe_missing_voters(model: Model, status: QuorumStatus) -> str:
     missing: dict[str, list[int]] = {}
     for id in sorted(set(status.voters) - set(status.reachable)):
         state = model.node_state(id)
-        missing.setdefault("cut off" if state == "running" else phrases.NODE_STATE_LABELS[state], []).append(
-            id
-        )
+        missing.setdefault("cut off" if state == "running" else phrases.NODE_STATE_LABELS[state], []).append(id)
     return ", ".join(f"{phrases.format_nodes(ids)} {cause}" for cause, ids in missing.items())

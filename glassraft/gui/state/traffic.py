@@ -87,10 +87,7 @@ class MessageAnimator:
         shown = animation is not None and self._schedule_animation(animation, now)
         self._count_message(now, shown)
         if animation is not None and shown and not flight.kind.endswith("Reply"):
-            self._request_arrivals[_round_key(flight)] = (
-                animation.start + TRAVEL_TIME_S,
-                animation.entry_count,
-            )
+            self._request_arrivals[_round_key(flight)] = (animation.start + TRAVEL_TIME_S, animation.entry_count)
 
     def record_lost(self, flight: MessageRecord, now: float) -> None:
         """Record a lost message. Losses are sampled separately, so one may be shown although its send was not."""
@@ -109,9 +106,7 @@ class MessageAnimator:
         for id in [id for id, animation in self.animations.items() if animation.is_finished(now)]:
             del self.animations[id]
         if len(self._request_arrivals) > 2 * _MAX_ANIMATIONS:
-            self._request_arrivals = {
-                key: row for key, row in self._request_arrivals.items() if row[0] > now - 1
-            }
+            self._request_arrivals = {key: row for key, row in self._request_arrivals.items() if row[0] > now - 1}
 
     def freeze_at_step(self, before: float, now: float) -> None:
         """Position the messages for a paused view of the step from `before` to `now`.
@@ -127,9 +122,7 @@ class MessageAnimator:
                 del self.animations[id]
                 continue
             progress = LOSS_PROGRESS if animation.flight.lost is not None else IN_FLIGHT_PROGRESS
-            animation.start = now - animation.duration_s * (
-                ARRIVED_PROGRESS if received is not None else progress
-            )
+            animation.start = now - animation.duration_s * (ARRIVED_PROGRESS if received is not None else progress)
         self.advance(now)
 
     def sampling_ratio(self, now: float) -> int:

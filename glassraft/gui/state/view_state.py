@@ -105,9 +105,7 @@ class ViewState:
     def zoom_messages(self, by: int) -> None:
         """Halve the time span of the Messages tab if `by` is 1, or double it if `by` is -1."""
         if self.messages_span_s is not None:
-            self.messages_span_s = min(
-                MAX_MESSAGES_SPAN_S, max(MIN_MESSAGES_SPAN_S, self.messages_span_s / 2**by)
-            )
+            self.messages_span_s = min(MAX_MESSAGES_SPAN_S, max(MIN_MESSAGES_SPAN_S, self.messages_span_s / 2**by))
             self.messages_viewport = TimeViewport()
 
     def toggle_causal_highlight(self, node: int, clock: int) -> None:

@@ -75,9 +75,7 @@ class WindowBase:
         self.root = create_root_window()
         self._members, self._controls, self.view, self.theme = members, controls, ViewState(), theme
         arrival_times = (
-            find_arrival_times(source.events())
-            if autoplay and isinstance(source, RecordedSource)
-            else NO_ARRIVAL_TIMES
+            find_arrival_times(source.events()) if autoplay and isinstance(source, RecordedSource) else NO_ARRIVAL_TIMES
         )
         self._attach_source(source, arrival_times)
         self.frame_count = 0
@@ -101,9 +99,7 @@ class WindowBase:
         for sequence in USER_INPUT_EVENTS:
             self.root.bind(sequence, lambda _: self._request_full_rate(), add="+")
 
-    def _attach_source(
-        self, source: EventSource, arrival_times: Mapping[str, float] = NO_ARRIVAL_TIMES
-    ) -> None:
+    def _attach_source(self, source: EventSource, arrival_times: Mapping[str, float] = NO_ARRIVAL_TIMES) -> None:
         """Switch to `source`, with a new and empty model, history, playback and action runner."""
         history = EventHistory()
         self._source, self.model = source, Model(self._members, history)
@@ -152,9 +148,7 @@ class WindowBase:
     def _run_frame_step(self) -> None:
         started_at, is_done = time.perf_counter(), True
         try:
-            is_done = (
-                next(self._pending_steps, self) is self
-            )  # The steps yield None, so `self` can be the sentinel.
+            is_done = next(self._pending_steps, self) is self  # The steps yield None, so `self` can be the sentinel.
         finally:
             self._frame_work_s += time.perf_counter() - started_at
             if self._is_open:
@@ -199,9 +193,7 @@ class WindowBase:
             self._request_full_rate()
         source = self._source
         return (
-            source.poll_policy.low_rate_tick(wall_clock() - DISPLAY_DELAY_S)
-            if isinstance(source, LiveSource)
-            else None
+            source.poll_policy.low_rate_tick(wall_clock() - DISPLAY_DELAY_S) if isinstance(source, LiveSource) else None
         )
 
     def _wall_clock(self) -> float:
@@ -231,9 +223,7 @@ class WindowBase:
         for notice in self.runner.drain_notices():
             self._show_notice(notice)
         for job, answer in self.runner.drain_explanations():
-            self.panels.open_card(
-                explanations.ExplanationCard(answer), "tabs", ("job", job), self._render_context
-            )
+            self.panels.open_card(explanations.ExplanationCard(answer), "tabs", ("job", job), self._render_context)
         if self.view.expire_notice(time.monotonic()):
             self.panels.redraw("cluster")
 
@@ -304,9 +294,7 @@ class WindowBase:
             time.monotonic(),
             offer,
             self.playback,
-            perspective=None
-            if viewer is None
-            else get_peer_knowledge(explanations.build_cluster_state(shown), viewer),
+            perspective=None if viewer is None else get_peer_knowledge(explanations.build_cluster_state(shown), viewer),
             majorities=card.majorities if card is not None else None,
             is_low_rate=self._low_rate_time is not None,
         )

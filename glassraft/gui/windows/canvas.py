@@ -18,18 +18,7 @@ from glassraft.gui import DisplayMissing
 from glassraft.gui.controllers.menus import MenuItem
 from glassraft.gui.drawing import raster
 from glassraft.gui.drawing.layout import DEFAULT_WINDOW_SIZE, MIN_WINDOW_SIZE
-from glassraft.gui.drawing.shapes import (
-    Arc,
-    Circle,
-    DisplayList,
-    Layer,
-    Line,
-    Polygon,
-    Rect,
-    Shape,
-    Text,
-    visible_text,
-)
+from glassraft.gui.drawing.shapes import Arc, Circle, DisplayList, Layer, Line, Polygon, Rect, Shape, Text, visible_text
 from glassraft.gui.drawing.theme import FONT_FAMILIES, FONTS, Font, Theme
 
 MAX_CACHED_IMAGES = 800
@@ -133,15 +122,11 @@ def _build_fallback_table(font: tkinter.font.Font) -> dict[int, str]:
     Without Xft, as in conda's Python, Tk draws a missing character as an escape sequence, which its width reveals.
     """
     widest = 2 * font.measure("m")
-    return str.maketrans(
-        {char: plain for char, plain in ASCII_FALLBACKS.items() if font.measure(char) > widest}
-    )
+    return str.maketrans({char: plain for char, plain in ASCII_FALLBACKS.items() if font.measure(char) > widest})
 
 
 def _create_font(root: tkinter.Misc, font: Font, scale: float, installed: set[str]) -> tkinter.font.Font:
-    family = next(
-        (name for name in FONT_FAMILIES[font.family] if name in installed), FONT_FAMILIES[font.family][-1]
-    )
+    family = next((name for name in FONT_FAMILIES[font.family] if name in installed), FONT_FAMILIES[font.family][-1])
     named = {"medium": f"{family} Medium", "semibold": f"{family} SemiBold"}
     alternatives = {"semibold": f"{family} Semi Bold"}
     for candidate in (named.get(font.weight), alternatives.get(font.weight)):
@@ -212,9 +197,7 @@ class CanvasItem(NamedTuple):
 class Painter:
     """Paints display lists on the canvas of one panel."""
 
-    def __init__(
-        self, canvas: tkinter.Canvas, fonts: Fonts, images: ImageCache, scale: float, background: str
-    ) -> None:
+    def __init__(self, canvas: tkinter.Canvas, fonts: Fonts, images: ImageCache, scale: float, background: str) -> None:
         self.canvas = canvas
         self._background = background
         self._needs_full_repaint = False
@@ -273,9 +256,7 @@ class Painter:
             item = self._reuse_or_create_item(kind, shape.layer, coords, options)
         self._painted[shape.key] = CanvasItem(shape, item, kind, coords, options)
 
-    def _reuse_or_create_item(
-        self, kind: str, layer: int, coords: list[float], options: Mapping[str, Any]
-    ) -> int:
+    def _reuse_or_create_item(self, kind: str, layer: int, coords: list[float], options: Mapping[str, Any]) -> int:
         reusable = self._reusable_items.get((kind, layer))
         if reusable:
             item = reusable.pop()
@@ -301,11 +282,7 @@ class Painter:
         def make() -> tuple[bytes, int, int]:
             dash = (shape.dash[0] * s, shape.dash[1] * s) if shape.dash else None
             r, width = shape.r * s, shape.width * s
-            return (
-                raster.render_circle(r, shape.fill, shape.outline, width, background, dash, shape.hatch),
-                0,
-                0,
-            )
+            return (raster.render_circle(r, shape.fill, shape.outline, width, background, dash, shape.hatch), 0, 0)
 
         image, _, _ = self._images.get((plain, background), make)
         return "image", [round(shape.x * s), round(shape.y * s)], {"image": image, "anchor": "center"}
@@ -315,9 +292,7 @@ class Painter:
 
         def make() -> tuple[bytes, int, int]:
             return (
-                raster.render_arc(
-                    shape.r * s, shape.width * s, shape.fraction, shape.colour, self._background
-                ),
+                raster.render_arc(shape.r * s, shape.width * s, shape.fraction, shape.colour, self._background),
                 0,
                 0,
             )
@@ -335,11 +310,7 @@ class Painter:
 
         key = ("polygon", shape.corners, shape.fill, shape.outline, shape.width, background)
         image, left, top = self._images.get(key, make)
-        return (
-            "image",
-            [round(shape.x * s) - left, round(shape.y * s) - top],
-            {"image": image, "anchor": "nw"},
-        )
+        return ("image", [round(shape.x * s) - left, round(shape.y * s) - top], {"image": image, "anchor": "nw"})
 
     def _convert_rect(self, shape: Rect) -> "ItemSpec":
         s = self._scale
@@ -348,11 +319,7 @@ class Painter:
             return (
                 "polygon",
                 _chamfered_rect_coords(x0, y0, x1 - 1, y1 - 1, round(shape.radius * s / 2)),
-                {
-                    "fill": shape.fill,
-                    "outline": shape.outline,
-                    "width": round(shape.width * s),
-                },
+                {"fill": shape.fill, "outline": shape.outline, "width": round(shape.width * s)},
             )
         if shape.radius:
             return self._convert_rounded_rect(shape, x0, y0, x1 - x0, y1 - y0)
@@ -398,17 +365,13 @@ class Painter:
         def make() -> tuple[bytes, int, int]:
             return raster.render_line(*ends, shape.width * self._scale, shape.colour, self._background)
 
-        image, left, top = self._images.get(
-            ("line", *ends, shape.width, shape.colour, self._background), make
-        )
+        image, left, top = self._images.get(("line", *ends, shape.width, shape.colour, self._background), make)
         return "image", [x + left, y + top], {"image": image, "anchor": "nw"}
 
     def _convert_text(self, shape: Text) -> "ItemSpec":
         s = self._scale
         options = {
-            "text": self._fonts.replace_missing_characters(
-                visible_text(shape, self._fonts.measure), shape.font
-            ),
+            "text": self._fonts.replace_missing_characters(visible_text(shape, self._fonts.measure), shape.font),
             "fill": shape.colour,
             "font": self._fonts.fonts[shape.font],
             "anchor": shape.anchor,

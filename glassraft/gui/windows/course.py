@@ -31,12 +31,7 @@ from glassraft.learning.course import (
 from glassraft.learning.lesson import LessonPart
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.learning.progress import LearnerProgress
-from glassraft.learning.translations import (
-    LANGUAGE_PREFERENCE_KEY,
-    Translator,
-    load_translators,
-    preferred_translator,
-)
+from glassraft.learning.translations import LANGUAGE_PREFERENCE_KEY, Translator, load_translators, preferred_translator
 
 WindowSpawner = Callable[[str, Sequence[str], Theme], None]
 """A function that starts a script with the given arguments and theme in a separate window, without waiting."""
@@ -71,9 +66,7 @@ class CourseWindow(PageWindow):
         """Load the chapters and rules, translated with `texts`."""
         self.texts = texts
         self._chapters = [texts.translate_chapter(chapter) for chapter in read_course(self._root / "lessons")]
-        self._rules = [
-            texts.translate_rule_lesson(rule) for rule in read_rule_lessons(self._root / "lessons")
-        ]
+        self._rules = [texts.translate_rule_lesson(rule) for rule in read_rule_lessons(self._root / "lessons")]
         self._lessons = {lesson.number: lesson for chapter in self._chapters for lesson in chapter.lessons}
 
     def _make_home_page(self) -> Page:
@@ -90,20 +83,14 @@ class CourseWindow(PageWindow):
         """Return the page of broken rules, grouped by whether their counterexample is proved to be the shortest."""
         rows: dict[bool, list[ListRow]] = {True: [], False: []}
         for rule in self._rules:
-            summary, reference = (
-                f"{rule.consequence}: {rule.violated_property}",
-                f"{rule.section} · {rule.length}",
-            )
+            summary, reference = (f"{rule.consequence}: {rule.violated_property}", f"{rule.section} · {rule.length}")
             rows[rule.is_proved].append(ListRow(("rule", rule.name), rule.title, summary, reference))
         chapters = [
             (self.texts(ui_strings.PROVED_SHORTEST_HEADING), rows[True]),
             (self.texts(ui_strings.SHORTEST_FOUND_HEADING), rows[False]),
         ]
         return ListPage(
-            self.texts(ui_strings.BROKEN_RULES_TITLE),
-            self.texts(ui_strings.BROKEN_RULES_DESCRIPTION),
-            chapters,
-            self,
+            self.texts(ui_strings.BROKEN_RULES_TITLE), self.texts(ui_strings.BROKEN_RULES_DESCRIPTION), chapters, self
         )
 
     def _open_rule_comparison(self, rule: BrokenRuleLesson) -> None:
@@ -129,10 +116,7 @@ class CourseWindow(PageWindow):
             for each in read_chapters(self._root)[PAPER_CHAPTER]
         ]
         return ListPage(
-            self.texts(ui_strings.PAPER_TITLE),
-            self.texts(ui_strings.PAPER_PAGE_DESCRIPTION),
-            [("", rows)],
-            self,
+            self.texts(ui_strings.PAPER_TITLE), self.texts(ui_strings.PAPER_PAGE_DESCRIPTION), [("", rows)], self
         )
 
     def navigate(self, target: Target) -> None:
@@ -156,9 +140,7 @@ class CourseWindow(PageWindow):
                 case ("paper",):
                     self.open_page(self._make_paper_page())
                 case ("game", int(part)):
-                    self.navigate(
-                        ("play", str(self._root / "lessons" / "classic" / f"{CHALLENGE_LESSON}.txt"), part)
-                    )
+                    self.navigate(("play", str(self._root / "lessons" / "classic" / f"{CHALLENGE_LESSON}.txt"), part))
                 case ("play", str(file), int(part)):
                     self._spawn_window("visualizer.py", ["--play", file, "--part", str(part)], self.theme)
                 case ("cluster",):
@@ -170,9 +152,7 @@ class CourseWindow(PageWindow):
                     self._set_language(self._languages[name])
                     self._open_home_page()
                 case ("motion",):
-                    self._progress.update(
-                        MOTION_PREFERENCE_KEY, chosen="" if self._is_motion_disabled else "none"
-                    )
+                    self._progress.update(MOTION_PREFERENCE_KEY, chosen="" if self._is_motion_disabled else "none")
                 case ("large",):
                     self.set_zoom(1.0 if self.theme.zoom > 1 else PROJECTOR_ZOOM)
         except (GlassraftError, OSError) as error:
@@ -188,9 +168,7 @@ class CourseWindow(PageWindow):
             is_done = guide.is_finished or self._progress.is_done(name)
             self._progress.update(name, step=0 if guide.is_finished else guide.step_index, done=is_done)
 
-        self._run_lesson_window(
-            lesson.parts, lesson.title, save_progress, first_step=self._progress.saved_step(name)
-        )
+        self._run_lesson_window(lesson.parts, lesson.title, save_progress, first_step=self._progress.saved_step(name))
 
     def run_quiz(self) -> None:
         """Run the quiz from its first question, and save the best score."""
@@ -224,12 +202,7 @@ class CourseWindow(PageWindow):
             guide.skip_to(first_step)
             animate = not self._is_motion_disabled
             window = LessonWindow(
-                guide,
-                self._launchers,
-                title,
-                self.theme,
-                save_progress=save_progress_and_rules,
-                animate=animate,
+                guide, self._launchers, title, self.theme, save_progress=save_progress_and_rules, animate=animate
             )
             self.root.withdraw()
             try:
@@ -245,9 +218,7 @@ class CourseWindow(PageWindow):
         seen = {rule.name for rule in RULES} & {each.rule for each in sentences}
         if not seen <= {*self._progress.seen_items(SEEN_RULES_KEY)}:  # Write only if a rule is new.
             self._progress.reload()
-            self._progress.update(
-                SEEN_RULES_KEY, seen=sorted(seen | {*self._progress.seen_items(SEEN_RULES_KEY)})
-            )
+            self._progress.update(SEEN_RULES_KEY, seen=sorted(seen | {*self._progress.seen_items(SEEN_RULES_KEY)}))
 
 
 def _do_nothing() -> None: ...

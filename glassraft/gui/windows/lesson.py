@@ -33,9 +33,7 @@ def add_lesson_keys(keys: Sequence[KeyBinding]) -> Sequence[KeyBinding]:
     forward, back = (lambda window: window.next_step()), (lambda window: window.previous_step())
     return (
         KeyBinding(
-            "Space →",
-            "go on with the lesson, or skip what moves",
-            {" ": forward, "Return": forward, "Right": forward},
+            "Space →", "go on with the lesson, or skip what moves", {" ": forward, "Return": forward, "Right": forward}
         ),
         KeyBinding("←", "back in the lesson", {"Left": back}),
         *[key for key in keys if not lesson_keys & set(key.handlers)],
@@ -115,9 +113,7 @@ class LessonWindow(LessonWindowBase, PlaygroundWindow):
         if self.playback.is_playing:
             return self.playback.go_to_present()
         if self.guide.is_off_script:
-            self._save_progress(
-                self.guide
-            )  # Record what the user saw outside the lesson before that run is hidden.
+            self._save_progress(self.guide)  # Record what the user saw outside the lesson before that run is hidden.
             return self._run_lesson_step(self.guide.return_to_lesson)
         if self.guide.is_finished:
             return self.close()

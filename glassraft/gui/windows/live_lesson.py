@@ -25,8 +25,7 @@ TIMELINE_HEIGHT: Final = 130.0
 def find_live_lessons(directory: Path) -> dict[int, Path]:
     """Return the scripts of the live lessons in a lessons directory, by lesson number."""
     return {
-        int(file.stem.partition("_")[0]): file
-        for file in sorted((directory / LIVE_LESSONS_DIR).glob("[0-9]*_*.txt"))
+        int(file.stem.partition("_")[0]): file for file in sorted((directory / LIVE_LESSONS_DIR).glob("[0-9]*_*.txt"))
     }
 
 
@@ -49,9 +48,7 @@ class LiveLessonWindow(LessonWindowBase):
     key_bindings = add_lesson_keys(MainWindow.key_bindings)
     guide: LiveLessonRunner
 
-    def __init__(
-        self, guide: LiveLessonRunner, config: Config, controls: Controls, theme: Theme = LIGHT
-    ) -> None:
+    def __init__(self, guide: LiveLessonRunner, config: Config, controls: Controls, theme: Theme = LIGHT) -> None:
         """Create the window. `controls` lets the user interfere with the processes during the lesson."""
         self.guide = guide
         self._drawn_lesson_state = (0, False, False)

@@ -15,27 +15,12 @@ from glassraft.gui.drawing.shapes import DisplayList, MeasureText
 from glassraft.gui.export.screenshot import write_image
 from glassraft.gui.narration import explanations
 from glassraft.gui.narration.source_code import find_function_source
-from glassraft.gui.scene import (
-    draw_panel,
-    event_list,
-    help,
-    jobs,
-    links,
-    logs,
-    rules,
-    script,
-    spacetime,
-    timeline,
-)
+from glassraft.gui.scene import draw_panel, event_list, help, jobs, links, logs, rules, script, spacetime, timeline
 from glassraft.gui.state.event_history import HistoryPosition, position_after
 from glassraft.gui.state.view_state import Target
 from glassraft.gui.windows.base import WindowBase
 from glassraft.gui.windows.panels import has_command_modifier, is_wheel_up
-from glassraft.playground.state_import import (
-    state_to_script,
-    with_basic_raft_settings,
-    with_importable_messages,
-)
+from glassraft.playground.state_import import state_to_script, with_basic_raft_settings, with_importable_messages
 
 NO_PRE_VOTE_REMARK = (
     "# Here elections go by Figure 2 alone: a node whose timer runs out stands at once, without a pre-vote."
@@ -86,9 +71,7 @@ class MainWindow(WindowBase):
     def _set_hovered(self, name: str, target: Target | None) -> None:
         if target != self.view.hovered:
             self.view.hovered = target
-            self.panels.painters[name].canvas.configure(
-                cursor="hand2" if target and target[0] != "cell" else ""
-            )
+            self.panels.painters[name].canvas.configure(cursor="hand2" if target and target[0] != "cell" else "")
             self.panels.redraw(name)
 
     def _on_click(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
@@ -110,13 +93,9 @@ class MainWindow(WindowBase):
             case ("link", *_):
                 self.view.lasso = [self._pointer_position(event)]
             case ("cell", int(id), int(index), _):
-                card = explanations.explain_entry(
-                    self.playground_start_state, id, index, self.continue_with_script
-                )
+                card = explanations.explain_entry(self.playground_start_state, id, index, self.continue_with_script)
                 self.panels.open_card(card, name, target, self._render_context)
-            case ("job", str(job)) if (
-                self._live and self.playback.is_present and self.runner.can_explain_jobs
-            ):
+            case ("job", str(job)) if self._live and self.playback.is_present and self.runner.can_explain_jobs:
                 self.runner.request_job_explanation(job)
             case ("job", str(job)):
                 self.panels.open_card(
@@ -126,10 +105,7 @@ class MainWindow(WindowBase):
                 self.view.tab = next(known for known, _ in self.view.tabs if known == tab)
             case ("next", int(id)):
                 self.panels.open_card(
-                    explanations.explain_next_index(self.cluster_state, id),
-                    name,
-                    target,
-                    self._render_context,
+                    explanations.explain_next_index(self.cluster_state, id), name, target, self._render_context
                 )
             case ("said", int(serial)):
                 self._explain_sentence(serial, target)
@@ -181,9 +157,7 @@ class MainWindow(WindowBase):
         if sentence is not None and sentence.explain is not None:
             context = self._render_context(self.panels.boxes["tabs"])
             when = f"So it was at {context.format_time(sentence.position.at)} s."
-            card = explanations.ExplanationCard(
-                sentence.explain(self._cluster_state_at(sentence.position)), when
-            )
+            card = explanations.ExplanationCard(sentence.explain(self._cluster_state_at(sentence.position)), when)
             self.panels.open_card(card, "tabs", target, self._render_context)
 
     def _message_card(self, message: str) -> explanations.ExplanationCard | None:
@@ -281,9 +255,7 @@ class MainWindow(WindowBase):
         """Return True unless the past of a live cluster is shown. Actions are impossible there, so show a notice."""
         is_past = self._live and not self.playback.is_present
         if is_past:
-            self._show_notice(
-                f"this is the past: {BINDINGS_BY_NAME['n'].label} goes back to where you can act"
-            )
+            self._show_notice(f"this is the past: {BINDINGS_BY_NAME['n'].label} goes back to where you can act")
         return not is_past
 
     def _on_tabs_wheel(self, event: "tkinter.Event[tkinter.Misc]") -> None:
@@ -367,19 +339,14 @@ class MainWindow(WindowBase):
     def _render_panels(self, measure: MeasureText) -> Sequence[tuple[Box, DisplayList]]:
         """Return the box and the current display list of each panel, with text widths from `measure`."""
         boxes = self.panels.boxes.items()
-        return [
-            (box, draw_panel(name, replace(self._render_context(box), measure=measure)))
-            for name, box in boxes
-        ]
+        return [(box, draw_panel(name, replace(self._render_context(box), measure=measure))) for name, box in boxes]
 
     def show_key_help(self) -> None:
         self._show_list_overlay("Keys", [(key.label, key.description) for key in self.key_bindings])
 
     # Help
 
-    def _show_list_overlay(
-        self, title: str, rows: Sequence[tuple[str, str]], alarms: Sequence[str] = ()
-    ) -> None:
+    def _show_list_overlay(self, title: str, rows: Sequence[tuple[str, str]], alarms: Sequence[str] = ()) -> None:
         """Show a two-column list in an overlay, highlighting the rows whose text is in `alarms`."""
         size = help.list_popup_size(rows, self.panels.fonts.measure)
         self.panels.open_overlay(
@@ -393,16 +360,13 @@ class MainWindow(WindowBase):
             return self._show_notice("its source is not on this machine")
         title, lines = f"raft/{found.file.name}, line {found.first_line}", found.lines
         size = help.source_popup_size(title, lines, self.panels.fonts.measure)
-        self.panels.open_overlay(
-            *size, lambda box: help.draw_source_popup(self._render_context(box), title, lines)
-        )
+        self.panels.open_overlay(*size, lambda box: help.draw_source_popup(self._render_context(box), title, lines))
 
     def _describe_invariants(self) -> tuple[Sequence[tuple[str, str]], Sequence[str]]:
         """Return (paper section, description) for each invariant, and the descriptions of the violated ones."""
         broken = self.playback.violated_invariants()
         descriptions = {
-            name: f"{name}{' is broken' if name in broken else ''}: {each.meaning}"
-            for name, each in INVARIANTS.items()
+            name: f"{name}{' is broken' if name in broken else ''}: {each.meaning}" for name, each in INVARIANTS.items()
         }
         return [(INVARIANTS[name].section, descriptions[name]) for name in descriptions], [
             descriptions[name] for name in broken

@@ -104,10 +104,7 @@ class PageWindow:
         root.bind("<Key>", self._on_key)
         for wheel in ("<MouseWheel>", "<Button-4>", "<Button-5>"):
             root.bind(
-                wheel,
-                lambda event: self.scroll(
-                    -WHEEL_SCROLL_PIXELS if is_wheel_up(event) else WHEEL_SCROLL_PIXELS
-                ),
+                wheel, lambda event: self.scroll(-WHEEL_SCROLL_PIXELS if is_wheel_up(event) else WHEEL_SCROLL_PIXELS)
             )
         self.set_zoom(self.theme.zoom)
 
@@ -142,23 +139,17 @@ class PageWindow:
     def draw(self) -> None:
         """Render the page and update the canvas items that have changed."""
         width, height = self.size[0] / self.scale, self._viewport_height / self.scale
-        context = PageContext(
-            self.theme, self.fonts.measure, width, height, self.hovered, self.notice, self.texts
-        )
+        context = PageContext(self.theme, self.fonts.measure, width, height, self.hovered, self.notice, self.texts)
         header = self.page.header(context)
         body, self._body_height = self.page.body(context)
         for name, display_list in (("header", header), ("body", body)):
             self.hit_areas[name] = display_list.hit_areas
             outlines = [
-                _focus_outline(area, self.theme)
-                for area in display_list.hit_areas
-                if area.target == self._focused
+                _focus_outline(area, self.theme) for area in display_list.hit_areas if area.target == self._focused
             ]
             self.painters[name].paint(display_list._replace(shapes=(*display_list.shapes, *outlines)))
         canvas = self.painters["body"].canvas
-        canvas.configure(
-            scrollregion=(0, 0, self.size[0], max(self._body_height * self.scale, self._viewport_height))
-        )
+        canvas.configure(scrollregion=(0, 0, self.size[0], max(self._body_height * self.scale, self._viewport_height)))
 
     @property
     def _viewport_height(self) -> float:
@@ -284,9 +275,7 @@ class PageWindow:
                 top, height = canvas.canvasy(0) / self.scale, self._viewport_height / self.scale
                 if not top <= area.region.y0 <= area.region.y1 <= top + height:
                     self.scroll(
-                        area.region.y0 - 20 - top
-                        if area.region.y0 < top
-                        else area.region.y1 + 20 - top - height
+                        area.region.y0 - 20 - top if area.region.y0 < top else area.region.y1 + 20 - top - height
                     )
 
 

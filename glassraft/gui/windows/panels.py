@@ -94,9 +94,7 @@ class Panels:
         """Paint the panels that are due, in steps. Without `is_animating`, paint only the header and marked panels."""
         for name, painter in self.painters.items():
             last = self.drawn_at.get(name)
-            if last is not None and (
-                now - last < REPAINT_INTERVALS_S[name] or (not is_animating and name != "header")
-            ):
+            if last is not None and (now - last < REPAINT_INTERVALS_S[name] or (not is_animating and name != "header")):
                 continue
             self.drawn_at[name] = now
             display_list = draw_panel(name, context(self.boxes[name]))
@@ -108,9 +106,7 @@ class Panels:
     def target_at(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> Target | None:
         """Return the element under the pointer in the named panel, or None."""
         x, y = event.x / self.scale, event.y / self.scale
-        return next(
-            (area.target for area in self.hit_areas.get(name, ()) if area.region.contains(x, y)), None
-        )
+        return next((area.target for area in self.hit_areas.get(name, ()) if area.region.contains(x, y)), None)
 
     # Dialogs, menus and overlays
 
@@ -121,9 +117,7 @@ class Panels:
     def ask_save_path(self, name: str) -> Path | None:
         """Ask the user for a file to save to. Return None if the user cancels or the window is closed first."""
         try:
-            file = filedialog.asksaveasfilename(
-                parent=self._root, initialfile=name, defaultextension=Path(name).suffix
-            )
+            file = filedialog.asksaveasfilename(parent=self._root, initialfile=name, defaultextension=Path(name).suffix)
         except tkinter.TclError:
             if self.painters:
                 raise
@@ -145,18 +139,14 @@ class Panels:
         self._tooltip.place(x=round(left), y=round(top))
         self._tooltip.tkraise()
 
-    def open_menu(
-        self, items: Sequence[MenuItem], name: str, target: Target, on_key: KeyEventHandler
-    ) -> None:
+    def open_menu(self, items: Sequence[MenuItem], name: str, target: Target, on_key: KeyEventHandler) -> None:
         """Open a menu next to `target`, offset so that the same click selects no item. Keys go to `on_key`."""
         if self.menu is not None:
             self.menu.destroy()
         menu = self.menu = create_menu(self._root, items, self._theme, self.fonts)
         menu.bind("<Key>", lambda event: self._on_menu_key(menu, event, on_key))
         menu.update_idletasks()
-        bounds = self._to_screen_box(
-            name, next(area.region for area in self.hit_areas[name] if area.target == target)
-        )
+        bounds = self._to_screen_box(name, next(area.region for area in self.hit_areas[name] if area.target == target))
         screen = Box(0, 0, self._root.winfo_screenwidth(), self._root.winfo_screenheight())
         left, top = layout.position_popup(
             _expand_box(bounds, POPUP_GAP), menu.winfo_reqwidth(), menu.winfo_reqheight(), screen
@@ -197,15 +187,11 @@ class Panels:
         self.hit_areas["list"] = display_list.hit_areas
         Painter(self.overlay, self.fonts, self._images, scale, theme.panel).paint(display_list)
 
-    def open_card(
-        self, card: ExplanationCard, name: str, target: Target | None, context: ContextFactory
-    ) -> None:
+    def open_card(self, card: ExplanationCard, name: str, target: Target | None, context: ContextFactory) -> None:
         """Show an explanation card next to `target`. A click closes it, and runs the action of any button hit."""
         labels = [labels for labels, _ in card.buttons]
         width, height = answers.card_size(card.answer, card.note, labels, self.fonts.measure)
-        self.open_overlay(
-            width, height, lambda box: answers.draw(context(box), card.answer, card.note, labels)
-        )
+        self.open_overlay(width, height, lambda box: answers.draw(context(box), card.answer, card.note, labels))
         assert self.overlay is not None
         self.card = card
         self.redraw("cluster", "logs")

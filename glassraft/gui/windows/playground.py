@@ -37,18 +37,12 @@ def _playground_key_bindings() -> Sequence[KeyBinding]:
     playback_keys = {" ", ",", ".", "[", "]", "n", "t"}
     kept = [key for key in KEY_BINDINGS if not playback_keys & set(key.handlers)]
     return (
+        KeyBinding("Space", "what waits longest arrives", {" ": lambda window: window.deliver_next_message()}),
         KeyBinding(
-            "Space", "what waits longest arrives", {" ": lambda window: window.deliver_next_message()}
-        ),
-        KeyBinding(
-            "F",
-            "all that waits arrives, and what comes of it",
-            {"f": lambda window: window.run_commands("flow")},
+            "F", "all that waits arrives, and what comes of it", {"f": lambda window: window.run_commands("flow")}
         ),
         KeyBinding("G", "all that waits is lost", {"g": lambda window: window.run_commands("drop")}),
-        KeyBinding(
-            "T", "the chosen node's timer runs out", {"t": lambda window: window.fire_selected_node_timer()}
-        ),
+        KeyBinding("T", "the chosen node's timer runs out", {"t": lambda window: window.fire_selected_node_timer()}),
         KeyBinding(",", "one step back", {",": lambda window: window.undo()}),
         KeyBinding(".", "one step on", {".": lambda window: window.redo()}),
         KeyBinding("[", "the run above", {"[": lambda window: window.cycle_run(-1)}),
@@ -80,17 +74,11 @@ class PlaygroundWindow(MainWindow):
     key_bindings = _playground_key_bindings()
 
     def __init__(
-        self,
-        playground: Playground,
-        launchers: WindowLaunchers = NO_LAUNCHERS,
-        label: str = "",
-        theme: Theme = LIGHT,
+        self, playground: Playground, launchers: WindowLaunchers = NO_LAUNCHERS, label: str = "", theme: Theme = LIGHT
     ) -> None:
         self.set_playground(playground)
         title, members = "Glassraft: playground", tuple(playground.current.process_states)
-        super().__init__(
-            title, members, self._playground_controls, EmptySource(), label, launchers, theme=theme
-        )
+        super().__init__(title, members, self._playground_controls, EmptySource(), label, launchers, theme=theme)
         self.view.tabs = (("script", "Script"), *TABS)
         if playground.current.children:
             self._announce_prepared_steps()
@@ -131,9 +119,7 @@ class PlaygroundWindow(MainWindow):
     @property
     def cluster_state(self) -> ClusterState:
         """The displayed state of the cluster, including the held messages that can still arrive."""
-        return explanations.build_cluster_state(
-            self.model, [each.id for each in self.playground.current.held_messages]
-        )
+        return explanations.build_cluster_state(self.model, [each.id for each in self.playground.current.held_messages])
 
     @property
     def playground_start_state(self) -> ClusterState:
@@ -152,9 +138,7 @@ class PlaygroundWindow(MainWindow):
                 self.fire_timer(id)
             case ("step", int(serial)) if event.num == RIGHT_MOUSE_BUTTON:
                 answer = compare_steps(self.playground.current, self.playground.steps[serial])
-                return self.panels.open_card(
-                    explanations.ExplanationCard(answer), name, target, self._render_context
-                )
+                return self.panels.open_card(explanations.ExplanationCard(answer), name, target, self._render_context)
             case ("step", int(serial)):
                 self.playground.go_to(self.playground.steps[serial])
             case _:
@@ -222,16 +206,11 @@ class PlaygroundWindow(MainWindow):
         """Return a node's menu items, preceded by one that fires its timer, which is how an election starts."""
         reason = "" if self.playground.current.process_states[id] == "running" else "it does not run"
         description = held_messages.describe_timeout(self.model, id).partition(";")[0]
-        return [
-            menus.MenuItem(description, partial(self.fire_timer, id), "T", reason),
-            *super()._node_menu_items(id),
-        ]
+        return [menus.MenuItem(description, partial(self.fire_timer, id), "T", reason), *super()._node_menu_items(id)]
 
     def _on_runs_wheel(self, event: "tkinter.Event[tkinter.Misc]") -> None:
         limit = len(self.playground.steps)
-        self.view.runs_scroll = max(
-            -limit, min(limit, self.view.runs_scroll + (-1 if is_wheel_up(event) else 1))
-        )
+        self.view.runs_scroll = max(-limit, min(limit, self.view.runs_scroll + (-1 if is_wheel_up(event) else 1)))
         self.panels.redraw("time")
 
     def fire_timer(self, id: int) -> None:

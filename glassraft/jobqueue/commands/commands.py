@@ -49,13 +49,7 @@ MAX_PENDING_PER_SESSION: Final = 64
 
 
 def encode_command(
-    op: str,
-    arguments: str,
-    timestamp_ms: int,
-    session: str = "",
-    number: int = 0,
-    low: int = 0,
-    version: int = 1,
+    op: str, arguments: str, timestamp_ms: int, session: str = "", number: int = 0, low: int = 0, version: int = 1
 ) -> str:
     """Return the JSON of a command, given arguments and a session that the `check_` functions have validated.
 
@@ -102,9 +96,7 @@ def check_session(session: str, number: int, low: int) -> str:
     if session == "":
         return ""
     if not isinstance(session, str) or not _match_session_id(session):
-        raise BadArgument(
-            f"session {short_repr(session)} is not 32 hex digits (and '-' and a ttl in seconds)"
-        )
+        raise BadArgument(f"session {short_repr(session)} is not 32 hex digits (and '-' and a ttl in seconds)")
     if "-" in session:
         int_validator("the session's ttl in seconds", 60, 86_400)(int(session[33:]))
     int_validator("number", 1, MAX_FENCING_TOKEN)(number)
@@ -121,9 +113,7 @@ def check_session(session: str, number: int, low: int) -> str:
 _T = TypeVar("_T")
 
 
-def check_submit(
-    items: Sequence[Any], limits: Limits = DEFAULT_LIMITS, by: Sequence[Any] | None = None
-) -> str:
+def check_submit(items: Sequence[Any], limits: Limits = DEFAULT_LIMITS, by: Sequence[Any] | None = None) -> str:
     """Validate and encode the arguments of Submit. Raise `BadArgument`, naming the items, if any job is invalid.
 
     `by` is the ID and fencing token of the submitting job. The submission succeeds only while that token is valid.
@@ -135,9 +125,7 @@ def check_submit(
 def _check_jobs(items: Sequence[Any], limits: Limits) -> list[dict[str, Any]]:
     jobs = _check_all_items(items, check_job, limits)
     for position, job in enumerate(jobs):
-        forward_references = [
-            each for each in job.get("after", ()) if isinstance(each, int) and each >= position
-        ]
+        forward_references = [each for each in job.get("after", ()) if isinstance(each, int) and each >= position]
         if forward_references:
             raise BadArgument(
                 f"item {position} can come after earlier items only, not after item {forward_references[0]}"

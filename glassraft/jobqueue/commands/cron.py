@@ -70,9 +70,7 @@ class Cron:
         """Return the first firing time after `ms`, or None if there is none. Both are Unix times in milliseconds."""
         after = EPOCH + timedelta(milliseconds=ms)
         found = (
-            self._next_by_elapsed_time(after, zone)
-            if len(self.hours) == 24
-            else self._next_by_local_time(after, zone)
+            self._next_by_elapsed_time(after, zone) if len(self.hours) == 24 else self._next_by_local_time(after, zone)
         )
         if self.has_hour_step:
             found = self._next_repeated_time(after, zone, found) or found
@@ -171,9 +169,7 @@ def parse_cron(expression: str) -> Cron:
     )
     matches_either = not fields[2].startswith("*") and not fields[4].startswith("*")
     has_hour_step = fields[1].startswith("*") and len(hours) < 24
-    cron = Cron(
-        minutes, hours, days, months, sorted({day % 7 for day in weekdays}), matches_either, has_hour_step
-    )
+    cron = Cron(minutes, hours, days, months, sorted({day % 7 for day in weekdays}), matches_either, has_hour_step)
     if next(cron._matching_days(date(2000, 1, 1)), None) is None:
         raise BadArgument(f"cron: the day of {short_repr(expression)} never comes")
     return cron
@@ -200,9 +196,7 @@ def _split_fields(expression: str) -> Sequence[str]:
     fields = expression.split() if isinstance(expression, str) else []
     if len(fields) != len(FIELDS):
         names = ", ".join(field.name for field in FIELDS)
-        raise BadArgument(
-            f"cron takes five fields, {names}, such as '30 2 * * mon', not {short_repr(expression)}"
-        )
+        raise BadArgument(f"cron takes five fields, {names}, such as '30 2 * * mon', not {short_repr(expression)}")
     return fields
 
 

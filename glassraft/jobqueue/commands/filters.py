@@ -43,7 +43,5 @@ def check_filter(op: str, criteria: Mapping[str, Any]) -> dict[str, Any]:
         raise BadArgument(f"a filter says at least one of {', '.join(FILTER_VALIDATORS)}")
     state = checked.get("state")
     if state is not None and state not in STATES_BY_OPERATION[op]:
-        raise BadArgument(
-            f"{op} is for jobs that are {', '.join(STATES_BY_OPERATION[op])}, not {short_repr(state)}"
-        )
+        raise BadArgument(f"{op} is for jobs that are {', '.join(STATES_BY_OPERATION[op])}, not {short_repr(state)}")
     return checked

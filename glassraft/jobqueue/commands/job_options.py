@@ -70,9 +70,7 @@ def _check_backoff(value: Any) -> dict[str, Any]:
         raise BadArgument(f"backoff must be an object, not {short_repr(value)}")
     check_known_keys(value, _BACKOFF_VALIDATORS, "backoff has no part")
     if "delays_ms" in value and len(value) > 1:
-        raise BadArgument(
-            "backoff.delays_ms stands alone: it says each delay, without base_ms, factor and cap_ms"
-        )
+        raise BadArgument("backoff.delays_ms stands alone: it says each delay, without base_ms, factor and cap_ms")
     return {key: _BACKOFF_VALIDATORS[key](part) for key, part in value.items()}
 
 
@@ -125,9 +123,7 @@ MAX_TRACE_CONTEXT_LENGTH: Final = 1_024
 
 def _check_trace_context(value: Any) -> Any:
     """Validate a distributed-tracing context, which maps arbitrary string keys to strings."""
-    if not isinstance(value, Mapping) or not all(
-        isinstance(text, str) for entry in value.items() for text in entry
-    ):
+    if not isinstance(value, Mapping) or not all(isinstance(text, str) for entry in value.items() for text in entry):
         raise BadArgument(f"trace must be an object of texts, not {short_repr(value)}")
     size = len(canonical(dict(value)))
     if size > MAX_TRACE_CONTEXT_LENGTH:
@@ -212,9 +208,7 @@ def check_job_update(item: Any, limits: Limits = DEFAULT_LIMITS) -> dict[str, An
     if not isinstance(item, Mapping):
         raise BadArgument(f"a change must be an object, not {short_repr(item)}")
     check_known_keys(item, ("job", *UPDATABLE_OPTIONS), "an update has no part")
-    changes = {
-        key: JOB_OPTIONS[key](value) for key, value in item.items() if key != "job" and value is not None
-    }
+    changes = {key: JOB_OPTIONS[key](value) for key, value in item.items() if key != "job" and value is not None}
     if not changes:
         raise BadArgument(f"an update changes at least one of {', '.join(UPDATABLE_OPTIONS)}")
     if "delay_ms" in changes and "at_ms" in changes:

@@ -89,7 +89,5 @@ def weighted_shuffle(weights: Mapping[Any, Any], random: Callable[[], float]) ->
     The order is drawn before a Take is proposed and is stored in the command, so applying it is deterministic.
     """
     check_weight = int_validator("a queue's weight", 1, MAX_WEIGHT)
-    keys = {
-        check_name(queue, "queue"): random() ** (1 / check_weight(each)) for queue, each in weights.items()
-    }
+    keys = {check_name(queue, "queue"): random() ** (1 / check_weight(each)) for queue, each in weights.items()}
     return sorted(keys, key=lambda queue: (-keys[queue], queue))

@@ -47,9 +47,7 @@ def check_set_schedule(name: Any, schedule: Any, limits: Limits = DEFAULT_LIMITS
     checked = {
         "name": name,
         "overlap": choice_validator("overlap", OVERLAP_POLICIES)(given.get("overlap", OVERLAP_POLICIES[0])),
-        "catch_up": choice_validator("catch_up", CATCH_UP_POLICIES)(
-            given.get("catch_up", CATCH_UP_POLICIES[0])
-        ),
+        "catch_up": choice_validator("catch_up", CATCH_UP_POLICIES)(given.get("catch_up", CATCH_UP_POLICIES[0])),
         "job": _check_job(given["job"], limits),
         **(_check_interval(given) if "every_ms" in given else _check_cron(given)),
     }
@@ -95,9 +93,7 @@ def _check_job(job: Any, limits: Limits) -> dict[str, Any]:
     checked = check_job(job, limits)
     for absolute, relative in (("at_ms", "delay_ms"), ("deadline_ms", "start_within_ms")):
         if absolute in checked:
-            raise BadArgument(
-                f"a schedule's job takes {relative}, not {absolute}: it is submitted many times"
-            )
+            raise BadArgument(f"a schedule's job takes {relative}, not {absolute}: it is submitted many times")
     if any(isinstance(each, int) for each in checked.get("after", ())):
         raise BadArgument("a schedule submits one job at a time: there is no earlier one to come after")
     return checked

@@ -135,10 +135,7 @@ class StateMachine:
     """
 
     def __init__(
-        self,
-        connection: sqlite3.Connection,
-        store: type[Store] = Store,
-        capabilities: Capabilities = CAPABILITIES,
+        self, connection: sqlite3.Connection, store: type[Store] = Store, capabilities: Capabilities = CAPABILITIES
     ) -> None:
         """Load the state from the tables. Raise `UnknownCommand` if they need a newer Glassraft version."""
         self.capabilities = capabilities
@@ -333,9 +330,7 @@ class StateMachine:
             command: dict[str, Any] = json.loads(command_json)
             op, version = command["op"], command["v"]
         except (ValueError, KeyError, TypeError) as error:
-            raise UnknownCommand(
-                f"entry {index} holds no command: {command_json[:60]!r} ({error!r})"
-            ) from None
+            raise UnknownCommand(f"entry {index} holds no command: {command_json[:60]!r} ({error!r})") from None
         capabilities = self.capabilities
         if op not in capabilities.operations or version not in range(1, capabilities.version + 1):
             raise UnknownCommand(

@@ -32,10 +32,4 @@ def reject_command(
 
 def reject_item(id_string: str, job: Job | None, code_name: str, message: str) -> dict[str, Any]:
     """Return the failure response for one job of a command that responds per job. `code_name` names the fault."""
-    return {
-        "job": id_string,
-        "ok": False,
-        "why": code_name,
-        "message": message,
-        "state": job.state if job else "",
-    }
+    return {"job": id_string, "ok": False, "why": code_name, "message": message, "state": job.state if job else ""}

@@ -49,15 +49,10 @@ def adopt_backup_queue(connection: sqlite3.Connection, restore: RestoreParameter
     execute = connection.execute
     now_ms, gap_ms = execute("SELECT now_ms, lease_gap_ms FROM applied WHERE one = 1").fetchone()
     # Expire the leases and clear their caps, so that the attempts end as lease expiries and not as timeouts.
-    execute(
-        "UPDATE jobs SET lease_until_ms = ?, lease_cap_ms = NULL WHERE state = 'running'", (now_ms - gap_ms,)
-    )
+    execute("UPDATE jobs SET lease_until_ms = ?, lease_cap_ms = NULL WHERE state = 'running'", (now_ms - gap_ms,))
     elapsed_ms = max(0, restore.at_ms - now_ms)
     execute("UPDATE jobs SET prune_ms = prune_ms + ? WHERE prune_ms IS NOT NULL", (elapsed_ms,))
-    execute(
-        "UPDATE jobs SET unknown_since_ms = unknown_since_ms + ? WHERE unknown_since_ms IS NOT NULL",
-        (elapsed_ms,),
-    )
+    execute("UPDATE jobs SET unknown_since_ms = unknown_since_ms + ? WHERE unknown_since_ms IS NOT NULL", (elapsed_ms,))
     execute("DELETE FROM answers")
     execute("DELETE FROM sessions")
     execute("REPLACE INTO cluster (setting, value) VALUES ('paused', 1)")

@@ -49,8 +49,7 @@ class Schedule(NamedTuple):
 _COLUMNS: Final = ", ".join(Schedule._fields)
 SELECT_SCHEDULE: Final = f"SELECT {_COLUMNS} FROM schedules WHERE name = ?"
 SELECT_DUE_SCHEDULES: Final = (
-    f"SELECT {_COLUMNS} FROM schedules INDEXED BY schedules_due"
-    " WHERE due_ms <= ? ORDER BY due_ms, name LIMIT ?"
+    f"SELECT {_COLUMNS} FROM schedules INDEXED BY schedules_due WHERE due_ms <= ? ORDER BY due_ms, name LIMIT ?"
 )
 COUNT_SCHEDULES: Final = "SELECT count(*) FROM schedules"
 
@@ -76,9 +75,7 @@ def set_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Re
         arguments["catch_up"],
         canonical(arguments["job"]),
         get("due_ms"),
-        last_job=None
-        if existing is None
-        else _last_job_after_edit(store, existing, arguments["job"]["task"]),
+        last_job=None if existing is None else _last_job_after_edit(store, existing, arguments["job"]["task"]),
         history_n=0 if existing is None else existing.history_n,
     )
     if existing is not None and existing.timing == schedule.timing:
@@ -135,17 +132,11 @@ def fire_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     store.invalidate_next_firing()
     for_ms: int | None = arguments["for_ms"]
     if for_ms is None:
-        reason = (
-            "the cluster was paused"
-            if store.cluster.paused
-            else "it was due too long ago, and catch_up is none"
-        )
+        reason = "the cluster was paused" if store.cluster.paused else "it was due too long ago, and catch_up is none"
         return _record_firing(store, schedule, due_ms, EVENT_SKIPPED, None, reason)
     if "refused" in arguments:
         return _record_firing(store, schedule, due_ms, EVENT_REFUSED, None, arguments["refused"])
-    return _fire(
-        store, schedule, for_ms, "" if for_ms == due_ms else "it stands for what was due before, too"
-    )
+    return _fire(store, schedule, for_ms, "" if for_ms == due_ms else "it stands for what was due before, too")
 
 
 def find_schedule(store: Store, name: str) -> Schedule | None:
@@ -167,9 +158,7 @@ def _fire(store: Store, schedule: Schedule, due_ms: int | None, reason: str) -> 
         if schedule.overlap == "cancel" and last.state == RUNNING:
             request_cancellation(store, last)
         elif schedule.overlap == "cancel":
-            finish_without_running(
-                store, last, "cancelled", CANCELLED, f"schedule {schedule.name!r} fired again"
-            )
+            finish_without_running(store, last, "cancelled", CANCELLED, f"schedule {schedule.name!r} fired again")
     response = submit_items(store, [json.loads(schedule.job)])
     if isinstance(response, Rejection):
         return _record_firing(store, schedule, due_ms, EVENT_REFUSED, None, response.message)

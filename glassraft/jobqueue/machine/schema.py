@@ -308,8 +308,7 @@ INSIDE_ID_RANGE_SQL: Final = "state = 'succeeded' AND prune_ms IS NULL AND NOT l
 """SQL condition for a job that belongs to an ID range and is not its last job (retention/id_ranges.py)."""
 
 RANGE_PRUNE_MS_SQL: Final = (
-    "(SELECT prune_ms FROM jobs AS later NOT INDEXED"
-    " WHERE id > jobs.id AND prune_ms IS NOT NULL ORDER BY id LIMIT 1)"
+    "(SELECT prune_ms FROM jobs AS later NOT INDEXED WHERE id > jobs.id AND prune_ms IS NOT NULL ORDER BY id LIMIT 1)"
 )
 """SQL expression for the prune time of a job in an ID range, which is stored with the range's last job."""
 

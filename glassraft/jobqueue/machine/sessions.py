@@ -27,9 +27,7 @@ RESERVED_SESSIONS_DIVISOR: Final = 10
 SELECT_LOWEST_AWAITED: Final = "SELECT low FROM sessions WHERE id = ?"
 SELECT_HIGHEST_NUMBER: Final = "SELECT max(number) FROM answers WHERE session = ?"
 SELECT_RESPONSE: Final = "SELECT answer FROM answers WHERE session = ? AND number = ?"
-SELECT_SESSIONS_TO_CHECK: Final = (
-    "SELECT id, used_ms FROM sessions WHERE check_ms <= ? ORDER BY check_ms, id LIMIT ?"
-)
+SELECT_SESSIONS_TO_CHECK: Final = "SELECT id, used_ms FROM sessions WHERE check_ms <= ? ORDER BY check_ms, id LIMIT ?"
 
 # Canonical JSON. The state machine's own responses need no validation.
 _encode = make_encoder(sort_keys=True)
@@ -74,9 +72,7 @@ def look_up_response(
         return None
     first_op, response, rejection, *first = json.loads(stored[0])
     if first_op != op:
-        message = (
-            f"number {number} of the session was a {first_op}, so it cannot be a {op}: number commands anew"
-        )
+        message = f"number {number} of the session was a {first_op}, so it cannot be a {op}: number commands anew"
         return Rejection("bad_argument", message, {"number": number})
     if first:  # stored by version 3 or later
         store.executed_index, first_checksum = first
@@ -91,9 +87,7 @@ def look_up_response(
     leased = _filter_valid_leases(store, result)
     if leased["jobs"]:
         return leased
-    message = (
-        f"number {number} of the session was a Take, whose leases are all over: take under the next number"
-    )
+    message = f"number {number} of the session was a Take, whose leases are all over: take under the next number"
     return Rejection("stale_number", message, {"number": number, "low": new_low})
 
 
@@ -113,9 +107,7 @@ def store_response(
     store: Store, op: str, session: str, number: int, response: dict[str, Any] | Rejection, checksum: int
 ) -> None:
     """Store the result of an executed command as [op, response, rejection, log index, checksum]."""
-    stored: list[Any] = (
-        [op, None, list(response)] if isinstance(response, Rejection) else [op, response, None]
-    )
+    stored: list[Any] = [op, None, list(response)] if isinstance(response, Rejection) else [op, response, None]
     if store.has_version(V3):
         if op == "Take" and not isinstance(response, Rejection) and not response["jobs"]:
             return
@@ -132,9 +124,7 @@ def expire(store: Store) -> None:
     """
     if store.next_session_check_ms is None or store.next_session_check_ms > store.now_ms:
         return
-    for session, used_ms in store.read(
-        SELECT_SESSIONS_TO_CHECK, (store.now_ms, SESSION_EXPIRY_BATCH_SIZE)
-    ).fetchall():
+    for session, used_ms in store.read(SELECT_SESSIONS_TO_CHECK, (store.now_ms, SESSION_EXPIRY_BATCH_SIZE)).fetchall():
         expires_ms = used_ms + ttl_ms(session)
         if expires_ms > store.now_ms:
             store.write("session checked", [(expires_ms, session)])
@@ -174,9 +164,7 @@ def _open_session(store: Store, op: str, session: str, number: int, low: int) ->
     if op == "Submit":
         limit -= limit // RESERVED_SESSIONS_DIVISOR
     if store.session_count >= limit:
-        message = (
-            f"there are {store.session_count:,} sessions, as many as may be: try again when some have expired"
-        )
+        message = f"there are {store.session_count:,} sessions, as many as may be: try again when some have expired"
         return Rejection("full", message, {"sessions": store.session_count})
     check_ms = store.now_ms + ttl_ms(session)
     store.write("session", [(session, store.now_ms, low, check_ms)])

@@ -115,16 +115,12 @@ _SELECT_ALL_READY: Final = (
 """Query for the ready jobs of a queue in which some jobs have a partition. It merges two indexes lazily."""
 
 SELECT_NEXT_LEASE_EXPIRY: Final = (
-    "SELECT lease_until_ms FROM jobs INDEXED BY jobs_leased"
-    " WHERE state = 'running' ORDER BY lease_until_ms, id LIMIT 1"
+    "SELECT lease_until_ms FROM jobs INDEXED BY jobs_leased WHERE state = 'running' ORDER BY lease_until_ms, id LIMIT 1"
 )
 SELECT_NEXT_TIMER: Final = "SELECT at_ms FROM due ORDER BY at_ms, kind, id LIMIT 1"
-SELECT_NEXT_PRUNE_TIME: Final = (
-    "SELECT min(prune_ms) FROM jobs INDEXED BY jobs_to_prune WHERE prune_ms IS NOT NULL"
-)
+SELECT_NEXT_PRUNE_TIME: Final = "SELECT min(prune_ms) FROM jobs INDEXED BY jobs_to_prune WHERE prune_ms IS NOT NULL"
 SELECT_NEXT_FIRING: Final = (
-    "SELECT due_ms FROM schedules INDEXED BY schedules_due"
-    " WHERE due_ms IS NOT NULL ORDER BY due_ms, name LIMIT 1"
+    "SELECT due_ms FROM schedules INDEXED BY schedules_due WHERE due_ms IS NOT NULL ORDER BY due_ms, name LIMIT 1"
 )
 SELECT_NEXT_SESSION_CHECK: Final = "SELECT min(check_ms) FROM sessions"
 
@@ -311,13 +307,7 @@ class Store:
         return numbers
 
     def _write_history(
-        self,
-        jobs: Sequence[Job],
-        event: str,
-        after: str,
-        error: str | None,
-        token: int | None,
-        worker: str | None,
+        self, jobs: Sequence[Job], event: str, after: str, error: str | None, token: int | None, worker: str | None
     ) -> None:
         if self.has_version(V3):
             self.write("history of taking", [(job.id,) for job in jobs if job.state == RUNNING])
@@ -343,8 +333,7 @@ class Store:
         """Store the traceback for row `n` of a job's history. Only the job's last 10 tracebacks are kept."""
         self.write("traceback", [(job, n, traceback)])
         too_old = self.read(
-            "SELECT n FROM tracebacks WHERE job = ? ORDER BY n DESC LIMIT 1 OFFSET ?",
-            (job, MAX_TRACEBACKS_PER_JOB),
+            "SELECT n FROM tracebacks WHERE job = ? ORDER BY n DESC LIMIT 1 OFFSET ?", (job, MAX_TRACEBACKS_PER_JOB)
         ).fetchone()
         if too_old:
             self.write("tracebacks cut", [(job, too_old[0])])

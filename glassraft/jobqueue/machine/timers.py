@@ -39,11 +39,7 @@ def advance(store: Store, ids_needed: int = 0) -> None:
     budget = min(MAX_TIMERS_PER_COMMAND, ids.IDS_PER_ENTRY - ids_needed)
     handled: set[tuple[int, int]] = set()
     budget = _handle_due_timers(store, budget, handled)
-    while (
-        store.has_version(V3)
-        and budget > 0
-        and (remaining := _handle_due_timers(store, budget, handled)) < budget
-    ):
+    while store.has_version(V3) and budget > 0 and (remaining := _handle_due_timers(store, budget, handled)) < budget:
         budget = remaining
     if store.partitions.partitioned_queues or store.partitions.sweeping_queues:
         partitions.advance(store)
@@ -81,9 +77,7 @@ def _handle_due_timers(store: Store, budget: int, handled: set[tuple[int, int]])
         elif kind == KIND_START_TIME:
             _handle_start_timer(store, at_ms, job)
         else:
-            raise CorruptQueue(
-                f"a row of kind {kind} is due, which this version of the machine does not know"
-            )
+            raise CorruptQueue(f"a row of kind {kind} is due, which this version of the machine does not know")
     return budget
 
 

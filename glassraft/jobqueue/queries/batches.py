@@ -68,9 +68,7 @@ def get_bulk_progress(connection: sqlite3.Connection, id: str) -> dict[str, Any]
     remaining = 0
     if finished_ms is None:
         until = (
-            min(number, first_job_id_since(connection, criteria["before_ms"]))
-            if "before_ms" in criteria
-            else number
+            min(number, first_job_id_since(connection, criteria["before_ms"])) if "before_ms" in criteria else number
         )
         remaining = bulk.count_remaining_rows(connection, op, criteria, cursor, until)
     response = {

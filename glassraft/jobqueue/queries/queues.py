@@ -14,12 +14,10 @@ SELECT_SETTINGS: Final = (
 )
 SELECT_COUNTS: Final = "SELECT what, n FROM counts WHERE queue = ? ORDER BY what"
 SELECT_PARTITION_OVERRIDES: Final = (
-    "SELECT partition, max_running, starts, per_ms, since FROM partition_limits"
-    " WHERE queue = ? ORDER BY partition"
+    "SELECT partition, max_running, starts, per_ms, since FROM partition_limits WHERE queue = ? ORDER BY partition"
 )
 SELECT_PARTITION_PAGE: Final = (
-    "SELECT partition, ready, running FROM partitions WHERE queue = ? AND partition >= ?"
-    " ORDER BY partition LIMIT ?"
+    "SELECT partition, ready, running FROM partitions WHERE queue = ? AND partition >= ? ORDER BY partition LIMIT ?"
 )
 
 

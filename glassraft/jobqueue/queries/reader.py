@@ -38,9 +38,7 @@ _LIST_COLUMNS: Final = (
 _LIST_COLUMN_NAMES: Final = _LIST_COLUMNS.split(", ")
 
 SELECT_JOB: Final = "SELECT * FROM jobs WHERE id = ?"
-SELECT_RANGE_PRUNE_TIME: Final = (
-    f"SELECT {RANGE_PRUNE_MS_SQL} FROM jobs WHERE id = ? AND {INSIDE_ID_RANGE_SQL}"
-)
+SELECT_RANGE_PRUNE_TIME: Final = f"SELECT {RANGE_PRUNE_MS_SQL} FROM jobs WHERE id = ? AND {INSIDE_ID_RANGE_SQL}"
 SELECT_HISTORY: Final = (
     "SELECT n, ms, event, before, after, attempt, token, worker, error, traceback"
     " FROM history LEFT JOIN tracebacks USING (job, n) WHERE history.job = ? ORDER BY history.n"
@@ -52,8 +50,7 @@ SELECT_BY_STATE: Final = (
     " WHERE state = ? AND queue = ? AND id < ? ORDER BY id DESC LIMIT ?"
 )
 SELECT_BY_TASK: Final = (
-    f"SELECT {_LIST_COLUMNS} FROM jobs INDEXED BY jobs_by_task WHERE task = ? AND id < ? ORDER BY id DESC "
-    "LIMIT ?"
+    f"SELECT {_LIST_COLUMNS} FROM jobs INDEXED BY jobs_by_task WHERE task = ? AND id < ? ORDER BY id DESC LIMIT ?"
 )
 SELECT_NTH_JOB_OF_TASK: Final = (
     "SELECT id FROM jobs INDEXED BY jobs_by_task WHERE task = ? AND id < ? ORDER BY id DESC LIMIT 1 OFFSET ?"
@@ -77,16 +74,14 @@ SELECT_CLAIMED_JOBS: Final = (
 )
 SELECT_COUNTS: Final = "SELECT queue, what, n, minute, recent, before FROM counts ORDER BY queue, what"
 SELECT_OLDEST_READY: Final = (
-    "SELECT at_ms FROM jobs INDEXED BY jobs_ready_since"
-    " WHERE state = 'ready' AND queue = ? ORDER BY at_ms, id LIMIT 1"
+    "SELECT at_ms FROM jobs INDEXED BY jobs_ready_since WHERE state = 'ready' AND queue = ? ORDER BY at_ms, id LIMIT 1"
 )
 SELECT_BY_TAG: Final = (
     f"SELECT {', '.join(f'jobs.{name.strip()}' for name in _LIST_COLUMNS.split(','))} FROM tags"
     " JOIN jobs ON jobs.id = tags.id WHERE tags.tag = ? AND tags.id < ? ORDER BY tags.id DESC LIMIT ?"
 )
 SELECT_BY_BATCH: Final = (
-    f"SELECT {_LIST_COLUMNS} FROM jobs INDEXED BY jobs_by_batch WHERE batch = ? AND id < ? ORDER BY id DESC "
-    "LIMIT ?"
+    f"SELECT {_LIST_COLUMNS} FROM jobs INDEXED BY jobs_by_batch WHERE batch = ? AND id < ? ORDER BY id DESC LIMIT ?"
 )
 SELECT_DEPENDENCIES: Final = (
     "SELECT after FROM dependencies INDEXED BY dependencies_of_jobs WHERE job = ? ORDER BY after"
@@ -118,9 +113,7 @@ class QueueReader:
             row = next(rows_as_dicts(self._connection.execute(SELECT_JOB, (number,))), None)
             if row is None:
                 return None
-            response = {
-                key: value for key, value in row.items() if value is not None and key not in _HIDDEN_COLUMNS
-            }
+            response = {key: value for key, value in row.items() if value is not None and key not in _HIDDEN_COLUMNS}
             response["id"] = ids.to_text(number)
             if "fraction" in response:
                 response["fraction"] /= 1_000
@@ -154,9 +147,7 @@ class QueueReader:
 
     def _read_dependencies(self, number: int) -> Sequence[str]:
         """Return the IDs of the jobs that a job depends on."""
-        return [
-            ids.to_text(earlier) for (earlier,) in self._connection.execute(SELECT_DEPENDENCIES, (number,))
-        ]
+        return [ids.to_text(earlier) for (earlier,) in self._connection.execute(SELECT_DEPENDENCIES, (number,))]
 
     def _read_history(self, job: Mapping[str, Any]) -> list[dict[str, Any]]:
         rows = []
@@ -227,9 +218,7 @@ class QueueReader:
             jobs: list[dict[str, Any]] = []
             scanned = 0
             last = 0
-            for row in islice(
-                self._scan_jobs(state, queue, task, tag, batch_id, partition, below), MAX_ROWS_SCANNED
-            ):
+            for row in islice(self._scan_jobs(state, queue, task, tag, batch_id, partition, below), MAX_ROWS_SCANNED):
                 if row["submitted_ms"] < (since_ms or 0):
                     break  # all remaining rows are older still
                 scanned += 1
@@ -265,9 +254,7 @@ class QueueReader:
             return self._query_job_rows(SELECT_ALL_JOBS, below)
         states = STATES if state is None else (state,)
         queues = (
-            [row[0] for row in self._connection.execute(SELECT_QUEUES_WITH_STATE, states)]
-            if queue is None
-            else [queue]
+            [row[0] for row in self._connection.execute(SELECT_QUEUES_WITH_STATE, states)] if queue is None else [queue]
         )
         if len(states) * len(queues) > MAX_MERGED_SCANS:
             return self._query_job_rows(SELECT_ALL_JOBS, below)
@@ -280,10 +267,7 @@ class QueueReader:
 
     def _task_has_few_jobs(self, task: str, below: int) -> bool:
         """Return True if one page can examine all of a task's jobs below the given ID."""
-        return (
-            self._connection.execute(SELECT_NTH_JOB_OF_TASK, (task, below, MAX_ROWS_SCANNED)).fetchone()
-            is None
-        )
+        return self._connection.execute(SELECT_NTH_JOB_OF_TASK, (task, below, MAX_ROWS_SCANNED)).fetchone() is None
 
     def _query_job_rows(self, query: str, *values: object) -> Iterator[dict[str, Any]]:
         for row in self._connection.execute(query, (*values, MAX_ROWS_SCANNED)):
@@ -379,9 +363,7 @@ class QueueReader:
         """
         with self.read_transaction():
             _, _, gap_ms = self._connection.execute(SELECT_APPLIED_STATE).fetchone()
-            found = {
-                row[0]: row for row in fetch_job_rows(self._connection.execute, SELECT_CLAIMED_JOBS, numbers)
-            }
+            found = {row[0]: row for row in fetch_job_rows(self._connection.execute, SELECT_CLAIMED_JOBS, numbers)}
             jobs = []
             for number in numbers:
                 job = dict(zip(_CLAIMED_JOB_COLUMNS, found.get(number, ()), strict=False))

@@ -60,10 +60,7 @@ def compact_batch(server: "Server") -> "LogPosition | None":
     """Discard the oldest batch of entries if that is due, and return the log's new base."""
     log = server.log
     batch = log.scale_for_entry_size(server.settings.compact_entries)
-    if (
-        server.compaction.synced_index - log.base.index < batch
-        or server.now <= server.compaction.compacted_at
-    ):
+    if server.compaction.synced_index - log.base.index < batch or server.now <= server.compaction.compacted_at:
         return None
     if not _may_discard(server, log.base.index + batch):
         return None

@@ -214,12 +214,7 @@ def on_learner_progress(server: "Server", learner: int) -> None:
         catch_up.target, catch_up.started_at = server.log.last_index, server.now
         return
     server.trace(
-        "catch_up",
-        "learner_has_caught_up",
-        peer=learner,
-        round=catch_up.round,
-        took=round(took_s, 4),
-        enough=is_fast,
+        "catch_up", "learner_has_caught_up", peer=learner, round=catch_up.round, took=round(took_s, 4), enough=is_fast
     )
     if is_fast:
         _promote(server, learner)

@@ -76,9 +76,7 @@ def release_confirmed(server: "Server") -> list[Any]:
     rules = server.rules
     released, remaining = [], []
     for read in server.reads.pending:
-        if read.read_index is None and rules.read_may_start(
-            server.log, server.commit_index, server.current_term
-        ):
+        if read.read_index is None and rules.read_may_start(server.log, server.commit_index, server.current_term):
             read.read_index = server.commit_index
         if (
             read.read_index is not None
@@ -95,9 +93,7 @@ def release_confirmed(server: "Server") -> list[Any]:
 def requeue(server: "Server", completions: Iterable[Any]) -> None:
     """Queue released reads again, because the entries that were released with them are not all applied yet."""
     index = server.last_applied
-    server.reads.pending += [
-        PendingRead(completion, 0, index, is_confirmed=True) for completion in completions
-    ]
+    server.reads.pending += [PendingRead(completion, 0, index, is_confirmed=True) for completion in completions]
 
 
 def reject_overdue(server: "Server") -> None:
@@ -137,7 +133,6 @@ def has_lease(server: "Server") -> bool:
     if not server.settings.lease_reads or server.reads.lease_revoked:
         return False
     since = server.rules.time_of_majority(
-        math.inf if voter == server.id else server.progress[voter].lease_start
-        for voter in server.configuration.voters
+        math.inf if voter == server.id else server.progress[voter].lease_start for voter in server.configuration.voters
     )
     return server.now < since + server.rules.lease_lasts_s(server.settings.election_shortest_s)

@@ -16,13 +16,7 @@ from glassraft.raft.progress import SnapshotTransfer
 from glassraft.raft.ready import SnapshotChunk
 
 if TYPE_CHECKING:
-    from glassraft.raft.inputs import (
-        SnapshotDamaged,
-        SnapshotFailed,
-        SnapshotMade,
-        SnapshotVerified,
-        Undelivered,
-    )
+    from glassraft.raft.inputs import SnapshotDamaged, SnapshotFailed, SnapshotMade, SnapshotVerified, Undelivered
     from glassraft.raft.progress import Progress
     from glassraft.raft.server import Server
 
@@ -87,9 +81,7 @@ def finish_transfer_if_done(server: "Server", progress: "Progress") -> None:
 
 def retain_after(server: "Server") -> int | None:
     """Return the index above which entries must be retained for a snapshot's receiver, or None."""
-    needed = [
-        progress.retain_after for _, progress in server.followers() if progress.retain_after is not None
-    ]
+    needed = [progress.retain_after for _, progress in server.followers() if progress.retain_after is not None]
     if server.snapshots.creating_after is not None:
         needed.append(server.snapshots.creating_after)
     if server.snapshots.local is not None:
@@ -168,13 +160,7 @@ def on_install_snapshot_reply(server: "Server", reply: InstallSnapshotReply) -> 
         # The reply to the next AppendEntries shows how far its log matches.
         progress.next_index = max(progress.next_index, transfer.snapshot.last.index + 1)
         progress.must_send = True
-        server.trace(
-            "progress",
-            reply.why,
-            peer=reply.sender,
-            next=progress.next_index,
-            match=progress.match_index,
-        )
+        server.trace("progress", reply.why, peer=reply.sender, next=progress.next_index, match=progress.match_index)
     else:
         if server.rules.snapshot_is_doubted(transfer.offset, transfer.snapshot.size, reply.offset):
             _mark_suspect(server, transfer.snapshot)
@@ -251,9 +237,7 @@ def on_install_snapshot(server: "Server", request: InstallSnapshot) -> None:
     _reply(server, request, incoming.offset, "chunk_follows")
 
 
-def _reply(
-    server: "Server", request: InstallSnapshot, offset: int, why: str, installed: bool = False
-) -> None:
+def _reply(server: "Server", request: InstallSnapshot, offset: int, why: str, installed: bool = False) -> None:
     server.send(
         InstallSnapshotReply(
             sender=server.id,

@@ -144,9 +144,7 @@ def finish(server: "Server") -> None:
 
 def _report_success(server: "Server", completion: Any) -> None:
     assert server.leader_id is not None
-    server.next_ready.transferred.append(
-        LeadershipTransferred(completion, server.leader_id, server.current_term)
-    )
+    server.next_ready.transferred.append(LeadershipTransferred(completion, server.leader_id, server.current_term))
 
 
 # The target's side

@@ -95,9 +95,7 @@ class ClientCall:
             return
         if self._search.should_give_up(now):
             return self._finish(
-                CallOutcome(in_doubt=True)
-                if self._search.in_doubt
-                else CallOutcome(rejection=NO_QUORUM_REJECTION)
+                CallOutcome(in_doubt=True) if self._search.in_doubt else CallOutcome(rejection=NO_QUORUM_REJECTION)
             )
         node_index = self._search.next_node(now)
         if node_index is None:
@@ -119,14 +117,11 @@ class ClientCall:
         if world.is_client_request_late():
             world.late_request_count += 1
             world.call_later(
-                ATTEMPT_TIMEOUT_S + world.client_lateness_s(),
-                partial(self._deliver_late_request, node, attempt),
+                ATTEMPT_TIMEOUT_S + world.client_lateness_s(), partial(self._deliver_late_request, node, attempt)
             )
         else:
             world.call_later(world.client_delay_s(), partial(self._deliver_request, node, attempt))
-        world.call_later(
-            ATTEMPT_TIMEOUT_S + self._long_poll_s, partial(self._on_no_response, attempt, sent=True)
-        )
+        world.call_later(ATTEMPT_TIMEOUT_S + self._long_poll_s, partial(self._on_no_response, attempt, sent=True))
 
     def _deliver_request(self, node: "Node", attempt: int) -> None:
         """Deliver an attempt to the node, unless the attempt is obsolete, the message is lost or the node is down."""
@@ -173,9 +168,7 @@ class ClientCall:
         if isinstance(value, NotServed):
             return self._on_rejection(self._make_rpc_fault(node, value.reason))
         if isinstance(value, Applied) and (rejection := value.outcome.rejection) is not None:
-            return self._on_rejection(
-                Fault.named(rejection.code_name, rejection.message, rejection.detail), rejection
-            )
+            return self._on_rejection(Fault.named(rejection.code_name, rejection.message, rejection.detail), rejection)
         self._search.on_success(self._node_index)
         if isinstance(value, Applied):
             value = value.outcome.response
@@ -203,9 +196,7 @@ class ClientCall:
         if not self._is_write and reason in ("not_leader", "no_quorum"):
             coverage.record_hit("reads_refused")
         name = (
-            "outcome_unknown"
-            if reason == "no_quorum" and self._is_write
-            else FAULT_NAME_BY_REASON.get(reason, reason)
+            "outcome_unknown" if reason == "no_quorum" and self._is_write else FAULT_NAME_BY_REASON.get(reason, reason)
         )
         leader = node.server.leader_id if node.replica is not None else None
         if leader is None or leader == node.id:

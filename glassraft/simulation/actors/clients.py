@@ -45,8 +45,7 @@ class Session:
     def can_start_command(self) -> bool:
         """Whether a new command may start. Commands wait until number 1 has established the session."""
         return not self._pending_numbers or (
-            self.is_established
-            and self._last_number + 1 - min(self._pending_numbers) < MAX_PENDING_PER_SESSION
+            self.is_established and self._last_number + 1 - min(self._pending_numbers) < MAX_PENDING_PER_SESSION
         )
 
     @property
@@ -60,14 +59,10 @@ class Session:
         self._pending_numbers.add(self._last_number)
         return self._last_number, min(self._pending_numbers)
 
-    def prepare_command(
-        self, op: str, arguments: str
-    ) -> "tuple[int, Callable[[Node, Resolvable], CommandRequest]]":
+    def prepare_command(self, op: str, arguments: str) -> "tuple[int, Callable[[Node, Resolvable], CommandRequest]]":
         """Allocate a sequence number, and return it with a function that builds the command's replica input."""
         number, low = self.open()
-        return number, lambda node, completion: CommandRequest(
-            op, arguments, completion, self.id, number, low
-        )
+        return number, lambda node, completion: CommandRequest(op, arguments, completion, self.id, number, low)
 
     def finish_command(self, number: int, *, was_answered: bool) -> None:
         """Stop waiting for a sequence number. If the session's first command failed, the session becomes unusable."""
@@ -79,9 +74,7 @@ class Session:
 class Client:
     """A simulated client that makes up to `concurrency` random calls at a time until `stopped` is set."""
 
-    def __init__(
-        self, world: "World", name: str, random: Random, concurrency: int, interval_s: float
-    ) -> None:
+    def __init__(self, world: "World", name: str, random: Random, concurrency: int, interval_s: float) -> None:
         self._world = world
         self._known_nodes = world.make_known_nodes()
         self.name = name
@@ -160,19 +153,11 @@ class Client:
         session = self._session
         number, make_input = session.prepare_command("Submit", commands.check_submit(list(items)))
         ClientCall(
-            self._world,
-            self._known_nodes,
-            make_input,
-            partial(self._on_submit_done, session, number, items, called_at),
+            self._world, self._known_nodes, make_input, partial(self._on_submit_done, session, number, items, called_at)
         )
 
     def _on_submit_done(
-        self,
-        session: Session,
-        number: int,
-        items: Sequence[dict[str, Any]],
-        called_at: float,
-        outcome: CallOutcome,
+        self, session: Session, number: int, items: Sequence[dict[str, Any]], called_at: float, outcome: CallOutcome
     ) -> None:
         rejection = outcome.rejection
         expired = rejection is not None and rejection.code_name == "session_expired"
@@ -198,9 +183,7 @@ class Client:
         ClientCall(self._world, self._known_nodes, make_read_input, done, is_write=False, read=read)
 
     def _get_job(self, job: str, submission: Submission) -> None:
-        self._read(
-            partial(_read_job_state, job), partial(self._on_get_done, submission, self._world.time.now)
-        )
+        self._read(partial(_read_job_state, job), partial(self._on_get_done, submission, self._world.time.now))
 
     def _on_get_done(self, submission: Submission, called_at: float, outcome: CallOutcome) -> None:
         if outcome.rejection is None and not outcome.in_doubt:
@@ -231,9 +214,7 @@ class Client:
         if outcome.rejection is None and not outcome.in_doubt:
             self._world.history.record_get(self.name, called_at, submission, outcome.value)
             if outcome.value not in FINISHED and polls_left and not self.stopped:
-                return self._world.call_later(
-                    POLL_INTERVAL_S, partial(self._poll_job, job, submission, polls_left - 1)
-                )
+                return self._world.call_later(POLL_INTERVAL_S, partial(self._poll_job, job, submission, polls_left - 1))
         self._schedule_next_call()
 
 

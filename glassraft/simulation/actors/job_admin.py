@@ -133,9 +133,7 @@ class JobAdmin:
 
     def _choose_jobs(self, op: str) -> list[str]:
         """Return the IDs of up to three recent jobs to apply the operation to."""
-        candidates = [job for job in self._world.queue_checks.jobs.values() if not job.is_removed][
-            -RECENT_JOB_COUNT:
-        ]
+        candidates = [job for job in self._world.queue_checks.jobs.values() if not job.is_removed][-RECENT_JOB_COUNT:]
         if self._random.random() < ELIGIBLE_JOB_PROBABILITY:
             eligible_states = (
                 ELIGIBLE_STATES[op][:1]
@@ -193,9 +191,7 @@ class JobAdmin:
     def _set_queue(self, queue: str, settings: dict[str, Any]) -> None:
         is_last = self.stopped
         self._send_command(
-            "SetQueue",
-            commands.check_set_queue(queue, settings),
-            partial(self._on_set_queue_done, queue, is_last),
+            "SetQueue", commands.check_set_queue(queue, settings), partial(self._on_set_queue_done, queue, is_last)
         )
 
     def _on_set_queue_done(self, queue: str, is_last: bool, outcome: CallOutcome) -> None:
@@ -207,9 +203,7 @@ class JobAdmin:
     def _send_command(self, op: str, arguments: str, done: Callable[[CallOutcome], None]) -> None:
         session = self._session
         number, make_input = session.prepare_command(op, arguments)
-        ClientCall(
-            self._world, self._known_nodes, make_input, partial(self._on_command_done, session, number, done)
-        )
+        ClientCall(self._world, self._known_nodes, make_input, partial(self._on_command_done, session, number, done))
 
     def _on_command_done(
         self, session: Session, number: int, done: Callable[[CallOutcome], None], outcome: CallOutcome

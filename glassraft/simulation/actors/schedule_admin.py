@@ -35,9 +35,7 @@ class ScheduleAdmin:
     @property
     def is_done(self) -> bool:
         """Whether the administrator has stopped, all schedules are dropped and no pending call could create one."""
-        return (
-            self.stopped and not self._session.has_pending_commands and not self._world.queue_checks.schedules
-        )
+        return self.stopped and not self._session.has_pending_commands and not self._world.queue_checks.schedules
 
     def _schedule_next_call(self) -> None:
         delay_s = 0.1 if self.stopped else self._random.expovariate(1 / MEAN_CALL_INTERVAL_S)
@@ -54,9 +52,7 @@ class ScheduleAdmin:
                 return self._schedule_next_call()
             self._send_command("DropSchedule", schedule_options.check_schedule_name(existing[0]))
         elif roll < 0.6 or name not in existing:
-            self._send_command(
-                "SetSchedule", schedule_options.check_set_schedule(name, self._draw_schedule())
-            )
+            self._send_command("SetSchedule", schedule_options.check_set_schedule(name, self._draw_schedule()))
         else:
             op = "RunSchedule" if roll < 0.85 else "DropSchedule"
             self._send_command(op, schedule_options.check_schedule_name(name))
@@ -73,15 +69,11 @@ class ScheduleAdmin:
     def _send_command(self, op: str, arguments: str) -> None:
         session = self._session
         number, make_input = session.prepare_command(op, arguments)
-        ClientCall(
-            self._world, self._known_nodes, make_input, partial(self._on_command_done, session, number)
-        )
+        ClientCall(self._world, self._known_nodes, make_input, partial(self._on_command_done, session, number))
 
     def _on_command_done(self, session: Session, number: int, outcome: CallOutcome) -> None:
         rejection = outcome.rejection
-        was_answered = outcome.value is not None or (
-            rejection is not None and rejection.code_name == "not_found"
-        )
+        was_answered = outcome.value is not None or (rejection is not None and rejection.code_name == "not_found")
         session.finish_command(number, was_answered=was_answered)
         if session.is_unusable or (rejection is not None and rejection.code_name == "session_expired"):
             self._session = Session(self._random)

@@ -38,9 +38,7 @@ BATCH_COMPLETE_PROBABILITY = 0.7
 class Worker:
     """A simulated worker process, which claims and runs jobs until `kill` is called or the run ends."""
 
-    def __init__(
-        self, world: "World", name: str, random: Random, queues: Sequence[str] = (DEFAULT_QUEUE,)
-    ) -> None:
+    def __init__(self, world: "World", name: str, random: Random, queues: Sequence[str] = (DEFAULT_QUEUE,)) -> None:
         self._world = world
         self._known_nodes = world.make_known_nodes()
         self.name = name
@@ -69,11 +67,7 @@ class Worker:
         def make_input(node: "Node", completion: Any) -> TakeRequest:
             until = node.clock.monotonic() + LONG_POLL_S
             return TakeRequest(
-                command(node, completion),
-                tuple(self._queues),
-                count,
-                until,
-                known_tasks=self._supported_tasks,
+                command(node, completion), tuple(self._queues), count, until, known_tasks=self._supported_tasks
             )
 
         done = partial(self._on_take_done, session, number, self._world.time.now)
@@ -119,9 +113,7 @@ class Worker:
         def on_done(outcome: CallOutcome) -> None:
             for position, (job, token) in enumerate(jobs):
                 own = outcome.value and {"jobs": [outcome.value["jobs"][position]]}
-                self._on_job_command_done(
-                    "Complete", job, token, token, called_at, replace(outcome, value=own)
-                )
+                self._on_job_command_done("Complete", job, token, token, called_at, replace(outcome, value=own))
 
         ClientCall(
             self._world,
@@ -164,18 +156,14 @@ class Worker:
         self.held_jobs.discard(job)
         roll = self._random.random()
         if roll < 0.75 or self._world.is_fault_free:
-            self._send_job_command(
-                "Complete", commands.check_complete([[job, token, self.name]]), job, token, token
-            )
+            self._send_job_command("Complete", commands.check_complete([[job, token, self.name]]), job, token, token)
         elif roll < 0.9:
             retry = roll < 0.88
             arguments = commands.check_fail([[job, token, "it went wrong", "", retry]])
             self._send_job_command("Fail", arguments, job, token, (token, retry))
         else:
             delay_ms = self._random.choice((0, 200))
-            self._send_job_command(
-                "Release", commands.check_release([[job, token, delay_ms]]), job, token, token
-            )
+            self._send_job_command("Release", commands.check_release([[job, token, delay_ms]]), job, token, token)
 
     def _send_job_command(
         self,

@@ -95,9 +95,7 @@ class WorkflowWorker(Worker):
         }
         return item | ({"retention_ms": RETENTION_MS} if random.random() < 0.6 else {})
 
-    def _record_follow_up_jobs(
-        self, items: list[dict[str, Any]], called_at: float, outcome: CallOutcome
-    ) -> None:
+    def _record_follow_up_jobs(self, items: list[dict[str, Any]], called_at: float, outcome: CallOutcome) -> None:
         self._world.history.record_follow_up_jobs(self.name, called_at, items, outcome)
 
     def _on_job_command_done(
@@ -128,8 +126,6 @@ class WorkflowWorker(Worker):
                 arguments = commands.check_fail([[job, token, "stopped", "", True]])
                 self._send_job_command("Fail", arguments, job, token, (token, True))
             else:
-                self._send_job_command(
-                    "Release", commands.check_release([[job, token, 0]]), job, token, token
-                )
+                self._send_job_command("Release", commands.check_release([[job, token, 0]]), job, token, token)
         elif roll < STOP_OR_HANG_ON_CANCEL_PROBABILITY and not self._world.is_fault_free:
             self._hang_job(job, token)

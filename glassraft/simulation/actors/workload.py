@@ -46,9 +46,7 @@ def add_random_options(random: Random, job: dict[str, Any]) -> None:
         job["timeout_ms"] = JOB_TIMEOUT_MS
 
 
-def add_random_dependencies(
-    random: Random, jobs: Sequence[dict[str, Any]], earlier_jobs: Sequence[str]
-) -> None:
+def add_random_dependencies(random: Random, jobs: Sequence[dict[str, Any]], earlier_jobs: Sequence[str]) -> None:
     """Randomly link the jobs of one submission as a chain, group or fan-in, and sometimes to an earlier job."""
     shape = random.choice(("none", "chain", "group", "fan-in"))
     for position in range(1, len(jobs)):

@@ -68,9 +68,7 @@ class ClientHistory:
         response = self._mark_in_doubt_if_pruned(response)
         for item in items:
             result = "submitted" if is_accepted else REJECTED
-            self._record(
-                worker, called_at, response, "submit", tuple(item["args"]), submission_from_item(item), result
-            )
+            self._record(worker, called_at, response, "submit", tuple(item["args"]), submission_from_item(item), result)
 
     def record_get(self, client: str, called_at: float, submission: Any, state: str | None) -> None:
         """Record a read of a job's state. Identical reads, made via a shared uniqueness key, count once."""
@@ -111,9 +109,7 @@ class ClientHistory:
         jobs = self._world.queue_checks.jobs.items()
         fired = [(number, job.max_attempts) for number, job in jobs if job.submission == number]
         return [
-            Operation(
-                "schedule", 0.0, None, "submit", number, Submission(max_attempts, may_be_cancelled=True)
-            )
+            Operation("schedule", 0.0, None, "submit", number, Submission(max_attempts, may_be_cancelled=True))
             for number, max_attempts in fired
         ]
 
@@ -131,13 +127,7 @@ class ClientHistory:
         self._record(worker, called_at, response, op.lower(), key, argument, result)
 
     def record_admin_request(
-        self,
-        client: str,
-        called_at: float,
-        op: str,
-        jobs: Sequence[str],
-        argument: Any,
-        response: CallOutcome,
+        self, client: str, called_at: float, op: str, jobs: Sequence[str], argument: Any, response: CallOutcome
     ) -> None:
         """Record a Cancel, Retry, Update or Purge request as one operation per job."""
         if response.rejection is not None:

@@ -158,9 +158,7 @@ class CoverageProbes:
     def on_run_finished(self) -> None:
         """Add the counts that are known only at the end of the run, such as split votes."""
         world = self._world
-        self._count(
-            "votes_split", sum(1 for term in self._candidates_per_term if term not in self._terms_with_leader)
-        )
+        self._count("votes_split", sum(1 for term in self._candidates_per_term if term not in self._terms_with_leader))
         for name, times in world.queue_checks.probe_counts.items():
             self._count(name, times)
         self._count("messages_lost", world.network.lost_count)

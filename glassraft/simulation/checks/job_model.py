@@ -109,9 +109,7 @@ def _automatic_successors(job: Job) -> Iterable[Job]:
     if state in UNSTARTED_STATES:
         next_states += ["cancelled", "dead"] if submission.may_miss_deadline else []
         next_states += (
-            ["cancelled"]
-            if may_be_cancelled or (submission.fails_with_dependency and state == "waiting")
-            else []
+            ["cancelled"] if may_be_cancelled or (submission.fails_with_dependency and state == "waiting") else []
         )
         next_states += ["scheduled"] if submission.has_key and state == "ready" else []
     elif state == "running" and may_be_cancelled and not job.cancel_requested:
@@ -190,9 +188,7 @@ def _apply_extend(job: Job, operation: Operation) -> Iterable[Job]:
     token = operation.argument
     if not operation.has_response:
         return [job]
-    is_consistent = (
-        not job.certainly_has_token(token) if operation.result == REJECTED else job.may_have_token(token)
-    )
+    is_consistent = not job.certainly_has_token(token) if operation.result == REJECTED else job.may_have_token(token)
     return [job] if is_consistent else []
 
 
@@ -222,9 +218,7 @@ def _end_attempt(job: Job, operation: Operation, token: int, after: Iterable[str
         results += [(state, _with_attempt_ended(job, operation.kind, token, state)) for state in after]
     if not job.certainly_has_token(token):
         first = [
-            state
-            for kind, ended_token, state in job.ended_attempts
-            if (kind, ended_token) == (operation.kind, token)
+            state for kind, ended_token, state in job.ended_attempts if (kind, ended_token) == (operation.kind, token)
         ]
         results.append((first[0] if first else REJECTED, job))
     return [next_job for result, next_job in results if observed in (None, result)]
@@ -232,17 +226,13 @@ def _end_attempt(job: Job, operation: Operation, token: int, after: Iterable[str
 
 def _with_attempt_ended(job: Job, kind: str, token: int, state: str) -> Job:
     ended = job.ended_attempts | {(kind, token, state)}
-    return replace(
-        job, state=state, token=None, highest_token=token, ended_attempts=ended, cancel_requested=False
-    )
+    return replace(job, state=state, token=None, highest_token=token, ended_attempts=ended, cancel_requested=False)
 
 
 def _apply_expire(job: Job, operation: Operation) -> Iterable[Job]:
     if not job.may_have_token(operation.argument):
         return []
-    return [
-        replace(job, state=state, token=None, cancel_requested=False) for state in _states_after_failure(job)
-    ]
+    return [replace(job, state=state, token=None, cancel_requested=False) for state in _states_after_failure(job)]
 
 
 def _states_after_failure(job: Job, *, retry: bool = True) -> tuple[str, ...]:
@@ -280,8 +270,7 @@ def _apply_retry(job: Job, operation: Operation) -> Iterable[Job]:
         return rejected
     states = ("ready", "waiting") if job.submission.has_dependencies else ("ready",)
     outcomes = [
-        _if_result_matches(operation, state, _reset_for_retry(job, state, operation.argument))
-        for state in states
+        _if_result_matches(operation, state, _reset_for_retry(job, state, operation.argument)) for state in states
     ]
     return [*rejected, *(each for outcome in outcomes for each in outcome)]
 

@@ -72,9 +72,7 @@ class Violation:
         states = " or ".join(sorted(str(state) for state in self.possible_states))
         lines = [f"no order explains what the clients of {self.key} were told:"]
         lines += [f"  {format_operation(operation)}" for operation in self.operations]
-        lines.append(
-            f"when {self.culprit.client}'s {self.culprit.kind} was answered it can only have been: {states}"
-        )
+        lines.append(f"when {self.culprit.client}'s {self.culprit.kind} was answered it can only have been: {states}")
         if self.omitted_count:
             lines.append(f"({self.omitted_count} other operations on it make no difference)")
         return "\n".join(lines)
@@ -106,9 +104,7 @@ def group_by_key(history: Iterable[Operation]) -> dict[Hashable, list[Operation]
     return {key: sorted(part, key=attrgetter("call_at")) for key, part in groups.items()}
 
 
-def find_key_violation(
-    key: Hashable, operations: Sequence[Operation], model: Model[State]
-) -> Violation | None:
+def find_key_violation(key: Hashable, operations: Sequence[Operation], model: Model[State]) -> Violation | None:
     """Return a minimal violation among one key's operations, or None if they are linearizable."""
     if find_unexplained_response(operations, model) is None:
         return None
@@ -137,9 +133,7 @@ SearchState = tuple[int, State]
 """A search state: a bit mask of the linearized operations that have not returned, and the model state."""
 
 
-def find_unexplained_response(
-    operations: Sequence[Operation], model: Model[State]
-) -> UnexplainedResponse | None:
+def find_unexplained_response(operations: Sequence[Operation], model: Model[State]) -> UnexplainedResponse | None:
     """Return the first response that no linearization can explain, or None if there is none."""
     search_states: set[SearchState[State]] = {(0, model.initial)}
     pending: list[int] = []

@@ -23,11 +23,7 @@ class OutageChecks:
         for job in self._model.jobs.values():
             remaining_ms = job.lease_until_ms - self._model.lease_now_ms - elapsed_ms
             if job.state == RUNNING and remaining_ms > 0:
-                self._tracked_leases[job] = (
-                    job.token,
-                    job.lease_until_ms,
-                    at_s + remaining_ms / 1000 / MAX_CLOCK_RATE,
-                )
+                self._tracked_leases[job] = (job.token, job.lease_until_ms, at_s + remaining_ms / 1000 / MAX_CLOCK_RATE)
                 self._model.probe_counts["leases_in_a_blackout"] += 1
 
     def on_entry_applied(self, index: int, at_s: float) -> None:
@@ -41,6 +37,5 @@ class OutageChecks:
             )
             if has_expired and at_s < until_s:
                 raise PropertyViolation(
-                    "No lease is lost to an outage",
-                    f"{index} at {at_s:.3f} s ends that of {job.name}, not {until_s}",
+                    "No lease is lost to an outage", f"{index} at {at_s:.3f} s ends that of {job.name}, not {until_s}"
                 )

@@ -67,8 +67,7 @@ class QueueChecks:
             return
         if known != digest:
             raise PropertyViolation(
-                "All nodes hold the same queue",
-                f"after {entry.index} n{node.id} has another digest than the others",
+                "All nodes hold the same queue", f"after {entry.index} n{node.id} has another digest than the others"
             )
         if self.responses[entry.index] != outcome.response:
             raise PropertyViolation(
@@ -113,17 +112,14 @@ class QueueChecks:
         if not outcome_matches(outcome, expected):
             response = outcome.rejection or outcome.response
             raise PropertyViolation(
-                MATCHES_MODEL_PROPERTY,
-                f"{entry.index}, a {op}, is answered {response}; it should be {expected}",
+                MATCHES_MODEL_PROPERTY, f"{entry.index}, a {op}, is answered {response}; it should be {expected}"
             )
         if op == "Take" and (started := [job for job in taken if job.token == entry.index]):
             self.jobs_by_take[command["s"], command["n"]] = started
             self._routing_checks.on_jobs_claimed(entry.index, command["a"]["worker"], started)
         elif op == "Submit" and outcome.response is not None:
             for item, text in zip(command["a"]["jobs"], outcome.response["jobs"], strict=True):
-                self._check_single_job_per_submission(
-                    tuple(json.loads(item.get("args", "[]"))), ids.from_text(text)
-                )
+                self._check_single_job_per_submission(tuple(json.loads(item.get("args", "[]"))), ids.from_text(text))
         self._outage_checks.on_entry_applied(entry.index, at_s)
 
     def _check_single_job_per_submission(self, submission: Any, number: int) -> None:
@@ -184,6 +180,4 @@ class QueueChecks:
             )
         counts = node.machine.counts()
         if sum(counts.values()) != len(rows):
-            raise PropertyViolation(
-                "Counts are right", f"n{node.id} counts {counts}, and holds {len(rows)} jobs"
-            )
+            raise PropertyViolation("Counts are right", f"n{node.id} counts {counts}, and holds {len(rows)} jobs")

@@ -8,14 +8,7 @@ step depends only on what the step changed.
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from glassraft.raft.messages import (
-    AppendEntriesReply,
-    Entry,
-    LogPosition,
-    Message,
-    RequestVote,
-    RequestVoteReply,
-)
+from glassraft.raft.messages import AppendEntriesReply, Entry, LogPosition, Message, RequestVote, RequestVoteReply
 from glassraft.raft.ready import HardState, TraceEvent
 from glassraft.simulation.trace_text import format_entry
 
@@ -95,9 +88,7 @@ class RaftChecks:
         # A pre-vote request carries the sender's next term (diss. §9.6).
         term = message.term - (is_pre_vote and isinstance(message, RequestVote))
         if term < self.announced_terms.get(node.id, 0):
-            raise PropertyViolation(
-                "Terms", f"n{node.id} says term {term} after {self.announced_terms[node.id]}"
-            )
+            raise PropertyViolation("Terms", f"n{node.id} says term {term} after {self.announced_terms[node.id]}")
         self.announced_terms[node.id] = term
         if on_disk.term < term:
             raise PropertyViolation("Terms", f"n{node.id} says term {term}, its disk has {on_disk.term}")
@@ -112,10 +103,7 @@ class RaftChecks:
         elif isinstance(message, AppendEntriesReply) and (message.success or message.conflict_index):
             # During a fast election, the node knows that this leader is gone.
             if node.server.now >= node.server.check_quorum.fast_election_until:
-                self._last_leader_contact[node.id] = (
-                    node.incarnation,
-                    node.clock.to_monotonic(self._world.time.now),
-                )
+                self._last_leader_contact[node.id] = (node.incarnation, node.clock.to_monotonic(self._world.time.now))
             if message.success:
                 self._check_acknowledgement(node, message)
 
@@ -123,9 +111,7 @@ class RaftChecks:
         announced = self.announced_votes.setdefault((node, term), candidate)
         voted = self._votes_before_rejoin.get((node, term), announced)
         if voted != candidate:
-            raise PropertyViolation(
-                "One vote a term", f"n{node} votes for n{voted} and n{candidate} in term {term}"
-            )
+            raise PropertyViolation("One vote a term", f"n{node} votes for n{voted} and n{candidate} in term {term}")
         if on_disk.term == term and on_disk.voted_for != candidate:
             raise PropertyViolation(
                 "Votes are durable", f"n{node} votes for n{candidate} in term {term}, its disk says {on_disk}"
@@ -180,14 +166,12 @@ class RaftChecks:
         on_disk = node.disk.hard_state
         if on_disk.term < self.announced_terms.get(node.id, 0):
             raise PropertyViolation(
-                "Terms",
-                f"n{node.id} restarts in term {on_disk.term} after it said {self.announced_terms[node.id]}",
+                "Terms", f"n{node.id} restarts in term {on_disk.term} after it said {self.announced_terms[node.id]}"
             )
         voted = self.announced_votes.get((node.id, on_disk.term), on_disk.voted_for)
         if on_disk.voted_for != voted:
             raise PropertyViolation(
-                "Votes are durable",
-                f"n{node.id} restarts with {on_disk}, but said that it votes for n{voted}",
+                "Votes are durable", f"n{node.id} restarts with {on_disk}, but said that it votes for n{voted}"
             )
 
     def on_node_rejoined(self, node: int) -> None:
@@ -243,9 +227,7 @@ class RaftChecks:
         leader = (node.id, node.incarnation)
         first = self.leaders.setdefault(term, leader)
         if first != leader:
-            raise PropertyViolation(
-                "Election Safety", f"n{first[0]} and n{node.id} are elected in term {term}"
-            )
+            raise PropertyViolation("Election Safety", f"n{first[0]} and n{node.id} are elected in term {term}")
         self._check_vote_majority(node, term)
         log = node.server.log
         runs = self.logs_at_election[term] = list(log.terms)
@@ -285,8 +267,7 @@ class RaftChecks:
             known, committed_in = self.committed.get(index, (entry_term, term))
             if known != entry_term:
                 raise PropertyViolation(
-                    "State Machine Safety",
-                    f"{index} is committed with term {entry_term} and with term {known}",
+                    "State Machine Safety", f"{index} is committed with term {entry_term} and with term {known}"
                 )
             self.committed[index] = (entry_term, min(committed_in, term))
             self._check_later_leaders_have_entry(index, entry_term, term)
@@ -326,17 +307,14 @@ class RaftChecks:
         """Check that an applied entry is the same on all nodes (§5.4), committed, and on the local disk."""
         first = self.applied_entries.setdefault(entry.index, entry)
         if first is not entry and first != entry:
-            raise PropertyViolation(
-                "State Machine Safety", f"n{node.id} applies {entry}, another applied {first}"
-            )
+            raise PropertyViolation("State Machine Safety", f"n{node.id} applies {entry}, another applied {first}")
         if entry.index > self.commit_index or self.committed[entry.index][0] != entry.term:
             raise PropertyViolation(
                 "Only what is committed is applied", f"n{node.id} applies {entry}, which nobody committed"
             )
         if node.disk.term_at(entry.index) != entry.term:
             raise PropertyViolation(
-                "Only what is durable is applied",
-                f"n{node.id} applies {entry.index}, which its disk does not have",
+                "Only what is durable is applied", f"n{node.id} applies {entry.index}, which its disk does not have"
             )
 
     def on_log_compacted(self, node: "Node", base: LogPosition) -> None:
@@ -352,8 +330,7 @@ class RaftChecks:
         if node.machine.applied_index < applied_before:
             raise PropertyViolation(
                 "Applied never goes back",
-                f"n{node.id} had applied {applied_before} and goes on from a snapshot of "
-                f"{node.machine.applied_index}",
+                f"n{node.id} had applied {applied_before} and goes on from a snapshot of {node.machine.applied_index}",
             )
 
     def on_iteration_finished(self, node: "Node") -> None:
@@ -373,13 +350,10 @@ class RaftChecks:
         if previous is None or previous.incarnation != current.incarnation:
             return
         if current.term < previous.term:
-            raise PropertyViolation(
-                "Terms", f"n{node.id} goes back from term {previous.term} to {current.term}"
-            )
+            raise PropertyViolation("Terms", f"n{node.id} goes back from term {previous.term} to {current.term}")
         if current.commit_index < previous.commit_index:
             raise PropertyViolation(
-                "Commit never goes back",
-                f"n{node.id} goes back from {previous.commit_index} to {current.commit_index}",
+                "Commit never goes back", f"n{node.id} goes back from {previous.commit_index} to {current.commit_index}"
             )
         if (
             current.role == previous.role == "leader"

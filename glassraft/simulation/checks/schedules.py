@@ -29,15 +29,11 @@ class ScheduleChecks:
         elif command["op"] == "FireSchedule" and schedule is not None and schedule.matches_firing(arguments):
             times = (arguments["for_ms"], arguments["next_ms"])
             is_correct = schedule.due_ms <= now_ms and times == _expected_times(schedule, now_ms)
-            self._model.probe_counts["schedules_caught_up"] += (
-                schedule.due_ms + schedule.options["every_ms"] <= now_ms
-            )
+            self._model.probe_counts["schedules_caught_up"] += schedule.due_ms + schedule.options["every_ms"] <= now_ms
         else:
             return
         if not is_correct:
-            raise PropertyViolation(
-                "A schedule keeps its times", f"{index} is {command}; the schedule is {schedule}"
-            )
+            raise PropertyViolation("A schedule keeps its times", f"{index} is {command}; the schedule is {schedule}")
 
 
 def _expected_times(schedule: Schedule, now_ms: int) -> tuple[int | None, int]:

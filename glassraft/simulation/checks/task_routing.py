@@ -39,9 +39,7 @@ class TaskRoutingChecks:
         cutoff_s = at_s - STARVATION_TIMEOUT_S
         unlimited_queues = set(queues) - self._model.limits.configured_queues
         waiting = [
-            job
-            for job in self._model.jobs.values()
-            if job.state == states.READY and job.queue in unlimited_queues
+            job for job in self._model.jobs.values() if job.state == states.READY and job.queue in unlimited_queues
         ]
         self._model.probe_counts["left_to_others"] += any(job.task not in tasks for job in waiting)
         for job in waiting:

@@ -33,9 +33,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     """Add the arguments for `--exhaustive` and `--shortest` to the simulator's parser."""
     group = parser.add_argument_group("all states of a small cluster")
     group.add_argument("--exhaustive", action="store_true", help="visit every state within these bounds")
-    group.add_argument(
-        "--shortest", choices=list(MUTANTS), metavar="RULE", help="its shortest run that matters"
-    )
+    group.add_argument("--shortest", choices=list(MUTANTS), metavar="RULE", help="its shortest run that matters")
     defaults = SearchBounds()
     group.add_argument(
         "--nodes",
@@ -58,9 +56,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
             metavar="N",
             help=f"{description} (default {default})",
         )
-    group.add_argument(
-        "--by-messages", action="store_true", help="one message a step, in any order, not a whole move"
-    )
+    group.add_argument("--by-messages", action="store_true", help="one message a step, in any order, not a whole move")
     group.add_argument(
         "--most-states",
         type=int_at_least(1),
@@ -73,9 +69,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 def run_exhaustive_search(options: argparse.Namespace) -> int:
     """Run `--exhaustive` and return the exit status: 1 for a violation, 3 if the search stopped early, else 0."""
     bounds = SearchBounds(options.nodes, options.terms, options.entries, options.crashes, options.late)
-    result = search(
-        SearchPlan(bounds, options.broken or "", options.by_messages), options.jobs, options.most_states
-    )
+    result = search(SearchPlan(bounds, options.broken or "", options.by_messages), options.jobs, options.most_states)
     print(format_result(result))
     if result.violation:
         return 1
@@ -91,9 +85,7 @@ def print_shortest_counterexample(rule: str, jobs: int) -> int:
             print(f"\n{counterexample_to_script(rule, result.plan.bounds, result.counterexample)}")
         return 0
     text = strip_output(rule_lesson_path(rule).read_text(encoding="utf-8"))
-    print(
-        "No search can reach this rule. This is the shortest run that was found, without what it does not need:\n"
-    )
+    print("No search can reach this rule. This is the shortest run that was found, without what it does not need:\n")
     print(minimise_script(text, RuleHeader.parse(text).violated_property))
     return 0
 
@@ -133,12 +125,8 @@ def _move_to_commands(move: Move) -> Iterator[str]:
 
 RULE_LESSONS_DIR: Final = SCRIPTS_DIR / "lessons" / "rules"
 
-THREE_NODE_BOUNDS: Final = SearchBounds(
-    nodes=3, terms=5, entries=3, crashes=3, late_messages=2, crash_mid_move=False
-)
-FIVE_NODE_BOUNDS: Final = SearchBounds(
-    nodes=5, terms=3, entries=2, crashes=2, late_messages=1, crash_mid_move=False
-)
+THREE_NODE_BOUNDS: Final = SearchBounds(nodes=3, terms=5, entries=3, crashes=3, late_messages=2, crash_mid_move=False)
+FIVE_NODE_BOUNDS: Final = SearchBounds(nodes=5, terms=3, entries=2, crashes=2, late_messages=1, crash_mid_move=False)
 
 BOUNDS_BY_BROKEN_RULE: Final[Mapping[str, SearchBounds]] = {
     "stale-terms-accepted": THREE_NODE_BOUNDS,

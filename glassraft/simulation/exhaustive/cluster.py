@@ -68,9 +68,7 @@ class ClusterModel:
             self.members, components, replace(BASIC_RAFT_SETTINGS, batch_entries=bounds.batch_entries)
         )
         self.transitions = TransitionCache(config, self.servers, self.messages, checked_properties)
-        self.checker = SafetyChecker(
-            self.servers, self.histories, checked_properties, is_unmutated=self.is_unmutated
-        )
+        self.checker = SafetyChecker(self.servers, self.histories, checked_properties, is_unmutated=self.is_unmutated)
         self.symmetry = SymmetryReducer(self.servers, self.messages, self.histories, signatures)
         self.intern_tables = self.servers, self.messages, self.histories, signatures
         """All intern tables, in the order by which shard processes refer to them."""

@@ -110,9 +110,7 @@ class SafetyChecker:
         leaders = self._histories[history].leaders
         if leaders and self._is_unmutated and all(leaders[0][0] < summary.term for summary in summaries):
             history = self._drop_old_leaders(history, min(summary.term for summary in summaries))
-        return history, violation or self._check_logs(
-            history, tuple([summary.log_id for summary in summaries])
-        )
+        return history, violation or self._check_logs(history, tuple([summary.log_id for summary in summaries]))
 
     def _summarise_server(self, number: int) -> ServerSummary:
         server = self._servers[number]
@@ -167,15 +165,10 @@ def _extend_history(history: RunHistory, server: FrozenServer) -> tuple[RunHisto
         violations.append("State Machine Safety")
     else:
         history = history._replace(applied=max(history.applied, server.log[: server.applied], key=len))
-    if any(
-        _violates_leader_completeness(server, entry, committed_in)
-        for entry, committed_in in history.committed
-    ):
+    if any(_violates_leader_completeness(server, entry, committed_in) for entry, committed_in in history.committed):
         violations.append("Leader Completeness")
     new = server.log[len(history.committed) : server.commit_index]
-    return history._replace(
-        committed=history.committed + tuple((entry, server.term) for entry in new)
-    ), violations
+    return history._replace(committed=history.committed + tuple((entry, server.term) for entry in new)), violations
 
 
 def _violates_leader_completeness(server: FrozenServer, entry: Entry, committed_in: int) -> bool:

@@ -48,14 +48,10 @@ def successors(cluster: ClusterModel, state: ModelState) -> Iterator[Successor[M
         is_leader = server.role == "leader"
         if is_leader and history.proposals < bounds.entries:
             next_history = history._replace(proposals=history.proposals + 1)
-            yield _local_successor(
-                cluster, state, Move(id, "propose"), PROPOSE_EVENT - history.proposals, next_history
-            )
+            yield _local_successor(cluster, state, Move(id, "propose"), PROPOSE_EVENT - history.proposals, next_history)
         if is_leader:
             yield from _timer_successors(cluster, state, history, TIMER_EVENT, Move(id, "heartbeat"))
-            yield from _timer_successors(
-                cluster, state, history, EMPTY_HEARTBEAT_EVENT, Move(id, "empty heartbeat")
-            )
+            yield from _timer_successors(cluster, state, history, EMPTY_HEARTBEAT_EVENT, Move(id, "empty heartbeat"))
         elif server.term < bounds.terms:
             yield from _timer_successors(cluster, state, history, TIMER_EVENT, Move(id, "timeout"))
         if history.crashes < bounds.crashes:
@@ -72,9 +68,7 @@ def _local_successor(
     position = move.node - 1
     server, _, violation, _ = cluster.transitions.apply(state[position], event)
     servers = (*state[:position], server, *state[position + 1 : -2])
-    return cluster.make_successor(
-        move, servers, cluster.histories.intern(history), state[-1], violation, (position,)
-    )
+    return cluster.make_successor(move, servers, cluster.histories.intern(history), state[-1], violation, (position,))
 
 
 def _timer_successors(
@@ -88,9 +82,7 @@ def _timer_successors(
     }
     seen: set[tuple[ModelState, int]] = set()
     for variant in _delivery_variants(move, cluster.bounds.nodes):
-        yield from _round_trip_successors(
-            cluster, state, state[-2], sender_transition, peer_transitions, variant, seen
-        )
+        yield from _round_trip_successors(cluster, state, state[-2], sender_transition, peer_transitions, variant, seen)
     if history.crashes < cluster.bounds.crashes and cluster.bounds.crash_mid_move:
         history_with_crash = cluster.histories.intern(history._replace(crashes=history.crashes + 1))
         for variant in _crash_variants(move, cluster.bounds.nodes):
@@ -99,9 +91,7 @@ def _timer_successors(
             )
         if not cluster.is_unmutated:  # A correct server sends no reply before it has persisted.
             for peer, message in request_by_peer.items():
-                crash_transitions = {
-                    peer: cluster.transitions.apply(state[peer - 1], message + CRASH_BEFORE_PERSIST)
-                }
+                crash_transitions = {peer: cluster.transitions.apply(state[peer - 1], message + CRASH_BEFORE_PERSIST)}
                 variant = move._replace(recipients=(peer,), responders=(peer,), crashed_node=peer)
                 yield from _round_trip_successors(
                     cluster, state, history_with_crash, sender_transition, crash_transitions, variant, seen
@@ -133,9 +123,7 @@ def _round_trip_successors(
         replies.sort(key=lambda reply: cluster.messages[reply].term)
     if move.crashed_node == move.node and replies:
         replies[-1] += CRASH_BEFORE_PERSIST
-    servers[position], history, new_violation = cluster.apply_events(
-        sender_transition.server, history, replies
-    )
+    servers[position], history, new_violation = cluster.apply_events(sender_transition.server, history, replies)
     violation = violation or new_violation
     changed = (position, *(peer - 1 for peer in move.recipients))
     result = tuple(servers), history
@@ -144,9 +132,7 @@ def _round_trip_successors(
         yield cluster.make_successor(move, tuple(servers), history, state[-1], violation, changed)
     next_history = cluster.histories[history]
     if next_history.late_messages < cluster.bounds.late_messages:
-        history = cluster.histories.intern(
-            next_history._replace(late_messages=next_history.late_messages + 1)
-        )
+        history = cluster.histories.intern(next_history._replace(late_messages=next_history.late_messages + 1))
         for message in sent:
             retaining_move = move._replace(message=cluster.messages[message])
             yield cluster.make_successor(
@@ -154,9 +140,7 @@ def _round_trip_successors(
             )
 
 
-def _late_delivery_successors(
-    cluster: ClusterModel, state: ModelState, message_id: int
-) -> Iterator[Successor[Move]]:
+def _late_delivery_successors(cluster: ClusterModel, state: ModelState, message_id: int) -> Iterator[Successor[Move]]:
     """Yield the successors of delivering a retained message, with its reply lost and with its reply delivered."""
     message, in_flight = cluster.messages[message_id], state[-1] & ~(1 << message_id)
     servers = list(state[:-2])
@@ -189,9 +173,7 @@ def _delivery_variants(move: Move, nodes: int) -> Sequence[Move]:
 def _crash_variants(move: Move, nodes: int) -> Sequence[Move]:
     """Return the variants of a move in which the sender crashes before persisting the effect of the last reply."""
     return [
-        variant._replace(crashed_node=variant.node)
-        for variant in _delivery_variants(move, nodes)
-        if variant.responders
+        variant._replace(crashed_node=variant.node) for variant in _delivery_variants(move, nodes) if variant.responders
     ]
 
 

@@ -35,9 +35,7 @@ class MicroStep(NamedTuple):
 def successors(cluster: ClusterModel, state: ModelState) -> Iterator[Successor[MicroStep]]:
     """Yield every single-event step that is possible in a state, with the state that it leads to."""
     history, bounds = cluster.histories[state[-2]], cluster.bounds
-    events = [
-        (cluster.messages[message_id].receiver, message_id) for message_id in iter_message_ids(state[-1])
-    ]
+    events = [(cluster.messages[message_id].receiver, message_id) for message_id in iter_message_ids(state[-1])]
     for id in cluster.members:
         server = cluster.servers[state[id - 1]]
         if server.role == "leader" or server.term < bounds.terms:
@@ -45,32 +43,22 @@ def successors(cluster: ClusterModel, state: ModelState) -> Iterator[Successor[M
         if server.role == "leader" and history.proposals < bounds.entries:
             events.append((id, PROPOSE_EVENT - history.proposals))
     for id, event in events:
-        next_history = (
-            history._replace(proposals=history.proposals + 1) if event <= PROPOSE_EVENT else history
-        )
+        next_history = history._replace(proposals=history.proposals + 1) if event <= PROPOSE_EVENT else history
         yield _event_successor(cluster, state, next_history, id, event)
         if history.crashes < bounds.crashes and bounds.crash_mid_move:
             yield _event_successor(
-                cluster,
-                state,
-                next_history._replace(crashes=history.crashes + 1),
-                id,
-                event + CRASH_BEFORE_PERSIST,
+                cluster, state, next_history._replace(crashes=history.crashes + 1), id, event + CRASH_BEFORE_PERSIST
             )
     if history.crashes < bounds.crashes:
         for id in cluster.members:
-            yield _event_successor(
-                cluster, state, history._replace(crashes=history.crashes + 1), id, CRASH_EVENT
-            )
+            yield _event_successor(cluster, state, history._replace(crashes=history.crashes + 1), id, CRASH_EVENT)
 
 
 def _event_successor(
     cluster: ClusterModel, state: ModelState, history: RunHistory, id: int, event: int
 ) -> Successor[MicroStep]:
     position = id - 1
-    server, next_history, violation = cluster.apply_events(
-        state[position], cluster.histories.intern(history), (event,)
-    )
+    server, next_history, violation = cluster.apply_events(state[position], cluster.histories.intern(history), (event,))
     in_flight = state[-1] | to_bit_set(cluster.transitions.apply(state[position], event).sent)
     servers = (*state[:position], server, *state[position + 1 : -2])
     return cluster.make_successor(

@@ -20,9 +20,7 @@ def format_bounds(bounds: SearchBounds) -> str:
         counts["crash between moves"] = counts.pop("crash")
     plurals = {"entry": "entries", "crash": "crashes", "crash between moves": "crashes between moves"}
     return ", ".join(
-        f"{count} {name if count == 1 else plurals.get(name, name + 's')}"
-        for name, count in counts.items()
-        if count
+        f"{count} {name if count == 1 else plurals.get(name, name + 's')}" for name, count in counts.items() if count
     )
 
 
@@ -32,9 +30,7 @@ def format_result(result: SearchResult) -> str:
     lines = [f"{format_bounds(plan.bounds)}: {result.states:,} states in {result.duration_s:.0f} s"]
     if result.violation:
         proof = f"no property breaks in fewer than {len(result.counterexample)} {unit}s"
-        lines += [
-            f"{number:3}. {describe_action(action)}" for number, action in enumerate(result.counterexample, 1)
-        ]
+        lines += [f"{number:3}. {describe_action(action)}" for number, action in enumerate(result.counterexample, 1)]
         lines += [f"BROKEN {result.violation}; {proof}"]
     elif result.is_complete:
         lines.append(f"All were visited, the last after {result.depth} {unit}s. No property was broken.")
@@ -52,9 +48,7 @@ def describe_action(action: Move | MicroStep) -> str:
 
 
 def _describe_micro_step(step: MicroStep) -> str:
-    crash = (
-        ", and its process ends before its disk has what came of it" if step.crashes_before_persist else ""
-    )
+    crash = ", and its process ends before its disk has what came of it" if step.crashes_before_persist else ""
     if step.message is not None:
         return f"n{step.node} receives: {format_message(step.message)}{crash}"
     description = {"timer": "its timer runs out", "crash": "its process ends, and begins again"}

@@ -10,13 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from glassraft.simulation.exhaustive.cluster import ClusterModel
-from glassraft.simulation.exhaustive.shard import (
-    FrontierExpansion,
-    PackedState,
-    SearchPlan,
-    Shard,
-    shard_index,
-)
+from glassraft.simulation.exhaustive.shard import FrontierExpansion, PackedState, SearchPlan, Shard, shard_index
 from glassraft.simulation.exhaustive.shard_pool import ShardPool, open_shard_pool
 from glassraft.util.progress_bar import Progress
 
@@ -53,21 +47,14 @@ def search(plan: SearchPlan, jobs: int = 1, max_states: int = DEFAULT_MAX_STATES
             result.states += new
             if result.states > max_states:
                 break
-            levels = _expand_frontier(
-                new, pool, f"move {result.depth + 1}", f"states, {result.states:,} known"
-            )
+            levels = _expand_frontier(new, pool, f"move {result.depth + 1}", f"states, {result.states:,} known")
             found = next((level.violation for level in levels if level.violation), None)
             if found is not None:
                 result.violation = found.property_name
-                result.counterexample = _reconstruct_actions(
-                    plan, cluster, packer, _path_to(found.last_state, pool)
-                )
+                result.counterexample = _reconstruct_actions(plan, cluster, packer, _path_to(found.last_state, pool))
                 break
             result.depth += 1
-            reached = [
-                [each for level in levels for each in level.successors_by_shard[shard]]
-                for shard in range(jobs)
-            ]
+            reached = [[each for level in levels for each in level.successors_by_shard[shard]] for shard in range(jobs)]
         else:
             result.is_complete = True
     result.duration_s = time.perf_counter() - start
@@ -88,9 +75,7 @@ def _path_to(state: PackedState, pool: ShardPool) -> list[PackedState]:
     return path[::-1]
 
 
-def _reconstruct_actions(
-    plan: SearchPlan, cluster: ClusterModel, packer: Shard, path: list[PackedState]
-) -> list[Any]:
+def _reconstruct_actions(plan: SearchPlan, cluster: ClusterModel, packer: Shard, path: list[PackedState]) -> list[Any]:
     """Recover the actions along a path of canonical states, and append the action that violates a property."""
     state, actions = cluster.initial_state, []
     for packed_state in path[1:]:

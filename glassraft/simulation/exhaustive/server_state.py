@@ -81,8 +81,7 @@ def thaw_server(frozen: FrozenServer, config: ServerConfig) -> Server:
     server.role = frozen.role
     server.votes = dict.fromkeys(frozen.votes, True)
     server.progress = {
-        id: Progress(next_index, match_index, must_send=False)
-        for id, next_index, match_index in frozen.followers
+        id: Progress(next_index, match_index, must_send=False) for id, next_index, match_index in frozen.followers
     }
     if frozen.role == "leader":
         server.leader_id = frozen.id
@@ -106,7 +105,5 @@ def start_server(id: int, config: ServerConfig, hard_state: HardState, log: Log,
 
 def build_log(entries: tuple[Entry, ...]) -> Log:
     """Build a `Log` that contains the given entries."""
-    term_starts = [
-        entry for entry in entries if entry.index == 1 or entries[entry.index - 2].term != entry.term
-    ]
+    term_starts = [entry for entry in entries if entry.index == 1 or entries[entry.index - 2].term != entry.term]
     return Log(terms=[(entry.term, entry.index) for entry in term_starts], tail=entries)

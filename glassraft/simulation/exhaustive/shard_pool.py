@@ -104,9 +104,7 @@ class _InternTableProxy:
 def _run_shard_process(connection: Connection, plan: SearchPlan, shard_count: int) -> None:
     """Serve the coordinator's requests in a shard process until the connection is closed."""
     shard = Shard(
-        plan.create_model([_InternTableProxy(connection, table) for table in range(4)]),
-        plan.successors,
-        shard_count,
+        plan.create_model([_InternTableProxy(connection, table) for table in range(4)]), plan.successors, shard_count
     )
     handlers: dict[str, Callable[[Any], Any]] = {
         "take_in": shard.set_frontier,
@@ -130,8 +128,7 @@ def open_shard_pool(plan: SearchPlan, cluster: ClusterModel, jobs: int) -> Itera
     context = multiprocessing.get_context("spawn")
     pipes = [context.Pipe() for _ in range(jobs)]
     processes = [
-        context.Process(target=_run_shard_process, args=(child_end, plan, jobs), daemon=True)
-        for _, child_end in pipes
+        context.Process(target=_run_shard_process, args=(child_end, plan, jobs), daemon=True) for _, child_end in pipes
     ]
     for process, (_, child_end) in zip(processes, pipes, strict=True):
         process.start()

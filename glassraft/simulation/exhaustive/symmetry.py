@@ -80,15 +80,7 @@ class SymmetryReducer:
             server = self._servers[number]
             votes = server.voted_for is None, server.voted_for == server.id, len(server.votes)
             followers = sorted(follower[1:] for follower in server.followers)
-            signature = (
-                server.role,
-                server.term,
-                server.log,
-                server.commit_index,
-                server.applied,
-                *votes,
-                *followers,
-            )
+            signature = (server.role, server.term, server.log, server.commit_index, server.applied, *votes, *followers)
             signature_id = self._signature_cache[number] = self._signatures.intern(signature)
         return signature_id
 

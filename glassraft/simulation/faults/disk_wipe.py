@@ -23,9 +23,7 @@ WIPED_NODE_BOOTSTRAP_SEED: Final = "of its start as new"
 RecoveryStep = Literal["start it as new", "remove", "add", "done"]
 
 
-def bootstrap_reply(
-    node: "Node", initial_members: tuple[int, ...]
-) -> tuple[tuple[str, ...], Mapping[str, str]]:
+def bootstrap_reply(node: "Node", initial_members: tuple[int, ...]) -> tuple[tuple[str, ...], Mapping[str, str]]:
     """Return the initial members and the bootstrap seeds that a node knows, or nothing after a restart."""
     if node.incarnation > 1:
         return (), {}
@@ -59,9 +57,7 @@ class DiskWipeRecovery:
         if self._step == "start it as new":
             self._attempt_bootstrap()
         else:
-            world.membership_admin.request_change(
-                self._step, self.id, CallbackCompletion(self._on_membership_result)
-            )
+            world.membership_admin.request_change(self._step, self.id, CallbackCompletion(self._on_membership_result))
         world.call_later(RETRY_INTERVAL_S, self.attempt_step)
 
     def _attempt_bootstrap(self) -> None:
@@ -77,8 +73,7 @@ class DiskWipeRecovery:
         ]
         replies = [bootstrap_reply(other, world.initial_members) for other in reached]
         if any(
-            rules.newcomer_is_refused(members, met, str(self.id), WIPED_NODE_BOOTSTRAP_SEED)
-            for members, met in replies
+            rules.newcomer_is_refused(members, met, str(self.id), WIPED_NODE_BOOTSTRAP_SEED) for members, met in replies
         ):
             world.coverage.record_hit("emptied_nodes_refused")
             world.log(f"n{self.id} is refused as a new node")

@@ -57,9 +57,7 @@ def resolve_target(world: "World", target: str) -> "Node | None":
     if target == "leader":
         return max(world.leaders, key=lambda node: node.server.current_term, default=None)
     if target == "candidate":
-        return next(
-            (node for node in running if node.server.role != "leader" and node.server.leader_id is None), None
-        )
+        return next((node for node in running if node.server.role != "leader" and node.server.leader_id is None), None)
     if target in ("ahead", "behind"):
         best = max if target == "ahead" else min
         return best(running, key=lambda node: (node.server.log.last.term, node.server.log.last.index))
@@ -240,9 +238,7 @@ class EmptyDisk(TemporaryNodeFault):
 
     def inject_at_node(self, world: "World", node: "Node") -> None:
         """Wipe the disk of an initial member, at most once per run and only if a majority remains."""
-        is_possible = (
-            node.id in world.initial_members and node.id in world.current_members and world.disk_wipe is None
-        )
+        is_possible = node.id in world.initial_members and node.id in world.current_members and world.disk_wipe is None
         if not is_possible or len(world.current_members) <= MIN_CLUSTER_SIZE:
             return
         if node.clock.busy_until <= world.time.now:
@@ -287,9 +283,7 @@ class Isolate(TemporaryNodeFault):
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
         """Draw an isolation fault, usually for the leader or the node with the most up-to-date log."""
-        return cls(
-            at, random.choice(("leader", "ahead", _random_target(random))), _random_duration(random, 2.5)
-        )
+        return cls(at, random.choice(("leader", "ahead", _random_target(random))), _random_duration(random, 2.5))
 
     def inject_at_node(self, world: "World", node: "Node") -> None:
         if node.server.role == "leader":

@@ -122,9 +122,7 @@ def draw_schedule(
     preferred = preferred or random.sample(FAULT_KINDS, PREFERRED_KIND_COUNT)
     mean_interval_s = random.choice(MEAN_FAULT_INTERVALS_S)
     others = preferred if exclusive else FAULT_KINDS
-    return tuple(
-        _draw_phase(random, duration_s, mean_interval_s, preferred, others) for duration_s in phases_s
-    )
+    return tuple(_draw_phase(random, duration_s, mean_interval_s, preferred, others) for duration_s in phases_s)
 
 
 def with_blackout(schedule: FaultSchedule, random: Random) -> FaultSchedule:
@@ -141,10 +139,7 @@ MEMBERSHIP_FAULTS: Final = (AddServer, RemoveServer, BeginCoup)
 def with_disk_wipe(schedule: FaultSchedule, random: Random) -> FaultSchedule:
     """Return the schedule without membership changes and with a disk wipe in its first fault phase."""
     first, *others = (
-        FaultPhase(
-            phase.duration_s,
-            tuple(fault for fault in phase.faults if not isinstance(fault, MEMBERSHIP_FAULTS)),
-        )
+        FaultPhase(phase.duration_s, tuple(fault for fault in phase.faults if not isinstance(fault, MEMBERSHIP_FAULTS)))
         for phase in schedule
     )
     fault = EmptyDisk.draw(random, round(random.uniform(1.0, first.duration_s), 3))

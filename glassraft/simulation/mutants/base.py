@@ -59,9 +59,7 @@ DEFAULT_CONDITIONS: Final = MutantConditions()
 MUTANT_REGISTRY: Final[dict[str, BrokenRule]] = {}
 """Mutants by name, in the order in which the `mutant` decorator registered them."""
 
-MutantClass = TypeVar(
-    "MutantClass", bound=type[Rules] | type[Server] | type[QueueRules] | type[Store] | type[RaftDisk]
-)
+MutantClass = TypeVar("MutantClass", bound=type[Rules] | type[Server] | type[QueueRules] | type[Store] | type[RaftDisk])
 
 
 def mutant(

@@ -206,9 +206,7 @@ class RateOfTakes(Store):
 
     def set_queue_settings(self, queue: str, settings: QueueSettings) -> None:
         previous = self.settings.get(queue)
-        if previous is not None and settings == replace(
-            previous, tokens=settings.tokens, tokens_ms=self.now_ms
-        ):
+        if previous is not None and settings == replace(previous, tokens=settings.tokens, tokens_ms=self.now_ms):
             settings = previous.after_starts(1, self.now_ms)
         super().set_queue_settings(queue, settings)
 

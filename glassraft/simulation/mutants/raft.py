@@ -186,9 +186,7 @@ class NoLogCheckOnVotes(Rules):
     "§5.4.1",
     "Leader Completeness",
     MutantConditions(
-        raft={**BASIC_ELECTIONS, **FAST_ELECTIONS},
-        faults=(targeted_fault(elections.longer_log),),
-        exclusive=True,
+        raft={**BASIC_ELECTIONS, **FAST_ELECTIONS}, faults=(targeted_fault(elections.longer_log),), exclusive=True
     ),
 )
 class LongerLogWins(Rules):
@@ -264,10 +262,7 @@ class LeaderGivesWay(Server):
     "§5.3",
     "Acknowledged entries are durable",
     MutantConditions(
-        5,
-        {**BASIC_ELECTIONS, **FAST_ELECTIONS},
-        (targeted_fault(replication.late_acknowledgements),),
-        exclusive=True,
+        5, {**BASIC_ELECTIONS, **FAST_ELECTIONS}, (targeted_fault(replication.late_acknowledgements),), exclusive=True
     ),
 )
 class OldAcknowledgementsCount(Rules):
@@ -364,9 +359,7 @@ class TailLostAtACrash(RaftDisk):
 @mutant(
     "diss. §4.1",
     "Leader Completeness",
-    MutantConditions(
-        raft=WITH_PRE_VOTE, faults=(targeted_fault(membership.several_removed_at_once),), exclusive=True
-    ),
+    MutantConditions(raft=WITH_PRE_VOTE, faults=(targeted_fault(membership.several_removed_at_once),), exclusive=True),
 )
 class TwoChangesAtOnce(Rules):
     """Mutant that starts a membership change while the previous one is still uncommitted."""
@@ -466,9 +459,7 @@ class SnapshotForgetsTheVote(Server):
 class EmptiedNodeVotes(Rules):
     """Mutant that lets a node with a wiped disk rejoin a running cluster as an initial member."""
 
-    def newcomer_is_refused(
-        self, members: Collection[str], met: Mapping[str, str], newcomer: str, seed: str
-    ) -> bool:
+    def newcomer_is_refused(self, members: Collection[str], met: Mapping[str, str], newcomer: str, seed: str) -> bool:
         return False
 
 
@@ -507,9 +498,7 @@ class ReadsBeforeTheFirstCommit(Rules):
         return True
 
 
-@mutant(
-    "diss. §6.4", "Reads are not stale", MutantConditions(3, WITH_LEASE_READS, tunables=APPLY_ONE_AT_A_TIME)
-)
+@mutant("diss. §6.4", "Reads are not stale", MutantConditions(3, WITH_LEASE_READS, tunables=APPLY_ONE_AT_A_TIME))
 class ReadsBeforeTheirIndexIsApplied(Rules):
     """Mutant that serves a confirmed read without waiting for the read index to be applied."""
 
@@ -559,9 +548,7 @@ class LeaseCountsFromTheAnswer(Server):
     def step(self, event: RaftInput, now: float) -> None:
         progress = self.progress.get(event.sender) if isinstance(event, AppendEntriesReply) else None
         if progress is not None:
-            progress.unacknowledged_rounds = deque(
-                (round, now) for round, _ in progress.unacknowledged_rounds
-            )
+            progress.unacknowledged_rounds = deque((round, now) for round, _ in progress.unacknowledged_rounds)
         super().step(event, now)
 
 

@@ -58,9 +58,7 @@ def settings_for(rule: BrokenRule, seed: int) -> Settings:
 def schedule_for(rule: BrokenRule, seed: int) -> FaultSchedule:
     """Return the fault schedule that the seed draws, biased towards faults that expose the mutant."""
     random = Random(f"{seed} schedule")
-    schedule = schedules.draw_schedule(
-        random, preferred=rule.conditions.faults, exclusive=rule.conditions.exclusive
-    )
+    schedule = schedules.draw_schedule(random, preferred=rule.conditions.faults, exclusive=rule.conditions.exclusive)
     return schedules.with_blackout(schedule, random) if rule.conditions.blackout else schedule
 
 
@@ -130,9 +128,7 @@ def _iterate_trials(
 ) -> Iterator[tuple[str, Detection | None]]:
     with process_pool(jobs) as pool:
         if pool.executor is None:
-            yield from (
-                (name, run_trial(name, number * TRIAL_SEED_STRIDE, max_seeds)) for name, number in trials
-            )
+            yield from ((name, run_trial(name, number * TRIAL_SEED_STRIDE, max_seeds)) for name, number in trials)
             return
         names = {
             pool.executor.submit(run_trial, name, number * TRIAL_SEED_STRIDE, max_seeds): name
@@ -147,7 +143,5 @@ def format_results(results: Sequence[MutantResult]) -> str:
     lines = [f"{'rule':38} {'section':15} {'seeds':>7}  seen by"]
     for result in results:
         seeds = f"{result.median_seeds:g}" if result.is_caught else f">{result.max_seeds}"
-        lines.append(
-            f"{result.rule.name:38} {result.rule.section:15} {seeds:>7}  {result.violated_properties}"
-        )
+        lines.append(f"{result.rule.name:38} {result.rule.section:15} {seeds:>7}  {result.violated_properties}")
     return "\n".join(lines)

@@ -88,9 +88,7 @@ class AttemptLayer(SubmissionLayer):
             limit = min(limit, len(chosen))
             tasks = {job.task for job in chosen}
             same_task_jobs = [job for job in candidates if job.task in tasks]
-            candidates = (
-                same_task_jobs if has_partition_rules else [job for job in chosen if job in candidates]
-            )
+            candidates = same_task_jobs if has_partition_rules else [job for job in chosen if job in candidates]
         elif not has_partition_rules:
             candidates = candidates[: limit + store.MAX_SKIPPED_JOBS]
         candidates = [job for job in candidates if not self.would_miss_deadline(job)]
@@ -137,9 +135,7 @@ class AttemptLayer(SubmissionLayer):
     def complete(self, job_id: str, token: int, items: Sequence[JobOptions], position: int) -> str:
         """Mark a job as succeeded and submit its follow-up jobs, whose IDs start at `position`."""
         job = self.jobs.get(ids.from_text(job_id))
-        self.probe_counts["stale_completions_that_submit"] += bool(items) and not self.is_token_valid(
-            job, token
-        )
+        self.probe_counts["stale_completions_that_submit"] += bool(items) and not self.is_token_valid(job, token)
         if job is None or not self.is_token_valid(job, token):
             return self._repeated_request_result("completed", job, token)
         queue_key = (job.queue, job.key or "")
@@ -165,9 +161,7 @@ class AttemptLayer(SubmissionLayer):
         self.record_failure(job, "failed", retry=retry)
         return job.state
 
-    def release(
-        self, job_id: str, token: int, delay_ms: int, is_unknown: bool = False, cancels: bool = False
-    ) -> str:
+    def release(self, job_id: str, token: int, delay_ms: int, is_unknown: bool = False, cancels: bool = False) -> str:
         """Release a job whose worker does not know the task, cancels the job, or cannot continue."""
         job = self.jobs.get(ids.from_text(job_id))
         if job is None or not self.is_token_valid(job, token):
@@ -194,9 +188,7 @@ class AttemptLayer(SubmissionLayer):
     def _repeated_request_result(self, event: str, job: Job | None, token: int) -> str:
         """Return the original result of a repeated request from the job's history, or a rejection code."""
         history = job.history if job is not None else ()
-        results = [
-            state for past_event, past_token, state in history if (past_event, past_token) == (event, token)
-        ]
+        results = [state for past_event, past_token, state in history if (past_event, past_token) == (event, token)]
         return results[0] if results else self._token_rejection_code(job, token)
 
     # Lease expiry, failures and deadlines
@@ -213,13 +205,7 @@ class AttemptLayer(SubmissionLayer):
             return self.record_failure(job, LEASE_EXPIRED_EVENT)
         job.unextended_leases += 1
         is_dead = job.unextended_leases >= attempts.MAX_NEVER_STARTED
-        state = (
-            self._state_after_missed_deadline(job)
-            if self.would_miss_deadline(job)
-            else DEAD
-            if is_dead
-            else READY
-        )
+        state = self._state_after_missed_deadline(job) if self.would_miss_deadline(job) else DEAD if is_dead else READY
         return self.transition_job(job, state, LEASE_EXPIRED_EVENT)
 
     def record_failure(self, job: Job, event: str, *, retry: bool = True) -> None:
@@ -262,9 +248,7 @@ class AttemptLayer(SubmissionLayer):
         if state not in FINISHED:
             return
         job.finished_ms, job.finished_term = self.now_ms, self.term
-        job.prune_ms = self.now_ms + (
-            job.options.get("retention_ms") or self.cluster_settings.retention_ms[state]
-        )
+        job.prune_ms = self.now_ms + (job.options.get("retention_ms") or self.cluster_settings.retention_ms[state])
         if job.number in self.linked_ids:
             self.cascade_timers.add((self.now_ms, job.number))
         queue_key = (job.queue, job.key or "")

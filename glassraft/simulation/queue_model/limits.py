@@ -132,9 +132,7 @@ class Limits:
         if queue in self.paused:
             return 0
         free = max(0, self.max_running.get(queue, UNLIMITED) - running)
-        return (
-            min(free, self.rates[queue].level_at(now_ms) // UNITS_PER_TOKEN) if queue in self.rates else free
-        )
+        return min(free, self.rates[queue].level_at(now_ms) // UNITS_PER_TOKEN) if queue in self.rates else free
 
     def blocking_limit_probe(self, queue: str, running: int) -> str:
         """Return the name of the coverage probe for the limit that stops a queue from starting jobs."""
@@ -227,16 +225,12 @@ class Limits:
 
     def _has_known_position(self, job: Job) -> bool:
         """Return True if the state machine must still remember the partition's round-robin position."""
-        remembered = (
-            sum(queue == job.queue for queue, _ in self.last_served) <= partitions.MAX_IDLE_FAIR_PARTITIONS
-        )
+        remembered = sum(queue == job.queue for queue, _ in self.last_served) <= partitions.MAX_IDLE_FAIR_PARTITIONS
         return job.queue not in self.fair or (
             remembered and (job.queue, job.partition) not in self.unordered_partitions
         )
 
-    def _dispatch_sort_key(
-        self, job: Job, served: Mapping[PartitionKey, RoundRobinPosition]
-    ) -> tuple[Any, int]:
+    def _dispatch_sort_key(self, job: Job, served: Mapping[PartitionKey, RoundRobinPosition]) -> tuple[Any, int]:
         turn = served.get((job.queue, job.partition), (0, 0))
         return (turn if job.queue in self.fair else -job.priority, job.number)
 
@@ -250,15 +244,9 @@ class Limits:
             key = (job.queue, job.partition)
             self.last_served[key] = (index, position)
             self.unordered_partitions.discard(key)
-            partition_bucket = (
-                self.partition_bucket(key, now_ms) if self.has_partition_rules(job.queue) else None
-            )
+            partition_bucket = self.partition_bucket(key, now_ms) if self.has_partition_rules(job.queue) else None
             if partition_bucket is not None:
-                self.partition_buckets[key] = (
-                    partition_bucket.level_at(now_ms) - UNITS_PER_TOKEN,
-                    now_ms,
-                    index,
-                )
+                self.partition_buckets[key] = (partition_bucket.level_at(now_ms) - UNITS_PER_TOKEN, now_ms, index)
             elif key in self.partition_buckets:
                 self.partition_buckets[key] = (*self.partition_buckets[key][:2], index)
 

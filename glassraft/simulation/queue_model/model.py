@@ -80,17 +80,13 @@ class QueueModel(TimerLayer):
         response = self.sessions.find_response(command, self.now_ms)
         if response is None:
             response = (
-                self._apply_take(arguments, actual_jobs)
-                if op == "Take"
-                else COMMAND_HANDLERS[op](self, arguments)
+                self._apply_take(arguments, actual_jobs) if op == "Take" else COMMAND_HANDLERS[op](self, arguments)
             )
             self.sessions.store_response(command, response)
         elif op == "Take" and not isinstance(response, str):
             running = {job.name: job.token for job in self.jobs.values() if job.state == RUNNING}
             still_held = [
-                [command_json, token]
-                for command_json, token in response["jobs"]
-                if running.get(command_json) == token
+                [command_json, token] for command_json, token in response["jobs"] if running.get(command_json) == token
             ]
             response = {"jobs": still_held} if still_held else "stale_number"
         self.update_batches()
@@ -116,8 +112,7 @@ class QueueModel(TimerLayer):
         lease_ms = arguments["lease_ms"]
         return {
             "jobs": [
-                _response_item(self.extend_lease(job_id, token, lease_ms))
-                for job_id, token, *_ in arguments["items"]
+                _response_item(self.extend_lease(job_id, token, lease_ms)) for job_id, token, *_ in arguments["items"]
             ]
         }
 
@@ -133,17 +128,11 @@ class QueueModel(TimerLayer):
 
     def apply_fail(self, arguments: CommandArguments) -> ExpectedResponse:
         items = arguments["items"]
-        return {
-            "jobs": [_response_item(self.fail(job_id, token, retry)) for job_id, token, _, _, retry in items]
-        }
+        return {"jobs": [_response_item(self.fail(job_id, token, retry)) for job_id, token, _, _, retry in items]}
 
     def apply_release(self, arguments: CommandArguments) -> ExpectedResponse:
         items = arguments["items"]
-        return {
-            "jobs": [
-                _response_item(self.release(job, token, ms, *more[1:])) for job, token, ms, *more in items
-            ]
-        }
+        return {"jobs": [_response_item(self.release(job, token, ms, *more[1:])) for job, token, ms, *more in items]}
 
     def apply_update(self, arguments: CommandArguments) -> ExpectedResponse:
         items = arguments["items"]

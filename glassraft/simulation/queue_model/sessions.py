@@ -62,9 +62,7 @@ class Sessions:
             return "bad_argument"
         if op not in ("Take", "SetSchedule") and arguments != command["a"]:
             return "stale_number"
-        self._probe_counts[
-            "refusals_repeated" if isinstance(response, str) else "answered_from_the_session"
-        ] += 1
+        self._probe_counts["refusals_repeated" if isinstance(response, str) else "answered_from_the_session"] += 1
         return response
 
     def store_response(self, command: Mapping[str, Any], response: ExpectedResponse) -> None:

@@ -70,9 +70,7 @@ class SubmissionLayer:
             return "key_held"
         new = {number: item for number, item in zip(new_ids, items, strict=True) if number in holders}
         dependencies = {number: _dependency_ids(item, holders) for number, item in new.items()}
-        rejection = self._check_dependencies_exist(dependencies) or self._check_batch_membership(
-            new, dependencies
-        )
+        rejection = self._check_dependencies_exist(dependencies) or self._check_batch_membership(new, dependencies)
         if rejection:
             return rejection
         outcomes = ["new" if number in new else "existing" for number in new_ids]
@@ -84,10 +82,7 @@ class SubmissionLayer:
             if outcomes[offset] == "existing":
                 is_finished = holder not in self.jobs or self.jobs[holder].is_finished
                 self.probe_counts["keys_of_finished_jobs" if is_finished else "keys_returned"] += 1
-        return {
-            "jobs": [ids.to_text(number) for number in holders],
-            "how": outcomes if holders != new_ids else None,
-        }
+        return {"jobs": [ids.to_text(number) for number in holders], "how": outcomes if holders != new_ids else None}
 
     def _resolve_keys(self, new_ids: Sequence[int], items: Sequence[JobOptions]) -> list[int] | None:
         """Return each item's new job ID or the ID of its key's holder, or None if a conflict is rejected."""
@@ -152,9 +147,7 @@ class SubmissionLayer:
         self._add_dependencies(job, dependencies)
         if self.has_pending_dependencies(job):
             job.ready_at_ms = max(item.get("at_ms") or 0, self.now_ms)
-        job.set_state(
-            WAITING if self.has_pending_dependencies(job) else SCHEDULED if at_ms > self.now_ms else READY
-        )
+        job.set_state(WAITING if self.has_pending_dependencies(job) else SCHEDULED if at_ms > self.now_ms else READY)
         if "key" in item:
             self.key_holders[queue, item["key"]] = (number, None)
         self.probe_counts["chains"] += any(isinstance(each, int) for each in item.get("after", ()))
@@ -170,19 +163,13 @@ class SubmissionLayer:
                 has_failed = self.batch_has_failure(number)
                 is_done = self.is_batch_finished(number) and (runs_anyway or not has_failed)
                 job.dependencies[number] = (
-                    DEPENDENCY_DONE
-                    if is_done
-                    else DEPENDENCY_PENDING_RUN_ANYWAY
-                    if runs_anyway
-                    else DEPENDENCY_PENDING
+                    DEPENDENCY_DONE if is_done else DEPENDENCY_PENDING_RUN_ANYWAY if runs_anyway else DEPENDENCY_PENDING
                 )
             else:
                 state = self.jobs[number].state
                 has_failed = state in (DEAD, CANCELLED)
                 job.dependencies[number] = (
-                    DEPENDENCY_DONE
-                    if state == SUCCEEDED or (has_failed and runs_anyway)
-                    else DEPENDENCY_PENDING
+                    DEPENDENCY_DONE if state == SUCCEEDED or (has_failed and runs_anyway) else DEPENDENCY_PENDING
                 )
             self.active_links.add((number, job.number))
             self.linked_ids |= {number, job.number}
@@ -202,13 +189,9 @@ class SubmissionLayer:
     def find_batch(self, name: str) -> Batch | None:
         return next((batch for batch in self.batches.values() if batch.name == name), None)
 
-    def _check_batch_membership(
-        self, new: Mapping[int, JobOptions], dependencies: Mapping[int, Sequence[int]]
-    ) -> str:
+    def _check_batch_membership(self, new: Mapping[int, JobOptions], dependencies: Mapping[int, Sequence[int]]) -> str:
         """Return the rejection code if a new job cannot join its batch, or "" if all can."""
-        target_batches = {
-            number: self.find_batch(item["batch"]) for number, item in new.items() if "batch" in item
-        }
+        target_batches = {number: self.find_batch(item["batch"]) for number, item in new.items() if "batch" in item}
         for batch in target_batches.values():
             if batch is None or not batch.is_open:
                 return "not_found" if batch is None else "batch_closed"
@@ -219,11 +202,7 @@ class SubmissionLayer:
         return "bad_argument" if has_cycle else ""
 
     def _depends_on_batch(
-        self,
-        number: int,
-        batch: Batch,
-        new: Mapping[int, JobOptions],
-        dependencies: Mapping[int, Sequence[int]],
+        self, number: int, batch: Batch, new: Mapping[int, JobOptions], dependencies: Mapping[int, Sequence[int]]
     ) -> bool:
         """Return True if a new job depends, directly or transitively, on the batch that it would join."""
         seen: set[int] = set()
@@ -237,9 +216,7 @@ class SubmissionLayer:
                 to_visit += dependencies[current]
             elif current in self.batches:
                 to_visit += [job.number for job in self.jobs.values() if job.batch == current]
-                to_visit += [
-                    other for other, item in new.items() if item.get("batch") == self.batches[current].name
-                ]
+                to_visit += [other for other, item in new.items() if item.get("batch") == self.batches[current].name]
             elif current in self.jobs and self.jobs[current].state in (WAITING, DEAD, CANCELLED):
                 # A dead or cancelled job may be retried, and then waits for its dependencies again.
                 to_visit += self.jobs[current].dependencies
@@ -255,9 +232,7 @@ class SubmissionLayer:
 
     def is_batch_finished(self, number: int) -> bool:
         """Return True if the batch is closed and all of its jobs have finished."""
-        return not self.batches[number].is_open and all(
-            state in FINISHED for state in self.all_batch_states(number)
-        )
+        return not self.batches[number].is_open and all(state in FINISHED for state in self.all_batch_states(number))
 
     def batch_has_failure(self, number: int) -> bool:
         """Return True if any job of the batch is dead or cancelled."""

@@ -79,20 +79,14 @@ class TimerLayer(AttemptLayer):
         """Return all timers, whether due or not, as (time, kind, ID)."""
         jobs = self.jobs.values()
         steps = [
-            (job.lease_until_ms + self.lease_gap_ms, TIMER_LEASE, job.number)
-            for job in jobs
-            if job.state == RUNNING
+            (job.lease_until_ms + self.lease_gap_ms, TIMER_LEASE, job.number) for job in jobs if job.state == RUNNING
         ]
         steps += [
-            (job.pending_deadline_ms, TIMER_DEADLINE, job.number)
-            for job in jobs
-            if job.pending_deadline_ms is not None
+            (job.pending_deadline_ms, TIMER_DEADLINE, job.number) for job in jobs if job.pending_deadline_ms is not None
         ]
         steps += [(job.ready_at_ms, TIMER_START_TIME, job.number) for job in jobs if job.state == SCHEDULED]
         steps += [
-            (free_ms, TIMER_KEY_EXPIRY, number)
-            for number, free_ms in self.key_holders.values()
-            if free_ms is not None
+            (free_ms, TIMER_KEY_EXPIRY, number) for number, free_ms in self.key_holders.values() if free_ms is not None
         ]
         return steps + [(at_ms, TIMER_CASCADE, number) for at_ms, number in self.cascade_timers]
 
@@ -103,9 +97,7 @@ class TimerLayer(AttemptLayer):
             self.cascade_timers.discard((at_ms, number))
             used = self._process_cascade(number, budget + 1)
             if used > budget:
-                self.cascade_timers.add(
-                    (self.now_ms, number)
-                )  # continue after the timers that are already due
+                self.cascade_timers.add((self.now_ms, number))  # continue after the timers that are already due
             return budget - max(used - 1, 0)
         if kind == TIMER_KEY_EXPIRY:
             self.key_holders = {
@@ -124,9 +116,7 @@ class TimerLayer(AttemptLayer):
     def _process_cascade(self, number: int, budget: int) -> int:
         """Process up to `budget` dependency links and return their number, which is lower once all are done."""
         job = self.jobs.get(number)
-        dependencies = sorted(
-            dependency for dependency, dependent in self.active_links if dependent == number
-        )
+        dependencies = sorted(dependency for dependency, dependent in self.active_links if dependent == number)
         if job is None and not dependencies:
             self.update_batches()
             batch = self.batches.get(number)
@@ -143,9 +133,7 @@ class TimerLayer(AttemptLayer):
                 used += 1
         if job is not None and job.is_finished:
             for dependent in self._dependents_with_status(number, DEPENDENCY_PENDING)[: budget - used]:
-                dependent.dependencies[number] = self._resolve_dependency(
-                    number, dependent, job.state != SUCCEEDED
-                )
+                dependent.dependencies[number] = self._resolve_dependency(number, dependent, job.state != SUCCEEDED)
                 used += 1
         if job is not None and job.revives_dependents and job.state not in (DEAD, CANCELLED):
             used += self._revive_dependents(number, budget - used)
@@ -219,12 +207,7 @@ class TimerLayer(AttemptLayer):
                 used += 1
         if batch.revives_dependents and not has_failed:
             used += self._revive_dependents(number, budget - used)
-        if (
-            used < budget
-            and finished_ms is not None
-            and is_empty
-            and not self.has_unfinished_dependents(number)
-        ):
+        if used < budget and finished_ms is not None and is_empty and not self.has_unfinished_dependents(number):
             if self.now_ms < finished_ms + batches.BATCH_RETENTION_MS:
                 self.cascade_timers.add((finished_ms + batches.BATCH_RETENTION_MS, number))
             else:
@@ -270,9 +253,7 @@ class TimerLayer(AttemptLayer):
                 operation.rejected += is_rejected
                 operation.changed += not is_rejected
         self.probe_counts["jobs_swept"] += operation.changed - before
-        self.cascade_timers.add(
-            (self.now_ms + bulk.BULK_RETENTION_MS if operation.is_done else self.now_ms, number)
-        )
+        self.cascade_timers.add((self.now_ms + bulk.BULK_RETENTION_MS if operation.is_done else self.now_ms, number))
         return min(budget, operation.changed - before + scanned // bulk.SCANNED_ROWS_PER_CHANGE)
 
     def apply_admin_action(self, op: str, arguments: Mapping[str, Any], job: Job) -> str:
@@ -338,7 +319,5 @@ def _matches_filter(job: Job, job_filter: Mapping[str, Any], states: Sequence[st
     parts = {"queue": job.queue, "task": job.task, "partition": job.partition}
     is_tagged = "tag" not in job_filter or job_filter["tag"] in job.tags
     return (
-        is_tagged
-        and job.state in states
-        and all(job_filter.get(name, value) == value for name, value in parts.items())
+        is_tagged and job.state in states and all(job_filter.get(name, value) == value for name, value in parts.items())
     )

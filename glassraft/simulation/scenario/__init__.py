@@ -4,12 +4,7 @@ docs/correctness.md lists the commands and has an example. Read in this order: i
 commands/, world.py, network.py, transcript.py, differential.py.
 """
 
-from glassraft.simulation.scenario.interpreter import (
-    CHOICE_PREFIX,
-    EXPLANATION_PREFIX,
-    Scenario,
-    format_command_help,
-)
+from glassraft.simulation.scenario.interpreter import CHOICE_PREFIX, EXPLANATION_PREFIX, Scenario, format_command_help
 from glassraft.simulation.scenario.syntax import ScenarioError
 from glassraft.simulation.scenario.transcript import (
     TranscriptBlock,

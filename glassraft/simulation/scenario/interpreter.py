@@ -12,26 +12,11 @@ from pathlib import Path
 from typing import Final
 
 from glassraft.errors import BadArgument
-from glassraft.raft.messages import (
-    AppendEntries,
-    AppendEntriesReply,
-    InstallSnapshot,
-    Message,
-    RequestVote,
-    TimeoutNow,
-)
+from glassraft.raft.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, Message, RequestVote, TimeoutNow
 from glassraft.raft.ready import TraceEvent
 from glassraft.replica.inputs import Result
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
-from glassraft.simulation.scenario.commands import (
-    admin,
-    clients,
-    cluster,
-    initial_state,
-    inspection,
-    messages,
-    nodes,
-)
+from glassraft.simulation.scenario.commands import admin, clients, cluster, initial_state, inspection, messages, nodes
 from glassraft.simulation.scenario.commands.clients import ScriptedActor
 from glassraft.simulation.scenario.commands.initial_state import InitialNodeState
 from glassraft.simulation.scenario.syntax import COMMANDS, ScenarioError, parse_choice, parse_node_id
@@ -120,9 +105,7 @@ class Scenario:
             command = COMMANDS[parse_choice(tokens[0], COMMANDS_IN_HELP_ORDER, "word of a scenario")]
             self._flush_remark()
             if self.given and tokens[0] not in SETUP_COMMANDS:
-                raise ScenarioError(
-                    "nodes are what they were given once the cluster begins: write begin before this"
-                )
+                raise ScenarioError("nodes are what they were given once the cluster begins: write begin before this")
             command.handler(self, tokens[1:])
             self._flush_remark()  # The command may have just created the cluster.
             self.world.deliver_all()

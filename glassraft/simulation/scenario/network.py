@@ -125,9 +125,7 @@ class ScriptedNetwork(Network):
         in_flight.on_lost(reason)
 
     def _report_lost(self, sender: "Node", incarnation: int, message: Message, id: str, reason: str) -> None:
-        self.call_soon(
-            partial(self._notify_sender_of_loss, sender, incarnation, MessageLost(message, id, reason))
-        )
+        self.call_soon(partial(self._notify_sender_of_loss, sender, incarnation, MessageLost(message, id, reason)))
 
     # Script control
 
@@ -152,9 +150,7 @@ class ScriptedNetwork(Network):
     def duplicate(self, matches: MessageFilter = match_all) -> None:
         """Duplicate the matching held messages, placing each copy directly after its original."""
         self.held = [
-            copy
-            for each in self.held
-            for copy in ([each, replace(each)] if matches(each.message) else [each])
+            copy for each in self.held for copy in ([each, replace(each)] if matches(each.message) else [each])
         ]
 
     def set_aside(self, matches: MessageFilter) -> None:

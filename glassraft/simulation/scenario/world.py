@@ -183,9 +183,7 @@ class ScenarioWorld(World):
         recorder = sender.running_replica.recorder
         id = recorder.next_message_id()
         recorder.record_sent(message, id)
-        self.network.inject(
-            sender, message, MessageMetadata(id, recorder.writer.clock, sender.clock.wall_ms())
-        )
+        self.network.inject(sender, message, MessageMetadata(id, recorder.writer.clock, sender.clock.wall_ms()))
 
     def commit_queue(self, node: Node) -> None:
         """Commit a node's queue database so that readers see everything that the node has applied."""

@@ -41,9 +41,7 @@ class NodeClock:
     def monotonic(self) -> float:
         """Return the node's monotonic clock reading in seconds."""
         now, busy_until = self._time.now, self.busy_until
-        return (
-            self._base_monotonic + ((now if now > busy_until else busy_until) - self._base_time) * self._rate
-        )
+        return self._base_monotonic + ((now if now > busy_until else busy_until) - self._base_time) * self._rate
 
     def to_monotonic(self, time: float) -> float:
         """Convert a simulated time to the node's monotonic clock reading, assuming the current rate."""

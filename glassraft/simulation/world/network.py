@@ -137,9 +137,7 @@ class Network:
             at = sender.clock.now + delay_s
             self._world.call_at(at, partial(self._deliver_request, sender.id, receiver, item, lost))
 
-    def _deliver_request(
-        self, sender: int, receiver: "Node", item: MessageArrived, lost: partial[None]
-    ) -> None:
+    def _deliver_request(self, sender: int, receiver: "Node", item: MessageArrived, lost: partial[None]) -> None:
         if (sender, receiver.id) in self.cut_links:
             lost("no answer")
         else:
@@ -164,9 +162,7 @@ class Network:
         if self._should_drop(replier.id, requester.id):
             return self._on_request_lost(requester, incarnation, request, request_id, "connection broke")
         item = MessageArrived(reply, origin)
-        if self.holds and self._try_hold(
-            reply, partial(self._pass_reply_to_node, requester, incarnation, item)
-        ):
+        if self.holds and self._try_hold(reply, partial(self._pass_reply_to_node, requester, incarnation, item)):
             return
         for delay_s in self._draw_delays(requester.id):
             at = replier.clock.now + delay_s
@@ -180,15 +176,12 @@ class Network:
         if requester.incarnation == incarnation:
             requester.deliver(item)
 
-    def _on_request_lost(
-        self, sender: "Node", incarnation: int, request: Message, id: str, reason: str
-    ) -> None:
+    def _on_request_lost(self, sender: "Node", incarnation: int, request: Message, id: str, reason: str) -> None:
         """Notify the sender of a lost request after a short delay, with the fault profile's probability."""
         if self._random.random() < self.conditions.loss_report_rate:
             at = sender.clock.now + self._random.expovariate(20)
             self._world.call_at(
-                at,
-                partial(self._notify_sender_of_loss, sender, incarnation, MessageLost(request, id, reason)),
+                at, partial(self._notify_sender_of_loss, sender, incarnation, MessageLost(request, id, reason))
             )
 
     def _notify_sender_of_loss(self, sender: "Node", incarnation: int, lost: MessageLost) -> None:
@@ -238,8 +231,7 @@ class NetworkEndpoint:
                 if message.receiver in self._node.ever_known_peers:
                     return None  # The peer was removed in this iteration, which closed its connections.
                 raise PropertyViolation(
-                    "Members are met first",
-                    f"n{self._node.id} speaks to n{message.receiver}, which it never met",
+                    "Members are met first", f"n{self._node.id} speaks to n{message.receiver}, which it never met"
                 )
             return self._network.send_request(self._node, message, metadata)
         arrived = self._pop_matching_request(message)

@@ -170,15 +170,11 @@ class Node:
             ),
             job_notifier=world.watchers(self),
             addresses={
-                member: world.addresses[member]
-                for _, configuration in history
-                for member in configuration.members
+                member: world.addresses[member] for _, configuration in history for member in configuration.members
             },
             set_peers=self.set_known_peers,
             snapshots=snapshots,
-            disk_monitor=DiskSpaceMonitor(
-                lambda: FULL_DISK if self.is_full else unlimited_space(), min_free_bytes=1
-            ),
+            disk_monitor=DiskSpaceMonitor(lambda: FULL_DISK if self.is_full else unlimited_space(), min_free_bytes=1),
         )
         self.replica.update_peers()
         self._record_start()

@@ -65,9 +65,7 @@ def empty_queue_image(initial_configuration: str) -> bytes:
 class QueueDisk:
     """In-memory queue storage with the same transaction behaviour as `QueueStore`."""
 
-    def __init__(
-        self, effect: EffectHook, store: type[Store], disk: Disk, initial_configuration: str
-    ) -> None:
+    def __init__(self, effect: EffectHook, store: type[Store], disk: Disk, initial_configuration: str) -> None:
         self._before_effect = effect
         self._store_class = store
         self._disk = disk
@@ -112,9 +110,7 @@ class QueueDisk:
         if not self.connection.in_transaction:
             self.connection.execute("BEGIN")
         self._before_effect("apply")
-        return self.machine.apply_all(
-            (entry.index, entry.term, entry.kind, entry.command) for entry in entries
-        )
+        return self.machine.apply_all((entry.index, entry.term, entry.kind, entry.command) for entry in entries)
 
     def commit(self) -> None:
         """Commit the open transaction, if any, and keep an image of the database for crash simulation."""

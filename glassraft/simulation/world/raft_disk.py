@@ -93,11 +93,7 @@ class RaftDisk:
                 terms.append((entry.term, entry.index))
         contents = self.contents
         return Log(
-            base=contents.base,
-            terms=terms,
-            tail=contents.entries,
-            last_index=self.last_index,
-            read=self._read_entries,
+            base=contents.base, terms=terms, tail=contents.entries, last_index=self.last_index, read=self._read_entries
         )
 
     def _read_entries(self, first: int, last: int) -> Sequence[Entry]:
@@ -107,10 +103,7 @@ class RaftDisk:
 
     def configuration_history(self, first: Configuration) -> list[tuple[int, Configuration]]:
         """Return the configuration at the log's base and those in the log, as (log index, configuration) pairs."""
-        return [
-            self.contents.base_configuration or (0, first),
-            *_extract_configurations(self.contents.entries),
-        ]
+        return [self.contents.base_configuration or (0, first), *_extract_configurations(self.contents.entries)]
 
     def save(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
         """Write and sync the changes. A power failure before the sync may undo all of them, but never only some."""
@@ -146,9 +139,7 @@ class RaftDisk:
         self._discard_through(base)
         self._sync()
 
-    def write(
-        self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]
-    ) -> None:
+    def write(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
         """Update the hard state, truncate the log and append entries, without syncing."""
         contents = self.contents
         if hard_state is not None:
@@ -171,11 +162,7 @@ class RaftDisk:
     def _begin_transaction(self) -> None:
         current = self.contents
         self._rollback_contents = DiskContents(
-            current.hard_state,
-            current.base,
-            current.base_configuration,
-            current.queue_file,
-            list(current.entries),
+            current.hard_state, current.base, current.base_configuration, current.queue_file, list(current.entries)
         )
 
     def _sync(self) -> None:
@@ -206,8 +193,4 @@ class RaftDisk:
 
 
 def _extract_configurations(entries: Sequence[Entry]) -> list[tuple[int, Configuration]]:
-    return [
-        (entry.index, parse_configuration(entry.command))
-        for entry in entries
-        if entry.kind == "configuration"
-    ]
+    return [(entry.index, parse_configuration(entry.command)) for entry in entries if entry.kind == "configuration"]

@@ -102,9 +102,7 @@ class MemorySnapshots(BackgroundTasks):
         def make() -> Input:
             self._created_snapshot = self._queue.committed_image
             return SnapshotTaken(
-                self._created_snapshot.last,
-                len(self._created_snapshot.data),
-                _sha256(self._created_snapshot.data),
+                self._created_snapshot.last, len(self._created_snapshot.data), _sha256(self._created_snapshot.data)
             )
 
         self.submit_task(make)

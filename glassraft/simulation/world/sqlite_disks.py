@@ -50,9 +50,7 @@ def remove_run_directory(directory: Path) -> None:
 class FileDisk(RaftDisk):
     """A Raft disk that writes to a real `RaftStore` and keeps the expected contents in memory for comparison."""
 
-    def __init__(
-        self, directory: Path, identity: Identity, effect: EffectHook, may_crash: Callable[[], bool]
-    ) -> None:
+    def __init__(self, directory: Path, identity: Identity, effect: EffectHook, may_crash: Callable[[], bool]) -> None:
         super().__init__(effect)
         self._may_crash = may_crash
         self._identity = identity

@@ -194,9 +194,7 @@ REPLICA_TUNABLES: Final = (
         (1, 2),
         "firings that left out due times, since too many had passed",
         "replica.schedules:latest_due_times",
-        check_after=lambda bound, times, next_after, due_ms, now_ms, most: (
-            most == bound and times[0] > due_ms
-        ),
+        check_after=lambda bound, times, next_after, due_ms, now_ms, most: most == bound and times[0] > due_ms,
     ),
     Tunable(
         "replica.schedules.MISFIRE_GRACE_MS",
@@ -217,9 +215,7 @@ REPLICA_TUNABLES: Final = (
         (0.5, 1.5),
         "times when what a node had said of itself was too old",
         "replica.peer_status:PeerStatusTable.get",
-        check_after=lambda bound, standing, standings, node, now: (
-            standing is None and node in standings._statuses
-        ),
+        check_after=lambda bound, standing, standings, node, now: standing is None and node in standings._statuses,
     ),
 )
 
@@ -248,9 +244,7 @@ TIMER_TUNABLES: Final = (
         (1,),
         "commands that left sessions to be looked at to the next",
         "jobqueue.machine.sessions:expire",
-        check_before=lambda bound, store: _has_more_rows_than(
-            bound, store, SELECT_SESSIONS_TO_CHECK, store.now_ms
-        ),
+        check_before=lambda bound, store: _has_more_rows_than(bound, store, SELECT_SESSIONS_TO_CHECK, store.now_ms),
     ),
     Tunable(
         "jobqueue.machine.sessions.MAX_CACHED_SESSIONS",
@@ -335,9 +329,7 @@ JOB_TUNABLES: Final = (
         (3_000,),  # With less, a lease would be shorter than the one granted to the worker.
         "leases that ended at the machine's own end of a job's timeout",
         "jobqueue.machine.jobs.attempts:handle_expired_lease",
-        check_before=lambda bound, store, job: (
-            job.timeout_ms is not None and job.lease_until_ms == job.lease_cap_ms
-        ),
+        check_before=lambda bound, store, job: job.timeout_ms is not None and job.lease_until_ms == job.lease_cap_ms,
     ),
     Tunable(
         "jobqueue.batch_lookup.LOOKUP_BATCH_SIZE",
@@ -474,9 +466,7 @@ QUEUE_PARTITION_TUNABLES: Final = (
         (1,),
         "commands that left partitions to be opened to the next",
         "jobqueue.machine.dispatch.partitions:advance",
-        check_before=lambda bound, store: _has_more_rows_than(
-            bound, store, SELECT_PARTITIONS_TO_OPEN, store.now_ms
-        ),
+        check_before=lambda bound, store: _has_more_rows_than(bound, store, SELECT_PARTITIONS_TO_OPEN, store.now_ms),
     ),
     Tunable(
         "jobqueue.machine.dispatch.partitions.PARTITION_SWEEP_BATCH_SIZE",
@@ -539,8 +529,7 @@ DEFERRED_REPLICATION_TUNABLES: Final = (
         "followers that rested no longer, since much had gathered for them",
         "raft.extensions.flow_control:_deferred_until",
         check_after=lambda bound, until, server, progress: (
-            server.now < progress.deferred_until
-            and server.flow_control.proposed_bytes > progress.deferred_until_bytes
+            server.now < progress.deferred_until and server.flow_control.proposed_bytes > progress.deferred_until_bytes
         ),
     ),
     Tunable(
@@ -548,9 +537,7 @@ DEFERRED_REPLICATION_TUNABLES: Final = (
         (0.0, 0.1),
         "followers that rested no longer, since another had not answered soon",
         "raft.extensions.flow_control:_deferred_until",
-        check_after=lambda bound, until, server, progress: (
-            0.0 < until <= server.now < progress.deferred_until
-        ),
+        check_after=lambda bound, until, server, progress: 0.0 < until <= server.now < progress.deferred_until,
     ),
 )
 

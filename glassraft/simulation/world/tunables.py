@@ -73,16 +73,10 @@ def _find_modules_to_patch(tunable: Tunable, modules: Iterable[ModuleType]) -> l
     """Return the modules that have a copy of the tunable, excluding those that define another of the same name."""
     default = getattr(import_module(tunable.module), tunable.name)
     others = {other.module for other in TUNABLES.values() if other.name == tunable.name} - {tunable.module}
-    return [
-        module
-        for module in modules
-        if module.__name__ not in others and vars(module).get(tunable.name) == default
-    ]
+    return [module for module in modules if module.__name__ not in others and vars(module).get(tunable.name) == default]
 
 
-def _count_limit_hits(
-    undo: ExitStack, tunable: Tunable, reached: Counter[str], modules: Iterable[ModuleType]
-) -> None:
+def _count_limit_hits(undo: ExitStack, tunable: Tunable, reached: Counter[str], modules: Iterable[ModuleType]) -> None:
     """Wrap the function that uses the tunable, so that each call that reaches the limit is counted in `reached`."""
     module_path, _, path = tunable.watched_function.partition(":")
     *owners, name = path.split(".")

@@ -147,9 +147,7 @@ class World:
         for node in self.nodes.values():
             node.start()
         self.clients = [
-            Client(
-                self, f"c{number}", self.random_stream(f"c{number}"), concurrency, settings.client_interval_s
-            )
+            Client(self, f"c{number}", self.random_stream(f"c{number}"), concurrency, settings.client_interval_s)
             for number, concurrency in enumerate(settings.client_concurrency, 1)
         ]
         self.admins: list[ScheduleAdmin | JobAdmin | DiskWipeRecovery] = []
@@ -181,9 +179,7 @@ class World:
         name = f"w{next(self._worker_counter)}"
         if self.settings.specialised_workers:
             self.queue_checks.tasks_by_worker[name] = frozenset({TASKS[slot]})
-        return (WorkflowWorker if self.settings.mixed_workload else Worker)(
-            self, name, self.random_stream(name)
-        )
+        return (WorkflowWorker if self.settings.mixed_workload else Worker)(self, name, self.random_stream(name))
 
     # Event loop
 
@@ -271,8 +267,7 @@ class World:
         if self.is_fault_free:
             return False
         return (
-            self.time.now < self.clients_isolated_until
-            or self.client_random.random() < self.settings.client_loss_rate
+            self.time.now < self.clients_isolated_until or self.client_random.random() < self.settings.client_loss_rate
         )
 
     # Nodes
@@ -384,9 +379,7 @@ class World:
     def on_node_started(self, node: Node) -> None:
         """Update the coverage probes and run the checks for a node whose process has just started."""
         if node.incarnation > 1:
-            self.log(
-                f"n{node.id} starts again with term {node.disk.hard_state.term}, log {node.server.log.last}"
-            )
+            self.log(f"n{node.id} starts again with term {node.disk.hard_state.term}, log {node.server.log.last}")
         self.probes.on_node_started(node)
         self.checks.on_node_started(node)
 

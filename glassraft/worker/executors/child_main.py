@@ -39,13 +39,9 @@ def serve_sync_jobs(connection: Connection, shared_state: SharedJobState, setup:
     _initialise_child(connection, setup)
     jobs = 0
     while (job := _receive_message(connection)) is not None:
-        done = invocation.ensure_picklable(
-            invocation.run_task(job, shared_state, setup.hooks, whole_process=True)
-        )
+        done = invocation.ensure_picklable(invocation.run_task(job, shared_state, setup.hooks, whole_process=True))
         jobs += 1
-        connection.send_bytes(
-            pickle.dumps((done, setup.recycle_policy.recycle_reason(jobs)), pickle.HIGHEST_PROTOCOL)
-        )
+        connection.send_bytes(pickle.dumps((done, setup.recycle_policy.recycle_reason(jobs)), pickle.HIGHEST_PROTOCOL))
 
 
 def serve_async_jobs(connection: Connection, setup: ProcessSetup) -> None:
@@ -72,9 +68,7 @@ def _initialise_child(connection: Connection, setup: ProcessSetup) -> None:
     install_handler(signal.SIGTERM, lambda *_: None)
     parent = multiprocessing.parent_process()
     if parent is not None:
-        threading.Thread(
-            target=_exit_with_parent, args=(parent.sentinel,), name="parent", daemon=True
-        ).start()
+        threading.Thread(target=_exit_with_parent, args=(parent.sentinel,), name="parent", daemon=True).start()
     # Python 3.15 emits this warning for each traceback through the main module, which multiprocessing imports
     # without a spec. If warnings are errors, the process would die instead of reporting the failure.
     warnings.filterwarnings("ignore", "Module globals is missing a __spec__", DeprecationWarning)

@@ -50,6 +50,4 @@ class EventLoopThread:
     def _finish(self, run_id: int, task: "asyncio.Task[AttemptOutcome]") -> None:
         del self._tasks[run_id]
         # A task that is cancelled before its first step produces no outcome.
-        self._on_finished(
-            run_id, AttemptOutcome(False, error="cancelled") if task.cancelled() else task.result()
-        )
+        self._on_finished(run_id, AttemptOutcome(False, error="cancelled") if task.cancelled() else task.result())

@@ -48,9 +48,7 @@ def _run_job_in_process_pool(
     return invocation.ensure_picklable(_run_job(runner_id, run_id, setup, job))
 
 
-def _run_job_at_most_once(
-    runner_id: str, run_id: str, setup: ProcessSetup, job: Mapping[str, Any]
-) -> AttemptOutcome:
+def _run_job_at_most_once(runner_id: str, run_id: str, setup: ProcessSetup, job: Mapping[str, Any]) -> AttemptOutcome:
     """Run a job on a Dask worker at most once. Dask would run a crashing job four times in one attempt."""
     if not try_mark_run_started(run_id):
         return AttemptOutcome(False, error=PROCESS_DIED_MESSAGE)
@@ -63,11 +61,7 @@ class ExecutorRunner:
     _job_function = staticmethod(_run_job)
 
     def __init__(
-        self,
-        executor: Executor,
-        setup: ProcessSetup,
-        listener: OutcomeListener,
-        queue: "JobQueue | None" = None,
+        self, executor: Executor, setup: ProcessSetup, listener: OutcomeListener, queue: "JobQueue | None" = None
     ) -> None:
         self._queue = queue
         from concurrent.futures import ProcessPoolExecutor  # slow to import, and rarely needed
@@ -87,15 +81,11 @@ class ExecutorRunner:
         handle = _handles_by_run_id[run_id] = InProcessHandle(self._queue)
         attempt.start(handle, time.monotonic())
         try:
-            future = self._executor.submit(
-                self._job_function, self._runner_id, run_id, self._setup, attempt.job
-            )
+            future = self._executor.submit(self._job_function, self._runner_id, run_id, self._setup, attempt.job)
         except Exception as error:  # the executor is shut down or broken; the exception type varies
             del _handles_by_run_id[run_id]
             attempt.mark_finished()
-            self._listener.not_started(
-                attempt, f"the executor takes no jobs: {type(error).__name__}: {error}"
-            )
+            self._listener.not_started(attempt, f"the executor takes no jobs: {type(error).__name__}: {error}")
         else:
             future.add_done_callback(partial(self._on_future_done, attempt, run_id))
 
@@ -109,9 +99,7 @@ class ExecutorRunner:
         if future.cancelled():
             done = AttemptOutcome(False, error="the executor cancelled it")
         elif (error := future.exception()) is not None:
-            done = AttemptOutcome(
-                False, error=f"the executor could not run it: {type(error).__name__}: {error}"
-            )
+            done = AttemptOutcome(False, error=f"the executor could not run it: {type(error).__name__}: {error}")
         else:
             done = future.result()
         self._listener.ended(attempt, done)

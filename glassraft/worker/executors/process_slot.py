@@ -60,9 +60,7 @@ def spawn_process(target: Any, *args: Any) -> tuple[BaseProcess, Connection]:
     except (EOFError, OSError):
         parent_end.close()
         process.join(EXIT_TIMEOUT_S)
-        raise ProcessStartError(
-            f"a process for jobs ended before it was ready ({describe_exit(process)})"
-        ) from None
+        raise ProcessStartError(f"a process for jobs ended before it was ready ({describe_exit(process)})") from None
     return process, parent_end
 
 
@@ -152,9 +150,7 @@ class ProcessSlot:
         """Clear the previous job's state and start a process if there is none. May raise `ProcessStartError`."""
         self._shared_state.clear()
         if self._process is None:
-            self._process, self._connection = spawn_process(
-                child_main.serve_sync_jobs, self._shared_state, self._setup
-            )
+            self._process, self._connection = spawn_process(child_main.serve_sync_jobs, self._shared_state, self._setup)
 
     def run(self, job: Mapping[str, Any]) -> AttemptOutcome:
         """Run a job and return its outcome. If the process dies, raise `ProcessDied`; the slot remains usable."""

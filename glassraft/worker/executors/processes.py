@@ -17,9 +17,7 @@ from glassraft.worker.queue_protocol import LOG
 class ProcessRunner:
     """A runner with one child process per concurrent sync job, each managed by its own thread."""
 
-    def __init__(
-        self, slots: int, setup: ProcessSetup, is_async: dict[str, bool], listener: OutcomeListener
-    ) -> None:
+    def __init__(self, slots: int, setup: ProcessSetup, is_async: dict[str, bool], listener: OutcomeListener) -> None:
         self._slots = slots
         self._setup = setup
         self._is_async = is_async

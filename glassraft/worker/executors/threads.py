@@ -12,12 +12,7 @@ from typing import TYPE_CHECKING
 from glassraft.tasks import invocation
 from glassraft.tasks.invocation import AttemptOutcome
 from glassraft.worker.attempts import Attempt
-from glassraft.worker.executors.base import (
-    ABORTED_BEFORE_START,
-    InProcessHandle,
-    OutcomeListener,
-    ProcessSetup,
-)
+from glassraft.worker.executors.base import ABORTED_BEFORE_START, InProcessHandle, OutcomeListener, ProcessSetup
 from glassraft.worker.executors.event_loop import EventLoopThread
 from glassraft.worker.executors.thread_pool import RunnerThreads
 

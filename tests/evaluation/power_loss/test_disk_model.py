@@ -110,6 +110,4 @@ def test_the_next_process_sees_what_may_still_be_lost() -> None:
     }
     copy.sync(Sync(OLD, started_at=0))
     copy.sync(Sync(NODE_DIRECTORY, started_at=0))
-    assert {tuple(copy.sample_after_power_loss(Random(seed)).items()) for seed in range(TRIES)} == {
-        (("b", b"new"),)
-    }
+    assert {tuple(copy.sample_after_power_loss(Random(seed)).items()) for seed in range(TRIES)} == {(("b", b"new"),)}

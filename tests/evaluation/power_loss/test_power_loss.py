@@ -57,11 +57,7 @@ def without_syncs(recording: Recording, ending: str) -> Recording:
         for step in recording.steps
         if isinstance(step.operation, CreateFile) and ending and step.operation.name.endswith(ending)
     } or {NODE_DIRECTORY}
-    steps = [
-        step
-        for step in recording.steps
-        if not (isinstance(step.operation, Sync) and step.operation.file in lost)
-    ]
+    steps = [step for step in recording.steps if not (isinstance(step.operation, Sync) and step.operation.file in lost)]
     return replace(recording, steps=steps)
 
 
@@ -81,9 +77,7 @@ def test_a_missing_sync_is_noticed(cluster: Recordings, folder: Path, ending: st
 
 
 @pytest.mark.lengthy
-def test_what_a_node_finds_after_a_kill_is_there_after_a_power_failure(
-    cluster: Recordings, folder: Path
-) -> None:
+def test_what_a_node_finds_after_a_kill_is_there_after_a_power_failure(cluster: Recordings, folder: Path) -> None:
     """A killed process may have written what it had not synced, and the next one goes by it."""
     lives = trials.record_restarts(folder / "lives", cluster, Random(1))
     again = {name: life for name, life in lives.items() if name.startswith("starts again")}
@@ -96,9 +90,7 @@ def test_what_a_node_finds_after_a_kill_is_there_after_a_power_failure(
 @pytest.mark.lengthy
 def test_jobs_that_a_real_node_acknowledged_are_there_and_a_missing_sync_loses_them(folder: Path) -> None:
     node = trials.record_node(folder / "node")
-    assert not [
-        str(trial) for trial in trials.run_trials(node, folder / "left", Random(1), 0.5) if trial.violation
-    ]
+    assert not [str(trial) for trial in trials.run_trials(node, folder / "left", Random(1), 0.5) if trial.violation]
     broken = {"n1": without_syncs(node["n1"], "raft.db-wal")}
     tried = trials.run_trials(broken, folder / "left", Random(1))
     assert any("acknowledged jobs are lost" in trial.violation for trial in tried)

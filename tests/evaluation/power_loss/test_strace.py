@@ -94,9 +94,7 @@ def test_a_descriptor_is_free_once_its_closing_began() -> None:
 
 def test_what_the_program_says_stands_where_it_said_it() -> None:
     line = quoted('{"a":1}\n')
-    assert steps(
-        opened("../n1.said", 3), opened("old", 4), f"7 write(3, {line}, 8) = 8", "7 fsync(4) = 0"
-    ) == [
+    assert steps(opened("../n1.said", 3), opened("old", 4), f"7 write(3, {line}, 8) = 8", "7 fsync(4) = 0") == [
         Guarantee({"a": 1}),
         Sync(OLD, started_at=3),
     ]
@@ -111,10 +109,7 @@ def test_a_folder_is_durable_once_the_one_above_is_synced() -> None:
         ],
         Path("/run"),
     )
-    assert [step.operation for step in found["n2"].steps] == [
-        CreateDirectory(),
-        Sync(PARENT_DIRECTORY, started_at=2),
-    ]
+    assert [step.operation for step in found["n2"].steps] == [CreateDirectory(), Sync(PARENT_DIRECTORY, started_at=2)]
 
 
 def test_a_call_that_is_not_understood_is_refused() -> None:

@@ -74,10 +74,7 @@ def test_times_passed_over_together_run_once() -> None:
 
 def test_an_hour_that_comes_twice_counts_once_for_set_hours() -> None:
     """Berlin, 25 October 2026: 03:00 becomes 02:00."""
-    assert following("30 2 * * *", "Europe/Berlin", "2026-10-25T00:00", 2) == [
-        "10-25 02:30 +0200",
-        "10-26 02:30 +0100",
-    ]
+    assert following("30 2 * * *", "Europe/Berlin", "2026-10-25T00:00", 2) == ["10-25 02:30 +0200", "10-26 02:30 +0100"]
     second_time = datetime(2026, 10, 25, 1, 10, tzinfo=UTC)
     found = parse_cron("30 2 * * *").next_after(ms(second_time), BERLIN)
     assert found == ms(datetime(2026, 10, 26, 1, 30, tzinfo=UTC))
@@ -90,10 +87,7 @@ def test_every_hour_goes_by_the_time_that_passes() -> None:
         "10-25 02:30 +0100",
         "10-25 03:30 +0100",
     ]
-    assert following("30 * * * *", "Europe/Berlin", "2026-03-29T01:00", 2) == [
-        "03-29 01:30 +0100",
-        "03-29 03:30 +0200",
-    ]
+    assert following("30 * * * *", "Europe/Berlin", "2026-03-29T01:00", 2) == ["03-29 01:30 +0100", "03-29 03:30 +0200"]
 
 
 def test_steps_through_the_hours_leave_no_gap_longer_than_a_step() -> None:
@@ -111,10 +105,7 @@ def test_steps_through_the_hours_leave_no_gap_longer_than_a_step() -> None:
 
 def test_midnight_that_is_passed_over() -> None:
     """Beirut, 29 March 2026: 00:00 becomes 01:00."""
-    assert following("0 0 * * *", "Asia/Beirut", "2026-03-28T12:00", 2) == [
-        "03-29 01:00 +0300",
-        "03-30 00:00 +0300",
-    ]
+    assert following("0 0 * * *", "Asia/Beirut", "2026-03-28T12:00", 2) == ["03-29 01:00 +0300", "03-30 00:00 +0300"]
 
 
 def test_half_an_hour_is_passed_over_too() -> None:
@@ -165,9 +156,7 @@ def means(cron: Cron, wall: datetime) -> bool:
 def fields(least: int, most: int) -> st.SearchStrategy[str]:
     numbers = st.integers(least, most)
     spans = st.tuples(numbers, numbers).map(lambda two: f"{min(two)}-{max(two)}")
-    steps = st.tuples(st.one_of(st.just("*"), spans), st.integers(1, 20)).map(
-        lambda two: f"{two[0]}/{two[1]}"
-    )
+    steps = st.tuples(st.one_of(st.just("*"), spans), st.integers(1, 20)).map(lambda two: f"{two[0]}/{two[1]}")
     part = st.one_of(numbers.map(str), spans, steps)
     return st.one_of(st.just("*"), st.just("*"), st.lists(part, min_size=1, max_size=3).map(",".join))
 
@@ -244,15 +233,9 @@ def test_what_is_wrong_is_named(line: str, wrong: str) -> None:
 
 @pytest.mark.parametrize(
     ("line", "wrong"),
-    [
-        ("*/90 * * * *", "60 numbers of minute"),
-        ("0 0,5/25 * * *", "24 numbers of hour"),
-        ("0 0 * * */8", "7 num"),
-    ],
+    [("*/90 * * * *", "60 numbers of minute"), ("0 0,5/25 * * *", "24 numbers of hour"), ("0 0 * * */8", "7 num")],
 )
-def test_a_step_longer_than_its_field_is_refused_and_still_read_where_it_is_stored(
-    line: str, wrong: str
-) -> None:
+def test_a_step_longer_than_its_field_is_refused_and_still_read_where_it_is_stored(line: str, wrong: str) -> None:
     with pytest.raises(BadArgument, match=wrong):
         check_cron(line)
     assert parse_cron(line).next_after(0, UTC)

@@ -34,9 +34,7 @@ class ModelDriver(QueueDriver):
         ready = {(job.queue, job.partition) for job in model.jobs.values() if job.state == READY}
         for where in ready:
             bucket = limits.partition_bucket(where, self.settled_ms)
-            if bucket is not None and not limits.is_partition_full(
-                where, model.count_running(where[0])[where[1]]
-            ):
+            if bucket is not None and not limits.is_partition_full(where, model.count_running(where[0])[where[1]]):
                 times.append(_token_comes_ms(bucket, self.settled_ms))
         return min((at_ms for at_ms in times if at_ms), default=None)
 

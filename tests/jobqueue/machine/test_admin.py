@@ -29,10 +29,7 @@ def test_what_does_not_run_is_cancelled_at_once(queue: QueueDriver) -> None:
     ]
     assert queue.take(count=2) == []
     assert queue.machine.next_due_ms() is None
-    assert (queue.get(ready)["error"], queue.events(ready)) == (
-        "cancelled by hand",
-        ["submitted", "cancelled"],
-    )
+    assert (queue.get(ready)["error"], queue.events(ready)) == ("cancelled by hand", ["submitted", "cancelled"])
 
 
 def test_what_runs_is_told_to_stop_with_its_next_extend(queue: QueueDriver) -> None:
@@ -159,14 +156,9 @@ def test_purging_leaves_nothing_of_a_job(queue: QueueDriver) -> None:
     other = dead(queue)
     queue.retry(other)
     queue.fail(*queue.take_one(), traceback="traceback", retry=False)
-    assert queue.purge(one, other) == [
-        {"job": one, "ok": True, "state": ""},
-        {"job": other, "ok": True, "state": ""},
-    ]
+    assert queue.purge(one, other) == [{"job": one, "ok": True, "state": ""}, {"job": other, "ok": True, "state": ""}]
     rows = all_rows(queue.connection)
-    assert [rows[table] for table in ("jobs", "arguments", "results", "history", "tracebacks", "due")] == [
-        []
-    ] * 6
+    assert [rows[table] for table in ("jobs", "arguments", "results", "history", "tracebacks", "due")] == [[]] * 6
     assert queue.machine.counts() == dict.fromkeys(queue.machine.counts(), 0)
     assert queue.purge(one)[0]["why"] == "not_found"
     assert queue.complete(one, token)["why"] == "not_found"
@@ -189,8 +181,7 @@ def test_under_a_session_a_retry_is_done_once(queue: QueueDriver) -> None:
 
 
 @pytest.mark.parametrize(
-    ("jobs", "attempts"),
-    [([], None), ("c16j00", None), (["nonsense"], None), (["c16j00"], 0), (["c16j00"], "3")],
+    ("jobs", "attempts"), [([], None), ("c16j00", None), (["nonsense"], None), (["c16j00"], 0), (["c16j00"], "3")]
 )
 def test_wrong_arguments_are_refused(jobs: object, attempts: object) -> None:
     with pytest.raises(BadArgument):

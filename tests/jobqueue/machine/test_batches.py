@@ -80,11 +80,7 @@ def test_what_is_gone_is_told_before_the_batch_is_looked_at(queue: QueueDriver) 
 
 def test_an_open_batch_is_gone_on_with_and_a_closed_one_is_not_opened_again(queue: QueueDriver) -> None:
     first = open_batch(queue)
-    assert queue.told("OpenBatch", commands.check_open_batch("b")) == {
-        "batch": first,
-        "name": "b",
-        "how": "existing",
-    }
+    assert queue.told("OpenBatch", commands.check_open_batch("b")) == {"batch": first, "name": "b", "how": "existing"}
     close_batch(queue)
     assert refused(queue, "OpenBatch", commands.check_open_batch("b")).code_name == "batch_closed"
     unnamed = queue.told("OpenBatch", commands.check_open_batch(""))
@@ -204,9 +200,7 @@ def test_a_circle_is_seen_behind_a_job_that_may_be_tried_again(queue: QueueDrive
     batch = open_batch(queue)
     report = queue.submit(after=[batch])
     queue.cancel(report)
-    refusal = refused(
-        queue, "Submit", commands.check_submit([{"task": "t", "batch": "b", "after": [report]}])
-    )
+    refusal = refused(queue, "Submit", commands.check_submit([{"task": "t", "batch": "b", "after": [report]}]))
     assert refusal.code_name == "bad_argument"
 
 
@@ -304,9 +298,7 @@ def test_what_becomes_of_a_batch_is_told(queue: QueueDriver) -> None:
 STEPS = st.lists(
     st.one_of(
         st.tuples(st.just("submit"), st.sampled_from(["a", "b"])),
-        st.tuples(
-            st.sampled_from(["complete", "fail", "cancel", "retry", "purge", "tick"]), st.integers(0, 9)
-        ),
+        st.tuples(st.sampled_from(["complete", "fail", "cancel", "retry", "purge", "tick"]), st.integers(0, 9)),
         st.tuples(st.just("close"), st.sampled_from(["a", "b"])),
     ),
     max_size=60,

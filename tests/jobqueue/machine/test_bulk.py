@@ -113,9 +113,7 @@ def test_20_000_jobs_are_retried_in_steps_and_nobody_has_to_wait(queue: QueueDri
 
 
 @pytest.mark.parametrize("wanted", [{"queue": "default"}, {"task": "task"}, {"before_ms": START_MS + 1}])
-def test_progress_counts_jobs_however_far_apart_their_ids_are(
-    queue: QueueDriver, wanted: dict[str, Any]
-) -> None:
+def test_progress_counts_jobs_however_far_apart_their_ids_are(queue: QueueDriver, wanted: dict[str, Any]) -> None:
     for _ in range(200):
         queue.submit()
     queue.submit_many([{"task": "task"}] * 1_000)
@@ -150,9 +148,7 @@ def test_a_job_whose_state_moves_on_meanwhile_is_met_once_as_it_is_then(queue: Q
     job, token = queue.take_one()
     operation = begin(queue, "Cancel", queue="default")
     queue.tick()
-    assert (
-        queue.fail(job, token)["state"] == "scheduled"
-    )  # where it was when the operation began no longer counts
+    assert queue.fail(job, token)["state"] == "scheduled"  # where it was when the operation began no longer counts
     assert progress(queue, operation)["is_done"] is False
     finish(queue, operation)
     assert states(queue) == {"cancelled": 601}
@@ -209,8 +205,5 @@ def test_another_node_does_the_same(queue: QueueDriver) -> None:
         other.machine.apply(index, term, kind, command)
         other.restart() if index % 3 == 0 and not other.machine.flush() else None
     other.machine.flush()
-    assert (other.machine.digest, all_rows(other.connection)) == (
-        queue.machine.digest,
-        all_rows(queue.connection),
-    )
+    assert (other.machine.digest, all_rows(other.connection)) == (queue.machine.digest, all_rows(queue.connection))
     other.close()

@@ -7,12 +7,7 @@ import pytest
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.commands.cluster_settings import (
-    DEFAULTS,
-    SETTING_RANGES,
-    ClusterSettings,
-    check_set_cluster,
-)
+from glassraft.jobqueue.commands.cluster_settings import DEFAULTS, SETTING_RANGES, ClusterSettings, check_set_cluster
 from glassraft.jobqueue.fields import DAY_MS, MAX_LIMITS, MAX_PAYLOAD_BYTES, Limits, TooLarge
 from tests.support.queue_driver import QueueDriver
 
@@ -150,10 +145,7 @@ def test_how_long_a_task_may_be_unknown_is_the_cluster_s(queue: QueueDriver) -> 
 
 def test_a_worker_that_knows_the_task_ends_the_count(queue: QueueDriver) -> None:
     queue.submit(backoff={"base_ms": 0})
-    for ended in (
-        lambda: give_back(queue, task_is_unknown=False),
-        lambda: queue.fail(*queue.take_one())["state"],
-    ):
+    for ended in (lambda: give_back(queue, task_is_unknown=False), lambda: queue.fail(*queue.take_one())["state"]):
         give_back(queue)
         queue.pass_time(DAY_MS)
         assert ended() == "ready"

@@ -149,9 +149,7 @@ def test_a_cascade_goes_in_bounded_steps(queue: QueueDriver, monkeypatch: pytest
     assert queue.machine.counts()["ready"] == 35
 
 
-def test_what_comes_due_is_not_held_up_by_a_cascade(
-    queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_what_comes_due_is_not_held_up_by_a_cascade(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(timers, "MAX_TIMERS_PER_COMMAND", 10)
     first = queue.submit()
     queue.submit_many([{"task": "t", "after": [first]}] * 100)
@@ -180,9 +178,7 @@ def test_a_job_is_kept_while_an_unfinished_one_comes_after_it(queue: QueueDriver
 
 
 def test_a_retry_brings_back_what_was_cancelled_because_of_it(queue: QueueDriver) -> None:
-    first, second, third = queue.submit_many(
-        [{"task": "t"}, {"task": "t", "after": [0]}, {"task": "t", "after": [1]}]
-    )
+    first, second, third = queue.submit_many([{"task": "t"}, {"task": "t", "after": [0]}, {"task": "t", "after": [1]}])
     by_hand = queue.submit(after=[first])
     queue.cancel(by_hand)
     end(queue, "fail")

@@ -27,10 +27,7 @@ def a_day_at_the_queue(queue: QueueDriver) -> list[Entry]:
     """Commands of every kind: jobs of every fate, sessions, gaps, refusals."""
     queue.new_leader(0)
     queue.submit_many(
-        [
-            {"task": "t", "priority": n % 3, "queue": "ab"[n % 2], "backoff": {"base_ms": 10}}
-            for n in range(30)
-        ]
+        [{"task": "t", "priority": n % 3, "queue": "ab"[n % 2], "backoff": {"base_ms": 10}} for n in range(30)]
     )
     queue.submit_many([{"task": "late", "queue": "a", "start_within_ms": 400 * n} for n in range(1, 40)])
     queue.submit_many([{"task": "later", "queue": "a", "delay_ms": 100 * n} for n in range(1, 300)])
@@ -63,34 +60,20 @@ def a_day_at_the_queue(queue: QueueDriver) -> list[Entry]:
             queue.cancel(first)
             queue.tick(1)
             queue.retry(first)
-        settings = (
-            {"paused": True},
-            {"paused": False},
-            {"max_running": 40},
-            {"rate": [20, 1_000]},
-            {"rate": None},
-        )
+        settings = ({"paused": True}, {"paused": False}, {"max_running": 40}, {"rate": [20, 1_000]}, {"rate": None})
         of_partitions: tuple[dict[str, Any], ...] = (
             {"fair": True, "partition_rate": [3, 900]},
-            {
-                "partition_max_running": 2,
-                "partitions": {"p1": {"max_running": None}, "": {"rate": [1, 1_500]}},
-            },
+            {"partition_max_running": 2, "partitions": {"p1": {"max_running": None}, "": {"rate": [1, 1_500]}}},
             {"partition_max_running": None, "partitions": {"p1": None, "": None}},
             {"partition_rate": None, "fair": round_ < 8},
         )
         queue.set_queue("ab"[round_ % 2], **settings[round_ % 5])
         queue.submit_many(
-            [
-                {"task": "p", "queue": "ab"[n % 2], "partition": f"p{n % 5}", "priority": n % 3}
-                for n in range(9)
-            ]
+            [{"task": "p", "queue": "ab"[n % 2], "partition": f"p{n % 5}", "priority": n % 3} for n in range(9)]
         )
         queue.set_queue("ab"[round_ % 2], **of_partitions[round_ % 4])
         queue.command("DropQueue", commands.check_drop_queue("abc"[round_ % 3]))
-        schedule = ({"cron": "0 0 * * *", "overlap": "cancel"}, {"every_ms": 5_000}, {"overlap": "allow"})[
-            round_ % 3
-        ]
+        schedule = ({"cron": "0 0 * * *", "overlap": "cancel"}, {"every_ms": 5_000}, {"overlap": "allow"})[round_ % 3]
         queue.set_schedule(f"s{round_ % 2}", queue.now_ms, **schedule)
         queue.fire(f"s{round_ % 2}")
         queue.fire(f"s{round_ % 2}", version=1)
@@ -238,9 +221,7 @@ def test_no_clock_is_read_while_applying(
     assert played == expected
 
 
-def test_every_write_of_a_command_is_in_the_digest(
-    queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_every_write_of_a_command_is_in_the_digest(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
     """Statements that reach SQLite are those of schema.py, but for what follows from them."""
     statements: list[str] = []
     queue.connection.set_trace_callback(statements.append)
@@ -251,9 +232,7 @@ def test_every_write_of_a_command_is_in_the_digest(
     heads = {sql.split("(")[0].split(" SET ")[0].split(" WHERE ")[0].strip() for sql in known}
     written = {sql.split("(")[0].split(" SET ")[0].split(" WHERE ")[0].strip() for sql in statements}
     derived = {"UPDATE applied", "REPLACE INTO counts", "DELETE FROM counts"}
-    others = {
-        sql for sql in written - heads - derived if not sql.startswith(("SELECT", "BEGIN", "COMMIT", "--"))
-    }
+    others = {sql for sql in written - heads - derived if not sql.startswith(("SELECT", "BEGIN", "COMMIT", "--"))}
     assert others == set()
 
 

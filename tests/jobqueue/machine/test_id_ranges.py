@@ -36,9 +36,7 @@ def anything(queue, chance, step):
     fate = chance.random()
     if fate < 0.25 or not some:
         odd = [{"queue": "other"}, {"tags": ["a"]}, {"retention_ms": 15 * MINUTE_MS}, {"batch": "b"}]
-        items = [
-            {"task": "t", **chance.choice([*odd, {"key": f"{step}-{n}"}, *[{}] * 20])} for n in range(14)
-        ]
+        items = [{"task": "t", **chance.choice([*odd, {"key": f"{step}-{n}"}, *[{}] * 20])} for n in range(14)]
         queue.command("OpenBatch", commands.check_open_batch("b"))
         queue.submit_many(items)
     elif fate < 0.55:

@@ -8,12 +8,7 @@ import pytest
 from glassraft import JobQueue
 from glassraft.errors import GlassraftError
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.machine.initial_state import (
-    MIN_JOB_ID_OFFSET,
-    initial_version,
-    job_id_offset,
-    new_cluster_id,
-)
+from glassraft.jobqueue.machine.initial_state import MIN_JOB_ID_OFFSET, initial_version, job_id_offset, new_cluster_id
 from glassraft.jobqueue.machine.versions import V2, VERSION
 
 

@@ -6,20 +6,12 @@ import pytest
 
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import cluster_settings
-from glassraft.jobqueue.machine.machine import (
-    CAPABILITIES,
-    OPERATIONS,
-    Capabilities,
-    StateMachine,
-    UnknownCommand,
-)
+from glassraft.jobqueue.machine.machine import CAPABILITIES, OPERATIONS, Capabilities, StateMachine, UnknownCommand
 from glassraft.jobqueue.machine.versions import VERSION
 from tests.support.queue_driver import QueueDriver
 
 LATER = VERSION + 1
-NEXT = Capabilities(
-    LATER, {**OPERATIONS, "Greet": lambda store, arguments: {"hello": store.index}}, {"Greet": LATER}
-)
+NEXT = Capabilities(LATER, {**OPERATIONS, "Greet": lambda store, arguments: {"hello": store.index}}, {"Greet": LATER})
 """A later program, which has learnt an operation."""
 
 
@@ -61,9 +53,7 @@ def test_a_version_that_the_program_does_not_know_stops_the_node(queue: QueueDri
         queue.apply("command", greeting(queue))
     queue.connection.execute("ROLLBACK")
     queue.restart()
-    with pytest.raises(
-        UnknownCommand, match=rf"the queue is at version {LATER} .* update this node's program"
-    ):
+    with pytest.raises(UnknownCommand, match=rf"the queue is at version {LATER} .* update this node's program"):
         raise_to(queue, LATER)
 
 

@@ -68,12 +68,7 @@ plain_jobs = st.fixed_dictionaries(
         "retention_ms": st.just(600_000),
         "max_attempts": st.integers(1, 3),
         "backoff": st.sampled_from(
-            [
-                {},
-                {"base_ms": 0},
-                {"base_ms": 500, "factor": 2_000, "cap_ms": 1_500},
-                {"delays_ms": [700, 0]},
-            ]
+            [{}, {"base_ms": 0}, {"base_ms": 500, "factor": 2_000, "cap_ms": 1_500}, {"delays_ms": [700, 0]}]
         ),
     },
 )
@@ -82,9 +77,7 @@ labels = st.fixed_dictionaries(
     {},
     optional={
         "tags": st.lists(st.sampled_from(["red", "blue"]), min_size=1, max_size=2, unique=True),
-        "on_dead": st.sampled_from(
-            ["alert", {"task": "alert", "args": [7], "queue": "a", "delay_ms": 1_000}]
-        ),
+        "on_dead": st.sampled_from(["alert", {"task": "alert", "args": [7], "queue": "a", "delay_ms": 1_000}]),
     },
 )
 labelled_jobs = st.builds(lambda job, more: job | more, plain_jobs, labels)
@@ -189,9 +182,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
         again=st.booleans(),
         forget=st.integers(0, 3),
     )
-    def submit(
-        self, data: st.DataObject, items: list[dict[str, Any]], session: str, again: bool, forget: int
-    ) -> None:
+    def submit(self, data: st.DataObject, items: list[dict[str, Any]], session: str, again: bool, forget: int) -> None:
         """Jobs come after those that there are, batches, and earlier ones of their command."""
         there = [*self.known, *map(ids.to_text, sorted(self.model.batches))]
         is_open = [batch.name for batch in self.model.batches.values() if batch.is_open]
@@ -200,11 +191,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
                 after = data.draw(st.lists(st.sampled_from(earlier), max_size=3))
                 on_dependency = data.draw(st.sampled_from(["cancel", "cancel", "run"]))
                 items[position] = {**item, "after": after, "on_dependency": on_dependency}
-            name = (
-                data.draw(st.sampled_from([None, None, *BATCHES[:1], *is_open, *is_open]))
-                if is_open
-                else None
-            )
+            name = data.draw(st.sampled_from([None, None, *BATCHES[:1], *is_open, *is_open])) if is_open else None
             items[position] |= {} if name is None else {"batch": name}
         self.under_session("Submit", commands.check_submit(items), session, again, forget)
 
@@ -261,12 +248,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
         dependents=st.booleans(),
     )
     def by_hand(
-        self,
-        data: st.DataObject,
-        op: str,
-        wanted: dict[str, Any] | None,
-        attempts: int | None,
-        dependents: bool,
+        self, data: st.DataObject, op: str, wanted: dict[str, Any] | None, attempts: int | None, dependents: bool
     ) -> None:
         """Some jobs, or all that a filter means."""
         picked: Any = wanted
@@ -336,8 +318,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
     @rule(
         name=st.sampled_from(SCHEDULES),
         schedule=st.fixed_dictionaries(
-            {"job": scheduled_jobs},
-            optional={"overlap": st.sampled_from(["skip", "allow", "cancel"])},
+            {"job": scheduled_jobs}, optional={"overlap": st.sampled_from(["skip", "allow", "cancel"])}
         ),
         times=st.sampled_from([{"every_ms": 1_000}, {"every_ms": 9_000}, {"cron": "* * * * *"}]),
         due_ms=st.sampled_from([0, 1_000]),
@@ -390,8 +371,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
     @invariant()
     def jobs_agree(self) -> None:
         shown = self.rows(
-            "SELECT id, state, token, attempt, failures, never_started, releases, at_ms, lease_until_ms, tags"
-            " FROM jobs"
+            "SELECT id, state, token, attempt, failures, never_started, releases, at_ms, lease_until_ms, tags FROM jobs"
         )
         assert {row[0]: (*row[1:-1], tuple(json.loads(row[-1] or "[]"))) for row in shown} == {
             number: (
@@ -468,8 +448,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
     def operations_agree(self) -> None:
         rows = self.rows("SELECT id, changed, refused, finished_ms IS NOT NULL FROM bulk")
         assert {number: tuple(row) for number, *row in rows} == {
-            number: (each.changed, each.rejected, each.is_done)
-            for number, each in self.model.bulk_operations.items()
+            number: (each.changed, each.rejected, each.is_done) for number, each in self.model.bulk_operations.items()
         }
 
     @invariant()
@@ -477,9 +456,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
         scheduled = self.rows("SELECT at_ms, id FROM jobs WHERE state = 'scheduled'")
         assert sorted(self.rows("SELECT at_ms, id FROM due WHERE kind = 2")) == sorted(scheduled)
         watched = [job.number for job in self.model.jobs.values() if job.pending_deadline_ms is not None]
-        assert sorted(number for (number,) in self.rows("SELECT id FROM due WHERE kind = 1")) == sorted(
-            watched
-        )
+        assert sorted(number for (number,) in self.rows("SELECT id FROM due WHERE kind = 1")) == sorted(watched)
 
 
 TestQueueAgainstModel = QueueAgainstModel.TestCase

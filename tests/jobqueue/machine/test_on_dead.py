@@ -22,10 +22,7 @@ def test_a_death_submits_the_task_with_the_jobs_id_in_one_step(queue: QueueDrive
     outcome = queue.command("Fail", commands.check_fail([[job, token, "no", "", True]]))
     alert = submitted_on(queue)
     assert (alert["args"], alert["state"], alert["queue"]) == ([job], "ready", "default")
-    assert [(before, after) for _, before, after in outcome.transitions] == [
-        ("running", "dead"),
-        ("", "ready"),
-    ]
+    assert [(before, after) for _, before, after in outcome.transitions] == [("running", "dead"), ("", "ready")]
 
 
 def test_its_form_is_that_of_a_job_and_its_own_arguments_come_behind(queue: QueueDriver) -> None:
@@ -113,9 +110,7 @@ def test_ids_are_enough_where_a_thousand_jobs_die_in_one_command_and_more_by_tim
     died = queue.answer("Fail", commands.check_fail([[*each, "no", "", False] for each in taken]))
     assert sum(each["ok"] for each in died) >= 900
     queue.resolve()
-    alerts = queue.connection.execute(
-        "SELECT count(*), count(DISTINCT id) FROM jobs WHERE task = 'alert'"
-    ).fetchone()
+    alerts = queue.connection.execute("SELECT count(*), count(DISTINCT id) FROM jobs WHERE task = 'alert'").fetchone()
     assert alerts == (queue.machine.counts()["dead"],) * 2
     assert ids.IDS_PER_ENTRY - 1_000 < timers.MAX_TIMERS_PER_COMMAND  # so that the bound was needed
 

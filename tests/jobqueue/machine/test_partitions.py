@@ -36,9 +36,7 @@ def remembered(queue: QueueDriver) -> int:
 
 
 def test_a_partition_s_limit_has_exceptions_by_name(queue: QueueDriver) -> None:
-    queue.set_queue(
-        partition_max_running=1, partitions={"ada": {"max_running": 3}, "eve": {"max_running": None}}
-    )
+    queue.set_queue(partition_max_running=1, partitions={"ada": {"max_running": 3}, "eve": {"max_running": None}})
     for partition in ("ada", "bob", "eve", ""):
         submit(queue, partition, 5)
     assert Counter(served(queue, 100)) == {"ada": 3, "bob": 1, "eve": 5, "": 1}
@@ -94,8 +92,7 @@ def test_who_waits_is_woken_for_what_partitions_allow(queue: QueueDriver) -> Non
 
 steps = st.lists(
     st.tuples(
-        st.sampled_from(["take", "take", "take", "complete", "fail", "cancel", "time", "leader"]),
-        st.integers(1, 8),
+        st.sampled_from(["take", "take", "take", "complete", "fail", "cancel", "time", "leader"]), st.integers(1, 8)
     ),
     max_size=40,
 )
@@ -353,9 +350,7 @@ def test_where_too_many_buckets_are_not_full_nothing_starts_until_one_is(
     assert served(queue, 1) == ["d"]
 
 
-def test_a_node_that_began_anew_forgets_the_same_buckets_at_the_same_command(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_a_node_that_began_anew_forgets_the_same_buckets_at_the_same_command(monkeypatch: pytest.MonkeyPatch) -> None:
     """Else the others would look for the first full one too late."""
     monkeypatch.setattr(partition_cache, "MAX_IDLE_BUCKETS", 2)
     digests = set()
@@ -413,12 +408,7 @@ def test_a_queue_is_shown_with_its_partitions(queue: QueueDriver) -> None:
         "jobs": {"ready": 3, "running": 1, "submitted": 4},
         "settings": {"fair": True, "partition_rate": [5, 1_000]},
         "exceptions": {"ada": {"rate": None}},
-        "partitions": [
-            {"partition": "", "ready": 1, "running": 0},
-            {"partition": "ada", "ready": 2, "running": 1},
-        ],
+        "partitions": [{"partition": "", "ready": 1, "running": 0}, {"partition": "ada", "ready": 2, "running": 1}],
         "next": "",
     }
-    assert [job["partition"] for job in queue.reader.list(partition="ada", state="ready")["jobs"]] == [
-        "ada"
-    ] * 2
+    assert [job["partition"] for job in queue.reader.list(partition="ada", state="ready")["jobs"]] == ["ada"] * 2

@@ -22,11 +22,7 @@ QUEUES = ["q", "r"]
 PARTITIONS = ["", "ada", "bob", "eve"]
 
 jobs = st.fixed_dictionaries(
-    {
-        "task": st.sampled_from([*"tttu"]),
-        "queue": st.sampled_from([*"qqqr"]),
-        "partition": st.sampled_from(PARTITIONS),
-    },
+    {"task": st.sampled_from([*"tttu"]), "queue": st.sampled_from([*"qqqr"]), "partition": st.sampled_from(PARTITIONS)},
     optional={"priority": st.integers(-1, 1), "start_within_ms": st.sampled_from([400, 3_000])},
 )
 rates = st.sampled_from([None, [1, 1_000], [2, 900]])
@@ -40,9 +36,7 @@ passing = st.sampled_from([0, 0, 1, 400, 1_000])
 queue_settings = st.one_of(
     st.fixed_dictionaries({"partition_max_running": limits}),
     st.fixed_dictionaries({"partition_rate": rates}),
-    st.fixed_dictionaries(
-        {"partitions": st.dictionaries(st.sampled_from(PARTITIONS), exceptions, min_size=1)}
-    ),
+    st.fixed_dictionaries({"partitions": st.dictionaries(st.sampled_from(PARTITIONS), exceptions, min_size=1)}),
     st.fixed_dictionaries({"max_running": st.sampled_from([None, 3]), "paused": st.just(False)}),
 )
 
@@ -120,9 +114,7 @@ class PartitionsAgainstModel(RuleBasedStateMachine):
 
     def startable(self, queue: str, known: str = "tu") -> list[Job]:
         """What a Take would get that asks for all."""
-        line = [
-            job for job in self.ready(queue) if job.task in known and not self.model.would_miss_deadline(job)
-        ]
+        line = [job for job in self.ready(queue) if job.task in known and not self.model.would_miss_deadline(job)]
         limits, runs, now_ms = self.model.limits, self.model.count_running(queue), self.model.now_ms
         most = min(len(line), limits.queue_capacity(queue, runs.total(), now_ms))
         return (

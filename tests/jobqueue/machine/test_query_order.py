@@ -39,9 +39,7 @@ def queries() -> Iterator[tuple[str, str]]:
     """Each query with where it stands."""
     for path in sorted(FOLDER.rglob("*.py")):
         tree = ast.parse(path.read_text(encoding="utf-8"))
-        parts = {
-            id(part) for each in ast.walk(tree) if isinstance(each, ast.JoinedStr) for part in each.values
-        }
+        parts = {id(part) for each in ast.walk(tree) if isinstance(each, ast.JoinedStr) for part in each.values}
         for node in ast.walk(tree):
             if isinstance(node, ast.Constant | ast.JoinedStr) and id(node) not in parts:
                 text = text_of(node)
@@ -89,10 +87,4 @@ def test_every_query_of_several_rows_has_one_order_alone(tables: sqlite3.Connect
 
 def test_the_queries_are_found() -> None:
     assert len(QUERIES) > 60
-    assert {where.partition(":")[0] for where in QUERIES} >= {
-        "store",
-        "timers",
-        "pruning",
-        "reader",
-        "sessions",
-    }
+    assert {where.partition(":")[0] for where in QUERIES} >= {"store", "timers", "pruning", "reader", "sessions"}

@@ -119,10 +119,7 @@ def test_more_than_the_rate_never_starts(starts: int, per_ms: int, steps: list[t
 def test_settings_are_shown(queue: QueueDriver) -> None:
     queue.set_queue(queue="a", paused=True)
     queue.set_queue(queue="b", max_running=2, rate=[5, 1_000])
-    assert queue.reader.stats()["settings"] == {
-        "a": {"paused": True},
-        "b": {"max_running": 2, "rate": [5, 1_000]},
-    }
+    assert queue.reader.stats()["settings"] == {"a": {"paused": True}, "b": {"max_running": 2, "rate": [5, 1_000]}}
 
 
 def test_settings_are_bounded(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -146,8 +143,7 @@ def test_settings_that_were_taken_back_make_room(queue: QueueDriver, monkeypatch
 
 
 @pytest.mark.parametrize(
-    "settings",
-    [{"colour": 1}, {"paused": 1}, {"max_running": 0}, {"rate": 5}, {"rate": [0, 5]}, {"rate": [1, 0]}, 7],
+    "settings", [{"colour": 1}, {"paused": 1}, {"max_running": 0}, {"rate": 5}, {"rate": [0, 5]}, {"rate": [1, 0]}, 7]
 )
 def test_wrong_settings_are_refused(settings: Any) -> None:
     with pytest.raises(BadArgument):

@@ -19,10 +19,7 @@ def test_a_rate_is_that_of_the_last_minute() -> None:
     assert recent.per_second(start_ms + 2 * MINUTE_MS) == 0
 
 
-@given(
-    st.lists(st.tuples(st.integers(0, 70_000), st.integers(1, 9)), min_size=1, max_size=60),
-    st.integers(0, 200_000),
-)
+@given(st.lists(st.tuples(st.integers(0, 70_000), st.integers(1, 9)), min_size=1, max_size=60), st.integers(0, 200_000))
 def test_it_is_between_half_and_twice_what_it_counts(steps: list[tuple[int, int]], later_ms: int) -> None:
     """No more than what came in two minutes, and no less than what came since the minute began."""
     now_ms = 5 * MINUTE_MS

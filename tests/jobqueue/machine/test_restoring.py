@@ -5,12 +5,7 @@ import pytest
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.fields import DAY_MS
-from glassraft.jobqueue.machine.initial_state import (
-    initial_version,
-    job_id_offset,
-    new_cluster_id,
-    restored_cluster_id,
-)
+from glassraft.jobqueue.machine.initial_state import initial_version, job_id_offset, new_cluster_id, restored_cluster_id
 from glassraft.jobqueue.machine.restoring import RestoreParameters, adopt_backup_queue, restored_start_index
 from glassraft.jobqueue.machine.versions import VERSION
 from tests.jobqueue.machine.test_wait_reasons import ask, reason
@@ -45,9 +40,7 @@ def test_ids_count_on_over_any_number_of_restores(old: str) -> None:
     assert job_id_offset(old) == job_id_offset(once) == job_id_offset(twice)
     assert initial_version(twice) == VERSION
     assert len({old, once, twice}) == 3
-    assert (
-        job_id_offset(old) + restored_start_index(0, 4_000_000_000_000) <= ids.MAX_INDEX
-    )  # in the year 2096
+    assert job_id_offset(old) + restored_start_index(0, 4_000_000_000_000) <= ids.MAX_INDEX  # in the year 2096
 
 
 def test_what_ran_was_lost_with_its_worker(queue: QueueDriver) -> None:

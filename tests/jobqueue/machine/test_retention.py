@@ -117,9 +117,7 @@ def test_a_finished_job_is_kept_for_its_retention(queue: QueueDriver) -> None:
     assert queue.machine.next_due_ms() is None
 
 
-def test_a_queue_keeps_so_many_in_each_finished_state(
-    queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_queue_keeps_so_many_in_each_finished_state(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(cluster_settings, "DEFAULTS", ClusterSettings(kept_succeeded=3))
     monkeypatch.setattr(counts, "LARGE_COUNT", 2)
     queue.restart()
@@ -142,17 +140,13 @@ def test_a_command_prunes_a_bounded_number(queue: QueueDriver) -> None:
         queue.pass_time(10 * MINUTE_MS)
 
     cancel_2_000()
-    while (
-        queue.machine.applied_index % pruning.PRUNE_INTERVAL_COMMANDS != pruning.PRUNE_INTERVAL_COMMANDS - 1
-    ):
+    while queue.machine.applied_index % pruning.PRUNE_INTERVAL_COMMANDS != pruning.PRUNE_INTERVAL_COMMANDS - 1:
         queue.pass_time(-1)
         queue.tick()
         queue.pass_time(1)
     before = queue.machine.counts()["cancelled"]
     outcome = queue.tick()
-    assert [(state, len(jobs)) for state, jobs in outcome.removed] == [
-        ("cancelled", pruning.PRUNE_BATCH_SIZE)
-    ]
+    assert [(state, len(jobs)) for state, jobs in outcome.removed] == [("cancelled", pruning.PRUNE_BATCH_SIZE)]
     assert queue.machine.counts()["cancelled"] == before - pruning.PRUNE_BATCH_SIZE
     cancel_2_000()
     outcome = queue.command("Submit", commands.check_submit([{"task": "t"}] * 600))

@@ -188,8 +188,7 @@ def test_a_schedule_whose_times_are_over_stays(queue: QueueDriver) -> None:
     queue.set_schedule(cron="0 0 * * *", due_ms=queue.now_ms)
     due_ms = shown(queue)["due_ms"]
     queue.told(
-        "FireSchedule",
-        schedule_options.encode_fire_schedule("s", shown(queue)["version"], due_ms, None, due_ms),
+        "FireSchedule", schedule_options.encode_fire_schedule("s", shown(queue)["version"], due_ms, None, due_ms)
     )
     assert "due_ms" not in shown(queue)
     assert (queue.machine.next_firing_ms(), queue.machine.due_schedules(2**60, 9)) == (None, [])

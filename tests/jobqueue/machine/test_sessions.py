@@ -109,26 +109,20 @@ def test_a_take_asked_again_leaves_out_jobs_whose_token_is_no_longer_valid(queue
     assert again.response == {"jobs": [[jobs[2], token]]}
 
 
-def test_a_take_whose_leases_are_over_is_refused_and_not_told_that_there_is_nothing(
-    queue: QueueDriver,
-) -> None:
+def test_a_take_whose_leases_are_over_is_refused_and_not_told_that_there_is_nothing(queue: QueueDriver) -> None:
     job = queue.submit()
     queue.command("Take", TAKE, SESSION, 1, 1)
     queue.tick(30_000)
     assert queue.state(job) == "ready"
     assert refusal_of(queue.command("Take", TAKE, SESSION, 1, 1)) == "stale_number"
-    assert queue.command("Take", TAKE, SESSION, 2, 2).response == {
-        "jobs": [[job, queue.machine.applied_index]]
-    }
+    assert queue.command("Take", TAKE, SESSION, 2, 2).response == {"jobs": [[job, queue.machine.applied_index]]}
 
 
 def test_a_take_that_found_nothing_has_not_used_its_number(queue: QueueDriver) -> None:
     assert queue.command("Take", TAKE, SESSION, 1, 1).response == {"jobs": []}
     assert not queue.machine.has_session_response(SESSION, 1)
     job = queue.submit()
-    assert queue.command("Take", TAKE, SESSION, 1, 1).response == {
-        "jobs": [[job, queue.machine.applied_index]]
-    }
+    assert queue.command("Take", TAKE, SESSION, 1, 1).response == {"jobs": [[job, queue.machine.applied_index]]}
 
 
 def test_a_number_used_for_another_job_is_refused(queue: QueueDriver) -> None:

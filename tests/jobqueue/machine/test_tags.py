@@ -82,9 +82,7 @@ def test_wrong_tags_are_refused(wrong: object) -> None:
         (bulk.SCAN_BY_ID, (1, 1, 1)),
     ],
 )
-def test_no_list_and_no_filter_scans_or_sorts(
-    queue: QueueDriver, query: str, values: tuple[Any, ...]
-) -> None:
+def test_no_list_and_no_filter_scans_or_sorts(queue: QueueDriver, query: str, values: tuple[Any, ...]) -> None:
     plan = [row[3] for row in queue.connection.execute(f"EXPLAIN QUERY PLAN {query}", values)]
     steps = [step for step in plan if not step.startswith("SCALAR SUBQUERY")]  # a title
     assert all(step.startswith("SEARCH") for step in steps), plan

@@ -47,11 +47,7 @@ def test_unique_for_holds_the_key_of_a_finished_job(queue: QueueDriver) -> None:
 
 
 @pytest.mark.parametrize(
-    "end",
-    [
-        lambda queue, job: queue.fail(*queue.take_one(), retry=False),
-        lambda queue, job: queue.cancel(job),
-    ],
+    "end", [lambda queue, job: queue.fail(*queue.take_one(), retry=False), lambda queue, job: queue.cancel(job)]
 )
 def test_purged_without_a_success_a_job_lets_its_key_go(
     queue: QueueDriver, end: Callable[[QueueDriver, str], Any]
@@ -139,9 +135,7 @@ def test_a_retry_by_hand_takes_a_key_that_came_free(queue: QueueDriver) -> None:
     assert submitted(queue, {"key": "k"}) == {"jobs": [first], "how": ["existing"]}
 
 
-def test_what_was_cancelled_with_an_earlier_job_stays_so_while_another_holds_its_key(
-    queue: QueueDriver,
-) -> None:
+def test_what_was_cancelled_with_an_earlier_job_stays_so_while_another_holds_its_key(queue: QueueDriver) -> None:
     earlier = queue.submit()
     job = queue.submit(key="k", after=[earlier])
     queue.cancel(earlier)
@@ -218,8 +212,7 @@ def test_wrong_options_are_refused(item: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize(
-    "change",
-    [{}, {"task": "u"}, {"priority": 5_000}, {"delay_ms": 1, "at_ms": 1}, {"job": "x", "priority": 1}, 7],
+    "change", [{}, {"task": "u"}, {"priority": 5_000}, {"delay_ms": 1, "at_ms": 1}, {"job": "x", "priority": 1}, 7]
 )
 def test_wrong_changes_are_refused(change: Any) -> None:
     with pytest.raises(BadArgument):
@@ -260,9 +253,7 @@ def test_a_completion_that_is_refused_keeps_its_key(queue: QueueDriver) -> None:
 def test_a_key_that_outlives_its_job_is_not_handed_on(queue: QueueDriver) -> None:
     job = queue.submit(key="k", unique_for_ms=5_000)
     _, token = queue.take_one()
-    [answer] = queue.answer(
-        "Complete", commands.check_complete([[job, token, None, [{"task": "t", "key": "k"}]]])
-    )
+    [answer] = queue.answer("Complete", commands.check_complete([[job, token, None, [{"task": "t", "key": "k"}]]]))
     assert answer["state"] == "succeeded"
     assert queue.machine.counts()["ready"] == 0
 

@@ -55,18 +55,10 @@ def test_a_job_that_comes_after_others(queue: QueueDriver) -> None:
     queue.take()
     job = queue.submit(after=[first, second])
     words = "all that it comes after is done"
-    assert reason(ask(queue, job)) == (
-        words,
-        "2 to go",
-        f"It comes after job {first}, which is running, and 1 more.",
-    )
+    assert reason(ask(queue, job)) == (words, "2 to go", f"It comes after job {first}, which is running, and 1 more.")
     queue.complete(first, queue.get(first)["token"])
     queue.resolve()
-    assert reason(ask(queue, job)) == (
-        words,
-        "1 to go",
-        f"It comes after job {second}, which is ready.",
-    )
+    assert reason(ask(queue, job)) == (words, "1 to go", f"It comes after job {second}, which is ready.")
 
 
 def test_a_job_whose_time_is_to_come(queue: QueueDriver) -> None:
@@ -190,11 +182,7 @@ def test_partitions_take_turns(queue: QueueDriver) -> None:
     ("takers", "holds", "conclusion"),
     [
         (QueueWorkers(), False, "No worker asks for jobs of queue 'default': start one."),
-        (
-            QueueWorkers(quiet=["w1", "w2"]),
-            False,
-            "All workers of queue 'default' are to take no more: w1, w2.",
-        ),
+        (QueueWorkers(quiet=["w1", "w2"]), False, "All workers of queue 'default' are to take no more: w1, w2."),
         (QueueWorkers(silent=["w1"]), False, "No worker asks for jobs of queue 'default' any more: w1 did."),
         (
             QueueWorkers(is_complete=False),

@@ -119,18 +119,14 @@ def test_lists_by_state_queue_and_task(queue: QueueDriver) -> None:
                 expected = [
                     job
                     for job, (t, q, d) in zip(jobs, everything, strict=True)
-                    if task in (None, t)
-                    and name in (None, q)
-                    and state in (None, "scheduled" if d else "ready")
+                    if task in (None, t) and name in (None, q) and state in (None, "scheduled" if d else "ready")
                 ]
                 page = queue.reader.list(state=state, queue=name, task=task)
                 assert listed(page) == expected[::-1]
                 assert page["next"] == ""
 
 
-def test_a_page_looks_at_a_bounded_number_of_rows(
-    queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_page_looks_at_a_bounded_number_of_rows(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(reader, "MAX_ROWS_SCANNED", 10)
     wanted = queue.submit("wanted", queue="a")
     for _ in range(3):
@@ -143,9 +139,7 @@ def test_a_page_looks_at_a_bounded_number_of_rows(
     assert [listed(page) for page in pages] == [[], [wanted]]
 
 
-@pytest.mark.parametrize(
-    "wrong", [{"state": "gone"}, {"limit": 0}, {"limit": 1_001}, {"after": "x"}, {"queue": ""}]
-)
+@pytest.mark.parametrize("wrong", [{"state": "gone"}, {"limit": 0}, {"limit": 1_001}, {"after": "x"}, {"queue": ""}])
 def test_a_wrong_filter_is_refused(queue: QueueDriver, wrong: dict[str, Any]) -> None:
     with pytest.raises(BadArgument):
         queue.reader.list(**wrong)
@@ -216,11 +210,9 @@ def test_no_query_scans_or_sorts(name: str) -> None:
             if step in ("MERGE (UNION ALL)", "LEFT", "RIGHT") or step.startswith(SUBQUERY):
                 continue
             walks_in_order = "LIMIT" in QUERIES[name] or "min(" in QUERIES[name]
-            assert (
-                step.startswith("SEARCH")
-                or (walks_in_order and "USING" in step)
-                or name == "SELECT_NEXT_TIMER"
-            ), step
+            assert step.startswith("SEARCH") or (walks_in_order and "USING" in step) or name == "SELECT_NEXT_TIMER", (
+                step
+            )
             assert "TEMP B-TREE" not in step
 
 

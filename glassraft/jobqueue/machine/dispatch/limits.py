@@ -102,11 +102,7 @@ class QueueSettings:
     @property
     def is_default(self) -> bool:
         limits = (self.max_running, self.starts, self.sweep_after)
-        return (
-            limits == (None, None, None)
-            and not (self.paused or self.fair)
-            and self.partition_limits.is_unlimited
-        )
+        return limits == (None, None, None) and not (self.paused or self.fair) and self.partition_limits.is_unlimited
 
     def count_startable(self, running: int, now_ms: int) -> int:
         """Return the number of additional jobs that may start at `now_ms` while `running` jobs are running."""
@@ -117,11 +113,7 @@ class QueueSettings:
     @property
     def bucket(self) -> TokenBucket | None:
         """The token bucket of the queue's rate limit, or None if it has no rate limit."""
-        return (
-            None
-            if self.starts is None
-            else TokenBucket(self.starts, self.per_ms, self.tokens, self.tokens_ms)
-        )
+        return None if self.starts is None else TokenBucket(self.starts, self.per_ms, self.tokens, self.tokens_ms)
 
     def next_token_ms(self, now_ms: int) -> int | None:
         """Return the cluster time at which the rate limit allows the next start, or None if it already does."""

@@ -35,17 +35,13 @@ MAX_NEWLY_READY_JOBS: Final = 10_000
 Position = tuple[int, int]
 """A ready job's position in its queue: (negated priority, job ID)."""
 
-_SELECT_PREFIX: Final = (
-    "SELECT id, priority, task, partition, deadline_ms, unknown_since_ms FROM jobs INDEXED BY"
-)
+_SELECT_PREFIX: Final = "SELECT id, priority, task, partition, deadline_ms, unknown_since_ms FROM jobs INDEXED BY"
 _READY_QUERIES: Final = (
     f"{_SELECT_PREFIX} jobs_ready WHERE queue = ? AND state = 'ready' AND partition IS NULL",
     f"{_SELECT_PREFIX} jobs_ready_with WHERE queue = ? AND state = 'ready' AND partition IS NOT NULL",
 )
 """The queries for ready jobs without a partition and for those with one."""
-SELECT_READY_JOB: Final = (
-    "SELECT queue, priority, task, unknown_since_ms FROM jobs WHERE id = ? AND state = 'ready'"
-)
+SELECT_READY_JOB: Final = "SELECT queue, priority, task, unknown_since_ms FROM jobs WHERE id = ? AND state = 'ready'"
 
 ReadyJobRow = tuple[int, int, str, str | None, int | None, int | None]
 """A ready job's (id, priority, task, partition, deadline_ms, unknown_since_ms)."""
@@ -133,9 +129,7 @@ class TaskMatcher:
         other_tasks = [(name, supported.other_workers_tasks(name)) for name in queue_names]
         for_ms = self._store.cluster.unknown_task_for_ms
         unknown = [
-            _TaskFilter(name, supported.tasks | tasks, for_ms)
-            for name, tasks in other_tasks
-            if tasks is not None
+            _TaskFilter(name, supported.tasks | tasks, for_ms) for name, tasks in other_tasks if tasks is not None
         ]
         return self._find_in_queues(unknown, count, reserved, in_flight)
 
@@ -160,8 +154,7 @@ class TaskMatcher:
             return self._scan_from_cursor(task_filter, count, reserved, in_flight)
         budget = partition_selection.ScanBudget(
             lambda job: (
-                task_filter.matches_from_ms(job.task, job.unknown_since_ms) <= now_ms
-                and job.id not in reserved
+                task_filter.matches_from_ms(job.task, job.unknown_since_ms) <= now_ms and job.id not in reserved
             ),
             read_only=True,
         )
@@ -182,9 +175,7 @@ class TaskMatcher:
         scanned = 0
         no_match_yet = True  # no match has been found after the cursor yet
         may_start = self._make_partition_check(task_filter.queue)
-        for job, priority, task, partition, deadline_ms, unknown_ms in self._iter_rows(
-            task_filter.queue, cursor
-        ):
+        for job, priority, task, partition, deadline_ms, unknown_ms in self._iter_rows(task_filter.queue, cursor):
             is_before_cursor = cursor is not None and (-priority, job) <= cursor.after
             scanned += not is_before_cursor
             from_ms = task_filter.matches_from_ms(task, unknown_ms)

@@ -75,9 +75,7 @@ class PartitionCache:
 
     def on_settings_changed(self, queue: str) -> None:
         settings = self._settings.get(queue)
-        (self.partitioned_queues.add if self.is_partitioned(queue) else self.partitioned_queues.discard)(
-            queue
-        )
+        (self.partitioned_queues.add if self.is_partitioned(queue) else self.partitioned_queues.discard)(queue)
         is_sweeping = settings is not None and settings.sweep_after is not None
         (self.sweeping_queues.add if is_sweeping else self.sweeping_queues.discard)(queue)
 

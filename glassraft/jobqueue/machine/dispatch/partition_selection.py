@@ -12,12 +12,7 @@ from typing import Final
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.dispatch.partition_cache import NO_PARTITION
-from glassraft.jobqueue.machine.dispatch.partitions import (
-    COLUMNS,
-    Partition,
-    count_free_capacity,
-    find_partition,
-)
+from glassraft.jobqueue.machine.dispatch.partitions import COLUMNS, Partition, count_free_capacity, find_partition
 from glassraft.jobqueue.machine.store import COLUMNS as JOB_COLUMNS
 from glassraft.jobqueue.machine.store import MAX_SKIPPED_JOBS, Job, Store
 
@@ -73,9 +68,7 @@ class _PartitionCursor:
         return (self.last_served if is_fair else -self.next_job.priority, self.next_job.id)
 
 
-def next_jobs(
-    store: Store, queue: str, count: int, already_taken: int, budget: ScanBudget | None = None
-) -> list[Job]:
+def next_jobs(store: Store, queue: str, count: int, already_taken: int, budget: ScanBudget | None = None) -> list[Job]:
     """Return up to `count` jobs of a queue in dispatch order, for a Take that has `already_taken` jobs so far."""
     is_fair = store.settings[queue].fair
     budget = budget or ScanBudget()
@@ -176,8 +169,6 @@ def count_startable(store: Store, queue: str) -> int:
         found = 0
         for each in store.read(f"{SELECT_OPEN_BY_PRIORITY} LIMIT ?", (queue, MAX_PARTITIONS_COUNTED)):
             row = Partition._make(each)
-            found += min(
-                row.ready, count_free_capacity(store, row, cache.effective_limits(queue, row.partition))
-            )
+            found += min(row.ready, count_free_capacity(store, row, cache.effective_limits(queue, row.partition)))
         cached = cache.startable_counts[queue] = (store.index, found)
     return cached[1]

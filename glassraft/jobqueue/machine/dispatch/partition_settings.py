@@ -26,9 +26,7 @@ def check_override_limit(store: Store, queue: str, changes: Mapping[str, Any]) -
     names.difference_update(name for name, limits in named.items() if limits is None)
     if len(names) <= MAX_PARTITION_OVERRIDES:
         return None
-    message = (
-        f"{MAX_PARTITION_OVERRIDES:,} partitions of a queue may have limits of their own: change the default"
-    )
+    message = f"{MAX_PARTITION_OVERRIDES:,} partitions of a queue may have limits of their own: change the default"
     return Rejection("full", message, {"queue": queue, "partitions": MAX_PARTITION_OVERRIDES})
 
 

@@ -146,9 +146,7 @@ def _write_change(store: Store, queue: str, partition: str, change: PartitionCha
     _replace_row(store, old, _recompute_row(store, row, limits))
 
 
-def _apply_starts(
-    store: Store, row: Partition, limits: PartitionLimits, change: PartitionChange
-) -> Partition:
+def _apply_starts(store: Store, row: Partition, limits: PartitionLimits, change: PartitionChange) -> Partition:
     if not change.served:
         return row
     bucket = token_bucket(store, row, limits)
@@ -210,9 +208,7 @@ def _replace_row(store: Store, old: Partition | None, new: Partition | None) -> 
 def advance(store: Store) -> None:
     """Open partitions whose rate limit allows a start again, and continue sweeps, in bounded steps."""
     cache = store.partitions
-    for queue, partition in store.read(
-        SELECT_PARTITIONS_TO_OPEN, (store.now_ms, PARTITION_OPEN_BATCH_SIZE)
-    ).fetchall():
+    for queue, partition in store.read(SELECT_PARTITIONS_TO_OPEN, (store.now_ms, PARTITION_OPEN_BATCH_SIZE)).fetchall():
         cache.mark_changed(queue, partition)
     for queue in sorted(cache.sweeping_queues):
         sweep(store, queue)
@@ -234,9 +230,7 @@ def begin_sweep(store: Store, queue: str) -> None:
 def sweep(store: Store, queue: str) -> None:
     """Update the next partition rows of a queue whose limits changed. A Take checks the limits directly anyway."""
     settings = store.settings[queue]
-    rows = store.read(
-        SELECT_PARTITIONS_AFTER, (queue, settings.sweep_after, PARTITION_SWEEP_BATCH_SIZE)
-    ).fetchall()
+    rows = store.read(SELECT_PARTITIONS_AFTER, (queue, settings.sweep_after, PARTITION_SWEEP_BATCH_SIZE)).fetchall()
     for (partition,) in rows:
         store.partitions.mark_changed(queue, partition)
     is_done = len(rows) < PARTITION_SWEEP_BATCH_SIZE

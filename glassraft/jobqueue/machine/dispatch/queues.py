@@ -25,11 +25,7 @@ def set_queue(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejec
     queue: str = arguments["queue"]
     changes: dict[str, Any] = arguments["set"]
     existing = store.settings.get(queue)
-    if (
-        existing is None
-        and len(store.settings) >= MAX_QUEUES_WITH_SETTINGS
-        and not _evict_default_settings(store)
-    ):
+    if existing is None and len(store.settings) >= MAX_QUEUES_WITH_SETTINGS and not _evict_default_settings(store):
         message = f"{MAX_QUEUES_WITH_SETTINGS:,} queues have settings, and no more may"
         return Rejection("full", message, {"queue": queue, "queues": MAX_QUEUES_WITH_SETTINGS})
     rejection = partition_settings.check_override_limit(store, queue, changes)
@@ -118,24 +114,18 @@ def select_chosen_jobs(store: Store, queues: Sequence[str], id_strings: Sequence
         count = min(len(in_queue), count_within_queue_limits(store, queue))
         ready = [job for job in in_queue if _is_startable(store, job)]
         if queue in store.partitions.partitioned_queues and count:
-            ready = _next_jobs_of_same_tasks(
-                store, in_queue, count, len(jobs)
-            ) or _filter_by_partition_limits(store, queue, ready)
+            ready = _next_jobs_of_same_tasks(store, in_queue, count, len(jobs)) or _filter_by_partition_limits(
+                store, queue, ready
+            )
         jobs += ready[:count]
     return jobs
 
 
-def _next_jobs_of_same_tasks(
-    store: Store, chosen: Sequence[Job], count: int, already_taken: int
-) -> list[Job]:
+def _next_jobs_of_same_tasks(store: Store, chosen: Sequence[Job], count: int, already_taken: int) -> list[Job]:
     """Return the next jobs of a partitioned queue whose tasks are among those of the `chosen` jobs."""
     tasks = {job.task for job in chosen}
     return partition_selection.next_jobs(
-        store,
-        chosen[0].queue,
-        count,
-        already_taken,
-        partition_selection.ScanBudget(lambda job: job.task in tasks),
+        store, chosen[0].queue, count, already_taken, partition_selection.ScanBudget(lambda job: job.task in tasks)
     )
 
 

@@ -121,9 +121,7 @@ def explain_waiting(store: Store, matching: TaskMatcher, job_id: int, view: Lead
     ]
     unmet = [check for check in checks if check.condition.holds is False]
     unknown = [check for check in checks if check.condition.holds is None]
-    conclusion = next(
-        (check.conclusion for check in unmet + unknown), "Nothing holds it up: it is taken just now."
-    )
+    conclusion = next((check.conclusion for check in unmet + unknown), "Nothing holds it up: it is taken just now.")
     return build_answer(f"Why does job {id_string} wait?", [check.condition for check in checks], conclusion)
 
 
@@ -192,20 +190,14 @@ def _check_job(context: _JobContext) -> Iterator[_Check]:
     job, store = context.job, context.store
     if job.state == WAITING:
         values = f"{job.waits_for:,} to go"
-        yield _Check(
-            Condition("all that it comes after is done", False, values), _describe_pending_dependency(context)
-        )
+        yield _Check(Condition("all that it comes after is done", False, values), _describe_pending_dependency(context))
     is_due = job.state == READY or (job.state == WAITING and job.at_ms <= context.view.now_ms)
     left = "" if is_due else f"in {context.format_time_until(job.at_ms)}"
-    yield _Check(
-        Condition("its time has come", is_due, left), "" if is_due else _describe_delay(context, left)
-    )
+    yield _Check(Condition("its time has come", is_due, left), "" if is_due else _describe_delay(context, left))
     if job.deadline_ms is not None:
         is_late = store.rules.deadline_has_passed(job.deadline_ms, store.now_ms)
         yield _Check(
-            Condition(
-                "its deadline has not", not is_late, f"in {context.format_time_until(job.deadline_ms)}"
-            ),
+            Condition("its deadline has not", not is_late, f"in {context.format_time_until(job.deadline_ms)}"),
             "Its deadline has passed: it does not run any more, and is ended just now.",
         )
 
@@ -276,28 +268,20 @@ def _check_partition(context: _JobContext) -> Iterator[_Check]:
         return
     limits = store.partitions.effective_limits(job.queue, row.partition)
     name = f"Partition {row.partition!r}" if row.partition else "The jobs without a partition"
-    yield from _check_concurrency_limit(
-        "its partition has a free place", name, limits.max_running, row.running
-    )
+    yield from _check_concurrency_limit("its partition has a free place", name, limits.max_running, row.running)
     bucket = partitions.token_bucket(store, row, limits)
     yield from _check_rate_limit(context, "its partition's rate allows a start", name, bucket)
 
 
-def _check_concurrency_limit(
-    label: str, name: str, max_running: int | None, running: int
-) -> Iterator[_Check]:
+def _check_concurrency_limit(label: str, name: str, max_running: int | None, running: int) -> Iterator[_Check]:
     if max_running is not None:
         yield _Check(
-            Condition(
-                label, count_free_slots(max_running, running) > 0, f"{running:,} of {max_running:,} run"
-            ),
+            Condition(label, count_free_slots(max_running, running) > 0, f"{running:,} of {max_running:,} run"),
             f"{name} may run {max_running:,} at a time, and {running:,} run: one must end first.",
         )
 
 
-def _check_rate_limit(
-    context: _JobContext, label: str, name: str, bucket: TokenBucket | None
-) -> Iterator[_Check]:
+def _check_rate_limit(context: _JobContext, label: str, name: str, bucket: TokenBucket | None) -> Iterator[_Check]:
     if bucket is not None:
         now_ms = context.store.now_ms
         next_token_ms = bucket.next_token_ms(now_ms) or now_ms
@@ -322,11 +306,7 @@ def _check_queue_position(context: _JobContext) -> Iterator[_Check]:
             "More jobs come before it than were looked at, and no worker knows the tasks of the first.",
         )
         return
-    limit = (
-        MAX_JOBS_AHEAD_PARTITIONED
-        if job.queue in context.store.partitions.partitioned_queues
-        else MAX_JOBS_AHEAD
-    )
+    limit = MAX_JOBS_AHEAD_PARTITIONED if job.queue in context.store.partitions.partitioned_queues else MAX_JOBS_AHEAD
     count = f"{len(ahead)} or more" if len(ahead) >= limit else f"{len(ahead)}"
     jobs = "1 job comes" if len(ahead) == 1 else f"{count} jobs come"
     conclusion = f"{jobs} before it: {ids.to_text(ahead[0])} is next."
@@ -382,9 +362,7 @@ def _check_workers(context: _JobContext) -> Iterator[_Check]:
         )
     is_free = context.view.has_waiting_take(job.queue, job.task)
     running = "" if is_free else f"{context.store.counts.count_jobs(job.queue, RUNNING):,} of its queue run"
-    yield _Check(
-        Condition("one of them is free", is_free, running), _describe_busy_workers(context, queue, heard)
-    )
+    yield _Check(Condition("one of them is free", is_free, running), _describe_busy_workers(context, queue, heard))
 
 
 def _describe_busy_workers(context: _JobContext, queue: str, heard: str) -> str:

@@ -10,11 +10,7 @@ from typing import Any, TypeAlias
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.jobs import unique_keys
-from glassraft.jobqueue.machine.jobs.attempts import (
-    MANUAL_CANCEL_ERROR,
-    finish_without_running,
-    request_cancellation,
-)
+from glassraft.jobqueue.machine.jobs.attempts import MANUAL_CANCEL_ERROR, finish_without_running, request_cancellation
 from glassraft.jobqueue.machine.jobs.retry import find_key_conflict, retry_job
 from glassraft.jobqueue.machine.jobs.submit import check_queue_capacity
 from glassraft.jobqueue.machine.jobs.update import JobChanges, apply_changes
@@ -27,16 +23,7 @@ from glassraft.jobqueue.machine.workflows.dependencies import (
     has_unfinished_dependents,
     is_link_budget_exhausted,
 )
-from glassraft.jobqueue.states import (
-    CANCELLED,
-    FINISHED,
-    NONEXISTENT,
-    READY,
-    RUNNING,
-    SCHEDULED,
-    SUCCEEDED,
-    WAITING,
-)
+from glassraft.jobqueue.states import CANCELLED, FINISHED, NONEXISTENT, READY, RUNNING, SCHEDULED, SUCCEEDED, WAITING
 
 JobAction: TypeAlias = Callable[[str, Job], dict[str, Any]]
 """A function that acts on one job, given its ID string and its row, and returns the job's response."""
@@ -107,9 +94,7 @@ def make_purge_action(store: Store) -> JobAction:
 
     def purge_one(id_string: str, job: Job) -> dict[str, Any]:
         if job.state not in FINISHED:
-            return _reject_wrong_state(
-                id_string, job, "and only a finished job can be purged: cancel it first"
-            )
+            return _reject_wrong_state(id_string, job, "and only a finished job can be purged: cancel it first")
         if not store.rules.may_be_removed(is_needed=has_unfinished_dependents(store, job)):
             return _reject_wrong_state(id_string, job, "but a job that comes after it is not finished")
         if is_link_budget_exhausted(store):
@@ -137,18 +122,11 @@ def update(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
             if held is not None:
                 return _reject_key_held(id_string, job, queue, held.job)
         changes = JobChanges(
-            item.get("args"),
-            item.get("kwargs"),
-            item.get("priority"),
-            item.get("at_ms"),
-            item.get("delay_ms"),
-            queue,
+            item.get("args"), item.get("kwargs"), item.get("priority"), item.get("at_ms"), item.get("delay_ms"), queue
         )
         return {"job": id_string, "ok": True, "state": apply_changes(store, job, changes)}
 
-    return {
-        "jobs": [_apply_to_job(store, item["job"], partial(update_one, item)) for item in arguments["items"]]
-    }
+    return {"jobs": [_apply_to_job(store, item["job"], partial(update_one, item)) for item in arguments["items"]]}
 
 
 def _apply_to_jobs(store: Store, id_strings: list[str], action: JobAction) -> dict[str, Any]:
@@ -163,16 +141,12 @@ def _apply_to_job(store: Store, id_string: str, action: JobAction) -> dict[str, 
 
 
 def _reject_key_held(id_string: str, job: Job, queue: str, holder: int) -> dict[str, Any]:
-    message = (
-        f"the key {job.key!r} of job {id_string} is held in queue {queue!r} by job {ids.to_text(holder)}"
-    )
+    message = f"the key {job.key!r} of job {id_string} is held in queue {queue!r} by job {ids.to_text(holder)}"
     return reject_item(id_string, job, "key_held", message)
 
 
 def _reject_busy(id_string: str, job: Job) -> dict[str, Any]:
-    return reject_item(
-        id_string, job, "busy", "the jobs before it in this command come after too many: ask again"
-    )
+    return reject_item(id_string, job, "busy", "the jobs before it in this command come after too many: ask again")
 
 
 def _reject_wrong_state(id_string: str, job: Job, reason: str) -> dict[str, Any]:

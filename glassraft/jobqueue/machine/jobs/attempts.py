@@ -42,9 +42,7 @@ MAX_TAKE_BYTES: Final = 8 * 1024 * 1024
 MAX_NEVER_STARTED: Final = 20
 MAX_RELEASES: Final = 1_000
 
-SELECT_ATTEMPT_OUTCOME: Final = (
-    "SELECT after FROM history WHERE job = ? AND token = ? AND event = ? ORDER BY n LIMIT 1"
-)
+SELECT_ATTEMPT_OUTCOME: Final = "SELECT after FROM history WHERE job = ? AND token = ? AND event = ? ORDER BY n LIMIT 1"
 
 # Claiming jobs and extending leases
 
@@ -69,9 +67,7 @@ def take(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     jobs = _trim_to_size_limit(jobs)
     worker: str = arguments["worker"]
     rows = []
-    for job, n in zip(
-        jobs, store.record_transition(jobs, "taken", RUNNING, token=token, worker=worker), strict=True
-    ):
+    for job, n in zip(jobs, store.record_transition(jobs, "taken", RUNNING, token=token, worker=worker), strict=True):
         cap_ms = None if job.timeout_ms is None else store.lease_now_ms + job.timeout_ms + TIMEOUT_GRACE_MS
         until_ms = _lease_expiry_ms(store, job, arguments["lease_ms"], cap_ms)
         store.record_due_time(until_ms + store.lease_gap_ms)
@@ -192,9 +188,7 @@ def complete(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
             responses.append(_repeat_response_or_reject(store, "completed", id_string, job, token))
             continue
         if submit:
-            released_key = any("key" in item for item in submit[0]) and unique_keys.release_for_follow_up(
-                store, job
-            )
+            released_key = any("key" in item for item in submit[0]) and unique_keys.release_for_follow_up(store, job)
             # Ignore the queue's size limit, since the completed job frees its slot only afterwards. A rejected
             # job would run again, and a full queue would never drain.
             submitted = submit_items(store, submit[0], position, check_capacity=False)
@@ -211,9 +205,7 @@ def complete(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     return {"jobs": responses}
 
 
-def _complete_in_bulk(
-    store: Store, items: Sequence[Sequence[Any]], job_ids: Sequence[int]
-) -> list[dict[str, Any]]:
+def _complete_in_bulk(store: Store, items: Sequence[Sequence[Any]], job_ids: Sequence[int]) -> list[dict[str, Any]]:
     """Complete distinct jobs that submit no follow-up jobs, reading and writing their rows together."""
     responses = []
     ended: list[Job] = []
@@ -270,9 +262,7 @@ def release(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
         if job is None or not _is_token_valid(store, job, token):
             responses.append(_repeat_response_or_reject(store, "released", id_string, job, token))
             continue
-        state = _release_job(
-            store, job, delay_ms, reason, task_is_unknown=task_is_unknown, cancels_itself=cancels
-        )
+        state = _release_job(store, job, delay_ms, reason, task_is_unknown=task_is_unknown, cancels_itself=cancels)
         responses.append({"job": id_string, "ok": True, "state": state})
     return {"jobs": responses}
 
@@ -291,20 +281,11 @@ def _release_job(
     elif releases >= MAX_RELEASES and not task_is_unknown:
         after = DEAD
         error = f"released too often: {releases} times in a row" + (f" ({reason})" if reason else "")
-    elif (
-        unknown_since_ms is not None and store.now_ms - unknown_since_ms >= store.cluster.unknown_task_for_ms
-    ):
+    elif unknown_since_ms is not None and store.now_ms - unknown_since_ms >= store.cluster.unknown_task_for_ms:
         after, error = DEAD, f"no worker knows task {job.task}"
     counters: dict[str, Any] = {"failures": job.failures, "releases": releases}
     _end_attempt(
-        store,
-        job,
-        "released",
-        after,
-        delay_ms=delay_ms,
-        error=error,
-        cancels_itself=cancels_itself,
-        **counters,
+        store, job, "released", after, delay_ms=delay_ms, error=error, cancels_itself=cancels_itself, **counters
     )
     if unknown_since_ms is not None and after in (READY, SCHEDULED):
         store.write("task unknown since", [(unknown_since_ms, job.id)])
@@ -331,11 +312,7 @@ def handle_expired_lease(store: Store, job: Job) -> None:
             after, error = missed_deadline_outcome(job)
         elif consecutive >= MAX_NEVER_STARTED:
             after, error = DEAD, f"never started: {consecutive} leases in a row ran out first {worker}"
-        counters: dict[str, Any] = {
-            "failures": job.failures,
-            "never_started": consecutive,
-            "releases": job.releases,
-        }
+        counters: dict[str, Any] = {"failures": job.failures, "never_started": consecutive, "releases": job.releases}
         _end_attempt(store, job, "never_started", after, error=error, **counters)
     elif job.timeout_ms is not None and job.lease_until_ms == job.lease_cap_ms:
         seconds = f"{job.timeout_ms / 1000:g}"
@@ -344,9 +321,7 @@ def handle_expired_lease(store: Store, job: Job) -> None:
         fail_attempt(store, job, "lease_expired", f"lease expired {worker}")
 
 
-def fail_attempt(
-    store: Store, job: Job, event: str, error: str, *, retry: bool = True, traceback: str = ""
-) -> str:
+def fail_attempt(store: Store, job: Job, event: str, error: str, *, retry: bool = True, traceback: str = "") -> str:
     """Record a failed attempt and return the job's new state: scheduled or ready for a retry, dead, or cancelled."""
     failures = job.failures + 1
     after, delay_ms = DEAD, 0
@@ -438,9 +413,7 @@ def _is_token_valid(store: Store, job: Job, token: int) -> bool:
     return store.rules.token_is_valid(job.state, job.token, token)
 
 
-def _repeat_response_or_reject(
-    store: Store, event: str, id_string: str, job: Job | None, token: int
-) -> dict[str, Any]:
+def _repeat_response_or_reject(store: Store, event: str, id_string: str, job: Job | None, token: int) -> dict[str, Any]:
     """Return the original response if this token's attempt already ended with `event`, or else a rejection."""
     if job is not None:
         if (event, job.state, job.token) == ("completed", SUCCEEDED, token):
@@ -455,10 +428,7 @@ def _reject_token(id_string: str, job: Job | None, token: int) -> dict[str, Any]
     if job is None:
         code_name, message = "not_found", f"there is no job {id_string}"
     elif token <= job.token:
-        code_name, message = (
-            "stale_token",
-            f"token {token} of job {id_string} is no longer valid: it is {job.state}",
-        )
+        code_name, message = ("stale_token", f"token {token} of job {id_string} is no longer valid: it is {job.state}")
         if job.state == RUNNING:
             message += f" under token {job.token} (worker {job.worker})"
     else:

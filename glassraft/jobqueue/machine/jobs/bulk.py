@@ -32,9 +32,7 @@ SCANNED_ROWS_PER_CHANGE: Final = 16
 """Number of scanned rows that use as much of a step's budget as one changed job."""
 
 COUNT_OPERATIONS: Final = "SELECT count(*) FROM bulk"
-SELECT_OPERATION: Final = (
-    "SELECT arguments, op, finished_ms, at, looked_at, changed, refused FROM bulk WHERE id = ?"
-)
+SELECT_OPERATION: Final = "SELECT arguments, op, finished_ms, at, looked_at, changed, refused FROM bulk WHERE id = ?"
 SELECT_LOWEST_JOB_ID: Final = "SELECT id FROM jobs ORDER BY id LIMIT 1"
 
 SCAN_BY_BATCH: Final = (
@@ -50,8 +48,7 @@ SCAN_BY_TASK: Final = (
     "SELECT id FROM jobs INDEXED BY jobs_by_task WHERE task = ? AND id > ? AND id < ? ORDER BY id LIMIT ?"
 )
 SCAN_BY_PARTITION: Final = (
-    "SELECT id FROM jobs INDEXED BY jobs_by_partition"
-    " WHERE partition = ? AND id > ? AND id < ? ORDER BY id LIMIT ?"
+    "SELECT id FROM jobs INDEXED BY jobs_by_partition WHERE partition = ? AND id > ? AND id < ? ORDER BY id LIMIT ?"
 )
 SCAN_BY_ID: Final = "SELECT id FROM jobs WHERE id > ? AND id < ? ORDER BY id LIMIT ?"
 SELECT_FILTER_COLUMNS: Final = "SELECT state, queue, task, partition, submitted_ms FROM jobs WHERE id = ?"
@@ -69,36 +66,23 @@ class _Progress(NamedTuple):
 
 def cancel(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     """Apply Cancel. With a filter, start a bulk operation and return {"bulk": id}. Else see `admin.cancel`."""
-    return (
-        _start_operation(store, "Cancel", arguments)
-        if "filter" in arguments
-        else admin.cancel(store, arguments)
-    )
+    return _start_operation(store, "Cancel", arguments) if "filter" in arguments else admin.cancel(store, arguments)
 
 
 def retry(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     """Apply Retry. With a filter, start a bulk operation and return {"bulk": id}. Else see `admin.retry`."""
-    return (
-        _start_operation(store, "Retry", arguments)
-        if "filter" in arguments
-        else admin.retry(store, arguments)
-    )
+    return _start_operation(store, "Retry", arguments) if "filter" in arguments else admin.retry(store, arguments)
 
 
 def purge(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     """Apply Purge. With a filter, start a bulk operation and return {"bulk": id}. Else see `admin.purge`."""
-    return (
-        _start_operation(store, "Purge", arguments)
-        if "filter" in arguments
-        else admin.purge(store, arguments)
-    )
+    return _start_operation(store, "Purge", arguments) if "filter" in arguments else admin.purge(store, arguments)
 
 
 def _start_operation(store: Store, op: str, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     if store.read(COUNT_OPERATIONS).fetchone()[0] >= MAX_BULK_OPERATIONS:
         message = (
-            f"there are {MAX_BULK_OPERATIONS:,} operations on many jobs, done within the last day or not: "
-            "try later"
+            f"there are {MAX_BULK_OPERATIONS:,} operations on many jobs, done within the last day or not: try later"
         )
         return Rejection("full", message, {"bulk": MAX_BULK_OPERATIONS})
     bulk_id = store.new_id()
@@ -156,11 +140,7 @@ def _process_next_jobs(
         if row is not None and row[4] >= job_filter.get("before_ms", MAX_TIMESTAMP_MS):
             # Cluster time never decreases, so all later jobs are too new as well.
             return _Progress(end_id - 1, scanned + seen, changed, rejected), True
-        job = (
-            store.job(job_id)
-            if row is not None and _matches_filter(store, job_filter, states, job_id, row)
-            else None
-        )
+        job = store.job(job_id) if row is not None and _matches_filter(store, job_filter, states, job_id, row) else None
         if job is not None:
             is_done = action(ids.to_text(job_id), job)["ok"]
             changed, rejected = changed + is_done, rejected + (not is_done)
@@ -183,9 +163,7 @@ def _scan_job_ids(
     return heapq.merge(*[scan(query, *values) for query, *values in _choose_scan_queries(job_filter, states)])
 
 
-def _choose_scan_queries(
-    job_filter: dict[str, Any], states: tuple[str, ...]
-) -> list[tuple[str, *tuple[str, ...]]]:
+def _choose_scan_queries(job_filter: dict[str, Any], states: tuple[str, ...]) -> list[tuple[str, *tuple[str, ...]]]:
     """Return the queries that scan the most selective index for a filter, each with its leading parameters."""
     if "batch" in job_filter:
         return [(SCAN_BY_BATCH, job_filter["batch"])]  # required: no other code checks the batch
@@ -222,19 +200,14 @@ def _matches_filter(
     parts = dict(zip(("queue", "task", "partition"), row[1:4], strict=True))
     if any(name in job_filter and job_filter[name] != value for name, value in parts.items()):
         return False
-    return (
-        "tag" not in job_filter
-        or store.read(SELECT_JOB_HAS_TAG, (job_filter["tag"], job_id)).fetchone() is not None
-    )
+    return "tag" not in job_filter or store.read(SELECT_JOB_HAS_TAG, (job_filter["tag"], job_id)).fetchone() is not None
 
 
 def _make_job_action(store: Store, op: str, arguments: dict[str, Any]) -> admin.JobAction:
     if op == "Cancel":
         return admin.make_cancel_action(store)
     if op == "Retry":
-        return admin.make_retry_action(
-            store, arguments.get("attempts"), dependents=arguments.get("dependents", True)
-        )
+        return admin.make_retry_action(store, arguments.get("attempts"), dependents=arguments.get("dependents", True))
     return admin.make_purge_action(store)
 
 

@@ -127,9 +127,7 @@ class Counts:
     def flush(self) -> None:
         """Write the changed counts to their table. A count of zero has no row."""
         zero_keys = [key for key in self._changed if not self._counts[key]]
-        rows = [
-            (*key, self._counts[key], *self._rate_columns(key)) for key in self._changed if self._counts[key]
-        ]
+        rows = [(*key, self._counts[key], *self._rate_columns(key)) for key in self._changed if self._counts[key]]
         self._changed.clear()
         if rows:
             self._connection.executemany(REPLACE_COUNT, rows)

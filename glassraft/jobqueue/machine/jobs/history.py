@@ -21,10 +21,7 @@ def reconstruct_history(job: Mapping[str, Any], rows: Iterable[dict[str, Any]]) 
     """Return a job's retained history, given its row in the `jobs` table and its `rows` in the `history` table."""
     written = {row["n"]: row for row in rows}
     last = job["history_n"]
-    return [
-        written.get(n) or _derive_history_row(job, n)
-        for n in range(max(1, last - MAX_JOB_HISTORY + 1), last + 1)
-    ]
+    return [written.get(n) or _derive_history_row(job, n) for n in range(max(1, last - MAX_JOB_HISTORY + 1), last + 1)]
 
 
 def _derive_history_row(job: Mapping[str, Any], n: int) -> dict[str, Any]:

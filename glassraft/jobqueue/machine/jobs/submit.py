@@ -24,18 +24,7 @@ DEFAULT_MAX_ATTEMPTS: Final = 10
 Item: TypeAlias = dict[str, Any]
 
 PLAIN_JOB_OPTIONS: Final = frozenset(
-    (
-        "task",
-        "args",
-        "kwargs",
-        "queue",
-        "priority",
-        "at_ms",
-        "max_attempts",
-        "timeout_ms",
-        "lease_ms",
-        "backoff",
-    )
+    ("task", "args", "kwargs", "queue", "priority", "at_ms", "max_attempts", "timeout_ms", "lease_ms", "backoff")
 )
 """The common job options. A job that uses no others is inserted with fewer columns, which is faster."""
 
@@ -91,9 +80,7 @@ def _submit_with_relations(
         if rejection is not None:
             return rejection
     new = [(job, item) for job, item in enumerate(items, start=first_id) if job_ids[job - first_id] == job]
-    effective_items = (
-        items  # An item whose key is held creates no job, so its dependencies and batch are ignored.
-    )
+    effective_items = items  # An item whose key is held creates no job, so its dependencies and batch are ignored.
     if len(new) < len(items):
         effective_items = [
             item if job_ids[position] == first_id + position else {} for position, item in enumerate(items)
@@ -109,9 +96,7 @@ def _submit_with_relations(
     if rejection is not None:
         return rejection
     rejection = (
-        check_queue_capacity(store, (item.get("queue", DEFAULT_QUEUE) for _, item in new))
-        if check_capacity
-        else None
+        check_queue_capacity(store, (item.get("queue", DEFAULT_QUEUE) for _, item in new)) if check_capacity else None
     )
     if rejection is not None:
         return rejection
@@ -123,10 +108,7 @@ def _submit_with_relations(
 
 
 def _insert_jobs(
-    store: Store,
-    new: Sequence[tuple[int, Item]],
-    lookup: DependencyLookup | None,
-    batch_ids: Mapping[str, int],
+    store: Store, new: Sequence[tuple[int, Item]], lookup: DependencyLookup | None, batch_ids: Mapping[str, int]
 ) -> None:
     """Insert new jobs. `lookup` resolves their dependencies, if any, and `batch_ids` maps batch names to IDs."""
     now_ms = store.now_ms
@@ -160,13 +142,7 @@ def _insert_jobs(
         if item.keys() <= PLAIN_JOB_OPTIONS:
             plain_jobs.append(row)
         else:
-            extra_columns = (
-                get("key"),
-                get("unique_for_ms"),
-                waits_for,
-                get("delay_ms"),
-                int("after" in item),
-            )
+            extra_columns = (get("key"), get("unique_for_ms"), waits_for, get("delay_ms"), int("after" in item))
             labels = _metadata_columns(store, job, state, item, tags, batch_ids)
             jobs.append((*row, deadline_ms, get("retention_ms"), *extra_columns, *labels))
         if "delays_ms" in backoff:
@@ -246,16 +222,11 @@ def _resolve_key_holders(store: Store, items: Sequence[Item], job_ids: list[int]
     if not conflicts:
         return None
     invalid = [
-        (
-            position,
-            f"the key {items[position]['key']!r} of queue {queue!r} is held by job {ids.to_text(holder_id)}",
-        )
+        (position, f"the key {items[position]['key']!r} of queue {queue!r} is held by job {ids.to_text(holder_id)}")
         for position, queue, holder_id in conflicts
     ]
     position, _, holder_id = conflicts[0]
-    return reject_command(
-        "key_held", items, invalid, {"key": items[position]["key"], "holder": ids.to_text(holder_id)}
-    )
+    return reject_command("key_held", items, invalid, {"key": items[position]["key"], "holder": ids.to_text(holder_id)})
 
 
 def _would_replace_other_task(store: Store, item: Item, holder: int) -> bool:
@@ -266,9 +237,7 @@ def _would_replace_other_task(store: Store, item: Item, holder: int) -> bool:
     return job is not None and job.task != item["task"]
 
 
-def _resolve_key_conflicts(
-    store: Store, items: Sequence[Item], job_ids: Sequence[int], first_id: int
-) -> list[str]:
+def _resolve_key_conflicts(store: Store, items: Sequence[Item], job_ids: Sequence[int], first_id: int) -> list[str]:
     """Resolve the items' key conflicts, and return "new", "existing" or "replaced" for each item."""
     outcomes = []
     seen = set()

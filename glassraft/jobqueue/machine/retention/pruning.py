@@ -136,9 +136,7 @@ def _filter_deletable(store: Store, jobs: list[FinishedJob]) -> list[FinishedJob
 
     A job with dependents becomes prunable again when the last one finishes. Later commands prune the rest.
     """
-    needed = [
-        job for job in jobs if not store.rules.may_be_removed(is_needed=has_unfinished_dependents(store, job))
-    ]
+    needed = [job for job in jobs if not store.rules.may_be_removed(is_needed=has_unfinished_dependents(store, job))]
     store.write("job kept", [(job.id,) for job in needed])
     removable = []
     for job in jobs:

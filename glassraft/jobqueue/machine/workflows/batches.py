@@ -122,8 +122,7 @@ def resolve_batch_ids(store: Store, items: Sequence[dict[str, Any]]) -> dict[str
     if len(batch_ids) == len(existing):
         return batch_ids
     rejections = {
-        name: _reject_not_found(name) if batch is None else _reject_closed(name)
-        for name, batch in existing.items()
+        name: _reject_not_found(name) if batch is None else _reject_closed(name) for name, batch in existing.items()
     }
     invalid = [(position, rejections[name].message) for position, name in named if name not in batch_ids]
     first = rejections[items[invalid[0][0]]["batch"]]
@@ -197,9 +196,7 @@ def _write_counts(store: Store, old: Batch, new: Batch) -> Batch:
         finished_ms = None
     elif finished_ms is None:
         finished_ms = store.now_ms
-        _emit_event(
-            store, EVENT_FINISHED, new.name, jobs=sum(new.counts.values()), bad=new.unsuccessful_count
-        )
+        _emit_event(store, EVENT_FINISHED, new.name, jobs=sum(new.counts.values()), bad=new.unsuccessful_count)
     new = new._replace(finished_ms=finished_ms)
     store.write("batch counted", [(finished_ms, new.kept, *new.counts.values(), new.id)])
     affects_dependents = new.is_finished > old.is_finished or bool(new.unsuccessful_count) != bool(

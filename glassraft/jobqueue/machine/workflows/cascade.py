@@ -25,12 +25,10 @@ from glassraft.jobqueue.machine.workflows.dependencies import (
 from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED, READY, SCHEDULED, SUCCEEDED, WAITING
 
 SELECT_HELD_DEPENDENCIES: Final = (
-    "SELECT after FROM dependencies INDEXED BY dependencies_holding"
-    " WHERE job = ? AND held = 1 ORDER BY after LIMIT ?"
+    "SELECT after FROM dependencies INDEXED BY dependencies_holding WHERE job = ? AND held = 1 ORDER BY after LIMIT ?"
 )
 SELECT_DEPENDENTS: Final = (
-    "SELECT job FROM dependencies INDEXED BY dependencies_by_status"
-    " WHERE after = ? AND status = ? ORDER BY job LIMIT ?"
+    "SELECT job FROM dependencies INDEXED BY dependencies_by_status WHERE after = ? AND status = ? ORDER BY job LIMIT ?"
 )
 
 
@@ -65,12 +63,9 @@ def _step_job(store: Store, job: Job, budget: int) -> int:
         for (dependency_id,) in store.read(SELECT_HELD_DEPENDENCIES, (job_id, budget)).fetchall():
             _release_dependency(store, dependency_id, job_id)
             used += 1
-        for (dependent_id,) in store.read(
-            SELECT_DEPENDENTS, (job_id, LINK_PENDING, budget - used)
-        ).fetchall():
+        for (dependent_id,) in store.read(SELECT_DEPENDENTS, (job_id, LINK_PENDING, budget - used)).fetchall():
             store.write(
-                "dependency counted",
-                [(_propagate_job_outcome(store, job, dependent_id), job_id, dependent_id)],
+                "dependency counted", [(_propagate_job_outcome(store, job, dependent_id), job_id, dependent_id)]
             )
             used += 1
     if job.brings_back and job.state not in (DEAD, CANCELLED):
@@ -139,9 +134,7 @@ def _propagate_job_outcome(store: Store, job: Job, dependent_id: int) -> int:
     if dependent is None or dependent.state != WAITING:
         return LINK_RESOLVED
     if store.rules.failure_cancels_dependent(job.state != SUCCEEDED, dependent.on_dependency == RUN_ANYWAY):
-        return _cancel_dependent(
-            store, dependent, f"job {ids.to_text(job.id)}, which it comes after, is {job.state}"
-        )
+        return _cancel_dependent(store, dependent, f"job {ids.to_text(job.id)}, which it comes after, is {job.state}")
     return _satisfy_dependency(store, dependent)
 
 

@@ -15,9 +15,7 @@ from glassraft.jobqueue.states import CANCELLED, DEAD, WAITING
 MAX_CYCLE_SEARCH_VISITS: Final = 1_000
 """Maximum number of jobs and batches visited per command. A longer cycle goes undetected, and its jobs wait."""
 
-SELECT_BATCH_MEMBERS: Final = (
-    "SELECT id FROM jobs INDEXED BY jobs_by_batch WHERE batch = ? ORDER BY id LIMIT ?"
-)
+SELECT_BATCH_MEMBERS: Final = "SELECT id FROM jobs INDEXED BY jobs_by_batch WHERE batch = ? ORDER BY id LIMIT ?"
 
 
 def check_for_cycles(
@@ -33,10 +31,7 @@ def check_for_cycles(
         return None
     search = _CycleSearch(store, items, lookup, batch_ids)
     invalid = [
-        (
-            position,
-            f"it would wait for itself: it comes after what waits for batch {items[position]['batch']!r}",
-        )
+        (position, f"it would wait for itself: it comes after what waits for batch {items[position]['batch']!r}")
         for position, batch in candidates
         if search.depends_on_batch(position, batch)
     ]
@@ -47,11 +42,7 @@ class _CycleSearch:
     """A search of the transitive dependencies of a command's items, which are not yet in the tables."""
 
     def __init__(
-        self,
-        store: Store,
-        items: Sequence[dict[str, Any]],
-        lookup: DependencyLookup,
-        batch_ids: Mapping[str, int],
+        self, store: Store, items: Sequence[dict[str, Any]], lookup: DependencyLookup, batch_ids: Mapping[str, int]
     ) -> None:
         self._store = store
         self._first_new_id = lookup.first_id
@@ -59,9 +50,7 @@ class _CycleSearch:
         self._new_batch_members: dict[int, list[int]] = {}
         for position, item in enumerate(items):
             if "batch" in item:
-                self._new_batch_members.setdefault(batch_ids[item["batch"]], []).append(
-                    lookup.first_id + position
-                )
+                self._new_batch_members.setdefault(batch_ids[item["batch"]], []).append(lookup.first_id + position)
         self._ids_with_dependents = {object_id for after in self._item_dependencies for object_id in after}
         self._remaining_visits = MAX_CYCLE_SEARCH_VISITS
         self._independent_ids: dict[int, set[int]] = {}
@@ -99,9 +88,7 @@ class _CycleSearch:
                 return ()
             return [
                 dependency_id
-                for (dependency_id,) in self._store.read(
-                    dependencies.SELECT_DEPENDENCIES, (object_id,)
-                ).fetchall()
+                for (dependency_id,) in self._store.read(dependencies.SELECT_DEPENDENCIES, (object_id,)).fetchall()
             ]
         batch = batches.find_by_id(self._store, object_id)
         new = self._new_batch_members.get(object_id, [])
@@ -109,7 +96,5 @@ class _CycleSearch:
             return new
         return new + [
             member
-            for (member,) in self._store.read(
-                SELECT_BATCH_MEMBERS, (object_id, self._remaining_visits)
-            ).fetchall()
+            for (member,) in self._store.read(SELECT_BATCH_MEMBERS, (object_id, self._remaining_visits)).fetchall()
         ]

@@ -64,9 +64,7 @@ class DependencyLookup:
     `job_ids` holds the items' IDs, which other items may refer to by position. `first_id` is the first new ID.
     """
 
-    def __init__(
-        self, store: Store, items: Sequence[dict[str, Any]], job_ids: Sequence[int], first_id: int
-    ) -> None:
+    def __init__(self, store: Store, items: Sequence[dict[str, Any]], job_ids: Sequence[int], first_id: int) -> None:
         self._store = store
         self.first_id = first_id
         id_strings = {each for item in items for each in item.get("after", ()) if isinstance(each, str)}
@@ -106,10 +104,7 @@ def check_dependencies_exist(items: Sequence[dict[str, Any]], lookup: Dependency
             if not is_new and dependency_id not in lookup.states and lookup.batch(dependency_id) is None:
                 missing.append((position, ids.to_text(dependency_id)))
                 break
-    invalid = [
-        (position, f"there is no job {missing_id} that it could come after")
-        for position, missing_id in missing
-    ]
+    invalid = [(position, f"there is no job {missing_id} that it could come after") for position, missing_id in missing]
     return reject_command("not_found", items, invalid, {"after": missing[0][1]} if missing else {})
 
 
@@ -150,15 +145,11 @@ def insert_links(store: Store, new: Sequence[Links]) -> None:
         store, sorted({dependency_id for dependency_id, _, status in rows if status == LINK_RESOLVED})
     )
     store.write(
-        "job linked",
-        [(dependency_id,) for dependency_id in sorted({dependency_id for dependency_id, _, _ in rows})],
+        "job linked", [(dependency_id,) for dependency_id in sorted({dependency_id for dependency_id, _, _ in rows})]
     )
     store.write(
         "batch linked",
-        [
-            (dependency_id,)
-            for dependency_id in sorted({batch_id for each in new for batch_id in each.batch_ids})
-        ],
+        [(dependency_id,) for dependency_id in sorted({batch_id for each in new for batch_id in each.batch_ids})],
     )
     for dependency_id in sorted({dependency_id for each in new for dependency_id in each.failed_ids}):
         store.schedule_cascade(dependency_id)
@@ -168,9 +159,7 @@ def reset_links_for_retry(store: Store, job: Job) -> int:
     """Reset the dependency links of a retried job, and return the number of dependencies that it must wait for."""
     waits_for = 0
     rows = []
-    dependency_ids = [
-        dependency_id for (dependency_id,) in store.read(SELECT_DEPENDENCIES, (job.id,)).fetchall()
-    ]
+    dependency_ids = [dependency_id for (dependency_id,) in store.read(SELECT_DEPENDENCIES, (job.id,)).fetchall()]
     states = dict(fetch_job_rows(store.read, SELECT_JOB_STATES, dependency_ids))
     for dependency_id in dependency_ids:
         status = _link_status_after_retry(store, job, dependency_id, states.get(dependency_id))
@@ -188,11 +177,7 @@ def _link_status_after_retry(store: Store, job: Job, dependency_id: int, state: 
     batch = batches.find_by_id(store, dependency_id)
     if batch is None or batch.is_finished:
         return LINK_RESOLVED
-    return (
-        LINK_PENDING_RUN_ANYWAY
-        if batch.unsuccessful_count or job.on_dependency == RUN_ANYWAY
-        else LINK_PENDING
-    )
+    return LINK_PENDING_RUN_ANYWAY if batch.unsuccessful_count or job.on_dependency == RUN_ANYWAY else LINK_PENDING
 
 
 def charge_deleted_links(store: Store, job: Job | FinishedJob) -> None:

@@ -81,9 +81,7 @@ class TargetedFault:
 
     def find_newer_leader(self, nodes: "Sequence[Node]", term: int) -> "Node | None":
         """Return a node among `nodes` that is the leader in a term later than `term`, or None."""
-        return next(
-            (node for node in nodes if node.server.role == "leader" and node.server.current_term > term), None
-        )
+        return next((node for node in nodes if node.server.role == "leader" and node.server.current_term > term), None)
 
     def wait_for_leader(self, nodes: "Sequence[Node]", term: int) -> "Generator[WaitCondition, None, Node]":
         """Wait until one of `nodes` is the leader in a term later than `term`, and return that node."""

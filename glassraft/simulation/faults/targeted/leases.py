@@ -27,9 +27,7 @@ def forgetful_voters(fault: TargetedFault) -> FaultScript:
     yield fault.min_election_timeout_s
     until = world.time.now + 2 * fault.min_election_timeout_s
     heartbeat_s = world.settings.raft.heartbeat_s
-    while (
-        rival.server.election_deadline - rival.clock.monotonic() > heartbeat_s / 4 and world.time.now < until
-    ):
+    while rival.server.election_deadline - rival.clock.monotonic() > heartbeat_s / 4 and world.time.now < until:
         yield heartbeat_s / 8
     fault.partition_network(fault.others)
     for node in voters:

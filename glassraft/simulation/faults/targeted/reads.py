@@ -37,8 +37,7 @@ def send_repeated_reads(world: "World", leader: "Node") -> None:
     """Schedule reads to a leader at regular intervals, for as long as its read lease could last."""
     for number in range(PROBE_READ_COUNT):
         world.call_later(
-            number * world.settings.raft.election_shortest_s / PROBE_READ_COUNT,
-            partial(send_read, world, leader),
+            number * world.settings.raft.election_shortest_s / PROBE_READ_COUNT, partial(send_read, world, leader)
         )
 
 

@@ -27,12 +27,7 @@ def figure_8(fault: TargetedFault) -> FaultScript:
     # (a) The entry reaches only a minority.
     fault.world.point_clients_at(leader)
     fault.partition_network([leader, follower])
-    yield (
-        lambda: (
-            _highest_last_index(leader) > _highest_last_index(*rest)
-            and _have_same_last_entry(leader, follower)
-        )
-    )
+    yield (lambda: _highest_last_index(leader) > _highest_last_index(*rest) and _have_same_last_entry(leader, follower))
     index, term = _highest_last_index(*rest) + 1, leader.server.current_term
     # (b) A rival is elected without it and appends its own entry at that index, but cannot replicate it.
     fault.partition_network(rest)
@@ -70,12 +65,7 @@ def late_acknowledgements(fault: TargetedFault) -> FaultScript:
     world.point_clients_at(leader)
     fault.partition_network([leader, follower])
     acknowledgements = fault.hold_messages(is_acknowledgement)
-    yield (
-        lambda: (
-            _highest_last_index(leader) > _highest_last_index(*rest)
-            and _have_same_last_entry(leader, follower)
-        )
-    )
+    yield (lambda: _highest_last_index(leader) > _highest_last_index(*rest) and _have_same_last_entry(leader, follower))
     index, term = _highest_last_index(*rest) + 1, leader.server.current_term
     fault.partition_network(rest)
     rival = yield from fault.wait_for_leader(rest, term)
@@ -84,12 +74,7 @@ def late_acknowledgements(fault: TargetedFault) -> FaultScript:
     world.membership_admin.transfer_leadership(leader.id)
     yield from fault.wait_for_leader([leader], rival.server.current_term)
     fault.partition_network([leader, follower, *rest])
-    yield (
-        lambda: (
-            follower.server.current_term == leader.server.current_term
-            and _highest_last_index(leader) >= index
-        )
-    )
+    yield (lambda: follower.server.current_term == leader.server.current_term and _highest_last_index(leader) >= index)
     acknowledgements.release()
     yield fault.min_election_timeout_s
 

@@ -44,9 +44,7 @@ def draw_receiver_crash(random: Random) -> CrashPoint:
     """Draw a crash point between the first chunk of a snapshot and the step after its installation."""
     effect = random.choice(RECEIVER_CRASH_POINTS)
     effects_left = random.choice((0, 0, 2)) if effect == "chunk" else 0
-    return CrashPoint(
-        effect, effects_left, round(random.uniform(0.05, 0.5), 3), is_power_failure=random.random() < 0.5
-    )
+    return CrashPoint(effect, effects_left, round(random.uniform(0.05, 0.5), 3), is_power_failure=random.random() < 0.5)
 
 
 def overtaken_snapshot(fault: TargetedFault) -> FaultScript:

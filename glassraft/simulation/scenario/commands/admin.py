@@ -58,9 +58,7 @@ def set_queue_limits(scenario: "Scenario", args: list[str]) -> None:
         elif key in ("running", "partition_running"):
             settings[key.replace("running", "max_running")] = parse_positive_int(value, key)
         else:
-            raise ScenarioError(
-                f"{key!r} is no limit; known are paused, running, rate, fair, partition_running"
-            )
+            raise ScenarioError(f"{key!r} is no limit; known are paused, running, rate, fair, partition_running")
     send_without_session(scenario, args[0], "SetQueue", commands.check_set_queue(DEFAULT_QUEUE, settings))
 
 
@@ -71,6 +69,4 @@ def schedule_job(scenario: "Scenario", args: list[str]) -> None:
     job_options = parse_options(args[2:])
     every_s = parse_positive_float(job_options.get("every", ""), "every")
     schedule = {"every_ms": int(every_s * 1_000), "job": {"task": args[1]}}
-    send_without_session(
-        scenario, args[0], "SetSchedule", schedule_options.check_set_schedule(args[1], schedule)
-    )
+    send_without_session(scenario, args[0], "SetSchedule", schedule_options.check_set_schedule(args[1], schedule))

@@ -79,9 +79,7 @@ class ScriptedActor:
 class TranscriptCompletion:
     """A completion that reports a response to the transcript, and stores a claimed job in `actor` if given."""
 
-    def __init__(
-        self, scenario: "Scenario", node: "Node", label: str, actor: ScriptedActor | None = None
-    ) -> None:
+    def __init__(self, scenario: "Scenario", node: "Node", label: str, actor: ScriptedActor | None = None) -> None:
         self._world = scenario.world
         self._node = node
         self._label = label
@@ -107,10 +105,7 @@ def propose_jobs(scenario: "Scenario", args: list[str]) -> None:
     jobs = [(name, _encode_submit_arguments([name], {})) for name in args[1:]]
     scenario.world.process_inputs(
         node,
-        [
-            CommandRequest("Submit", arguments, TranscriptCompletion(scenario, node, name))
-            for name, arguments in jobs
-        ],
+        [CommandRequest("Submit", arguments, TranscriptCompletion(scenario, node, name)) for name, arguments in jobs],
     )
 
 
@@ -188,9 +183,7 @@ def find_job_id(scenario: "Scenario", name: str) -> str:
     for node in scenario.world.nodes.values():
         if node.replica is not None:
             scenario.world.commit_queue(node)
-            job_ids += [
-                job["id"] for job in node.reader.list(limit=MAX_LISTED_JOBS)["jobs"] if job["task"] == name
-            ]
+            job_ids += [job["id"] for job in node.reader.list(limit=MAX_LISTED_JOBS)["jobs"] if job["task"] == name]
     if not job_ids:
         raise ScenarioError(f"there is no job {name}")
     return max(job_ids, key=ids.from_text)
@@ -223,17 +216,13 @@ def _send_in_session(
         scenario,
         node_name,
         label,
-        lambda completion: CommandRequest(
-            op, arguments, completion, session, sequence_number, sequence_number
-        ),
+        lambda completion: CommandRequest(op, arguments, completion, session, sequence_number, sequence_number),
     )
 
 
 def send_without_session(scenario: "Scenario", node_name: str, op: str, arguments: str) -> None:
     """Send a queue command to a node without a client session, labelled with its operation name."""
-    _send_request(
-        scenario, node_name, f"the {op}", lambda completion: CommandRequest(op, arguments, completion)
-    )
+    _send_request(scenario, node_name, f"the {op}", lambda completion: CommandRequest(op, arguments, completion))
 
 
 @scenario_command("read n1 r")
@@ -264,9 +253,7 @@ def claim_jobs(scenario: "Scenario", args: list[str]) -> None:
         worker.sequence_number,
     )
     command = CommandRequest("Take", arguments, completion, worker.session, sequence_number, sequence_number)
-    scenario.world.process_inputs(
-        node, [TakeRequest(command, (DEFAULT_QUEUE,), jobs, node.clock.monotonic())]
-    )
+    scenario.world.process_inputs(node, [TakeRequest(command, (DEFAULT_QUEUE,), jobs, node.clock.monotonic())])
 
 
 @scenario_command("extend w1 n1")
@@ -287,9 +274,7 @@ def complete_job(scenario: "Scenario", args: list[str]) -> None:
 def fail_job(scenario: "Scenario", args: list[str]) -> None:
     """report to node n1 that worker w1's job has failed"""
     _, job, token = _get_worker_and_job(scenario, args)
-    _send_worker_request(
-        scenario, args, "Fail", commands.check_fail([[job, token, "it went wrong", "", True]])
-    )
+    _send_worker_request(scenario, args, "Fail", commands.check_fail([[job, token, "it went wrong", "", True]]))
 
 
 @scenario_command("return w1 n1")
@@ -328,18 +313,13 @@ def remove_member(scenario: "Scenario", args: list[str]) -> None:
     _request_membership_change(scenario, args, "remove")
 
 
-def _request_membership_change(
-    scenario: "Scenario", args: list[str], change: Literal["add", "remove"]
-) -> None:
+def _request_membership_change(scenario: "Scenario", args: list[str], change: Literal["add", "remove"]) -> None:
     check_arg_count(args, 2, 2)
     [server] = scenario.nodes(args[1:])
     address = scenario.world.addresses[server.id] if change == "add" else None
     label = f"{change} {args[1]}"
     _send_request(
-        scenario,
-        args[0],
-        label,
-        lambda completion: MembershipChangeRequest(change, server.id, completion, address),
+        scenario, args[0], label, lambda completion: MembershipChangeRequest(change, server.id, completion, address)
     )
 
 

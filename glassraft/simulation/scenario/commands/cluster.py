@@ -115,9 +115,7 @@ def _build_components(cluster_options: dict[str, str]) -> Components:
         parse_choice(cluster_options.get("back_up", "by_term"), ("by_term", "one_by_one"), "way to back up")
         == "one_by_one"
     ):
-        components = replace(
-            components, rules=type("Rules", (LinearBacktrackingRules, type(components.rules)), {})()
-        )
+        components = replace(components, rules=type("Rules", (LinearBacktrackingRules, type(components.rules)), {})())
     return components
 
 

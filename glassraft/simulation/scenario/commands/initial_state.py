@@ -88,16 +88,12 @@ def declare_node_state(scenario: "Scenario", args: list[str]) -> None:
     check_arg_count(args, 2)
     [node] = scenario.nodes(args[:1])
     node_options = parse_options(args[2:])
-    state = InitialNodeState(
-        parse_choice(args[1], NODE_STATES, "state of a node"), scenario.world.initial_members
-    )
+    state = InitialNodeState(parse_choice(args[1], NODE_STATES, "state of a node"), scenario.world.initial_members)
     for key, value in node_options.items():
         parse_choice(key, OPTION_PARSERS, "thing that a node can be given")
         OPTION_PARSERS[key](state, value)
     if not state.base.index <= state.commit <= state.last_index:
-        raise ScenarioError(
-            f"its log goes from {state.base.index + 1} to {state.last_index}, not to {state.commit}"
-        )
+        raise ScenarioError(f"its log goes from {state.base.index + 1} to {state.last_index}, not to {state.commit}")
     scenario.given[node.id] = state
 
 
@@ -108,10 +104,7 @@ def declare_initial_jobs(scenario: "Scenario", args: list[str]) -> None:
     running = parse_options(each for each in args if "=" in each)
     if running.keys() - {"running"}:
         raise ScenarioError(f"{next(iter(running))!r} is no option here; known is running")
-    scenario.held_jobs = (
-        running.get("running", "").split(",") if running else [],
-        [w for w in args if "=" not in w],
-    )
+    scenario.held_jobs = (running.get("running", "").split(",") if running else [], [w for w in args if "=" not in w])
 
 
 @scenario_command("begin")
@@ -200,15 +193,11 @@ OPTION_PARSERS: Final[Mapping[str, Callable[[InitialNodeState, str], None]]] = {
 
 
 def _build_request_vote(sender: "Node", to: int, fields: dict[str, str]) -> Message:
-    return RequestVote(
-        sender.id, to, _parse_non_negative_int(fields["term"]), parse_log_position(fields["last"])
-    )
+    return RequestVote(sender.id, to, _parse_non_negative_int(fields["term"]), parse_log_position(fields["last"]))
 
 
 def _build_request_vote_reply(sender: "Node", to: int, fields: dict[str, str]) -> Message:
-    return RequestVoteReply(
-        sender.id, to, _parse_non_negative_int(fields["term"]), fields["granted"] == "yes"
-    )
+    return RequestVoteReply(sender.id, to, _parse_non_negative_int(fields["term"]), fields["granted"] == "yes")
 
 
 def _build_append_entries(sender: "Node", to: int, fields: dict[str, str]) -> Message:
@@ -249,10 +238,7 @@ class _InitialStateInstaller:
     """Installs the declared initial states in the nodes of a scenario."""
 
     def __init__(
-        self,
-        scenario: "Scenario",
-        states: Mapping[int, InitialNodeState],
-        jobs: tuple[Sequence[str], Sequence[str]],
+        self, scenario: "Scenario", states: Mapping[int, InitialNodeState], jobs: tuple[Sequence[str], Sequence[str]]
     ) -> None:
         """Prepare the installation. `jobs` holds the task names of the running jobs and of the ready jobs."""
         self._world, self._states, self._jobs = scenario.world, states, jobs
@@ -285,9 +271,7 @@ class _InitialStateInstaller:
             node.event_writer.write_state()
             if state.state == "candidate":
                 needed = len(node.server.configuration.voters) // 2 + 1
-                node.event_writer.write(
-                    "votes", state.term, granted=state.votes, refused=state.refused, needed=needed
-                )
+                node.event_writer.write("votes", state.term, granted=state.votes, refused=state.refused, needed=needed)
             if state.state == "down":
                 self._world.kill_node(node, power=False)
 
@@ -318,17 +302,14 @@ class _InitialStateInstaller:
         images = {commit_indexes[0]: queue.committed_image}
         for before, index in pairwise(commit_indexes):
             entries = [
-                self._make_placeholder_entry(each, self._committed_term(each))
-                for each in range(before + 1, index + 1)
+                self._make_placeholder_entry(each, self._committed_term(each)) for each in range(before + 1, index + 1)
             ]
             queue.apply(entries)
             queue.commit()
             images[index] = queue.committed_image
         return images
 
-    def _add_initial_jobs(
-        self, queue: QueueDisk, before: int, running: Sequence[str], ready: Sequence[str]
-    ) -> None:
+    def _add_initial_jobs(self, queue: QueueDisk, before: int, running: Sequence[str], ready: Sequence[str]) -> None:
         """Apply entries that submit the initial jobs and let an external worker claim the running ones."""
         if not (running or ready):
             return
@@ -392,8 +373,6 @@ class _InitialStateInstaller:
         elif state.state == "leader":
             server.role, server.leader_id = "leader", node.id
             server.progress = {
-                peer: Progress(
-                    state.next.get(peer, state.last_index + 1), state.match.get(peer, 0), must_send=False
-                )
+                peer: Progress(state.next.get(peer, state.last_index + 1), state.match.get(peer, 0), must_send=False)
                 for peer in server.peers
             }

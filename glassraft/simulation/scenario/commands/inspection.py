@@ -2,12 +2,7 @@
 
 from typing import TYPE_CHECKING
 
-from glassraft.simulation.scenario.syntax import (
-    check_arg_count,
-    parse_choice,
-    parse_positive_int,
-    scenario_command,
-)
+from glassraft.simulation.scenario.syntax import check_arg_count, parse_choice, parse_positive_int, scenario_command
 
 if TYPE_CHECKING:
     from glassraft.simulation.scenario.interpreter import Scenario

@@ -140,12 +140,8 @@ def _parse_held_filter(scenario: "Scenario", args: list[str]) -> MessageFilter:
 
 def _parse_sender_and_receiver(scenario: "Scenario", args: list[str]) -> tuple[int | None, int | None]:
     if len(args) not in (3, 4) or args[1] != "->":
-        raise ScenarioError(
-            f"{' '.join(args)!r} chooses no messages; write n1 -> n3, * -> n3 or n1 -> n3 Kind"
-        )
-    sender, receiver = (
-        None if end == ANY_NODE else _lookup_node_ids(scenario, [end])[0] for end in (args[0], args[2])
-    )
+        raise ScenarioError(f"{' '.join(args)!r} chooses no messages; write n1 -> n3, * -> n3 or n1 -> n3 Kind")
+    sender, receiver = (None if end == ANY_NODE else _lookup_node_ids(scenario, [end])[0] for end in (args[0], args[2]))
     return sender, receiver
 
 

@@ -70,9 +70,7 @@ def _crash_before_effect(scenario: "Scenario", args: list[str]) -> None:
         raise ScenarioError(f"one process can end before an effect, not {args[: args.index('before')]}")
     effect = parse_choice(args[2], CRASH_POINTS, "effect")
     occurrence = parse_positive_int(args[3], "which of them") if len(args) == 4 else 1
-    scenario.running(args[:1])[0].crash_points.append(
-        CrashPoint(effect, occurrence - 1, 0.0, is_power_failure=False)
-    )
+    scenario.running(args[:1])[0].crash_points.append(CrashPoint(effect, occurrence - 1, 0.0, is_power_failure=False))
 
 
 @scenario_command("unplug n1 n2")
@@ -158,13 +156,10 @@ def _start_as_new_node(scenario: "Scenario", node: "Node") -> None:
     """Start a wiped node as a newcomer. It stays down if a running node knows that bootstrap is complete."""
     world = scenario.world
     replies = [
-        bootstrap_reply(other, world.initial_members)
-        for other in world.nodes.values()
-        if other.replica is not None
+        bootstrap_reply(other, world.initial_members) for other in world.nodes.values() if other.replica is not None
     ]
     if any(
-        world.components.rules.newcomer_is_refused(*each, str(node.id), WIPED_NODE_BOOTSTRAP_SEED)
-        for each in replies
+        world.components.rules.newcomer_is_refused(*each, str(node.id), WIPED_NODE_BOOTSTRAP_SEED) for each in replies
     ):
         scenario.emptied.add(node.id)
         scenario.write(f"n{node.id} is refused as a new node: the cluster has begun", node.id)
