@@ -65,7 +65,7 @@ from glassraft.replica.peers import Peer, PeerNetwork
 from glassraft.replica.recorder import Recorder
 from glassraft.replica.replica import Replica
 from glassraft.replica.snapshots import BackgroundThread, SnapshotManager
-from glassraft.replica.state import state_event_fields
+from glassraft.replica.state_reports import state_event_fields
 from glassraft.rpc.authorization import AccessPolicy
 from glassraft.rpc.server import RpcServer, ServerLimits
 from glassraft.rpc.sockets import AddressInUse, AddressNotAvailable

@@ -203,7 +203,7 @@ MODULES = {
     "evaluation.power_loss.__main__": "evaluation.power_loss.cli",
     "evaluation.power_loss.disk": "evaluation.power_loss.disk_model",
     "evaluation.power_loss.lives": "evaluation.power_loss.lifecycle_workload",
-    "evaluation.power_loss.promises": "evaluation.power_loss.durability_checks",
+    "evaluation.power_loss.promises": "evaluation.power_loss.guarantee_log",
     "evaluation.power_loss.real": "evaluation.power_loss.node_workload",
     "evaluation.power_loss.recording": "evaluation.power_loss.strace",
     "evaluation.power_loss.simulated": "evaluation.power_loss.simulated_workload",
@@ -220,14 +220,14 @@ MODULES = {
     "evaluation.whole.failures": "evaluation.report.failure_sections",
     "evaluation.whole.load": "evaluation.report.load_sections",
     "evaluation.whole.others": "evaluation.report.comparison_sections",
-    "evaluation.whole.part": "evaluation.report.section_runner",
+    "evaluation.whole.part": "evaluation.report.parts",
     "evaluation.workers": "evaluation.harness.workers",
     "events.apart": "events.background_reader",
     "events.document": "events.docgen",
     "events.fold": "events.replay",
     "events.ways": "events.link_faults",
     "forks": "util.at_fork",
-    "hangup": "util.hangup",
+    "hangup": "util.process_lifetime",
     "host_port": "util.host_port",
     "jobqueue.cli": "cli",
     "jobqueue.cli.access": "cli.commands.auth",
@@ -285,6 +285,7 @@ MODULES = {
     "jobqueue.client.inline": "client.inline",
     "jobqueue.client.numbered_calls": "client.session_calls",
     "jobqueue.client.workflows": "client.workflows",
+    "jobqueue.fields": "jobqueue.validators",
     "jobqueue.looking_up": "jobqueue.batch_lookup",
     "jobqueue.machine.backoff": "jobqueue.machine.jobs.backoff",
     "jobqueue.machine.batches": "jobqueue.machine.workflows.batches",
@@ -300,6 +301,7 @@ MODULES = {
     "jobqueue.machine.due": "jobqueue.machine.timers",
     "jobqueue.machine.history": "jobqueue.machine.jobs.history",
     "jobqueue.machine.keys": "jobqueue.machine.jobs.unique_keys",
+    "jobqueue.machine.machine": "jobqueue.machine.state_machine",
     "jobqueue.machine.matching": "jobqueue.machine.dispatch.matching",
     "jobqueue.machine.on_dead": "jobqueue.machine.jobs.attempts",
     "jobqueue.machine.origin": "jobqueue.machine.initial_state",
@@ -400,6 +402,7 @@ MODULES = {
     "replica.overview": "replica.cluster_health",
     "replica.proposing": "replica.proposals",
     "replica.short_nodes": "replica.low_disk",
+    "replica.state": "replica.state_reports",
     "replica.takes": "replica.long_polls",
     "replica.tallies": "replica.recorder",
     "replica.turn": "replica.ready_loop",
@@ -554,7 +557,7 @@ MODULES = {
     "window.poller": "gui.event_sources.live",
     "window.process_controls": "gui.controllers.live",
     "window.process_lesson": "gui.windows.live_lesson",
-    "window.questions": "gui.narration.questions",
+    "window.questions": "gui.narration.explainers",
     "window.quorum": "gui.state.quorum",
     "window.scene": "gui.scene",
     "window.scene.buttons": "gui.scene.buttons",
@@ -563,13 +566,13 @@ MODULES = {
     "window.scene.cluster": "gui.scene.cluster",
     "window.scene.glyphs": "gui.scene.glyphs",
     "window.scene.header": "gui.scene.header",
-    "window.scene.help": "gui.scene.help",
+    "window.scene.help": "gui.scene.popups",
     "window.scene.jobs": "gui.scene.jobs",
     "window.scene.lesson": "gui.scene.lesson",
     "window.scene.links": "gui.scene.links",
     "window.scene.logs": "gui.scene.logs",
     "window.scene.messages": "gui.scene.messages",
-    "window.scene.node": "gui.scene.node",
+    "window.scene.node": "gui.scene.node_details",
     "window.scene.rules": "gui.scene.rules",
     "window.scene.runs": "gui.scene.history_tree",
     "window.scene.script": "gui.scene.script",
@@ -592,7 +595,7 @@ MODULES = {
     "window.tape": "gui.state.event_history",
     "window.tellers": "gui.narration.event_text",
     "window.theme": "gui.drawing.theme",
-    "window.traffic": "gui.state.traffic",
+    "window.traffic": "gui.state.message_animation",
     "window.typeface": "gui.export.typeface",
     "window.view": "gui.state.view_state",
     "window.watching": "gui.state.playground_state",
@@ -805,7 +808,7 @@ NAMES = {
     "evaluation.power_loss.disk_model": "GRAINS=LOSS_BLOCK_SIZES LENGTH=FILE_LENGTH_BLOCK Link=CreateFile "
     "Appear=CreateDirectory NAMES=NODE_DIRECTORY ABOVE=PARENT_DIRECTORY FIRST_FILES=INITIAL_FILE_NUMBER "
     "BEFORE=EARLIEST_TIMESTAMP",
-    "evaluation.power_loss.durability_checks": "LENGTHENED_PAGES=MIN_PREALLOCATED_WAL_PAGES NO_END=MAX_LOG_INDEX "
+    "evaluation.power_loss.guarantee_log": "LENGTHENED_PAGES=MIN_PREALLOCATED_WAL_PAGES NO_END=MAX_LOG_INDEX "
     "short_logs=set_checkpoint_pages Place=NodePaths place_of=get_node_paths identity_of=make_identity "
     "described=describe_state found_in=describe_stored_state Teller=GuaranteeLog",
     "evaluation.power_loss.lifecycle_workload": "AT_MS=NEW_CLUSTER_TIME_MS start=start_and_compact "
@@ -838,7 +841,7 @@ NAMES = {
     "QUICK_GAPS=QUICK_FAILOVERS QUICK_CALM_S=QUICK_STEADY_S parts=build_parts SIMULATED=SIMULATED_ELECTIONS_TEXT "
     "REAL=REAL_ELECTIONS_TEXT",
     "evaluation.report.load_sections": "parts=build_parts",
-    "evaluation.report.section_runner": "Setting=ReportSettings Part=ReportPart raw=format_raw_data",
+    "evaluation.report.parts": "Setting=ReportSettings Part=ReportPart raw=format_raw_data",
     "events": "Flight=MessageRecord NodeFold=ReplayedNode Invariants=InvariantChecker by_time=merge_by_time "
     "nodes=list_node_ids read=read_file EVENTS=EVENT_TYPES problems=validate_event",
     "events.background_reader": "LONG_BYTES=MIN_BACKGROUND_BYTES TOGETHER=EVENT_BATCH_SIZE "
@@ -933,6 +936,7 @@ NAMES = {
     "Moment=EventTime Said=BurstUpdate Work=CommitSummariser CatchUp=CatchUpSummariser",
     "gui.narration.event_text": "REMEMBERED_S=REPEAT_WINDOW_S PLAUSIBLE_S=PLAUSIBLE_WAIT_RANGE_S "
     "FIRST_EVENTS=MAX_FIRST_START_SEQ Told=Description Teller=EventDescriber on_majority=majority_match_index",
+    "gui.narration.explainers": "Ask=Explainer about=make_explainer of_entry=make_entry_explainer",
     "gui.narration.explanations": "Button=CardButton Card=ExplanationCard moment_of=build_cluster_state "
     "of_entry=explain_entry of_node=explain_node of_job=explain_job of_message=explain_message "
     "of_next_index=explain_next_index",
@@ -942,7 +946,6 @@ NAMES = {
     "gui.narration.phrases": "Moves=JobTransitions STATES=NODE_STATE_LABELS SECTIONS=SECTIONS_BY_RULE "
     "REFUSED_VOTE=VOTE_DENIAL_TEMPLATES WOULD_REFUSE=PRE_VOTE_DENIAL_REASONS names=format_nodes "
     "entries=format_entry_range told=describe_job_transitions",
-    "gui.narration.questions": "Ask=Explainer about=make_explainer of_entry=make_entry_explainer",
     "gui.narration.source_code": "FOLDER=RAFT_SOURCE_DIRECTORY MOST=MAX_EXCERPT_LINES Source=SourceExcerpt "
     "source_of=find_function_source",
     "gui.pages.comparison": "MARGIN=PAGE_MARGIN GAP=PANEL_GAP SAID=COMMENTARY_HEIGHT "
@@ -975,9 +978,6 @@ NAMES = {
     "gui.scene.held_messages": "SHARES=CANDIDATE_POSITIONS APART=MIN_MESSAGE_DISTANCE REACH=HIT_RADIUS "
     "places=position_messages picture=draw hint=hover_hint timer=describe_timeout arguments=format_arguments "
     "words=describe_message",
-    "gui.scene.help": "ROW=ROW_HEIGHT WIDTH=MIN_COLUMN_WIDTH MOST_ROWS=MAX_ROWS_PER_COLUMN WORDS=DESCRIPTION_INDENT "
-    "LINE=SOURCE_LINE_HEIGHT source_size=source_popup_size source=draw_source_popup size=list_popup_size "
-    "picture=draw_list_popup",
     "gui.scene.history_tree": "LEFT=LEFT_MARGIN RIGHT=RIGHT_MARGIN TOP=CONTENT_TOP PITCH=MAX_ROW_HEIGHT "
     "TIGHT=MIN_ROW_HEIGHT WIDEST_STEP=MAX_STEP_WIDTH LEAST_NAMES=MIN_NAME_WIDTH MOST_NAMES=MAX_NAME_WIDTH "
     "BEND=CURVE_SEGMENTS REACH=STEP_HIT_RADIUS Mark=StepLabel picture=draw CONTROLS=BUTTONS SAID=COMMAND_LABELS "
@@ -994,12 +994,15 @@ NAMES = {
     "gui.scene.messages": "LANE=LANE_OFFSET WAITS_AT=UNDELIVERED_POSITION ASIDE=SHIFT_STEP FURTHEST=MAX_SHIFT_STEPS "
     "WIDEST=WIDEST_CAPTION picture=draw what_hides=find_obstacles Ends=MessagePath ends=message_path "
     "along=point_on_path glyph=draw_message",
-    "gui.scene.node": "TOP=CONTENT_TOP Facts=FieldRows picture=draw facts=state_fields peers=peer_fields",
+    "gui.scene.node_details": "TOP=CONTENT_TOP Facts=FieldRows picture=draw facts=state_fields peers=peer_fields",
     "gui.scene.node_perspective": "FILL=FILL_OPACITY LINE=OUTLINE_OPACITY LONG_S=MAX_SHOWN_AGE_S shapes=draw_peer "
     "caption=caption_text",
     "gui.scene.playback_controls": "MIDDLE=CENTRE_Y FIRST=FIRST_BUTTON_X PITCH=BUTTON_SPACING "
     "HOLD_RADIUS=PAUSE_BUTTON_RADIUS BEHIND_S=LAG_THRESHOLD_S GLANCES=LOW_RATE_NOTICE CONTROLS=BUTTONS picture=draw",
     "gui.scene.playground_jobs": "ROW=ROW_HEIGHT Asked=Submission asked=find_submissions shapes=draw_submissions",
+    "gui.scene.popups": "ROW=ROW_HEIGHT WIDTH=MIN_COLUMN_WIDTH MOST_ROWS=MAX_ROWS_PER_COLUMN WORDS=DESCRIPTION_INDENT "
+    "LINE=SOURCE_LINE_HEIGHT source_size=source_popup_size source=draw_source_popup size=list_popup_size "
+    "picture=draw_list_popup",
     "gui.scene.rules": "TOP=CONTENT_TOP MOST_ROW=MAX_ROW_HEIGHT LEAST_ROW=MIN_ROW_HEIGHT FRESH_S=HIGHLIGHT_DURATION_S "
     "Rule=RaftRule picture=draw most_down=max_scroll",
     "gui.scene.script": "ROW=ROW_HEIGHT TOP=CONTENT_TOP picture=draw most_back=max_scroll",
@@ -1021,6 +1024,10 @@ NAMES = {
     "LEAD_S=REPLAY_LEAD_IN_S ENTRIES_KEPT=MAX_CHECKPOINT_ENTRIES FREQUENT=FREQUENT_MESSAGE_KIND What=HistoryItem "
     "Place=HistoryPosition BEGINNING=START_POSITION end_of=position_after Thing=TimedItem Row=HistoryRow "
     "Kept=StoredRow Piece=Chunk Tape=EventHistory",
+    "gui.state.message_animation": "GLIDE_S=TRAVEL_TIME_S BURST_AT=LOSS_PROGRESS HALF_WAY=IN_FLIGHT_PROGRESS "
+    "ARRIVED=ARRIVED_PROGRESS BURST_S=LOSS_EFFECT_DURATION_S PATIENCE_S=UNRECEIVED_LINGER_S GAP_S=MIN_DEPARTURE_GAP_S "
+    "LATEST_S=MAX_DEPARTURE_DELAY_S LOST_AFTER_S=LOST_TRAVEL_TIME_S NOT_KNOWN=NO_ARRIVAL_TIMES Glide=MessageAnimation "
+    "Traffic=MessageAnimator arrivals_in=find_arrival_times",
     "gui.state.metrics": "RATE_S=RATE_WINDOW_S RECENT_COMMITS=MAX_LATENCY_SAMPLES RECENT_JOBS=MAX_RECENT_JOBS "
     "FINISHED=FINISHED_STATES Measures=Metrics duration=format_duration",
     "gui.state.model": "DELAY_S=DISPLAY_DELAY_S SETTLE_S=STARTUP_DELAY_S HURRY_ABOVE=MAX_ANIMATED_BACKLOG "
@@ -1029,10 +1036,6 @@ NAMES = {
     "gui.state.playground_state": "SPEED=REPLAY_SPEED LONGEST_S=MAX_REPLAY_DURATION_S Watching=PlaygroundState",
     "gui.state.quorum": "Quorum=QuorumStatus quorum=check_quorum reason=describe_missing_voters",
     "gui.state.role_timeline": "MarkKind=MarkerKind Span=RoleSpan Mark=Marker Lane=RoleTimeline",
-    "gui.state.traffic": "GLIDE_S=TRAVEL_TIME_S BURST_AT=LOSS_PROGRESS HALF_WAY=IN_FLIGHT_PROGRESS "
-    "ARRIVED=ARRIVED_PROGRESS BURST_S=LOSS_EFFECT_DURATION_S PATIENCE_S=UNRECEIVED_LINGER_S GAP_S=MIN_DEPARTURE_GAP_S "
-    "LATEST_S=MAX_DEPARTURE_DELAY_S LOST_AFTER_S=LOST_TRAVEL_TIME_S NOT_KNOWN=NO_ARRIVAL_TIMES Glide=MessageAnimation "
-    "Traffic=MessageAnimator arrivals_in=find_arrival_times",
     "gui.state.view_state": "What=Target STILL=DRAG_THRESHOLD SHIFT_S=LOG_SCROLL_INTERVAL_S "
     "LEAST_S=MIN_MESSAGES_SPAN_S MOST_S=MAX_MESSAGES_SPAN_S LogWindow=LogViewport TimeWindow=TimeViewport "
     "View=ViewState",
@@ -1076,13 +1079,6 @@ NAMES = {
     "PARTITIONS_AT_ONCE=MAX_PARTITIONS_PER_COMMAND SETTINGS=SETTING_VALIDATORS in_drawn_order=weighted_shuffle",
     "jobqueue.commands.schedule_options": "OVERLAP=OVERLAP_POLICIES CATCH_UP=CATCH_UP_POLICIES "
     "OPTIONS=SCHEDULE_OPTIONS MAX_LINE=MAX_CRON_LENGTH check_named=check_schedule_name fire=encode_fire_schedule",
-    "jobqueue.fields": "LONGEST_MS=MAX_DURATION_MS LAST_INSTANT_MS=MAX_TIMESTAMP_MS "
-    "LEAST_RETENTION_MS=MIN_RETENTION_MS LATELY_MS=WORKER_SILENT_AFTER_MS MAX_TOKEN=MAX_FENCING_TOKEN "
-    "MAX_NAME=MAX_NAME_LENGTH MAX_NOTE=MAX_PROGRESS_NOTE_LENGTH LIMITS=DEFAULT_LIMITS WIDEST=MAX_LIMITS "
-    "Check=Validator typed_text=decode_cli_argument typed_name=normalise_name shown=short_repr integer=int_validator "
-    "flag=bool_validator one_of=choice_validator named=name_validator payload=encode_payload "
-    "unmeasured=encode_payload_any_size refuse_large=check_payload_size refuse_unknown=check_known_keys "
-    "storable=replace_surrogates cut_end=truncate_end cut_start=truncate_start",
     "jobqueue.ids": "POSITIONS=IDS_PER_ENTRY number=make_id joined=join_ids",
     "jobqueue.machine.cluster_settings": "machine_version=encode_version_arguments",
     "jobqueue.machine.dispatch.limits": "THOUSANDTHS=TOKEN_SCALE Bucket=TokenBucket free_places=count_free_slots "
@@ -1137,8 +1133,6 @@ NAMES = {
     "job_finished=on_job_finished hand_on=release_for_follow_up let_go=release_early take_back=reacquire "
     "come_free=expire",
     "jobqueue.machine.jobs.update": "SIZES=SELECT_ARGUMENT_SIZES Changes=JobChanges change=apply_changes",
-    "jobqueue.machine.machine": "WrongOrder=OutOfOrderEntry Repertoire=Capabilities REPERTOIRE=CAPABILITIES "
-    "Machine=StateMachine",
     "jobqueue.machine.rejections": "TOLD=MAX_REASONS_SHOWN NAMED=MAX_POSITIONS_LISTED refuse=reject_command "
     "refused_item=reject_item",
     "jobqueue.machine.restoring": "LEAST_GAP=MIN_INDEX_GAP ENTRIES_A_SECOND=INDEXES_PER_SECOND "
@@ -1161,6 +1155,8 @@ NAMES = {
     "RESERVED_SHARE=RESERVED_SESSIONS_DIVISOR SESSION=SELECT_LOWEST_AWAITED HIGHEST=SELECT_HIGHEST_NUMBER "
     "ANSWER=SELECT_RESPONSE TO_CHECK=SELECT_SESSIONS_TO_CHECK mark_of=command_checksum recall=look_up_response "
     "is_settled=has_response remember=store_response",
+    "jobqueue.machine.state_machine": "WrongOrder=OutOfOrderEntry Repertoire=Capabilities REPERTOIRE=CAPABILITIES "
+    "Machine=StateMachine",
     "jobqueue.machine.store": "TRACEBACKS_KEPT=MAX_TRACEBACKS_PER_JOB SKIPPED=MAX_SKIPPED_JOBS "
     "PAYLOADS=PAYLOAD_WRITES Refusal=Rejection BrokenQueue=CorruptQueue FIRST_LEASE=SELECT_NEXT_LEASE_EXPIRY "
     "FIRST_DUE=SELECT_NEXT_TIMER FIRST_TO_PRUNE=SELECT_NEXT_PRUNE_TIME FIRST_SCHEDULE=SELECT_NEXT_FIRING "
@@ -1201,6 +1197,13 @@ NAMES = {
     "jobqueue.states": "NOWHERE=NONEXISTENT MEANING=STATE_DESCRIPTIONS check=check_transition",
     "jobqueue.times": "LONG_AGO_S=MAX_TIMESTAMP_AGE_S seconds=parse_duration instant=parse_timestamp "
     "to_come=check_not_too_old refuse_date=reject_yyyymmdd_integer",
+    "jobqueue.validators": "LONGEST_MS=MAX_DURATION_MS LAST_INSTANT_MS=MAX_TIMESTAMP_MS "
+    "LEAST_RETENTION_MS=MIN_RETENTION_MS LATELY_MS=WORKER_SILENT_AFTER_MS MAX_TOKEN=MAX_FENCING_TOKEN "
+    "MAX_NAME=MAX_NAME_LENGTH MAX_NOTE=MAX_PROGRESS_NOTE_LENGTH LIMITS=DEFAULT_LIMITS WIDEST=MAX_LIMITS "
+    "Check=Validator typed_text=decode_cli_argument typed_name=normalise_name shown=short_repr integer=int_validator "
+    "flag=bool_validator one_of=choice_validator named=name_validator payload=encode_payload "
+    "unmeasured=encode_payload_any_size refuse_large=check_payload_size refuse_unknown=check_known_keys "
+    "storable=replace_surrogates cut_end=truncate_end cut_start=truncate_start",
     "learning.__main__": "MOST_WORDS=MAX_TEXT_WORDS MOST_LETTERS=MAX_CHOICE_CHARS TITLE_LETTERS=MAX_TITLE_CHARS "
     "UNANSWERED=AMBIGUOUS_ANSWER_MESSAGE Taken=StepResult walk=run_remaining_steps complaints=find_overlong_texts",
     "learning.broken_rules": "FOLDER=RULES_DIR HEAD=TITLE_PATTERN ABOUT=HEADER_PATTERN Rule=BrokenRuleLesson "
@@ -1343,7 +1346,7 @@ NAMES = {
     "last_times=latest_due_times with_first_due=with_first_due_time is_known=is_known_time_zone",
     "replica.snapshots": "STOP_S=STOP_TIMEOUT_S Work=BackgroundWork OwnThread=BackgroundThread "
     "KeptQueue=SnapshotSource SnapshotKeeper=SnapshotManager",
-    "replica.state": "wire_state=state_response event_state=state_event_fields",
+    "replica.state_reports": "wire_state=state_response event_state=state_event_fields",
     "replica.unreachable_leader": "look_after=transfer_if_unreachable",
     "rpc.authorization": "MOST_NAMED=MAX_WARNED_CALLERS HOW_TO=CREDENTIALS_HINT Guard=AccessPolicy",
     "rpc.call_context": "CALLER=CURRENT_CALLER",
@@ -1662,10 +1665,10 @@ NAMES = {
     "Complaint=RateLimitedWarning",
     "util.fsync": "AGAIN_S=OPEN_RETRY_INTERVAL_S NOT_KNOWN=FULLFSYNC_UNSUPPORTED_ERRNOS sync_folder=sync_directory "
     "make_folder=make_directory_durably",
-    "util.hangup": "hangup=hangup_signals go_on_unread=discard_output_on_broken_pipe",
     "util.host_port": "plain=normalise_address",
     "util.json_encoder": "LONG=LONG_STRING_LENGTH FIRST=LONG_STRING_SAMPLE_SIZE is_printable=is_printable_ascii",
     "util.paths": "PROGRAMS=SCRIPTS_DIR",
+    "util.process_lifetime": "hangup=hangup_signals go_on_unread=discard_output_on_broken_pipe",
     "util.progress_bar": "WIDTH=BAR_WIDTH REDRAW_S=REDRAW_INTERVAL_S LINE_EVERY_S=LOG_LINE_INTERVAL_S "
     "SPEED_OVER_S=SPEED_ESTIMATE_PERIOD_S Advance=ProgressCallback",
     "util.text_input": "Binary=BinaryStream lines=read_lines text=read_text parse=parse_json values=iter_json_values",

@@ -14,9 +14,9 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands.commands import check_submit
 from glassraft.jobqueue.commands.job_options import JOB_OPTIONS, check_job
-from glassraft.jobqueue.fields import MAX_LIMITS, Limits, normalise_name
 from glassraft.jobqueue.states import WAITING
 from glassraft.jobqueue.times import check_not_too_old
+from glassraft.jobqueue.validators import MAX_LIMITS, Limits, normalise_name
 from glassraft.tasks.job_specs import job_to_wire, merge_options, normalise_job_spec
 from glassraft.util import text_input
 

@@ -8,7 +8,7 @@ from typing import Any
 from glassraft.cli.task_arguments import parse_task_arguments
 from glassraft.cli.task_modules import add_tasks_option, load_tasks
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.fields import decode_cli_argument, normalise_name
+from glassraft.jobqueue.validators import decode_cli_argument, normalise_name
 from glassraft.tasks.registry import TASKS
 from glassraft.util import text_input
 

@@ -41,7 +41,7 @@ from glassraft.errors import (
 )
 from glassraft.explanation import Answer, Condition
 from glassraft.jobqueue.canonical import canonical
-from glassraft.jobqueue.fields import DEFAULT_LIMITS
+from glassraft.jobqueue.validators import DEFAULT_LIMITS
 from glassraft.rpc.client_credentials import ClusterEndpoints
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.leader_client import LeaderClient

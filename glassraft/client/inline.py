@@ -13,8 +13,8 @@ from glassraft.client.worker_api import PERMANENT_COMPLETION_FAULTS
 from glassraft.embedded.clock import ManualClock
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.jobqueue.canonical import parse
-from glassraft.jobqueue.fields import HOUR_MS, SECOND_MS
 from glassraft.jobqueue.states import READY, SCHEDULED
+from glassraft.jobqueue.validators import HOUR_MS, SECOND_MS
 from glassraft.rpc.faults import Fault
 from glassraft.tasks import invocation
 from glassraft.tasks.current import NullChannel

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from typing import Final
 
 from glassraft.jobqueue.commands.commands import MAX_PENDING_PER_SESSION
-from glassraft.jobqueue.fields import HOUR_MS, SECOND_MS
+from glassraft.jobqueue.validators import HOUR_MS, SECOND_MS
 
 SESSION_TTL_S: Final = HOUR_MS // SECOND_MS
 

@@ -16,8 +16,8 @@ from glassraft.errors import GlassraftError, JobFailed, NoQuorum, NotFinished
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands.job_options import MAX_PRIORITY
-from glassraft.jobqueue.fields import DEFAULT_LIMITS
 from glassraft.jobqueue.states import FINISHED, SUCCEEDED
+from glassraft.jobqueue.validators import DEFAULT_LIMITS
 from glassraft.tasks.current import lend_slot, record_awaited_jobs
 from glassraft.tasks.job import Job
 from glassraft.tasks.job_specs import Duration, duration_to_ms

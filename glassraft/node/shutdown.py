@@ -8,7 +8,7 @@ import sys
 import threading
 from dataclasses import dataclass
 
-from glassraft.util.hangup import hangup_signals, stop_with_parent
+from glassraft.util.process_lifetime import hangup_signals, stop_with_parent
 
 
 @dataclass

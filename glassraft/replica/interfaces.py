@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from threading import Event
 from typing import Protocol
 
-from glassraft.jobqueue.machine.machine import Outcome, StateMachine
+from glassraft.jobqueue.machine.state_machine import Outcome, StateMachine
 from glassraft.raft.inputs import Persisted
 from glassraft.raft.messages import Entry, LogPosition, Message, SnapshotMeta
 from glassraft.raft.ready import HardState, SnapshotChunk, SnapshotInstallation

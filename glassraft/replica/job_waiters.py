@@ -4,7 +4,7 @@ import threading
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
-from glassraft.jobqueue.machine.machine import Outcome
+from glassraft.jobqueue.machine.state_machine import Outcome
 from glassraft.jobqueue.states import FINISHED
 
 

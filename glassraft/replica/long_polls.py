@@ -13,7 +13,7 @@ from dataclasses import dataclass
 
 from glassraft.jobqueue.commands.commands import add_chosen_jobs
 from glassraft.jobqueue.machine.dispatch.matching import SupportedTasks
-from glassraft.jobqueue.machine.machine import StateMachine
+from glassraft.jobqueue.machine.state_machine import StateMachine
 from glassraft.jobqueue.machine.versions import V3
 from glassraft.replica.inputs import Applied, CommandRequest, NoJobsReady, NotServed, Result, TakeRequest
 from glassraft.replica.pending_jobs import PendingJobs

@@ -11,7 +11,7 @@ from functools import cached_property
 from typing import Final
 
 from glassraft.jobqueue.machine.jobs.submit import DEFAULT_QUEUE, PLAIN_JOB_OPTIONS
-from glassraft.jobqueue.machine.machine import StateMachine
+from glassraft.jobqueue.machine.state_machine import StateMachine
 from glassraft.jobqueue.machine.versions import V3
 
 IMMEDIATE_JOB_OPTIONS: Final = PLAIN_JOB_OPTIONS - {"at_ms"}

@@ -8,7 +8,7 @@ from typing import Final
 
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import cluster_settings
-from glassraft.jobqueue.machine.machine import StateMachine
+from glassraft.jobqueue.machine.state_machine import StateMachine
 from glassraft.raft.inputs import Propose
 from glassraft.replica.inputs import NULL_COMPLETION, CommandRequest
 from glassraft.replica.low_disk import submit_rejection_reason

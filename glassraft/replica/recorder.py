@@ -13,7 +13,7 @@ from typing import Any
 from glassraft.events.writer import EventWriter
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands.commands import parse_operation
-from glassraft.jobqueue.machine.machine import Outcome
+from glassraft.jobqueue.machine.state_machine import Outcome
 from glassraft.jobqueue.states import FINISHED
 from glassraft.raft.messages import (
     AppendEntries,

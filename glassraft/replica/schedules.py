@@ -17,8 +17,8 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands import schedule_options
 from glassraft.jobqueue.commands.cron import parse_cron
-from glassraft.jobqueue.machine.machine import StateMachine
 from glassraft.jobqueue.machine.schedules import MAX_SCHEDULES, Schedule
+from glassraft.jobqueue.machine.state_machine import StateMachine
 
 FIRING_BATCH_SIZE: Final = 100
 """Maximum number of schedule firings that a leader proposes before it waits for them to be applied."""

@@ -15,8 +15,8 @@ from typing import Any
 from glassraft.jobqueue.canonical import canonical_unchecked
 from glassraft.jobqueue.commands import cluster_settings, commands, schedule_options
 from glassraft.jobqueue.commands.queue_options import weighted_shuffle
-from glassraft.jobqueue.fields import MAX_LIMITS, Limits, TooLarge
 from glassraft.jobqueue.machine.versions import V3
+from glassraft.jobqueue.validators import MAX_LIMITS, Limits, TooLarge
 from glassraft.replica.inputs import CommandRequest, NoJobsReady, NotServed, TakeRequest
 from glassraft.replica.replica import QUORUM_TIMEOUT_S
 from glassraft.replica.schedules import time_zone

@@ -13,9 +13,9 @@ from typing import Any, Final
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import canonical_unchecked
-from glassraft.jobqueue.fields import bool_validator
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.jobqueue.states import FINISHED
+from glassraft.jobqueue.validators import bool_validator
 from glassraft.replica.cluster_health import missing_time_zone_message
 from glassraft.replica.inputs import Completion, NotServed, ReadRequest
 from glassraft.replica.replica import QUORUM_TIMEOUT_S

@@ -19,7 +19,7 @@ from glassraft.replica.driver import Driver
 from glassraft.replica.job_waiters import JobWaiters
 from glassraft.replica.link_faults import LinkFaults
 from glassraft.replica.replica import Replica
-from glassraft.replica.state import state_response
+from glassraft.replica.state_reports import state_response
 from glassraft.rpc.authorization import AccessPolicy
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.http_pages import Pages

@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.fields import check_known_keys, check_name, short_repr
 from glassraft.jobqueue.machine.dispatch.matching import SupportedTasks
 from glassraft.jobqueue.machine.dispatch.wait_reasons import QueueWorkers
+from glassraft.jobqueue.validators import check_known_keys, check_name, short_repr
 
 WORKER_EXPIRY_S: Final = 300.0
 """Seconds without contact after which a worker is removed from the registry."""

@@ -2,7 +2,7 @@
 
 Commits are not synced, because the log is durable. After a power failure the file may be slightly out of date but
 is consistent, and the missing entries are applied again. Users may open it with `sqlite3`.
-jobqueue/machine/machine.py applies the commands.
+jobqueue/machine/state_machine.py applies the commands.
 """
 
 import sqlite3
@@ -12,7 +12,7 @@ from pathlib import Path
 from threading import Condition, RLock
 
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.machine import Outcome, StateMachine
+from glassraft.jobqueue.machine.state_machine import Outcome, StateMachine
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.raft.log import Log
 from glassraft.raft.messages import Entry, LogPosition

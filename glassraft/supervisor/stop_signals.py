@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterator
 from queue import Empty, SimpleQueue
 
-from glassraft.util.hangup import hangup_signals
+from glassraft.util.process_lifetime import hangup_signals
 
 POLL_INTERVAL_S = 0.1
 

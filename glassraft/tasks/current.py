@@ -13,8 +13,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, ParamSpec, Protocol, TypeVar, overload
 
 from glassraft.errors import BadArgument, NoJob, ResultsGone
-from glassraft.jobqueue.fields import MAX_PROGRESS_NOTE_LENGTH
 from glassraft.jobqueue.states import SUCCEEDED
+from glassraft.jobqueue.validators import MAX_PROGRESS_NOTE_LENGTH
 from glassraft.rpc.faults import Fault
 from glassraft.tasks.default_queue import default_queue, use_worker_queue
 from glassraft.tasks.job import Progress

@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.fields import encode_payload
+from glassraft.jobqueue.validators import encode_payload
 from glassraft.tasks import current, tracing
 from glassraft.tasks.current import NULL_CHANNEL, CurrentJob, WorkerChannel
 from glassraft.tasks.hooks import NO_HOOKS, HookContext, Hooks

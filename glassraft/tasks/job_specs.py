@@ -12,8 +12,8 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands.commands import MAX_DEPENDENCIES_PER_COMMAND
 from glassraft.jobqueue.commands.job_options import JOB_OPTIONS
-from glassraft.jobqueue.fields import DEFAULT_LIMITS
 from glassraft.jobqueue.times import check_not_too_old, parse_duration, parse_timestamp, reject_yyyymmdd_integer
+from glassraft.jobqueue.validators import DEFAULT_LIMITS
 
 Duration: TypeAlias = float | str | timedelta
 """A duration: seconds, a string such as `"10m"` or `"1h30m"`, or a `timedelta`."""

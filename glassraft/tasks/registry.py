@@ -14,7 +14,7 @@ from types import MappingProxyType
 from typing import Any, Final, Generic, ParamSpec, SupportsIndex, TypeAlias, TypeVar, Unpack, overload
 
 from glassraft.errors import BadArgument, ResultsGone
-from glassraft.jobqueue.fields import check_name
+from glassraft.jobqueue.validators import check_name
 from glassraft.tasks.default_queue import default_queue
 from glassraft.tasks.job import Job
 from glassraft.tasks.job_specs import TASK_DEFAULT_OPTIONS

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from glassraft.errors import GlassraftError
-from glassraft.jobqueue.fields import DEFAULT_LIMITS
+from glassraft.jobqueue.validators import DEFAULT_LIMITS
 from glassraft.worker.attempts import Attempt, HeldAttempts
 from glassraft.worker.queue_protocol import LOG, QueueSelection, RetryBackoff, WorkerQueue
 

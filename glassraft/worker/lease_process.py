@@ -22,7 +22,7 @@ from typing import Any, Final
 import glassraft
 from glassraft.errors import GlassraftError
 from glassraft.rpc.client_credentials import ClientCredentials, ClusterEndpoints
-from glassraft.util.hangup import hangup_signals
+from glassraft.util.process_lifetime import hangup_signals
 from glassraft.worker.attempts import HeldAttempts
 from glassraft.worker.queue_protocol import LOG
 

@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 from types import FrameType
 from typing import Any, Final
 
-from glassraft.util.hangup import hangup_signals
+from glassraft.util.process_lifetime import hangup_signals
 
 STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
 

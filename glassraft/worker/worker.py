@@ -22,7 +22,7 @@ from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.jobqueue.attempt_count import format_current_attempt
 from glassraft.jobqueue.canonical import parse
-from glassraft.jobqueue.fields import check_name
+from glassraft.jobqueue.validators import check_name
 from glassraft.tasks import registry
 from glassraft.tasks.hooks import Hooks
 from glassraft.tasks.invocation import AttemptOutcome

@@ -20,7 +20,7 @@ from glassraft.client.client import JobQueue
 from glassraft.embedded.transport import EmbeddedTransport
 from glassraft.errors import BadArgument, NoQuorum, OutcomeUnknown
 from glassraft.jobqueue.commands.job_options import JOB_OPTIONS
-from glassraft.jobqueue.fields import Limits
+from glassraft.jobqueue.validators import Limits
 from glassraft.rpc.faults import Fault
 from glassraft.tasks import job_specs
 from glassraft.tasks.job_specs import split_into_commands

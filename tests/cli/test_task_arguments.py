@@ -13,7 +13,7 @@ from glassraft.cli.app import build_parser
 from glassraft.cli.commands.run_worker import parse_queues_option
 from glassraft.cli.task_arguments import parse_task_arguments
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.fields import decode_cli_argument
+from glassraft.jobqueue.validators import decode_cli_argument
 from glassraft.util.console import quote_command
 
 Customer = NewType("Customer", int)

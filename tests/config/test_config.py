@@ -9,7 +9,7 @@ import pytest
 
 from glassraft.config import DEFAULT_PATH, Config, load, parse, reader
 from glassraft.errors import ConfigError
-from glassraft.jobqueue.fields import DEFAULT_LIMITS
+from glassraft.jobqueue.validators import DEFAULT_LIMITS
 
 
 def three_nodes() -> dict[str, Any]:

@@ -15,7 +15,7 @@ from glassraft.evaluation.harness.analysis import percentiles
 from glassraft.evaluation.harness.report_document import Section
 from glassraft.evaluation.harness.results import RunSpec
 from glassraft.evaluation.report import cli, comparison_sections
-from glassraft.evaluation.report.section_runner import ReportPart
+from glassraft.evaluation.report.parts import ReportPart
 from glassraft.util.progress_bar import ProgressCallback
 from tests.evaluation.test_results import RESULTS
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 from glassraft.gui.controllers.keys import KEY_BINDINGS
 from glassraft.gui.drawing.layout import MIN_WINDOW_SIZE
-from glassraft.gui.scene import help
+from glassraft.gui.scene import popups
 from glassraft.gui.windows.playground import PlaygroundWindow
 
 MANUAL = Path(__file__).parents[2] / "docs" / "window.md"
@@ -26,6 +26,8 @@ def test_the_manual_lists_the_keys_of_a_playground() -> None:
 
 def test_the_list_of_keys_fits_into_the_smallest_window() -> None:
     for keys in (KEY_BINDINGS, PlaygroundWindow.key_bindings):
-        size = help.list_popup_size([(key.label, key.description) for key in keys], lambda text, font: 7.0 * len(text))
+        size = popups.list_popup_size(
+            [(key.label, key.description) for key in keys], lambda text, font: 7.0 * len(text)
+        )
         assert size[0] <= MIN_WINDOW_SIZE[0]
         assert size[1] <= MIN_WINDOW_SIZE[1]

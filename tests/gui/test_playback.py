@@ -9,9 +9,9 @@ import pytest
 from glassraft.gui.event_sources.base import EventBatch, NodeStatus
 from glassraft.gui.state import event_history as tapes
 from glassraft.gui.state.event_history import EventHistory
+from glassraft.gui.state.message_animation import find_arrival_times
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.traffic import find_arrival_times
 from tests.gui.event_streams import MEMBERS, Script, story
 
 FRAME_S = 0.02

@@ -6,7 +6,7 @@ import sqlite3
 from pathlib import Path
 
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.machine import StateMachine
+from glassraft.jobqueue.machine.state_machine import StateMachine
 from glassraft.jobqueue.machine.versions import V2
 
 COMMANDS = Path(__file__).with_name("commands.jsonl.gz")

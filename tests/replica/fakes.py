@@ -16,7 +16,7 @@ from typing import Any
 from glassraft.events.writer import EventWriter
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.machine import Outcome, StateMachine
+from glassraft.jobqueue.machine.state_machine import Outcome, StateMachine
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.raft.configuration import encode_configuration
 from glassraft.raft.inputs import Persisted
@@ -39,7 +39,7 @@ from glassraft.replica.job_waiters import JobWaiters
 from glassraft.replica.ready_loop import run_once
 from glassraft.replica.recorder import Recorder
 from glassraft.replica.replica import Replica
-from glassraft.replica.state import state_event_fields
+from glassraft.replica.state_reports import state_event_fields
 
 WALL_MS = 1_700_000_000_000
 SETTINGS = Settings(

@@ -9,7 +9,7 @@ import pytest
 from glassraft.errors import StorageError
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.machine.machine import Outcome
+from glassraft.jobqueue.machine.state_machine import Outcome
 from glassraft.raft.messages import AppendEntries, Entry, LogPosition, RequestVote, RequestVoteReply
 from glassraft.raft.ready import HardState
 from glassraft.replica.inputs import (

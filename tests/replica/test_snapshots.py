@@ -9,7 +9,7 @@ from queue import SimpleQueue
 
 import pytest
 
-from glassraft.jobqueue.machine.machine import StateMachine
+from glassraft.jobqueue.machine.state_machine import StateMachine
 from glassraft.raft.configuration import Configuration
 from glassraft.raft.inputs import SnapshotDamaged, SnapshotFailed, SnapshotVerified, StateMachineSynced
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, LogPosition, SnapshotMeta

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.machine.machine import OPERATIONS, Capabilities, UnknownCommand
+from glassraft.jobqueue.machine.state_machine import OPERATIONS, Capabilities, UnknownCommand
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.raft.settings import Settings
 from glassraft.replica.inputs import Applied, CommandRequest, NotServed, Result

@@ -9,8 +9,8 @@ import pytest
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.fields import TooLarge
 from glassraft.jobqueue.machine.versions import V2
+from glassraft.jobqueue.validators import TooLarge
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition
 from glassraft.replica.inputs import DeadlineReached, MessageLost, MessageMetadata, NotServed
 from glassraft.replica.link_faults import LinkFaults

@@ -14,7 +14,7 @@ import pytest
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine.jobs import bulk
-from glassraft.jobqueue.machine.machine import Outcome, StateMachine
+from glassraft.jobqueue.machine.state_machine import Outcome, StateMachine
 from glassraft.jobqueue.machine.store import Store
 from glassraft.raft.messages import Entry
 from glassraft.simulation.actors.client_call import CallOutcome

@@ -11,7 +11,7 @@ import pytest
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.machine.machine import UnknownCommand
+from glassraft.jobqueue.machine.state_machine import UnknownCommand
 from glassraft.raft.messages import Entry
 from glassraft.storage.identity import DiskFailed
 from glassraft.storage.queue_store import MAX_IDLE_READERS, QueueStore

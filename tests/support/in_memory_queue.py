@@ -11,7 +11,7 @@ from glassraft.errors import GlassraftError
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.machine import StateMachine
+from glassraft.jobqueue.machine.state_machine import StateMachine
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.rpc.faults import Fault
 

@@ -10,7 +10,7 @@ from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands import commands, schedule_options
 from glassraft.jobqueue.commands.cluster_settings import check_set_cluster
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.machine import Outcome, StateMachine
+from glassraft.jobqueue.machine.state_machine import Outcome, StateMachine
 from glassraft.jobqueue.queries.reader import QueueReader
 
 START_MS = 1_700_000_000_000

@@ -150,7 +150,7 @@ os._exit(0)
 def test_nothing_fails_by_printing_what_nobody_reads(tmp_path: Path) -> None:
     text = """
 import os, stat, time
-from glassraft.util.hangup import discard_output_on_broken_pipe
+from glassraft.util.process_lifetime import discard_output_on_broken_pipe
 discard_output_on_broken_pipe()
 print("first", flush=True)
 while stat.S_ISFIFO(os.fstat(1).st_mode):

@@ -10,7 +10,7 @@ from glassraft.cli.commands import bulk
 from glassraft.cli.format import jobs
 from glassraft.cli.format.output import print_result
 from glassraft.cli.options import CommandRegistry, parse_duration, parse_future_time
-from glassraft.jobqueue.fields import normalise_name
+from glassraft.jobqueue.validators import normalise_name
 from glassraft.util import text_input
 
 

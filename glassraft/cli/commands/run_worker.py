@@ -15,11 +15,11 @@ from glassraft.cli.options import CommandRegistry, parse_duration, parse_size
 from glassraft.cli.task_modules import TASKS_VARIABLE, add_tasks_option, load_tasks
 from glassraft.config import WorkerSettings, load
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.fields import normalise_name
+from glassraft.jobqueue.validators import normalise_name
 from glassraft.tasks.current import JobLogFilter
 from glassraft.tasks.registry import TASKS
 from glassraft.util import console, dask_cluster
-from glassraft.util.hangup import discard_output_on_broken_pipe
+from glassraft.util.process_lifetime import discard_output_on_broken_pipe
 from glassraft.worker import GRACE_S, Worker, stop_with_parent
 from glassraft.worker.worker import PROCESSES, THREADS
 

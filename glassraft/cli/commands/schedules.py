@@ -11,7 +11,7 @@ from glassraft.cli.options import CommandRegistry, parse_duration
 from glassraft.cli.task_call import add_task_call_arguments, parse_task_call, warn_about_unknown_tasks
 from glassraft.jobqueue.commands.job_options import ON_CONFLICT_CHOICES
 from glassraft.jobqueue.commands.schedule_options import CATCH_UP_POLICIES, OVERLAP_POLICIES
-from glassraft.jobqueue.fields import normalise_name
+from glassraft.jobqueue.validators import normalise_name
 
 _SCHEDULE_OPTIONS: Final = (
     *("every", "cron", "zone", "overlap", "catch_up", "queue", "priority", "start_within", "retention"),

@@ -14,8 +14,8 @@ from glassraft.cli.task_call import add_task_call_arguments, parse_task_call, wa
 from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.jobqueue.commands.job_options import ON_CONFLICT_CHOICES, ON_DEPENDENCY_CHOICES
-from glassraft.jobqueue.fields import normalise_name
 from glassraft.jobqueue.states import CANCELLED, DEAD
+from glassraft.jobqueue.validators import normalise_name
 from glassraft.tasks.job import Job
 
 JOB_OPTIONS: Final = (

@@ -24,8 +24,8 @@ from glassraft.cli.task_modules import load_tasks
 from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical import canonical
-from glassraft.jobqueue.fields import Limits
 from glassraft.jobqueue.states import SUCCEEDED
+from glassraft.jobqueue.validators import Limits
 from glassraft.tasks.job_specs import has_positional_dependencies, split_into_commands
 from glassraft.util import text_input
 from glassraft.util.progress_bar import Progress

@@ -11,8 +11,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from glassraft.jobqueue import attempt_count
-from glassraft.jobqueue.fields import WORKER_SILENT_AFTER_MS
 from glassraft.jobqueue.states import READY, RUNNING, STATES
+from glassraft.jobqueue.validators import WORKER_SILENT_AFTER_MS
 from glassraft.util import console
 from glassraft.util.console import format_duration_ms
 

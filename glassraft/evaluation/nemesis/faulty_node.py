@@ -14,7 +14,7 @@ from pathlib import Path
 from types import ModuleType, SimpleNamespace
 
 from glassraft.evaluation.nemesis.fault_control import GIB, ControlFileReader, SkewedClock
-from glassraft.jobqueue.machine.machine import StateMachine
+from glassraft.jobqueue.machine.state_machine import StateMachine
 from glassraft.storage import node_files, queue_store
 from glassraft.storage.identity import DiskFailed
 from glassraft.storage.raft_store import RaftStore

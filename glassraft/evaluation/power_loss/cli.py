@@ -14,7 +14,7 @@ from random import Random
 from typing import Final
 
 from glassraft.evaluation.harness.options import add_count, add_seed
-from glassraft.evaluation.power_loss import durability_checks, trials
+from glassraft.evaluation.power_loss import guarantee_log, trials
 from glassraft.evaluation.power_loss.trials import Recordings, Trial
 from glassraft.simulation.world import sqlite_disks
 from glassraft.util.argparse_types import positive_float
@@ -53,7 +53,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def run_command(options: argparse.Namespace) -> int:
-    durability_checks.set_checkpoint_pages()
+    guarantee_log.set_checkpoint_pages()
     tried, violations = 0, 0
     directory = sqlite_disks.create_run_directory()
     try:

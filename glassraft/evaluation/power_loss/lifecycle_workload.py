@@ -13,7 +13,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from glassraft.evaluation.power_loss import durability_checks
+from glassraft.evaluation.power_loss import guarantee_log
 from glassraft.raft.messages import Entry, LogPosition
 from glassraft.raft.ready import HardState
 from glassraft.storage import node_files, recovery
@@ -27,42 +27,42 @@ NEW_CLUSTER_TIME_MS: Final = 1_800_000_000_000
 
 
 def start_and_compact(
-    paths: durability_checks.NodePaths, identity: Identity, guarantees: durability_checks.GuaranteeLog, backup: Path
+    paths: guarantee_log.NodePaths, identity: Identity, guarantees: guarantee_log.GuaranteeLog, backup: Path
 ) -> None:
     """Open the node's files, append an entry in a new term, apply and compact the log, and close the files."""
     with closing(node_files.open_files(paths.raft_file, identity)) as files:
-        guarantees.log_durable(durability_checks.describe_stored_state(files))
+        guarantees.log_durable(guarantee_log.describe_stored_state(files))
         term, last = files.raft.hard_state.term + 1, files.log.last_index + 1
         files.raft.save(HardState(term, identity.node_id), None, [Entry(last, term, "noop", "")])
-        guarantees.log_durable(durability_checks.describe_stored_state(files))
+        guarantees.log_durable(guarantee_log.describe_stored_state(files))
         _apply_all(files, last)
         guarantees.log_applied(last, files.queue.machine.digest)
         files.queue.sync()
         files.raft.compact(LogPosition(term, last))
-        guarantees.log_durable(durability_checks.describe_stored_state(files))
+        guarantees.log_durable(guarantee_log.describe_stored_state(files))
 
 
 def restart_after_kill(
-    paths: durability_checks.NodePaths, identity: Identity, guarantees: durability_checks.GuaranteeLog, backup: Path
+    paths: guarantee_log.NodePaths, identity: Identity, guarantees: guarantee_log.GuaranteeLog, backup: Path
 ) -> None:
     """Run `start_and_compact` after a kill, skipping preallocation of the write-ahead log so that opening writes
     nothing.
     """
-    durability_checks.set_checkpoint_pages(1)
+    guarantee_log.set_checkpoint_pages(1)
     try:
         start_and_compact(paths, identity, guarantees, backup)
     finally:
-        durability_checks.set_checkpoint_pages(durability_checks.MIN_PREALLOCATED_WAL_PAGES)
+        guarantee_log.set_checkpoint_pages(guarantee_log.MIN_PREALLOCATED_WAL_PAGES)
 
 
 def recover_as_single_node(
-    paths: durability_checks.NodePaths, identity: Identity, guarantees: durability_checks.GuaranteeLog, backup: Path
+    paths: guarantee_log.NodePaths, identity: Identity, guarantees: guarantee_log.GuaranteeLog, backup: Path
 ) -> None:
     """Turn a surviving node into a new single-node cluster, as node/recovery.py does after it has queried the peers."""
     with closing(node_files.open_files(paths.raft_file, identity)) as files:
-        guarantees.log_durable(durability_checks.describe_stored_state(files))
+        guarantees.log_durable(guarantee_log.describe_stored_state(files))
         _apply_all(files, files.log.last_index)
-        new = durability_checks.make_identity(identity.node_id, 1, "successor")
+        new = guarantee_log.make_identity(identity.node_id, 1, "successor")
         base, queue_file = recovery.copy_queue(
             files.queue.path, SnapshotPaths(paths.raft_file), new, NEW_CLUSTER_TIME_MS
         )
@@ -71,7 +71,7 @@ def recover_as_single_node(
 
 
 def restore_from_backup(
-    paths: durability_checks.NodePaths, identity: Identity, guarantees: durability_checks.GuaranteeLog, backup: Path
+    paths: guarantee_log.NodePaths, identity: Identity, guarantees: guarantee_log.GuaranteeLog, backup: Path
 ) -> None:
     """Initialise a new node from a backup, as node/bootstrap_server.py does."""
     StagedRestore(backup, *paths).finish(identity, NEW_CLUSTER_TIME_MS)
@@ -84,17 +84,17 @@ def _apply_all(files: NodeFiles, last: int) -> None:
 
 
 def _log_stored_state(
-    paths: durability_checks.NodePaths, identity: Identity, guarantees: durability_checks.GuaranteeLog
+    paths: guarantee_log.NodePaths, identity: Identity, guarantees: guarantee_log.GuaranteeLog
 ) -> None:
     with closing(node_files.open_files(paths.raft_file, replace(identity, cluster_id=""))) as files:
-        guarantees.log_durable(durability_checks.describe_stored_state(files))
+        guarantees.log_durable(guarantee_log.describe_stored_state(files))
 
 
 RESTORED_DIRECTORY: Final = "is restored.n1.0"
 """Name of the directory for the restored node. It is the only directory that does not exist beforehand."""
 
 LIFECYCLE_CASES: Final[
-    Mapping[str, Callable[[durability_checks.NodePaths, Identity, durability_checks.GuaranteeLog, Path], None]]
+    Mapping[str, Callable[[guarantee_log.NodePaths, Identity, guarantee_log.GuaranteeLog, Path], None]]
 ] = {
     "starts": start_and_compact,
     "starts again": restart_after_kill,
@@ -107,11 +107,11 @@ def main(root: Path, servers: int, backup: Path) -> None:
     """Run the case of each node directory under `root`, one after another."""
     for directory in [*sorted(root.iterdir()), root / RESTORED_DIRECTORY]:
         case, node, _ = directory.name.split(".")
-        identity = durability_checks.make_identity(int(node.removeprefix("n")), servers)
-        paths = durability_checks.get_node_paths(directory, identity)
-        LIFECYCLE_CASES[case](paths, identity, durability_checks.GuaranteeLog(directory, identity), backup)
+        identity = guarantee_log.make_identity(int(node.removeprefix("n")), servers)
+        paths = guarantee_log.get_node_paths(directory, identity)
+        LIFECYCLE_CASES[case](paths, identity, guarantee_log.GuaranteeLog(directory, identity), backup)
 
 
 if __name__ == "__main__":
-    durability_checks.set_checkpoint_pages(durability_checks.MIN_PREALLOCATED_WAL_PAGES)
+    guarantee_log.set_checkpoint_pages(guarantee_log.MIN_PREALLOCATED_WAL_PAGES)
     main(Path(sys.argv[1]), int(sys.argv[2]), Path(sys.argv[3]))

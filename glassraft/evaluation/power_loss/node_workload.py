@@ -17,7 +17,7 @@ from typing import Final
 
 from glassraft.client.client import JobQueue
 from glassraft.config import load
-from glassraft.evaluation.power_loss import durability_checks
+from glassraft.evaluation.power_loss import guarantee_log
 from glassraft.storage.identity import Identity
 from glassraft.supervisor import wait_for_leader
 from glassraft.supervisor.local_cluster import LEADER_TIMEOUT_S, NO_DISK_RESERVE, find_free_ports
@@ -42,16 +42,14 @@ def main(directory: Path) -> None:
     }
     file = untracked / "config.json"
     file.write_text(json.dumps(config), encoding="utf-8")
-    guarantees = durability_checks.GuaranteeLog(
-        directory / "n1", Identity("", CLUSTER_NAME, 1, {1: f"127.0.0.1:{port}"})
-    )
+    guarantees = guarantee_log.GuaranteeLog(directory / "n1", Identity("", CLUSTER_NAME, 1, {1: f"127.0.0.1:{port}"}))
     threading.Thread(target=_submit_all, args=(file, guarantees), daemon=True).start()
     sys.path.insert(0, str(SCRIPTS_DIR))
     sys.argv[1:] = ["--config", f"{file}", "--id", "1", "--new"]
     sys.exit(importlib.import_module("node").main())
 
 
-def _submit_all(config: Path, guarantees: durability_checks.GuaranteeLog) -> None:
+def _submit_all(config: Path, guarantees: guarantee_log.GuaranteeLog) -> None:
     try:
         wait_for_leader(load(config), LEADER_TIMEOUT_S)
         with JobQueue(config) as queue, ThreadPoolExecutor(CLIENT_THREADS) as clients:
@@ -63,10 +61,10 @@ def _submit_all(config: Path, guarantees: durability_checks.GuaranteeLog) -> Non
     os._exit(0)
 
 
-def _submit(queue: JobQueue, number: int, guarantees: durability_checks.GuaranteeLog) -> None:
+def _submit(queue: JobQueue, number: int, guarantees: guarantee_log.GuaranteeLog) -> None:
     guarantees.log_acknowledged(queue.submit("nothing", number).id)
 
 
 if __name__ == "__main__":
-    durability_checks.set_checkpoint_pages()
+    guarantee_log.set_checkpoint_pages()
     main(Path(sys.argv[1]))

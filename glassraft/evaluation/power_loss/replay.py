@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.power_loss.disk_model import Disk, Sync
-from glassraft.evaluation.power_loss.durability_checks import describe_stored_state, get_node_paths
+from glassraft.evaluation.power_loss.guarantee_log import describe_stored_state, get_node_paths
 from glassraft.evaluation.power_loss.strace import Guarantee, Recording
 from glassraft.storage import node_files
 from glassraft.storage.identity import Identity, translate_storage_errors

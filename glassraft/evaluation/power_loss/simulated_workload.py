@@ -15,8 +15,8 @@ from random import Random
 from threading import Thread
 from typing import Final
 
-from glassraft.evaluation.power_loss import durability_checks
-from glassraft.jobqueue.machine.machine import Outcome
+from glassraft.evaluation.power_loss import guarantee_log
+from glassraft.jobqueue.machine.state_machine import Outcome
 from glassraft.raft.log import Log
 from glassraft.raft.messages import Entry, LogPosition
 from glassraft.raft.ready import HardState, SnapshotInstallation
@@ -48,7 +48,7 @@ class GuaranteeLoggingDisk(sqlite_disks.FileDisk):
     """A Raft disk that logs its state as a guarantee after each durable write. The state is taken from memory."""
 
     def __init__(self, directory: Path, identity: Identity, effect: EffectHook) -> None:
-        self.guarantees = durability_checks.GuaranteeLog(directory, identity)
+        self.guarantees = guarantee_log.GuaranteeLog(directory, identity)
         self.background_threads: list[Thread] = []
         """The background threads that are running alongside the Ready loop."""
         super().__init__(directory, identity, effect, lambda: False)
@@ -57,7 +57,7 @@ class GuaranteeLoggingDisk(sqlite_disks.FileDisk):
     def _log_durable_state(self) -> None:
         contents = self.contents
         self.guarantees.log_durable(
-            durability_checks.describe_state(contents.hard_state, contents.base, contents.queue_file, contents.entries)
+            guarantee_log.describe_state(contents.hard_state, contents.base, contents.queue_file, contents.entries)
         )
 
     def open(self) -> Log:
@@ -156,7 +156,7 @@ def make_node(directory: Path, world: World, id: int, clock: NodeClock, random: 
     def effect(name: str) -> None:
         node.before_effect(name)
 
-    disk = GuaranteeLoggingDisk(directory / f"n{id}", durability_checks.make_identity(id, len(world.host_ids)), effect)
+    disk = GuaranteeLoggingDisk(directory / f"n{id}", guarantee_log.make_identity(id, len(world.host_ids)), effect)
     queue = GuaranteeLoggingQueue(disk, effect)
     node = Node(world, id, clock, random, disk, queue, lambda node: ThreadedSnapshots(node, disk, queue))
     return node
@@ -177,6 +177,6 @@ def run_simulation(directory: Path, seed: str, seconds: float) -> None:
 
 
 if __name__ == "__main__":
-    durability_checks.set_checkpoint_pages()
+    guarantee_log.set_checkpoint_pages()
     run_simulation(Path(sys.argv[1]), sys.argv[2], float(sys.argv[3]))
     os._exit(0)  # Exit without a clean shutdown, as if the nodes were killed.

@@ -9,7 +9,7 @@ from pathlib import Path
 from random import Random
 from typing import Final, NamedTuple
 
-from glassraft.evaluation.power_loss import durability_checks, replay
+from glassraft.evaluation.power_loss import guarantee_log, replay
 from glassraft.evaluation.power_loss.disk_model import Disk, Sync, Write
 from glassraft.evaluation.power_loss.replay import DurabilityViolation, PowerLoss
 from glassraft.evaluation.power_loss.strace import Recording, record_process
@@ -125,9 +125,7 @@ def _create_backup(directory: Path, recording: Recording) -> Path:
     """Create a backup of the node whose files are in `directory`, and return the backup's path."""
     identity = replay.get_recorded_identity(recording)
     copy = directory / "copy"
-    with closing(
-        node_files.open_files(durability_checks.get_node_paths(directory, identity).raft_file, identity)
-    ) as files:
+    with closing(node_files.open_files(guarantee_log.get_node_paths(directory, identity).raft_file, identity)) as files:
         made = snapshot_file.create(files.queue.path, copy)
     return backup_file.write(directory / "backup", [copy.read_bytes()], made.sha256, 0, "").path
 

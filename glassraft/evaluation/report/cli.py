@@ -12,7 +12,7 @@ from glassraft.evaluation.harness import report_document
 from glassraft.evaluation.harness.options import add_nodes, add_quick, add_seed, check_writable
 from glassraft.evaluation.harness.report_document import Section
 from glassraft.evaluation.report import comparison_sections, failure_sections, load_sections
-from glassraft.evaluation.report.section_runner import ReportPart, ReportSettings
+from glassraft.evaluation.report.parts import ReportPart, ReportSettings
 from glassraft.util import console
 from glassraft.util.progress_bar import Progress
 

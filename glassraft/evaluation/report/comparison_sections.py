@@ -12,7 +12,7 @@ from glassraft.evaluation.harness import plots
 from glassraft.evaluation.harness.plots import TITLES
 from glassraft.evaluation.harness.report_document import Section
 from glassraft.evaluation.harness.results import RunResult, Scenario, write_csv_rows
-from glassraft.evaluation.report.section_runner import ReportPart, ReportSettings
+from glassraft.evaluation.report.parts import ReportPart, ReportSettings
 from glassraft.util.progress_bar import ProgressCallback
 
 SCENARIO_DESCRIPTIONS: Final[Mapping[Scenario, str]] = {

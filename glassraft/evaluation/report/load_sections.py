@@ -9,7 +9,7 @@ from typing import Final
 from glassraft.evaluation.benchmarks import end_to_end, gui_overhead, latency, settings_overhead, soak
 from glassraft.evaluation.harness.analysis import percentiles
 from glassraft.evaluation.harness.report_document import Section
-from glassraft.evaluation.report.section_runner import ReportPart, ReportSettings, format_raw_data
+from glassraft.evaluation.report.parts import ReportPart, ReportSettings, format_raw_data
 from glassraft.util.progress_bar import ProgressCallback
 
 QUICK_JOBS: Final = end_to_end.BATCH_SIZE

@@ -17,9 +17,9 @@ from glassraft.gui.export import png, svg
 from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.scene.context import WindowFeatures
 from glassraft.gui.state.event_history import EventHistory
+from glassraft.gui.state.message_animation import NO_ARRIVAL_TIMES, find_arrival_times
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.traffic import NO_ARRIVAL_TIMES, find_arrival_times
 from glassraft.gui.state.view_state import Tab, ViewState
 
 TIME_TOLERANCE_S: Final = 0.001

@@ -13,7 +13,7 @@ from glassraft.events.invariants import Violation
 from glassraft.gui.narration import phrases
 from glassraft.gui.narration.bursts import BurstUpdate, CatchUpSummariser, CommitSummariser, EventTime
 from glassraft.gui.narration.event_text import EventDescriber
-from glassraft.gui.narration.questions import Explainer, make_entry_explainer, make_explainer
+from glassraft.gui.narration.explainers import Explainer, make_entry_explainer, make_explainer
 from glassraft.gui.state.event_history import START_POSITION, HistoryPosition
 
 MILESTONE_EVENTS = frozenset(("start", "stop", "role", "install", "truncate", "links", "remark"))

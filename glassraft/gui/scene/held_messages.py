@@ -11,8 +11,8 @@ from glassraft.gui.drawing.shapes import Circle, DisplayList, HitArea, Layer, Sh
 from glassraft.gui.narration.phrases import format_entry_range
 from glassraft.gui.scene import messages
 from glassraft.gui.scene.context import RenderContext
+from glassraft.gui.state.message_animation import MessageAnimation
 from glassraft.gui.state.model import Model
-from glassraft.gui.state.traffic import MessageAnimation
 
 if TYPE_CHECKING:
     from glassraft.playground.history_tree import HeldMessage

@@ -1,4 +1,4 @@
-"""Drawing of messages in flight, slowed down to be visible. state/traffic.py selects and times them."""
+"""Drawing of messages in flight, slowed down to be visible. state/message_animation.py selects and times them."""
 
 import math
 from collections.abc import Iterator, Sequence
@@ -8,7 +8,7 @@ from glassraft.gui.drawing.shapes import Circle, DisplayList, Layer, Line, Polyg
 from glassraft.gui.drawing.theme import Theme, blend
 from glassraft.gui.scene import glyphs, links
 from glassraft.gui.scene.context import RenderContext
-from glassraft.gui.state.traffic import LOSS_EFFECT_DURATION_S, LOSS_PROGRESS, MessageAnimation
+from glassraft.gui.state.message_animation import LOSS_EFFECT_DURATION_S, LOSS_PROGRESS, MessageAnimation
 
 LANE_OFFSET = 8.0
 """Offset of a message to the right of its link, which keeps the two directions apart."""

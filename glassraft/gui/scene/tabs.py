@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import DisplayList, HitArea, Layer, Line, Rect, Shape, Text
-from glassraft.gui.scene import event_list, jobs, lesson, node, rules, script, spacetime
+from glassraft.gui.scene import event_list, jobs, lesson, node_details, rules, script, spacetime
 from glassraft.gui.scene.context import RenderContext
 
 TAB_RENDERERS: Mapping[str, Callable[[RenderContext], DisplayList]] = {
@@ -12,7 +12,7 @@ TAB_RENDERERS: Mapping[str, Callable[[RenderContext], DisplayList]] = {
     "story": event_list.draw,
     "jobs": jobs.draw,
     "messages": spacetime.draw,
-    "node": node.draw,
+    "node": node_details.draw,
     "rules": rules.draw,
     "script": script.draw,
 }

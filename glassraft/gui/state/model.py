@@ -24,9 +24,9 @@ from glassraft.gui.event_sources.reorder_buffer import ReorderBuffer
 from glassraft.gui.narration.narrator import Narrator, Sentence, insert_sentence
 from glassraft.gui.state.client_latency import ClientLatency
 from glassraft.gui.state.event_history import START_POSITION, position_after
+from glassraft.gui.state.message_animation import MessageAnimator
 from glassraft.gui.state.metrics import Metrics
 from glassraft.gui.state.role_timeline import RoleTimeline
-from glassraft.gui.state.traffic import MessageAnimator
 
 if TYPE_CHECKING:
     from glassraft.gui.state.event_history import EventHistory, HistoryItem

@@ -9,8 +9,8 @@ from typing import Final
 from glassraft.gui.event_sources.base import ConnectionState, NodeStatus
 from glassraft.gui.narration.narrator import Sentence
 from glassraft.gui.state.event_history import START_POSITION, EventHistory, HistoryPosition, TimedItem, position_after
+from glassraft.gui.state.message_animation import NO_ARRIVAL_TIMES, MessageAnimator
 from glassraft.gui.state.model import Model
-from glassraft.gui.state.traffic import NO_ARRIVAL_TIMES, MessageAnimator
 
 SPEEDS: Final = (1.0, 1 / 3, 0.1, 1 / 30, 0.01)
 """Playback speeds as fractions of real time. Slow motion is needed because messages take under a millisecond."""

@@ -5,9 +5,9 @@ from typing import Final
 
 from glassraft.gui.event_sources.base import NodeStatus
 from glassraft.gui.state.event_history import EventHistory
+from glassraft.gui.state.message_animation import find_arrival_times
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.traffic import find_arrival_times
 from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
 

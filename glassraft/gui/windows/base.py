@@ -24,9 +24,9 @@ from glassraft.gui.narration import explanations
 from glassraft.gui.scene import RenderContext
 from glassraft.gui.scene.context import WindowFeatures
 from glassraft.gui.state.event_history import EventHistory
+from glassraft.gui.state.message_animation import NO_ARRIVAL_TIMES, find_arrival_times
 from glassraft.gui.state.model import DISPLAY_DELAY_S, REPLAY_BUDGET_S, Model
 from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.traffic import NO_ARRIVAL_TIMES, find_arrival_times
 from glassraft.gui.state.view_state import LogViewport, ViewState
 from glassraft.gui.windows.canvas import create_root_window, set_default_size
 from glassraft.gui.windows.panels import Panels

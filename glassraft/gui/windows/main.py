@@ -15,7 +15,7 @@ from glassraft.gui.drawing.shapes import DisplayList, MeasureText
 from glassraft.gui.export.screenshot import write_image
 from glassraft.gui.narration import explanations
 from glassraft.gui.narration.source_code import find_function_source
-from glassraft.gui.scene import draw_panel, event_list, help, jobs, links, logs, rules, script, spacetime, timeline
+from glassraft.gui.scene import draw_panel, event_list, jobs, links, logs, popups, rules, script, spacetime, timeline
 from glassraft.gui.state.event_history import HistoryPosition, position_after
 from glassraft.gui.state.view_state import Target
 from glassraft.gui.windows.base import WindowBase
@@ -348,9 +348,9 @@ class MainWindow(WindowBase):
 
     def _show_list_overlay(self, title: str, rows: Sequence[tuple[str, str]], alarms: Sequence[str] = ()) -> None:
         """Show a two-column list in an overlay, highlighting the rows whose text is in `alarms`."""
-        size = help.list_popup_size(rows, self.panels.fonts.measure)
+        size = popups.list_popup_size(rows, self.panels.fonts.measure)
         self.panels.open_overlay(
-            *size, lambda box: help.draw_list_popup(self._render_context(box), title, rows, alarms)
+            *size, lambda box: popups.draw_list_popup(self._render_context(box), title, rows, alarms)
         )
 
     def _show_source(self, function: str) -> None:
@@ -359,8 +359,8 @@ class MainWindow(WindowBase):
         if found is None:
             return self._show_notice("its source is not on this machine")
         title, lines = f"raft/{found.file.name}, line {found.first_line}", found.lines
-        size = help.source_popup_size(title, lines, self.panels.fonts.measure)
-        self.panels.open_overlay(*size, lambda box: help.draw_source_popup(self._render_context(box), title, lines))
+        size = popups.source_popup_size(title, lines, self.panels.fonts.measure)
+        self.panels.open_overlay(*size, lambda box: popups.draw_source_popup(self._render_context(box), title, lines))
 
     def _describe_invariants(self) -> tuple[Sequence[tuple[str, str]], Sequence[str]]:
         """Return (paper section, description) for each invariant, and the descriptions of the violated ones."""

@@ -11,7 +11,8 @@ from typing import Any, Final
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical import canonical
-from glassraft.jobqueue.fields import (
+from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED, SUCCEEDED
+from glassraft.jobqueue.validators import (
     DAY_MS,
     HOUR_MS,
     MAX_DURATION_MS,
@@ -23,7 +24,6 @@ from glassraft.jobqueue.fields import (
     int_validator,
     short_repr,
 )
-from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED, SUCCEEDED
 
 MIN_KEPT_JOBS: Final = 1_000
 """Lowest value of the `kept_*` settings. Pruning ignores smaller job counts, so it costs small queues nothing."""

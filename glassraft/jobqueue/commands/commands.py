@@ -21,7 +21,7 @@ from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands.filters import check_filter
 from glassraft.jobqueue.commands.job_options import check_attempts, check_job, check_job_update, check_lease
 from glassraft.jobqueue.commands.queue_options import MAX_QUEUES_PER_TAKE, check_settings
-from glassraft.jobqueue.fields import (
+from glassraft.jobqueue.validators import (
     DEFAULT_LIMITS,
     MAX_DURATION_MS,
     MAX_ERROR_BYTES,

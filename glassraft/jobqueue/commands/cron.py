@@ -16,7 +16,7 @@ from datetime import UTC, date, datetime, time, timedelta, tzinfo
 from typing import Final
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.fields import short_repr
+from glassraft.jobqueue.validators import short_repr
 
 MINUTE: Final = timedelta(minutes=1)
 EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)

@@ -7,7 +7,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.fields import (
+from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED, UNFINISHED
+from glassraft.jobqueue.validators import (
     MAX_TIMESTAMP_MS,
     Validator,
     check_known_keys,
@@ -15,7 +16,6 @@ from glassraft.jobqueue.fields import (
     name_validator,
     short_repr,
 )
-from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED, UNFINISHED
 
 STATES_BY_OPERATION: Final[Mapping[str, tuple[str, ...]]] = {
     "Cancel": UNFINISHED,

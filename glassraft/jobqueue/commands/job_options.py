@@ -9,7 +9,7 @@ from typing import Any, Final
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import canonical
-from glassraft.jobqueue.fields import (
+from glassraft.jobqueue.validators import (
     DAY_MS,
     DEFAULT_LIMITS,
     HOUR_MS,

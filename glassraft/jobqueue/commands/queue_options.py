@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.fields import (
+from glassraft.jobqueue.validators import (
     DAY_MS,
     Validator,
     bool_validator,

@@ -11,7 +11,7 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands.cron import check_cron
 from glassraft.jobqueue.commands.job_options import check_job
-from glassraft.jobqueue.fields import (
+from glassraft.jobqueue.validators import (
     DEFAULT_LIMITS,
     MAX_DURATION_MS,
     SECOND_MS,

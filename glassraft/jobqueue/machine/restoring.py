@@ -9,7 +9,7 @@ schedules skip the times that are due while it is paused.
 import sqlite3
 from typing import Final, NamedTuple
 
-from glassraft.jobqueue.fields import SECOND_MS
+from glassraft.jobqueue.validators import SECOND_MS
 
 MIN_INDEX_GAP: Final = 2**32
 INDEXES_PER_SECOND: Final = 2**20

@@ -6,9 +6,9 @@ from typing import Any, Final
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import parse
-from glassraft.jobqueue.fields import check_name
 from glassraft.jobqueue.machine.jobs import bulk
 from glassraft.jobqueue.machine.workflows.batches import SELECT_BATCH_BY_ID, SELECT_BATCH_BY_NAME, Batch
+from glassraft.jobqueue.validators import check_name
 
 PAGE_SIZE: Final = 1_000
 

@@ -15,13 +15,13 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.batch_lookup import SELECT_JOB_STATES, fetch_job_rows, rows_as_dicts
 from glassraft.jobqueue.canonical import parse
-from glassraft.jobqueue.fields import MAX_TIMESTAMP_MS, check_name, int_validator
 from glassraft.jobqueue.machine.jobs import history
 from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS, RateCounter
 from glassraft.jobqueue.machine.schema import INSIDE_ID_RANGE_SQL, RANGE_PRUNE_MS_SQL
 from glassraft.jobqueue.queries import batches, schedules
 from glassraft.jobqueue.queries import queues as queue_reader
 from glassraft.jobqueue.states import FINISHED, READY, RUNNING, STATES, SUCCEEDED
+from glassraft.jobqueue.validators import MAX_TIMESTAMP_MS, check_name, int_validator
 
 DEFAULT_PAGE_SIZE: Final = 100
 MAX_PAGE_SIZE: Final = 1_000

@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING
 
 from glassraft.jobqueue import states
 from glassraft.jobqueue.commands.commands import parse_operation
-from glassraft.jobqueue.machine.machine import Outcome
+from glassraft.jobqueue.machine.state_machine import Outcome
 from glassraft.raft.messages import Entry, InstallSnapshot, InstallSnapshotReply, SnapshotMeta
 from glassraft.raft.ready import TraceEvent
 

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.jobqueue import ids, states
-from glassraft.jobqueue.machine.machine import Outcome
+from glassraft.jobqueue.machine.state_machine import Outcome
 from glassraft.raft.messages import Entry
 from glassraft.simulation.checks.outages import OutageChecks
 from glassraft.simulation.checks.raft_invariants import PropertyViolation

@@ -8,7 +8,6 @@ from typing import Any, Final
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import canonical
-from glassraft.jobqueue.fields import HOUR_MS
 from glassraft.jobqueue.machine import store
 from glassraft.jobqueue.machine.jobs import attempts
 from glassraft.jobqueue.machine.workflows import dependencies
@@ -24,6 +23,7 @@ from glassraft.jobqueue.states import (
     UNFINISHED,
     WAITING,
 )
+from glassraft.jobqueue.validators import HOUR_MS
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.submit import (
     DEPENDENCY_DONE,

@@ -14,7 +14,7 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import cluster_settings, commands
 from glassraft.jobqueue.machine import schedules
 from glassraft.jobqueue.machine.jobs import bulk
-from glassraft.jobqueue.machine.machine import Outcome
+from glassraft.jobqueue.machine.state_machine import Outcome
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.jobqueue.states import READY, RUNNING, STATES
 from glassraft.simulation.queue_model.job import Job

@@ -5,8 +5,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from glassraft.jobqueue.fields import HOUR_MS
 from glassraft.jobqueue.machine import sessions
+from glassraft.jobqueue.validators import HOUR_MS
 from glassraft.simulation.queue_model.submit import ExpectedResponse
 
 

@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from glassraft.jobqueue.commands.filters import STATES_BY_OPERATION
-from glassraft.jobqueue.fields import MIN_RETENTION_MS
 from glassraft.jobqueue.machine import timers
 from glassraft.jobqueue.machine.jobs import bulk
 from glassraft.jobqueue.machine.retention import pruning
@@ -25,6 +24,7 @@ from glassraft.jobqueue.states import (
     UNFINISHED,
     WAITING,
 )
+from glassraft.jobqueue.validators import MIN_RETENTION_MS
 from glassraft.simulation.queue_model.attempts import AttemptLayer
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.submit import (

@@ -13,7 +13,7 @@ from typing import Final, Protocol
 
 from glassraft.errors import GlassraftError
 from glassraft.events.link_faults import CUT
-from glassraft.jobqueue.machine.machine import Outcome
+from glassraft.jobqueue.machine.state_machine import Outcome
 from glassraft.raft.messages import Entry, LogPosition, Message
 from glassraft.raft.ready import TraceEvent
 from glassraft.raft.settings import Settings as RaftSettings

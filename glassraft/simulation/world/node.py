@@ -11,7 +11,7 @@ from random import Random
 from typing import TYPE_CHECKING, Protocol
 
 from glassraft import __version__
-from glassraft.jobqueue.machine.machine import Outcome, StateMachine
+from glassraft.jobqueue.machine.state_machine import Outcome, StateMachine
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.raft.configuration import Address
 from glassraft.raft.inputs import Persisted
@@ -23,7 +23,7 @@ from glassraft.replica.inputs import DeadlineReached, Input
 from glassraft.replica.interfaces import Snapshots
 from glassraft.replica.ready_loop import run_once
 from glassraft.replica.replica import Replica
-from glassraft.replica.state import state_event_fields
+from glassraft.replica.state_reports import state_event_fields
 from glassraft.simulation.world.clock import NodeClock
 from glassraft.simulation.world.network import NetworkEndpoint
 from glassraft.simulation.world.queue_disk import QueueStorage

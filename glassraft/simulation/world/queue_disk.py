@@ -13,7 +13,7 @@ from random import Random
 from typing import NamedTuple, Protocol
 
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.machine import CAPABILITIES, Outcome, StateMachine
+from glassraft.jobqueue.machine.state_machine import CAPABILITIES, Outcome, StateMachine
 from glassraft.jobqueue.machine.store import Store
 from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
 from glassraft.replica import interfaces

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 
 from glassraft.events.writer import EventWriter
-from glassraft.jobqueue.machine.machine import Outcome
+from glassraft.jobqueue.machine.state_machine import Outcome
 from glassraft.raft.messages import Entry, Message
 from glassraft.raft.ready import TraceEvent
 from glassraft.replica.inputs import MessageMetadata

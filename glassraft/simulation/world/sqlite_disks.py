@@ -13,7 +13,7 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING
 
-from glassraft.jobqueue.machine.machine import Outcome, StateMachine
+from glassraft.jobqueue.machine.state_machine import Outcome, StateMachine
 from glassraft.raft.configuration import Configuration
 from glassraft.raft.inputs import Persisted
 from glassraft.raft.log import Log

@@ -228,10 +228,10 @@ TIMER_TUNABLES: Final = (
         check_after=lambda bound, left, *_: left <= 0,
     ),
     Tunable(
-        "jobqueue.machine.machine.LEASE_TICK_MS",
+        "jobqueue.machine.state_machine.LEASE_TICK_MS",
         (50, 200),
         "Ticks proposed while jobs ran, since no other command came",
-        "jobqueue.machine.machine:StateMachine._run_command",
+        "jobqueue.machine.state_machine:StateMachine._run_command",
         check_before=lambda bound, machine, command, text: (
             command["op"] == "Tick"
             and not command["a"]
@@ -397,7 +397,7 @@ JOB_TUNABLES: Final = (
         "jobqueue.machine.schedules.MAX_SCHEDULES",
         (1, 2),
         "schedules refused, since there were too many",
-        "jobqueue.machine.machine:StateMachine._run_command",
+        "jobqueue.machine.state_machine:StateMachine._run_command",
         check_after=lambda bound, answer, *_: _is_capacity_rejection(answer, "schedules"),
     ),
     Tunable(
@@ -498,7 +498,7 @@ QUEUE_PARTITION_TUNABLES: Final = (
         "jobqueue.machine.dispatch.partition_settings.MAX_PARTITION_OVERRIDES",
         (1, 2),
         "limits refused, since too many partitions had their own",
-        "jobqueue.machine.machine:StateMachine._run_command",
+        "jobqueue.machine.state_machine:StateMachine._run_command",
         check_after=lambda bound, answer, *_: _is_capacity_rejection(answer, "partitions"),
     ),
     Tunable(
@@ -594,7 +594,7 @@ EXCLUDED_CONSTANTS: Final[Mapping[str, str]] = {
         jobqueue.machine.workflows.dependencies.LINK_RESOLVED
         jobqueue.machine.workflows.dependencies.LINK_CANCELLED_DEPENDENT
         jobqueue.machine.workflows.dependencies.LINK_PENDING_RUN_ANYWAY jobqueue.machine.timers.KIND_LEASE
-        jobqueue.fields jobqueue.ids jobqueue.machine.initial_state jobqueue.machine.jobs.counts
+        jobqueue.validators jobqueue.ids jobqueue.machine.initial_state jobqueue.machine.jobs.counts
         jobqueue.machine.restoring jobqueue.machine.schema jobqueue.machine.dispatch.limits
         jobqueue.machine.versions raft.log.CATCH_UP_TAIL_FACTOR raft.log.SIZE_AVERAGE_ENTRIES raft.rules.CLOCK_DRIFT
         raft.extensions.transfer replica.disk_space.GIB storage.identity replica.digests.DIGEST_LENGTH

@@ -13,7 +13,7 @@ from random import Random
 from threading import Event
 from typing import Protocol
 
-from glassraft.jobqueue.machine.machine import Outcome
+from glassraft.jobqueue.machine.state_machine import Outcome
 from glassraft.raft.configuration import Address, Configuration
 from glassraft.raft.extensions.reads import has_lease
 from glassraft.raft.inputs import LeaderGone

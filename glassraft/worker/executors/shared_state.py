@@ -8,7 +8,7 @@ import multiprocessing
 from ctypes import Structure, c_byte, c_char, c_double, c_uint32
 from typing import Any, Final
 
-from glassraft.jobqueue.fields import MAX_PROGRESS_NOTE_LENGTH
+from glassraft.jobqueue.validators import MAX_PROGRESS_NOTE_LENGTH
 from glassraft.tasks.job import Progress
 
 _MAX_NOTE_BYTES: Final = 4 * MAX_PROGRESS_NOTE_LENGTH

@@ -10,7 +10,7 @@ from random import Random
 import pytest
 
 from glassraft.evaluation.__main__ import main
-from glassraft.evaluation.power_loss import durability_checks, trials
+from glassraft.evaluation.power_loss import guarantee_log, trials
 from glassraft.evaluation.power_loss.disk_model import NODE_DIRECTORY, CreateFile, Sync
 from glassraft.evaluation.power_loss.strace import Recording
 from glassraft.evaluation.power_loss.trials import Recordings
@@ -32,8 +32,8 @@ def folder() -> Iterator[Path]:
     """In memory, where there is such a place."""
     made = sqlite_disks.create_run_directory()
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(raft_store, "CHECKPOINT_PAGES", durability_checks.CHECKPOINT_PAGES)
-        patch.setattr(queue_store, "CHECKPOINT_PAGES", durability_checks.CHECKPOINT_PAGES)
+        patch.setattr(raft_store, "CHECKPOINT_PAGES", guarantee_log.CHECKPOINT_PAGES)
+        patch.setattr(queue_store, "CHECKPOINT_PAGES", guarantee_log.CHECKPOINT_PAGES)
         yield made
     sqlite_disks.remove_run_directory(made)
 

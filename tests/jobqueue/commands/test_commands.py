@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue import fields, ids
+from glassraft.jobqueue import ids, validators
 from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands import commands, job_options
 
@@ -97,7 +97,7 @@ def test_what_is_refused_is_not_kept(count: int) -> None:
     items: list[Any] = [{"task": "t", "args": arguments}] * count
     gc.disable()
     try:
-        with pytest.raises(fields.TooLarge) as refused:
+        with pytest.raises(validators.TooLarge) as refused:
             commands.check_submit(items)
         del arguments, items, refused
         assert watched() is None
@@ -109,19 +109,19 @@ def test_what_is_refused_is_not_kept(count: int) -> None:
 def test_the_limit_that_is_named_is_the_one_that_holds(size: int) -> None:
     large = ["x" * size]
     for allowed in (262_144, 1_000_000):
-        limits = fields.Limits(max_payload_bytes=allowed)
+        limits = validators.Limits(max_payload_bytes=allowed)
         for job in ({"args": large}, {"kwargs": {"a": large}}, {"on_dead": {"task": "t", "args": large}}):
             if size > allowed:
-                with pytest.raises(fields.TooLarge, match=f"; the limit is {allowed:,}:"):
+                with pytest.raises(validators.TooLarge, match=f"; the limit is {allowed:,}:"):
                     commands.check_submit([{"task": "t", **job}], limits)
             else:
                 commands.check_submit([{"task": "t", **job}], limits)
 
 
 def test_sizes_are_bounded() -> None:
-    with pytest.raises(fields.TooLarge, match=r"args is .* bytes of JSON; the limit is 262,144"):
+    with pytest.raises(validators.TooLarge, match=r"args is .* bytes of JSON; the limit is 262,144"):
         commands.check_submit([{"task": "t", "args": ["x" * 300_000]}])
-    with pytest.raises(fields.TooLarge, match=r"the command is .* send fewer items"):
+    with pytest.raises(validators.TooLarge, match=r"the command is .* send fewer items"):
         commands.check_submit([{"task": "t", "args": ["x" * 200_000]}] * 50)
     with pytest.raises(BadArgument, match="1 to 1000 items, not 1001"):
         commands.check_submit([{"task": "t"}] * 1_001)
@@ -132,7 +132,7 @@ def test_sizes_are_bounded() -> None:
         nested = [nested]
     with pytest.raises(BadArgument, match="args: nested deeper than 64 levels"):
         commands.check_submit([{"task": "t", "args": nested}])
-    with pytest.raises(fields.TooLarge, match="result is"):
+    with pytest.raises(validators.TooLarge, match="result is"):
         commands.check_complete([[JOB, 1, "x" * 300_000]])
 
 
@@ -208,10 +208,10 @@ def test_long_texts_are_cut() -> None:
 
 @given(st.text(st.characters(), max_size=50), st.integers(1, 40))
 def test_a_cut_text_is_part_of_the_text_and_fits(text: str, limit: int) -> None:
-    clean = fields.replace_surrogates(text)
-    assert clean.startswith(fields.truncate_end(text, limit))
-    assert clean.endswith(fields.truncate_start(text, limit))
-    for cut in (fields.truncate_end(text, limit), fields.truncate_start(text, limit)):
+    clean = validators.replace_surrogates(text)
+    assert clean.startswith(validators.truncate_end(text, limit))
+    assert clean.endswith(validators.truncate_start(text, limit))
+    for cut in (validators.truncate_end(text, limit), validators.truncate_start(text, limit)):
         assert len(cut.encode()) <= limit
 
 

@@ -1,7 +1,7 @@
 """A queue whose every answer must be its model's (glassraft/simulation/queue_model)."""
 
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.machine.machine import Outcome
+from glassraft.jobqueue.machine.state_machine import Outcome
 from glassraft.jobqueue.states import READY
 from glassraft.simulation.queue_model.limits import UNITS_PER_TOKEN, TokenBucket
 from glassraft.simulation.queue_model.model import QueueModel, outcome_matches

@@ -8,7 +8,7 @@ import pytest
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.commands.cluster_settings import DEFAULTS, SETTING_RANGES, ClusterSettings, check_set_cluster
-from glassraft.jobqueue.fields import DAY_MS, MAX_LIMITS, MAX_PAYLOAD_BYTES, Limits, TooLarge
+from glassraft.jobqueue.validators import DAY_MS, MAX_LIMITS, MAX_PAYLOAD_BYTES, Limits, TooLarge
 from tests.support.queue_driver import QueueDriver
 
 MINUTE_MS = 60_000

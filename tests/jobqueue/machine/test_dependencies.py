@@ -7,9 +7,9 @@ import pytest
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.fields import DAY_MS
 from glassraft.jobqueue.machine import timers
 from glassraft.jobqueue.machine.workflows import dependencies
+from glassraft.jobqueue.validators import DAY_MS
 from tests.support.queue_driver import QueueDriver
 
 

@@ -16,7 +16,7 @@ from hypothesis import given, settings
 
 from glassraft.jobqueue.commands import commands, schedule_options
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.machine import StateMachine
+from glassraft.jobqueue.machine.state_machine import StateMachine
 from glassraft.jobqueue.machine.write_behind import BUFFERED_INSERTS
 from tests.support.queue_driver import SESSION, START_MS, QueueDriver, all_rows, empty_queue, new_queue
 

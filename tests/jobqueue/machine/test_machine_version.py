@@ -6,7 +6,13 @@ import pytest
 
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import cluster_settings
-from glassraft.jobqueue.machine.machine import CAPABILITIES, OPERATIONS, Capabilities, StateMachine, UnknownCommand
+from glassraft.jobqueue.machine.state_machine import (
+    CAPABILITIES,
+    OPERATIONS,
+    Capabilities,
+    StateMachine,
+    UnknownCommand,
+)
 from glassraft.jobqueue.machine.versions import VERSION
 from tests.support.queue_driver import QueueDriver
 

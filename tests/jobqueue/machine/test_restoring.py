@@ -4,10 +4,10 @@ import pytest
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.fields import DAY_MS
 from glassraft.jobqueue.machine.initial_state import initial_version, job_id_offset, new_cluster_id, restored_cluster_id
 from glassraft.jobqueue.machine.restoring import RestoreParameters, adopt_backup_queue, restored_start_index
 from glassraft.jobqueue.machine.versions import VERSION
+from glassraft.jobqueue.validators import DAY_MS
 from tests.jobqueue.machine.test_wait_reasons import ask, reason
 from tests.support.queue_driver import SESSION, START_MS, QueueDriver
 

@@ -3,13 +3,13 @@
 import pytest
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue import fields
+from glassraft.jobqueue import validators
 from glassraft.jobqueue.commands import cluster_settings, commands
 from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
-from glassraft.jobqueue.fields import DAY_MS
 from glassraft.jobqueue.machine.jobs import counts
 from glassraft.jobqueue.machine.retention import pruning
 from glassraft.jobqueue.machine.versions import V2, V3
+from glassraft.jobqueue.validators import DAY_MS
 from tests.support.queue_driver import QueueDriver
 
 MINUTE_MS = 60_000
@@ -252,7 +252,7 @@ def test_what_a_queue_has_too_many_of_is_pruned_though_nobody_asks_for_anything(
         queue.answer("Complete", commands.check_complete(ended))
     queue.set_cluster(kept_succeeded=1_000)
     wanted_ms = queue.machine.next_tick_ms()
-    assert wanted_ms == queue.now_ms + fields.MIN_RETENTION_MS + pruning.MAX_PRUNE_DELAY_MS
+    assert wanted_ms == queue.now_ms + validators.MIN_RETENTION_MS + pruning.MAX_PRUNE_DELAY_MS
     queue.pass_time(wanted_ms - queue.now_ms)
     while queue.machine.needs_tick(queue.now_ms):
         queue.tick()

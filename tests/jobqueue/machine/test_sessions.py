@@ -3,9 +3,9 @@
 import pytest
 
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.fields import HOUR_MS
 from glassraft.jobqueue.machine import sessions
-from glassraft.jobqueue.machine.machine import Outcome
+from glassraft.jobqueue.machine.state_machine import Outcome
+from glassraft.jobqueue.validators import HOUR_MS
 from tests.support.queue_driver import SESSION, QueueDriver
 
 ONE_JOB = commands.check_submit([{"task": "t"}])

@@ -6,7 +6,7 @@ import pytest
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.machine.machine import OutOfOrderEntry, UnknownCommand
+from glassraft.jobqueue.machine.state_machine import OutOfOrderEntry, UnknownCommand
 from glassraft.jobqueue.machine.store import CorruptQueue
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.raft.configuration import Configuration, encode_configuration

@@ -7,7 +7,7 @@ import pytest
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.fields import DAY_MS
+from glassraft.jobqueue.validators import DAY_MS
 from tests.support.queue_driver import SESSION, QueueDriver
 
 

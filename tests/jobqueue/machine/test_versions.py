@@ -3,12 +3,12 @@
 import pytest
 
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.fields import DAY_MS
 from glassraft.jobqueue.machine import cluster_settings
 from glassraft.jobqueue.machine.jobs import attempts
-from glassraft.jobqueue.machine.machine import LEASE_TICK_MS
+from glassraft.jobqueue.machine.state_machine import LEASE_TICK_MS
 from glassraft.jobqueue.machine.versions import V2, V3
 from glassraft.jobqueue.machine.workflows import batches
+from glassraft.jobqueue.validators import DAY_MS
 from tests.support.queue_driver import SESSION, QueueDriver, all_rows, new_queue
 
 

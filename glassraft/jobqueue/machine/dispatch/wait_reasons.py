@@ -11,7 +11,6 @@ from typing import Any, Final, NamedTuple
 from glassraft.explanation import Answer, Condition, build_answer
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.attempt_count import FAILURE_EVENTS, format_current_attempt
-from glassraft.jobqueue.fields import WORKER_SILENT_AFTER_MS
 from glassraft.jobqueue.machine.dispatch import partition_selection, partitions, queues
 from glassraft.jobqueue.machine.dispatch.limits import TokenBucket, count_allowed_starts, count_free_slots
 from glassraft.jobqueue.machine.dispatch.matching import TaskMatcher
@@ -20,6 +19,7 @@ from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.workflows import batches
 from glassraft.jobqueue.machine.workflows.dependencies import LINK_PENDING, LINK_PENDING_RUN_ANYWAY
 from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED, READY, RUNNING, WAITING
+from glassraft.jobqueue.validators import WORKER_SILENT_AFTER_MS
 from glassraft.util.console import escape_line, format_duration_ms, truncate_to_width
 
 MAX_JOBS_AHEAD: Final = 100

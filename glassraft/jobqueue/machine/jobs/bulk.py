@@ -15,10 +15,10 @@ from typing import Any, Final, NamedTuple
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands.filters import STATES_BY_OPERATION
-from glassraft.jobqueue.fields import DAY_MS, MAX_TIMESTAMP_MS
 from glassraft.jobqueue.machine.jobs import admin
 from glassraft.jobqueue.machine.store import Rejection, Store
 from glassraft.jobqueue.machine.workflows.dependencies import is_link_budget_exhausted
+from glassraft.jobqueue.validators import DAY_MS, MAX_TIMESTAMP_MS
 
 MAX_BULK_OPERATIONS: Final = 1_000
 """Maximum number of stored bulk operations, whether running or finished."""

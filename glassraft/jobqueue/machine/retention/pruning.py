@@ -9,7 +9,6 @@ from collections.abc import Sequence
 from contextlib import closing
 from typing import Final
 
-from glassraft.jobqueue.fields import MIN_RETENTION_MS
 from glassraft.jobqueue.machine.retention.delete import COLUMNS, FinishedJob, delete_jobs
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.versions import V3
@@ -18,6 +17,7 @@ from glassraft.jobqueue.machine.workflows.dependencies import (
     has_unfinished_dependents,
     is_link_budget_exhausted,
 )
+from glassraft.jobqueue.validators import MIN_RETENTION_MS
 
 PRUNE_BATCH_SIZE: Final = 1_024
 PRUNE_INTERVAL_COMMANDS: Final = 8

@@ -9,10 +9,10 @@ from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.fields import DAY_MS
 from glassraft.jobqueue.machine.rejections import reject_command
 from glassraft.jobqueue.machine.store import Rejection, Store
 from glassraft.jobqueue.states import NONEXISTENT, STATES, UNFINISHED
+from glassraft.jobqueue.validators import DAY_MS
 
 MAX_BATCHES: Final = 100_000
 BATCH_RETENTION_MS: Final = 7 * DAY_MS
