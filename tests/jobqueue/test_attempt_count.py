@@ -1,4 +1,4 @@
-"""How people count a job's tries: what was given back is none."""
+"""Tests for the attempt numbers shown to users, which exclude released attempts."""
 
 from glassraft.cli.format import jobs
 from glassraft.jobqueue.attempt_count import attempt_numbers, format_attempts_used
@@ -6,7 +6,7 @@ from tests.support.queue_driver import QueueDriver
 
 
 def test_what_was_given_back_is_no_try(queue: QueueDriver) -> None:
-    """Two of two fail, and a worker that did not know the task had the job before each: five attempts would be news."""
+    """The job is released before each of its two failures. Users must see two attempts, not four."""
     job = queue.submit(max_attempts=2, backoff={"base_ms": 0})
     seen = [format_attempts_used(queue.get(job))]
     for _ in range(2):

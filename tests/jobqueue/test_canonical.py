@@ -1,4 +1,4 @@
-"""Equal values have equal canonical text, and the text gives the value back."""
+"""Tests for canonical JSON: equal values have the same encoding, and parsing it returns the value."""
 
 import json
 import math

@@ -1,4 +1,4 @@
-"""Ids are short, sort like their numbers, and survive being typed."""
+"""Tests for job IDs: they are short, sort like their numbers and tolerate common typing mistakes."""
 
 import pytest
 from hypothesis import given

@@ -1,4 +1,4 @@
-"""The table of transitions is whole, and the machine keeps to it."""
+"""Tests that the table of job state transitions is complete and enforced."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Times as people write them mean the same on the command line, in files and in programs."""
+"""Tests that durations and timestamps are parsed identically on the command line, in files and in the API."""
 
 import argparse
 import time
@@ -19,7 +19,7 @@ HOUR_S = 3_600
 
 @pytest.fixture(params=["UTC", "Europe/Berlin"])
 def zone(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
-    """The clock on this program's wall."""
+    """Set the process's local time zone."""
     monkeypatch.setenv("TZ", request.param)
     time.tzset()
     yield request.param

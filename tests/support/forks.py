@@ -1,11 +1,11 @@
-"""What a process that was forked off does, told to the one that it came from."""
+"""A helper for testing behaviour in a forked child process."""
 
 import os
 from collections.abc import Callable
 
 
 def in_a_fork(do: Callable[[], str]) -> str:
-    """What `do` returns in a child of this process, which ends then without any ceremony."""
+    """Call `function` in a forked child and return its result. The child exits without running any cleanup."""
     read, write = os.pipe()
     child = os.fork()
     if child == 0:

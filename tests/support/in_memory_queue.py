@@ -1,4 +1,4 @@
-"""The queue as a worker sees it, without a cluster: the real machine, in memory, by a clock that runs slowly."""
+"""A queue for worker tests: the real state machine in memory, with a slowed clock and no cluster."""
 
 import sqlite3
 import threading
@@ -16,15 +16,15 @@ from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.rpc.faults import Fault
 
 PACE = 0.2
-"""How fast cluster time goes: a worker on a busy machine has five times as long to keep its leases."""
+"""Speed of cluster time relative to real time. A worker on a busy host has five times as long to renew its leases."""
 
 
 class Unreachable(GlassraftError):
-    """What the client raises while there is no leader."""
+    """The error that the queue raises during a simulated outage."""
 
 
 class MachineQueue:
-    """Any thread may call. While `outage` is set, every call fails as if there were no leader."""
+    """A thread-safe queue for a worker. While `outage` is set, every command fails as if there were no leader."""
 
     def __init__(self) -> None:
         connection = sqlite3.connect(":memory:", isolation_level=None, check_same_thread=False)
@@ -34,11 +34,11 @@ class MachineQueue:
         self.reader = QueueReader(connection)
         self.lock = threading.Lock()
         self.outage = threading.Event()
-        self.refused: list[str] = []  # what was called during an outage
+        self.refused: list[str] = []  # operations that were attempted during an outage
         self.began_ms = time.time_ns() // 1_000_000
         self.most_taken = 0
         self.extends = 0
-        self.reported: list[int] = []  # how many completions each call told
+        self.reported: list[int] = []  # number of completions in each call
 
     def close(self) -> None:
         self.connection.close()
@@ -66,7 +66,7 @@ class MachineQueue:
         return shown
 
     def finished(self, job: str, timeout_s: float = 20.0) -> dict[str, Any]:
-        """The job, once it has finished."""
+        """Wait for the job to finish and return it."""
         return self.until(job, lambda shown: "finished_ms" in shown, timeout_s)
 
     def until(self, job: str, condition: Any, timeout_s: float = 20.0) -> dict[str, Any]:
@@ -76,7 +76,7 @@ class MachineQueue:
             time.sleep(0.01)
         return shown
 
-    # What a worker calls
+    # Methods that a worker calls
 
     def take(
         self, worker: str, queues: Any, count: int, *, lease: float, wait: float, about: Any = None

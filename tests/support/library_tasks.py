@@ -1,4 +1,4 @@
-"""Tasks for the library's tests: small, and importable by a worker's processes."""
+"""Small tasks for the tests of the Python API, in a module that a worker's processes can import."""
 
 import asyncio
 from pathlib import Path
@@ -9,13 +9,13 @@ from glassraft.tasks.default_queue import default_queue
 
 @task(priority=5, max_attempts=3, backoff={"base": 0})
 def plus(a: int, b: int = 1) -> int:
-    """The sum."""
+    """Return the sum of `a` and `b`."""
     return a + b
 
 
 @task(backoff={"base": 0})
 def succeeds_at_last(path: str) -> int:
-    """Fails twice."""
+    """Fail twice, then succeed. The file at `path` counts the attempts."""
     tries = Path(path)
     tries.write_text(tries.read_text() + "." if tries.exists() else ".")
     if tries.stat().st_size < 3:
@@ -25,31 +25,31 @@ def succeeds_at_last(path: str) -> int:
 
 @task(give_up_on=(ValueError,), backoff={"base": 0})
 def gives_up_on_values(value: str) -> int:
-    """Raises ValueError for what is no number."""
+    """Parse an integer. A ValueError is not retried."""
     return int(value)
 
 
 @task(retry_on=(ConnectionError,), backoff={"base": 0})
 def retries_connections() -> None:
-    """Raises what it was not told to retry on."""
+    """Raise an exception that is not listed in `retry_on`."""
     raise KeyError("other")
 
 
 @task
 def adds_up() -> int:
-    """What the jobs before it returned, together."""
+    """Return the sum of the results of the job's dependencies."""
     return sum(current_job().results().values())
 
 
 @task
 def tells_its_deadline() -> float | None:
-    """When it would have been too late to begin."""
+    """Return the job's start deadline."""
     return current_job().deadline
 
 
 @task
 def snoozes_once() -> int:
-    """Says that it is too early, the first time."""
+    """Raise `Snooze` on the first attempt."""
     if current_job().attempt == 1:
         raise Snooze(0.1, "too early")
     return current_job().attempt
@@ -57,32 +57,32 @@ def snoozes_once() -> int:
 
 @task
 def returns_a_snooze() -> object:
-    """The same, returned."""
+    """Return a `Snooze`, instead of raising it, on the first attempt."""
     return Snooze(0) if current_job().attempt == 1 else "late"
 
 
 @task
 def leaves() -> None:
-    """Is not wanted any more."""
+    """Cancel the current job by raising `Cancel`."""
     raise Cancel("the customer has left")
 
 
 @task
 def gives_up() -> None:
-    """Will never work."""
+    """Fail permanently by raising `GiveUp`."""
     raise GiveUp("the account is closed")
 
 
 @task
 async def sleeps_a_little(value: int) -> int:
-    """An async function."""
+    """Sleep asynchronously for 10 ms, then return `value`."""
     await asyncio.sleep(0.01)
     return value
 
 
 @task
 def hands_on_a_sum(a: int) -> str:
-    """Submits another job with its completion."""
+    """Submit a `plus` job atomically with this job's completion."""
     keyed = plus.options(key=f"after {current_job().id}", unique_for=3_600)
     current_job().submit_on_success(keyed, a, b=10)
     return current_job().id
@@ -90,13 +90,13 @@ def hands_on_a_sum(a: int) -> str:
 
 @task
 def looks_after(dead: str, how: str = "") -> list[str]:
-    """What a death submits."""
+    """Return the arguments. Tests use this as an `on_dead` task."""
     return [dead, how]
 
 
 @task
 def submits_at_once(number: int) -> str:
-    """A job that does not wait for this one's end."""
+    """Submit a `plus` job immediately, rather than on completion."""
     return current_job().submit(plus, number)
 
 
@@ -107,19 +107,19 @@ def large(characters: int) -> str:
 
 @task(max_attempts=1)
 def sums_below(number: int) -> int:
-    """Waits for a job of its own kind, unless it is the last."""
+    """Sum the integers up to `number` by recursively submitting a job and waiting for it."""
     return number + sums_below.submit(number - 1).result() if number else 0
 
 
 @task(max_attempts=1)
 def sums_one_by_one(count: int) -> int:
-    """Waits for jobs in turn, which run meanwhile or not."""
+    """Submit `count` jobs, wait for each in turn and return the sum of their results."""
     return sum(job.result() for job in [plus.submit(n) for n in range(count)])
 
 
 @task(max_attempts=1)
 async def sums_below_async(number: int) -> int:
-    """The same, and its event loop goes on."""
+    """Sum the integers up to `number` recursively, awaiting each job without blocking the event loop."""
     if not number:
         return 0
     async with AsyncJobQueue(default_queue()) as queue:

@@ -1,8 +1,7 @@
-"""A real cluster for one test: processes of node.py in a folder of their own, on ports of their own.
+"""A real cluster for one test: node.py processes with their own directory and ports.
 
-Tests get one from the fixture `make_cluster`. Ports come from blocks that one test process holds
-as long as it lives, so that tests that run at the same time, also those of another session on
-this machine, never get the same.
+Tests get a cluster from the `make_cluster` fixture. Each test process reserves blocks of ports until it exits, so
+concurrent tests never share a port, even if they belong to different test runs on the same host.
 """
 
 import contextlib
@@ -24,31 +23,31 @@ from glassraft.supervisor import Exit, Leader, Supervisor, ask_state, wait_for_l
 
 FIRST_PORT = 12_000
 LAST_PORT = 32_000
-"""Below where systems choose the ports of outgoing connections (32768 on Linux, 49152 elsewhere)."""
+"""Upper limit of the test ports, below the ephemeral range (from 32768 on Linux and 49152 elsewhere)."""
 BLOCK = 50
 RELEASED_BLOCK = 27_400
-"""The stored nodes of tests/released have their ports there, so nobody gets it by chance and keeps it to the end."""
+"""Ports of the stored nodes in tests/released. The allocator skips them, since it holds a block until exit."""
 
 HEARTBEAT_MS = 40
 ELECTION_MS = (200, 400)
 KEEP_NOTHING_FREE = {"min_free_bytes": 0, "min_free_percent": 0}
 START_S = 60.0
 ELECT_S = 30.0
-"""Far more than an election takes, because a test may share two cores with others."""
+"""Seconds to wait for an election. This is generous, because a test may share two cores with others."""
 
 
 T = TypeVar("T")
 
 
 class Ports:
-    """Hands out ports, each only once."""
+    """An allocator that returns each port only once."""
 
     def __init__(self) -> None:
         self._held: list[socket.socket] = []
         self._free: list[int] = []
 
     def take(self, count: int) -> list[int]:
-        """So many ports on which nothing listens."""
+        """Return `count` ports that are not in use."""
         taken: list[int] = []
         while len(taken) < count:
             if not self._free:
@@ -60,12 +59,12 @@ class Ports:
         return taken
 
     def close(self) -> None:
-        """Give the blocks back."""
+        """Release the reserved blocks."""
         for held in self._held:
             held.close()
 
     def _claim_block(self) -> None:
-        """Whoever holds a block's first port has the block; that ends by itself with the process."""
+        """Reserve a block by listening on its first port. The reservation ends when the process exits."""
         starts = [start for start in range(FIRST_PORT, LAST_PORT, BLOCK) if start != RELEASED_BLOCK]
         random.SystemRandom().shuffle(starts)
         for start in starts:
@@ -79,7 +78,7 @@ class Ports:
 
 
 def released_block() -> socket.socket:
-    """Holds RELEASED_BLOCK until it is closed, as soon as no other test does."""
+    """Wait until `RELEASED_BLOCK` is free, and return a socket that reserves it until the socket is closed."""
     return eventually(lambda: _listening(RELEASED_BLOCK), timeout_s=90)
 
 
@@ -96,7 +95,7 @@ def _bound(port: int) -> socket.socket:
 
 
 def _listening(start: int) -> socket.socket | None:
-    """Holds a block; None where somebody else does."""
+    """Return a socket that reserves the block at `start`, or None if the block is already reserved."""
     try:
         held = _bound(start)
     except OSError:
@@ -106,9 +105,9 @@ def _listening(start: int) -> socket.socket | None:
 
 
 def write_config(folder: Path, ports: list[int], **settings: Any) -> Config:
-    """A config.json in `folder` for nodes at these ports, with fast timings unless `settings` differ.
+    """Write and load a config.json for nodes on `ports`, with fast timings unless `settings` overrides them.
 
-    How full this machine's disk is matters to no test that does not say so.
+    No free disk space is required by default, so that tests do not depend on how full the host's disk is.
     """
     folder.mkdir(parents=True, exist_ok=True)
     timings = {
@@ -123,10 +122,10 @@ def write_config(folder: Path, ports: list[int], **settings: Any) -> Config:
 
 
 class Cluster:
-    """Running nodes. `ends` collects each process's end, `said` the workers' lines."""
+    """A cluster of node processes. `exits` collects their exits, and `output_lines` the workers' output."""
 
     def __init__(self, config: Config, backup: Path | None = None) -> None:
-        """`backup`: what it begins with."""
+        """Prepare the cluster without starting it. If `backup` is given, the cluster is restored from it."""
         self.config = config
         self.ends: list[Exit] = []
         self.said: list[str] = []
@@ -138,41 +137,40 @@ class Cluster:
         )
 
     def start(self) -> None:
-        """Start every node, as a new cluster where none has files, and wait until all serve."""
+        """Start all nodes and wait until they are ready. Bootstrap a new cluster if no node has files."""
         self.config.make_folders()
         self.supervisor.start_all(is_new=not self.config.nodes_with_files())
         for node_id in self.config.members():
             assert self.supervisor.wait_ready(node_id, START_S), self.supervisor.node(node_id).last_errors()
 
     def close(self) -> None:
-        """End every process at once."""
+        """Kill all processes immediately."""
         self.supervisor.kill_all()
         self.supervisor.close()
 
     def leader(self, timeout_s: float = ELECT_S, *, other_than: int = 0, after_term: int = 0) -> Leader:
-        """Wait for a leader."""
+        """Wait for a leader and return it."""
         return wait_for_leader(self.config, timeout_s, other_than=other_than, after_term=after_term)
 
     def followers(self, leader: int) -> list[int]:
-        """The living nodes but the one that its caller takes for the leader: asked again, another may lead."""
+        """Return the live nodes other than `leader`. The caller passes it in because leadership may change."""
         return [node_id for node_id in self.supervisor.alive() if node_id != leader]
 
     def state(self, node_id: int) -> dict[str, Any]:
-        """A node's State."""
+        """Return the node's response to a State request."""
         return ask_state(self.config, node_id, timeout_s=5.0)
 
     def kill(self, node_id: int) -> None:
-        """SIGKILL."""
+        """Kill the node with SIGKILL."""
         self.supervisor.kill(node_id)
 
     def restart(self, node_id: int) -> None:
-        """Start a node again and wait until it serves."""
+        """Restart a node and wait until it is ready."""
         self.supervisor.restart(node_id)
         assert self.supervisor.wait_ready(node_id, START_S), self.supervisor.node(node_id).last_errors()
 
     @contextlib.contextmanager
     def connection(self, node_id: int) -> Iterator[Connection]:
-        """A connection to one node."""
         node = self.config.node(node_id)
         connection = Connection(node.host, node.port)
         try:
@@ -181,7 +179,7 @@ class Cluster:
             connection.close()
 
     def caught_up(self, timeout_s: float = ELECT_S) -> dict[int, dict[str, Any]]:
-        """Wait until every living node has applied what the leader has, and return their States."""
+        """Wait until all live nodes have applied the leader's whole log, and return their State responses."""
 
         def states() -> dict[int, dict[str, Any]]:
             found = {node_id: self.state(node_id) for node_id in self.supervisor.alive()}
@@ -194,9 +192,10 @@ class Cluster:
 
 @contextlib.contextmanager
 def submitting(config: Path, submit: Callable[[JobQueue, int], str]) -> Iterator[list[str]]:
-    """`submit(queue, n)` submits the n-th job, all the time, as config.json says now. Gives the jobs' ids.
+    """Submit jobs continuously in a thread, and yield the growing list of their IDs.
 
-    Nothing may be refused meanwhile.
+    `submit(queue, n)` submits job number n. The client uses config.json as it is when the block starts. The test
+    fails if any submission raises an error.
     """
     jobs: list[str] = []
     refused: list[GlassraftError] = []
@@ -221,7 +220,7 @@ def submitting(config: Path, submit: Callable[[JobQueue, int], str]) -> Iterator
 
 
 def eventually(condition: Callable[[], T], timeout_s: float = ELECT_S) -> T:
-    """Wait until a condition is true, and return what it gave. Errors of ours count as not yet."""
+    """Poll `condition` until it returns a true value, and return that. A `GlassraftError` counts as false."""
     deadline = time.monotonic() + timeout_s
     pause_s = 0.001
     while True:

@@ -1,4 +1,4 @@
-"""A queue without a cluster: commands go through the checks and the machine, time is given by the test."""
+"""A queue without a cluster: commands are validated and applied to the state machine, and the test controls time."""
 
 import json
 import sqlite3
@@ -18,14 +18,14 @@ SESSION = "5e" * 16
 
 
 def empty_queue() -> sqlite3.Connection:
-    """A new database in memory with the queue's tables."""
+    """Return a new in-memory database with the queue's tables."""
     connection = sqlite3.connect(":memory:", isolation_level=None)
     schema.create(connection)
     return connection
 
 
 class QueueDriver:
-    """Proposes, applies and commits one command after another, as a cluster of one would."""
+    """A driver that proposes, applies and commits commands one at a time, like a single-node cluster."""
 
     def __init__(self) -> None:
         self.connection = empty_queue()
@@ -48,20 +48,20 @@ class QueueDriver:
         return outcome
 
     def restart(self) -> None:
-        """The node starts again on the same file."""
+        """Simulate a node restart by creating a new state machine on the same database."""
         self.machine = StateMachine(self.connection)
 
     def pass_time(self, ms: int) -> None:
-        """Time goes by; nobody has told the machine yet."""
+        """Advance the clock without applying a command, so the state machine does not see the new time yet."""
         self.now_ms += ms
 
     def tick(self, ms: int = 0) -> Outcome:
-        """Time goes by, and the machine learns of it."""
+        """Advance the clock and apply a Tick."""
         self.pass_time(ms)
         return self.command("Tick", commands.encode_tick())
 
     def new_leader(self, gap_ms: int) -> Outcome:
-        """No leader for a while; then a new one begins its term."""
+        """Simulate `gap_ms` without a leader, followed by the no-op entry of a new leader."""
         self.pass_time(gap_ms)
         return self.apply("noop", commands.encode_noop(self.now_ms))
 
@@ -70,6 +70,7 @@ class QueueDriver:
         return self.apply("command", commands.encode_command(op, arguments, self.now_ms, session, number, low))
 
     def answer(self, op: str, arguments: str) -> list[Any]:
+        """Apply a command that must not be rejected, and return its per-job responses."""
         outcome = self.command(op, arguments)
         assert outcome.rejection is None
         assert outcome.response is not None
@@ -134,7 +135,7 @@ class QueueDriver:
         return found
 
     def set_schedule(self, name: str = "s", due_ms: int | None = None, **schedule: Any) -> dict[str, Any]:
-        """As a leader does that worked out that it is due at `due_ms`; a minute from now where none is given."""
+        """Set a schedule as a leader would after computing `due_ms`, which defaults to one minute from now."""
         wanted = {"job": {"task": "t"}, **schedule}
         wanted = wanted if "cron" in wanted else {"every_ms": 60_000, **wanted}
         checked = json.loads(schedule_options.check_set_schedule(name, wanted))
@@ -142,7 +143,7 @@ class QueueDriver:
         return self.told("SetSchedule", canonical(checked))
 
     def fire(self, name: str = "s", next_ms: int | None = None, **other: Any) -> dict[str, Any]:
-        """Fires what is due by the tables; `other` stands in place of what they say."""
+        """Fire a schedule with its stored version and due time. `overrides` replaces the command's fields."""
         version, due_ms = self.connection.execute(
             "SELECT version, due_ms FROM schedules WHERE name = ?", (name,)
         ).fetchone()
@@ -152,7 +153,7 @@ class QueueDriver:
         return self.told("FireSchedule", schedule_options.encode_fire_schedule(name, next_ms=next_ms, **meant))
 
     def told(self, op: str, arguments: str) -> dict[str, Any]:
-        """What a command that is not about items answers."""
+        """Apply a command that must not be rejected, and return its whole response."""
         outcome = self.command(op, arguments)
         assert outcome.response is not None, outcome.rejection
         return outcome.response
@@ -172,7 +173,7 @@ class QueueDriver:
         return [row["event"] for row in self.get(job)["history"]]
 
     def resolve(self) -> None:
-        """Ticks back to back while something is due, as a leader does."""
+        """Apply Ticks, as a leader does, until no timer is due."""
         while self.machine.needs_tick(self.now_ms):
             self.tick()
 
@@ -187,6 +188,6 @@ def new_queue() -> Iterator[QueueDriver]:
 
 
 def all_rows(connection: sqlite3.Connection) -> dict[str, list[Any]]:
-    """Every row of every table."""
+    """Return the sorted rows of every table, by table name."""
     tables = [row[0] for row in connection.execute("SELECT name FROM sqlite_master WHERE type = 'table'")]
     return {table: sorted(connection.execute(f"SELECT * FROM {table}"), key=repr) for table in tables}

@@ -1,4 +1,4 @@
-"""Tasks for the worker's tests: each does one thing that a job can do to its worker."""
+"""Tasks for the worker tests. Each exercises one behaviour that a worker must handle."""
 
 import asyncio
 import ctypes
@@ -23,20 +23,20 @@ def double(value: Any) -> Any:
 
 @task
 def slow(seconds: float) -> str:
-    """Takes its time."""
+    """Sleep for `seconds`."""
     time.sleep(seconds)
     return "awake"
 
 
 @task
 def fails(message: str = "no") -> None:
-    """Raises."""
+    """Raise ValueError."""
     raise ValueError(message)
 
 
 @task
 def pools(numbers: list[int]) -> list[int]:
-    """Spreads its work over processes that are forked off, and ended by a signal."""
+    """Use a pool of forked processes, which the pool terminates with a signal."""
     with multiprocessing.get_context("fork").Pool(2) as pool:
         return pool.map(abs, numbers)
 
@@ -46,27 +46,27 @@ kept: list[bytearray] = []
 
 @task
 def leaks(size: int) -> int:
-    """Keeps memory for ever, and tells its process."""
+    """Leak `size` bytes and return the process ID."""
     kept.append(bytearray(b"x") * size)
     return os.getpid()
 
 
 @task
 async def leaks_none(seconds: float = 0.0) -> int:
-    """Tells the process of the event loop."""
+    """Return the ID of the process that runs the event loop."""
     await asyncio.sleep(seconds)
     return os.getpid()
 
 
 @task
 def crashes() -> None:
-    """Takes its process down."""
+    """Exit the process abruptly."""
     os._exit(7)
 
 
 @task
 def crashes_after_noting(path: str) -> None:
-    """Takes its process down, each time that it is called."""
+    """Append a line to the file at `path`, then exit the process abruptly."""
     with Path(path).open("a") as notes:
         notes.write("called\n")
     os._exit(7)
@@ -74,7 +74,7 @@ def crashes_after_noting(path: str) -> None:
 
 @task
 def starts_another(pipe: str, crashes: bool) -> None:
-    """Starts a program that outlasts it, and that keeps the pipe open."""
+    """Start a child process that outlives the task and keeps the pipe open."""
     with Path(pipe).open("w") as held:
         subprocess.Popen(["sleep", "600"], stdout=held)
     if crashes:
@@ -84,19 +84,19 @@ def starts_another(pipe: str, crashes: bool) -> None:
 
 @task
 def exits() -> None:
-    """Wants to end the program."""
+    """Raise SystemExit."""
     sys.exit("enough")
 
 
 @task
 def strange() -> Any:
-    """Returns what JSON cannot hold."""
+    """Return a value that is not JSON-serializable."""
     return {1, 2}
 
 
 @task
 def stops_when_told(path: str) -> str:
-    """Runs until it is told to stop."""
+    """Run until the job is cancelled."""
     Path(path).touch()
     while not current_job().cancelled():
         time.sleep(0.01)
@@ -105,7 +105,7 @@ def stops_when_told(path: str) -> str:
 
 @task
 def hands_on(value: int) -> int:
-    """Has a further job run once it has succeeded."""
+    """Submit a follow-up job on success. Fail if `value` is negative."""
     current_job().submit_on_success("double", value + 1, kwargs={})
     if value < 0:
         raise ValueError("no")
@@ -124,13 +124,13 @@ async def hands_on_a_lambda_async() -> None:
 
 @task
 def hands_on_to_nobody(gone: str) -> None:
-    """Wants a further job to come after one that is gone."""
+    """Submit a follow-up job that depends on a job that does not exist."""
     current_job().submit_on_success("double", 1, after=[gone])
 
 
 @task
 def waits_for(path: str) -> str:
-    """Runs until there is a file."""
+    """Run until the file at `path` exists."""
     Path(path + ".begun").touch()
     while not Path(path).exists():
         time.sleep(0.01)
@@ -139,13 +139,13 @@ def waits_for(path: str) -> str:
 
 @task(name="named.otherwise")
 def named() -> int:
-    """Has another name than its function."""
+    """Return the process ID. The task's name differs from the function's."""
     return os.getpid()
 
 
 @task
 async def waits_together(path: str, others: int) -> int:
-    """Runs until so many run at the same time, in the same process."""
+    """Wait until `others` jobs of this task have started, then return the process ID."""
     Path(path, current_job().id).touch()
     while len(list(Path(path).iterdir())) < others:
         await asyncio.sleep(0.01)
@@ -154,7 +154,7 @@ async def waits_together(path: str, others: int) -> int:
 
 @task
 async def sleeps_on(path: str) -> str:
-    """Sleeps until it is cancelled, and says so."""
+    """Sleep until cancelled, and record the cancellation in a file."""
     Path(path).touch()
     try:
         await asyncio.sleep(600)
@@ -166,14 +166,14 @@ async def sleeps_on(path: str) -> str:
 
 @task
 async def blocks(path: str) -> None:
-    """Blocks the event loop, so that nothing cancels it."""
+    """Block the event loop, so that the task cannot be cancelled."""
     Path(path).touch()
     time.sleep(600)
 
 
 @task
 def says(what: str) -> str:
-    """Says it instead of returning."""
+    """Raise `Snooze`, `Cancel` or `GiveUp` on the first attempt, as `what` specifies."""
     if current_job().attempt > 1:
         return "later"
     raise {"snooze": Snooze(0.0), "cancel": Cancel("not wanted"), "give up": GiveUp("no use")}[what]
@@ -181,13 +181,13 @@ def says(what: str) -> str:
 
 @task(give_up_on=(KeyError,), retry_on=(OSError, KeyError))
 def raises(name: str) -> None:
-    """Raises the exception of this name."""
+    """Raise the exception called `name`."""
     raise {"KeyError": KeyError, "OSError": OSError, "ValueError": ValueError}[name](name)
 
 
 @task
 def tells(path: str) -> str:
-    """Tells how far it is, and waits."""
+    """Report progress, then wait until the file at `path` exists."""
     current_job().progress(0.25, "a quarter")
     while not Path(path).exists():
         time.sleep(0.01)
@@ -196,12 +196,12 @@ def tells(path: str) -> str:
 
 @task
 def segfaults() -> None:
-    """Crashes in native code."""
+    """Crash in native code."""
     ctypes.string_at(0)
 
 
 @task
 def holds_the_interpreter(seconds: float) -> str:
-    """Calls into C, and lets no other thread of its process run meanwhile."""
+    """Sleep in C while holding the GIL, so that no other thread of the process can run."""
     ctypes.PyDLL(None).usleep(int(seconds * 1_000_000))
     return "back"

@@ -1,4 +1,4 @@
-"""A program of a test's own, in a process of its own, with this checkout's modules."""
+"""Helpers that run Python source in a subprocess, with this checkout on its import path."""
 
 import os
 import subprocess
@@ -11,7 +11,7 @@ ROOT = Path(__file__).resolve().parents[2]
 def start_script(
     text: str, folder: Path, *, is_typed: bool = False, takes_input: bool = False
 ) -> "subprocess.Popen[str]":
-    """Starts the program that `text` is, from a file in `folder`, or from none; its outputs are pipes."""
+    """Start `source` with piped output, from a file in `directory` or, if `inline` is true, with `python -c`."""
     script = folder / "script.py"
     script.write_text(text, encoding="utf-8")
     return subprocess.Popen(
@@ -25,7 +25,7 @@ def start_script(
 
 
 def run_script(text: str, folder: Path, timeout_s: float = 100.0, *, is_typed: bool = False) -> tuple[str, str]:
-    """What the program printed, and what it said of errors. It must succeed."""
+    """Run `source`, assert that it exits with status 0, and return its stdout and stderr."""
     with start_script(text, folder, is_typed=is_typed) as program:
         out, said = program.communicate(timeout=timeout_s)
         assert program.returncode == 0, said

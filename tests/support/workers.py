@@ -1,4 +1,4 @@
-"""Workers at work in threads of the test's own process."""
+"""Helpers that run workers in threads of the test process."""
 
 import threading
 from collections.abc import Iterator
@@ -10,14 +10,14 @@ from glassraft.tasks.registry import TASKS
 
 
 def tasks_of(*modules: ModuleType) -> dict[str, Task]:
-    """The tasks of these modules, by name, as a worker is given them."""
+    """Return the tasks defined in `modules` by name, in the form that `Worker` accepts."""
     names = {module.__name__ for module in modules}
     return {name: each for name, each in TASKS.items() if each.function.__module__ in names}
 
 
 @contextmanager
 def at_work(*workers: Worker, grace_s: float = 10.0) -> Iterator[None]:
-    """They take jobs until the end of the block; what still runs then is given back."""
+    """Run the workers until the block ends. Jobs that are still running then are released."""
     threads = [threading.Thread(target=each.run, args=(grace_s,), name=each.name) for each in workers]
     for thread in threads:
         thread.start()

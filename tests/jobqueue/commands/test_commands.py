@@ -1,4 +1,4 @@
-"""Input is checked before it is proposed; what passes is a command that any node can apply."""
+"""Tests for the validation and encoding of commands, which ensure that any node can apply what is proposed."""
 
 import gc
 import json
@@ -86,12 +86,12 @@ def test_a_refusal_names_all_items_that_are_wrong() -> None:
 
 
 class Arguments(list[str]):
-    """Arguments that can be watched."""
+    """A list that supports weak references."""
 
 
 @pytest.mark.parametrize("count", [1, 2])
 def test_what_is_refused_is_not_kept(count: int) -> None:
-    """Without waiting for the garbage collector, which seldom comes where little is made and much is held."""
+    """The garbage collector is not enough: it rarely runs if a process allocates few but large objects."""
     arguments = Arguments(["x" * 300_000])
     watched = weakref.ref(arguments)
     items: list[Any] = [{"task": "t", "args": arguments}] * count

@@ -1,4 +1,4 @@
-"""Five-field cron lines, against a model that looks at every minute, and at the hours when clocks are changed."""
+"""Tests for cron expressions, including daylight saving changes and a comparison with a brute-force model."""
 
 from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
@@ -19,7 +19,7 @@ def ms(at: datetime) -> int:
 
 
 def following(line: str, zone: str, start: str, count: int) -> list[str]:
-    """The next times after `start` (local), as the clocks of the zone show them."""
+    """Return the next `count` firing times after `start`. All times are local to `zone`."""
     tz = ZoneInfo(zone)
     at = ms(datetime.fromisoformat(start).replace(tzinfo=tz))
     shown = []
@@ -40,7 +40,7 @@ def following(line: str, zone: str, start: str, count: int) -> list[str]:
         ("0 12 * * 7", ["05-10 12:00", "05-17 12:00"]),
         ("0 12 * * 0", ["05-10 12:00", "05-17 12:00"]),
         ("5,10 0 9,12 * *", ["05-09 00:05", "05-09 00:10", "05-12 00:05"]),
-        ("0 0 13 * FRI", ["05-13 00:00", "05-15 00:00", "05-22 00:00"]),  # either: cron(5)
+        ("0 0 13 * FRI", ["05-13 00:00", "05-15 00:00", "05-22 00:00"]),  # either day field may match, as in cron(5)
         ("0 0 29 feb *", ["02-29 00:00"]),
         ("50/5 23 31 dec *", ["12-31 23:50", "12-31 23:55"]),
         ("0 0 * * mon/2", ["05-11 00:00", "05-13 00:00", "05-15 00:00", "05-18 00:00"]),
@@ -56,7 +56,7 @@ def test_lines_mean_what_cron_says(line: str, expected: list[str]) -> None:
 
 
 def test_a_day_passed_over_by_the_clocks_still_has_its_run() -> None:
-    """Berlin, 29 March 2026: 02:00 becomes 03:00."""
+    """In Berlin on 29 March 2026, the clocks jump from 02:00 to 03:00."""
     assert following("30 2 * * *", "Europe/Berlin", "2026-03-28T01:00", 3) == [
         "03-28 02:30 +0100",
         "03-29 03:00 +0200",
@@ -73,7 +73,7 @@ def test_times_passed_over_together_run_once() -> None:
 
 
 def test_an_hour_that_comes_twice_counts_once_for_set_hours() -> None:
-    """Berlin, 25 October 2026: 03:00 becomes 02:00."""
+    """In Berlin on 25 October 2026, the clocks go back from 03:00 to 02:00."""
     assert following("30 2 * * *", "Europe/Berlin", "2026-10-25T00:00", 2) == ["10-25 02:30 +0200", "10-26 02:30 +0100"]
     second_time = datetime(2026, 10, 25, 1, 10, tzinfo=UTC)
     found = parse_cron("30 2 * * *").next_after(ms(second_time), BERLIN)
@@ -104,12 +104,12 @@ def test_steps_through_the_hours_leave_no_gap_longer_than_a_step() -> None:
 
 
 def test_midnight_that_is_passed_over() -> None:
-    """Beirut, 29 March 2026: 00:00 becomes 01:00."""
+    """In Beirut on 29 March 2026, the clocks jump from 00:00 to 01:00."""
     assert following("0 0 * * *", "Asia/Beirut", "2026-03-28T12:00", 2) == ["03-29 01:00 +0300", "03-30 00:00 +0300"]
 
 
 def test_half_an_hour_is_passed_over_too() -> None:
-    """Lord Howe, 4 October 2026: 02:00 becomes 02:30; 5 April: 02:00 becomes 01:30."""
+    """On Lord Howe Island, 02:00 becomes 02:30 on 4 October 2026, and 01:30 on 5 April 2026."""
     assert following("10 2 * * *", "Australia/Lord_Howe", "2026-10-04T00:00", 2) == [
         "10-04 02:30 +1100",
         "10-05 02:10 +1100",
@@ -125,7 +125,7 @@ ZONES = ("UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Asi
 
 
 def model(cron: Cron, start: datetime, zone: ZoneInfo, minutes: int) -> list[datetime]:
-    """Looks at each minute: what do the clocks show, and what have they just passed over?"""
+    """Find the firing times by checking each minute's local time, and any local times that were just skipped."""
     found = []
     for n in range(minutes):
         at = start + timedelta(minutes=n)
@@ -247,7 +247,7 @@ def test_a_step_as_long_as_its_field_is_its_first_number() -> None:
 
 
 def test_a_day_that_comes_seldom_is_found() -> None:
-    cron = parse_cron("0 0 29 2 */7")  # both a star and a step: a Sunday, 29 February
+    cron = parse_cron("0 0 29 2 */7")  # starts with a star, so both must match: Sunday, 29 February
     assert not cron.matches_either_day_field
     start = ms(datetime(2032, 3, 1, tzinfo=UTC))
     found = cron.next_after(start, UTC)

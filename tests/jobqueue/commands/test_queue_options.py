@@ -1,4 +1,4 @@
-"""The queues of a Take: in their order, or in one that is drawn by weight where the Take is proposed."""
+"""Tests for the weighted random ordering of a Take request's queues."""
 
 import random
 from collections import Counter

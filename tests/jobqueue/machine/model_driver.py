@@ -1,4 +1,4 @@
-"""A queue whose every answer must be its model's (glassraft/simulation/queue_model)."""
+"""A queue driver that checks every response against the reference model in glassraft/simulation/queue_model."""
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.state_machine import Outcome
@@ -13,7 +13,7 @@ class ModelDriver(QueueDriver):
         super().__init__()
         self.model = QueueModel()
         self.settled_ms = 0
-        """When a command was applied last: what partitions may do is looked at then."""
+        """Cluster time of the last command, which is when partition limits were last evaluated."""
 
     def apply(self, kind: str, command: str) -> Outcome:
         outcome = super().apply(kind, command)
@@ -27,7 +27,7 @@ class ModelDriver(QueueDriver):
         return outcome
 
     def next_due_ms(self) -> int | None:
-        """When something comes due, or a rate allows the next start, as the model has it."""
+        """Return the model's next time at which a timer is due or a rate limit allows another start."""
         model, limits = self.model, self.model.limits
         times = [at_ms for at_ms, _, _ in model.all_timers()]
         times += [_token_comes_ms(rate, model.now_ms) for rate in limits.rates.values()]
@@ -40,7 +40,7 @@ class ModelDriver(QueueDriver):
 
 
 def _token_comes_ms(bucket: TokenBucket, now_ms: int) -> int:
-    """0 where one is there."""
+    """Return the time at which the bucket next has a token, or 0 if it already has one."""
     at_ms = now_ms
     while bucket.level_at(at_ms) < UNITS_PER_TOKEN:
         at_ms += 1

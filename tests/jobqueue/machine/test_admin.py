@@ -1,4 +1,4 @@
-"""Cancelling, retrying by hand and purging."""
+"""Tests for the Cancel, Retry and Purge commands."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from tests.support.queue_driver import SESSION, QueueDriver, all_rows
 
 
 def running(queue: QueueDriver, **options: object) -> tuple[str, int]:
-    """A job that was taken and told that it was started."""
+    """Submit a job, claim it and mark it as started. Return its ID and fencing token."""
     job = queue.submit(**options)
     _, token = queue.take_one()
     queue.extend(job, token)
@@ -70,7 +70,7 @@ def test_what_does_not_stop_is_ended_after_the_grace(queue: QueueDriver) -> None
     queue.pass_time(5_000)
     queue.cancel(job)
     queue.pass_time(10_000)
-    queue.cancel(job)  # asking again gives no more time, and none less
+    queue.cancel(job)  # a second request does not change the grace period
     assert queue.extend(job, token, lease_ms=3_600_000)["lease_until_ms"] == queue.now_ms + 20_000
     queue.tick(19_999)
     assert queue.state(job) == "running"

@@ -1,4 +1,4 @@
-"""A job's attempts: tokens, ends, retries, and what a repeated call is answered (the queue's promises)."""
+"""Tests for job attempts: fencing tokens, completion, failure, release, backoff and repeated requests."""
 
 import hashlib
 
@@ -154,7 +154,7 @@ def test_the_backoff_grows_to_its_cap() -> None:
 
 
 def test_ten_attempts_take_about_two_and_a_half_hours(queue: QueueDriver) -> None:
-    """The defaults: so that people can mend what is broken before a job is dead."""
+    """The defaults leave operators time to fix a problem before the job is dead."""
     job = queue.submit()
     began_ms = queue.now_ms
     for _ in range(10):

@@ -1,4 +1,4 @@
-"""Batches: named sets of jobs, open until they are closed; counts as they go; a job comes after one of any size."""
+"""Tests for batches: opening and closing, job counts, dependencies on a batch, cycle detection and retention."""
 
 from typing import Any
 
@@ -20,7 +20,7 @@ def open_batch(queue: QueueDriver, name: str = "b") -> str:
 
 
 def close_batch(queue: QueueDriver, name: str = "b") -> dict[str, int]:
-    """Closes it; returns its counts but the zeros."""
+    """Close the batch and return its non-zero job counts."""
     answer = queue.told("CloseBatch", commands.check_close_batch(name))
     return {state: n for state, n in answer["counts"].items() if n}
 
@@ -38,7 +38,7 @@ def refused(queue: QueueDriver, op: str, arguments: str) -> Rejection:
 
 
 def run(queue: QueueDriver, how: str = "complete", **options: Any) -> str:
-    """Takes a job and ends it."""
+    """Claim a job, complete or fail it, and run the timers that result."""
     job, token = queue.take_one(**options)
     if how == "complete":
         queue.complete(job, token)
@@ -95,7 +95,7 @@ def test_a_job_comes_after_a_batch_of_any_size_at_a_flat_cost(queue: QueueDriver
     for job, token in queue.take(count=500):
         queue.complete(job, token)
     queue.resolve()
-    assert (queue.state(total), counts(queue)) == ("waiting", {"succeeded": 500})  # more may come into it
+    assert (queue.state(total), counts(queue)) == ("waiting", {"succeeded": 500})  # the batch is still open
     close_batch(queue)
     queue.resolve()
     assert queue.state(total) == "ready"
@@ -192,11 +192,11 @@ def test_a_job_that_would_wait_for_itself_is_refused(queue: QueueDriver) -> None
     in_one = [{"task": "t", "after": [batch]}, {"task": "t", "batch": "b", "after": [0]}]
     assert refused(queue, "Submit", commands.check_submit(in_one)).detail == {"item": 1}
     assert counts(queue) == {}
-    queue.submit(batch="b", after=[queue.submit()])  # which waits for nothing
+    queue.submit(batch="b", after=[queue.submit()])  # accepted: this dependency does not wait for the batch
 
 
 def test_a_circle_is_seen_behind_a_job_that_may_be_tried_again(queue: QueueDriver) -> None:
-    """Once it is, it waits for the batch again."""
+    """A retry would make the cancelled job wait for the batch again."""
     batch = open_batch(queue)
     report = queue.submit(after=[batch])
     queue.cancel(report)

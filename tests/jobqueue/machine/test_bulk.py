@@ -1,4 +1,4 @@
-"""Cancel, Retry and Purge of all jobs that a filter means: in bounded steps, with progress, and nobody waits."""
+"""Tests for bulk Cancel, Retry and Purge by filter, which run in bounded steps and report their progress."""
 
 from itertools import pairwise
 from typing import Any
@@ -14,7 +14,7 @@ CHECKS = {"Cancel": commands.check_cancel, "Retry": commands.check_retry, "Purge
 
 
 def begin(queue: QueueDriver, op: str, /, **wanted: Any) -> str:
-    """Begins an operation; returns its id."""
+    """Start a bulk operation and return its ID."""
     return str(queue.told(op, CHECKS[op](wanted))["bulk"])
 
 
@@ -25,7 +25,7 @@ def progress(queue: QueueDriver, operation: str) -> dict[str, Any]:
 
 
 def finish(queue: QueueDriver, operation: str) -> dict[str, Any]:
-    """Ticks until it is done."""
+    """Apply Ticks until the operation is done, and return its final progress."""
     while not progress(queue, operation)["is_done"]:
         queue.tick()
     return progress(queue, operation)
@@ -148,7 +148,7 @@ def test_a_job_whose_state_moves_on_meanwhile_is_met_once_as_it_is_then(queue: Q
     job, token = queue.take_one()
     operation = begin(queue, "Cancel", queue="default")
     queue.tick()
-    assert queue.fail(job, token)["state"] == "scheduled"  # where it was when the operation began no longer counts
+    assert queue.fail(job, token)["state"] == "scheduled"  # the job's state changes during the operation
     assert progress(queue, operation)["is_done"] is False
     finish(queue, operation)
     assert states(queue) == {"cancelled": 601}

@@ -1,4 +1,4 @@
-"""SetCluster: what the cluster allows is replicated, and counts for whatever is applied from then on."""
+"""Tests for SetCluster: settings are replicated and affect all commands that are applied afterwards."""
 
 from dataclasses import asdict
 from typing import Any
@@ -63,7 +63,7 @@ def test_limits_that_depend_on_state_are_looked_at_while_applying(queue: QueueDr
     queue.submit(queue="b")
     queue.set_cluster(max_queues=1, max_unfinished=2)
     assert refused(queue, "c") == "full"
-    assert refused(queue, "a") == ""  # one that is there already goes on
+    assert refused(queue, "a") == ""  # an existing queue still accepts jobs
     assert refused(queue, "a") == "full"
 
 
@@ -84,11 +84,11 @@ def test_finished_jobs_are_kept_for_the_cluster_s_retention(queue: QueueDriver) 
     queue.complete(*queue.take_one())
     [prune_ms] = queue.connection.execute("SELECT prune_ms FROM jobs").fetchone()
     assert prune_ms == queue.now_ms + 10 * MINUTE_MS
-    queue.set_cluster(retention_succeeded_ms=DAY_MS)  # counts for what finishes from now on
+    queue.set_cluster(retention_succeeded_ms=DAY_MS)  # affects only jobs that finish later
     assert queue.get(job)["prune_ms"] == prune_ms
 
 
-# Payloads: checked before a command is proposed
+# Payload limits, which are checked before a command is proposed
 
 
 def test_payloads_are_checked_by_the_limit_that_is_given() -> None:
@@ -108,14 +108,14 @@ def test_payloads_are_checked_by_the_limit_that_is_given() -> None:
 
 
 def test_the_largest_payload_that_a_cluster_can_allow_fits_a_command() -> None:
-    worst = '"' * ((MAX_PAYLOAD_BYTES - 4) // 2)  # each is escaped twice
+    worst = '"' * ((MAX_PAYLOAD_BYTES - 4) // 2)  # each quote is escaped twice
     commands.check_submit([{"task": "t", "args": [worst]}], MAX_LIMITS)
     commands.check_complete([["c16j00", 1, worst]], MAX_LIMITS)
     with pytest.raises(TooLarge, match="262,144, or what the cluster allows, up to 1,048,576"):
         commands.check_submit([{"task": "t", "args": [worst + "xx"]}], MAX_LIMITS)
 
 
-# Tasks that no worker knows
+# Unknown tasks
 
 
 def give_back(queue: QueueDriver, *, task_is_unknown: bool = True) -> str:

@@ -1,4 +1,4 @@
-"""Jobs go from all tables, and nothing else does, however they lie among others."""
+"""Tests that deleting jobs removes their rows from all tables and leaves the jobs between them intact."""
 
 import sqlite3
 from contextlib import closing
@@ -13,7 +13,7 @@ TABLES = {"jobs": "id", "arguments": "job", "results": "job", "history": "job", 
 
 
 def fill(tables: WriteBehind, jobs: list[int]) -> None:
-    """A row in each table for each job."""
+    """Insert one row per job into each table."""
     tables.write("plain job", [(job, "succeeded", "q", "t", 0, 0, 0, 1, *[None] * 5, 0) for job in jobs])
     tables.write("job arguments", [(job, "[]", "{}") for job in jobs])
     tables.write("job result", [(job, "null") for job in jobs])
@@ -31,7 +31,7 @@ def test_those_and_no_others_go(share: float) -> None:
         fill(tables, jobs)
         gone = [job for job in jobs if chance.random() < share] or jobs[:1]
         chance.shuffle(gone)
-        tables.delete_jobs([*gone, gone[0], 10_001])  # one twice, and one that is not there
+        tables.delete_jobs([*gone, gone[0], 10_001])  # includes a duplicate and a nonexistent ID
         for table, column in TABLES.items():
             left = [job for (job,) in connection.execute(f"SELECT {column} FROM {table} ORDER BY 1")]
             assert left == [job for job in jobs if job not in gone], table

@@ -1,4 +1,4 @@
-"""Jobs that come after others: waiting, the cascade of one job's end, and handing on."""
+"""Tests for job dependencies: waiting, cascades after a job finishes, and follow-up jobs."""
 
 from typing import Any
 
@@ -14,7 +14,7 @@ from tests.support.queue_driver import QueueDriver
 
 
 def end(queue: QueueDriver, how: str = "complete") -> str:
-    """Takes the next job and ends it in this way; what comes of it has been applied then."""
+    """Claim the next job, complete or fail it, and run the resulting cascade."""
     job, token = queue.take_one()
     if how == "complete":
         queue.complete(job, token)
@@ -46,7 +46,7 @@ def test_a_job_waits_for_the_last_of_those_it_comes_after(queue: QueueDriver) ->
 
 
 def test_many_jobs_that_come_after_the_same_thousand_look_them_up_once(queue: QueueDriver) -> None:
-    """One by one, and for each anew, that would take longer than an election."""
+    """Looking up each dependency separately for each job would take longer than an election timeout."""
     thousand = queue.submit_many([{"task": "t"}] * 1_000)
     asked: list[str] = []
     queue.connection.set_trace_callback(lambda statement: asked.append(statement.split(" WHERE ")[0]))
@@ -197,7 +197,7 @@ def test_a_retry_alone_brings_nothing_back(queue: QueueDriver) -> None:
 
 
 def test_a_job_retried_before_what_it_comes_after_runs(queue: QueueDriver) -> None:
-    """People who retry it know that the other one has failed; but it waits for one that is not finished."""
+    """An operator who retries the dependent accepts the dead dependency. An unfinished one is still awaited."""
     first, second = queue.submit_many([{"task": "t"}, {"task": "t", "after": [0]}])
     end(queue, "fail")
     assert queue.retry(second)[0]["state"] == "ready"
@@ -241,7 +241,7 @@ def test_a_late_completion_submits_nothing(queue: QueueDriver) -> None:
 
 @pytest.fixture
 def cancelled(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Six jobs that came after five others each; a command brings back ten links."""
+    """Return a cancelled job and six dependents with five dependencies each. A command may change ten links."""
     monkeypatch.setattr(dependencies, "MAX_LINK_CHANGES_PER_COMMAND", 10)
     earlier = queue.submit_many([{"task": "t"}] * 5)
     jobs = queue.submit_many([{"task": "t", "after": earlier, "tags": ["x"]}] * 6)
@@ -254,7 +254,7 @@ def cancelled(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> list[str]:
 def test_a_command_brings_back_so_many_links_and_leaves_the_rest_to_the_next(
     queue: QueueDriver, cancelled: list[str]
 ) -> None:
-    """300 jobs that come after 1,000 others each held a node up for four seconds, and cost an election."""
+    """Regression: retrying 300 jobs with 1,000 dependencies each blocked a node for 4 s and caused an election."""
     jobs = cancelled[1:]
     oks = [[item["ok"] for item in queue.retry(*jobs[done:])] for done in (0, 2, 4)]
     assert oks == [[True, True, False, False, False, False], [True, True, False, False], [True, True]]
@@ -263,7 +263,7 @@ def test_a_command_brings_back_so_many_links_and_leaves_the_rest_to_the_next(
 def test_a_command_removes_so_many_links_and_leaves_the_rest_to_the_next(
     queue: QueueDriver, cancelled: list[str]
 ) -> None:
-    """A thousand jobs that had come after a thousand others held every node up for three seconds."""
+    """Regression: deleting 1,000 jobs with 1,000 dependencies each blocked every node for 3 s."""
     first, second, *rest = cancelled[1:]
     assert [item.get("why") for item in queue.purge(first, second, *rest)] == [None, None, *["busy"] * 4]
     queue.pass_time(31 * DAY_MS)

@@ -1,4 +1,4 @@
-"""The same commands give the same rows and digest, however they are cut into transactions and restarts."""
+"""Tests that the same log produces the same rows and digest, regardless of transaction boundaries and restarts."""
 
 import os
 import sqlite3
@@ -24,7 +24,7 @@ Entry = tuple[int, int, str, str]
 
 
 def a_day_at_the_queue(queue: QueueDriver) -> list[Entry]:
-    """Commands of every kind: jobs of every fate, sessions, gaps, refusals."""
+    """Run a mixed workload with varied job outcomes, sessions, leader changes and rejections. Return its log."""
     queue.new_leader(0)
     queue.submit_many(
         [{"task": "t", "priority": n % 3, "queue": "ab"[n % 2], "backoff": {"base_ms": 10}} for n in range(30)]
@@ -92,7 +92,7 @@ def a_day_at_the_queue(queue: QueueDriver) -> list[Entry]:
 
 
 def play(log: Sequence[Entry], cuts: set[int], restarts: set[int]) -> tuple[str, dict[str, list[Any]]]:
-    """Applies the log with a commit after each index in `cuts`, a restart after each in `restarts`."""
+    """Apply the log, committing after each index in `commits` and restarting after each in `restarts`."""
     with closing(empty_queue()) as connection:
         machine = StateMachine(connection)
         connection.execute("BEGIN")
@@ -130,7 +130,7 @@ def test_transactions_and_restarts_make_no_difference(
 def test_a_transaction_that_was_lost_is_applied_again(
     log: list[Entry], expected: tuple[str, dict[str, list[Any]]]
 ) -> None:
-    """As after a power failure: the file is older than the log, and goes on from there."""
+    """After a power failure the database is behind the log, and the node resumes from the database's index."""
     with closing(empty_queue()) as connection:
         machine = StateMachine(connection)
         lost: set[int] = set()
@@ -170,7 +170,7 @@ def test_the_digest_is_a_chain(queue: QueueDriver) -> None:
 
 
 def test_what_once_differed_shows_in_every_later_digest() -> None:
-    """Also when no row is left of it: each digest goes on from the last one."""
+    """Each digest is chained to the previous one, so a difference persists even after its rows are deleted."""
     digests = set()
     for task in ("t", "u"):
         with new_queue() as queue:
@@ -222,7 +222,7 @@ def test_no_clock_is_read_while_applying(
 
 
 def test_every_write_of_a_command_is_in_the_digest(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Statements that reach SQLite are those of schema.py, but for what follows from them."""
+    """Every write that reaches SQLite must be a statement from schema.py, except for writes of derived data."""
     statements: list[str] = []
     queue.connection.set_trace_callback(statements.append)
     a_day_at_the_queue(queue)

@@ -1,4 +1,4 @@
-"""What a job's row tells has no row in its history, and people are shown the same as when every move had one."""
+"""Tests that history events derived from a job's row look the same as events stored in the history table."""
 
 import sqlite3
 
@@ -28,7 +28,7 @@ def tables_of_the_release():
 
 
 def shown(life, raised_at):
-    """The answer and the history after each step; before that one the machine is raised to its third version."""
+    """Return the response and history after each step. Upgrade to version 3 before step `upgrade_at`."""
     seen, job, token = [], "", 0
     with new_queue() as queue:
         for number, step in enumerate(life.split()):

@@ -1,4 +1,4 @@
-"""Jobs that succeed together share their entries in the indexes, and are kept and pruned as if each had its own."""
+"""Tests for ID ranges: jobs that succeed together share index entries, but are retained and pruned as usual."""
 
 from contextlib import closing
 from random import Random
@@ -30,7 +30,7 @@ def test_a_hundred_jobs_are_four_entries_and_each_tells_when_it_may_go(queue):
 
 
 def anything(queue, chance, step):
-    """One command or a few, of those that make runs or meet them."""
+    """Apply a random operation that may create ID ranges or affect existing ones."""
     there = [ids.to_text(number) for number in sorted(queue.model.jobs)]
     some = chance.sample(there, min(len(there), chance.randint(1, 3)))
     fate = chance.random()

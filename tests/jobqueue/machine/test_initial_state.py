@@ -1,4 +1,4 @@
-"""How a cluster begins: with which version of the machine, and with ids that no other cluster's jobs have."""
+"""Tests for a new cluster's initial state machine version and its job IDs, which differ from other clusters'."""
 
 from itertools import pairwise
 from pathlib import Path

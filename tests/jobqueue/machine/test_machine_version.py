@@ -1,4 +1,4 @@
-"""The machine's version is replicated: a program applies what a command has raised it to, or stops."""
+"""Tests for the replicated state machine version: a node either supports the current version or stops."""
 
 import json
 
@@ -18,7 +18,7 @@ from tests.support.queue_driver import QueueDriver
 
 LATER = VERSION + 1
 NEXT = Capabilities(LATER, {**OPERATIONS, "Greet": lambda store, arguments: {"hello": store.index}}, {"Greet": LATER})
-"""A later program, which has learnt an operation."""
+"""The capabilities of a hypothetical later release, which adds one operation."""
 
 
 def greeting(queue: QueueDriver) -> str:
@@ -31,7 +31,7 @@ def raise_to(queue: QueueDriver, version: int) -> int:
 
 
 def be_next(queue: QueueDriver) -> None:
-    """The node starts again with the later program."""
+    """Restart the node with the later release."""
     queue.machine = StateMachine(queue.connection, capabilities=NEXT)
 
 
@@ -44,8 +44,8 @@ def test_a_version_is_used_after_a_command_raised_the_machine_to_it(queue: Queue
     assert queue.machine.version == LATER
     outcome = queue.apply("command", greeting(queue))
     assert outcome.response == {"hello": 2}
-    assert queue.told("Tick", "{}") == {}  # operations of earlier versions go on
-    assert raise_to(queue, 1) == LATER  # it never falls
+    assert queue.told("Tick", "{}") == {}  # operations of earlier versions still work
+    assert raise_to(queue, 1) == LATER  # the version never decreases
 
 
 def test_a_command_of_a_version_that_was_not_raised_stops_the_node(queue: QueueDriver) -> None:
@@ -104,5 +104,5 @@ RELEASED = [
 
 
 def test_an_operation_that_the_first_release_lacks_says_which_version_it_needs() -> None:
-    """Nodes that do not know it would stop at it."""
+    """Otherwise, nodes that do not support the operation would stop when they reach it."""
     assert {op for op in CAPABILITIES.operations if CAPABILITIES.required_version(op) == 1} == set(RELEASED)

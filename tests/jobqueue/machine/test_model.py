@@ -1,6 +1,6 @@
-"""Whatever is done to the machine, it says what the model in plain dicts says (Hypothesis).
+"""Hypothesis tests that compare the state machine with the reference model under random command sequences.
 
-model_driver.py compares each answer; here is what can be done, and what the tables must hold then.
+model_driver.py compares the responses. This file defines the possible commands and the invariants on the tables.
 """
 
 import json
@@ -132,7 +132,7 @@ SMALL: list[tuple[Any, str, Any]] = [
     (bulk, "MAX_SCANNED_PER_STEP", 5),
     (bulk, "SCANNED_ROWS_PER_CHANGE", 2),
 ]
-"""Bounds and settings that a short test reaches."""
+"""Reduced limits and settings that a short test can reach."""
 
 
 class QueueAgainstModel(RuleBasedStateMachine):
@@ -159,11 +159,11 @@ class QueueAgainstModel(RuleBasedStateMachine):
 
     @property
     def known(self) -> list[str]:
-        """The jobs that there are."""
+        """The IDs of all existing jobs."""
         return [ids.to_text(number) for number in sorted(self.model.jobs)]
 
     def under_session(self, op: str, arguments: str, session: str, again: bool, forget: int) -> Any:
-        """Runs a command with the session's next number, or its last once more."""
+        """Run a command with the session's next sequence number, or with its last one if `repeat` is true."""
         if not session:
             return self.queue.command(op, arguments)
         session = f"{session}{self.expired:028x}"
@@ -183,7 +183,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
         forget=st.integers(0, 3),
     )
     def submit(self, data: st.DataObject, items: list[dict[str, Any]], session: str, again: bool, forget: int) -> None:
-        """Jobs come after those that there are, batches, and earlier ones of their command."""
+        """Submit jobs that may depend on existing jobs, on batches, or on earlier items of the command."""
         there = [*self.known, *map(ids.to_text, sorted(self.model.batches))]
         is_open = [batch.name for batch in self.model.batches.values() if batch.is_open]
         for position, item in enumerate(items):
@@ -250,7 +250,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
     def by_hand(
         self, data: st.DataObject, op: str, wanted: dict[str, Any] | None, attempts: int | None, dependents: bool
     ) -> None:
-        """Some jobs, or all that a filter means."""
+        """Cancel, retry or purge jobs, selected by ID or by filter."""
         picked: Any = wanted
         if wanted is None:
             picked = data.draw(st.lists(st.sampled_from(self.known), min_size=1, max_size=3))
@@ -302,7 +302,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
 
     @initialize(queues=st.sets(st.sampled_from(QUEUES)))
     def make_fair(self, queues: set[str]) -> None:
-        """From the beginning, so that all turns are known."""
+        """Make queues fair from the start, so that the whole round-robin order is known."""
         for queue in sorted(queues):
             self.set_queue(queue, {"fair": True})
 

@@ -1,4 +1,4 @@
-"""on_dead: a task submitted with the job's id when it dies, in one step with the death. And Submit by an attempt."""
+"""Tests for `on_dead` jobs, for submissions by a running attempt, and for jobs that cancel themselves."""
 
 import pytest
 
@@ -10,7 +10,7 @@ from tests.support.queue_driver import QueueDriver
 
 
 def submitted_on(queue: QueueDriver) -> dict[str, object]:
-    """The one job that a death has submitted."""
+    """Return the only `alert` job, which `on_dead` submitted."""
     [shown] = queue.reader.list(task="alert")["jobs"]
     return queue.get(str(shown["id"]))
 
@@ -66,7 +66,7 @@ def test_every_death_counts_also_by_time_and_once_each(queue: QueueDriver) -> No
     job = queue.submit(on_dead="alert", max_attempts=1, deadline_ms=queue.now_ms + 60_000)
     _, token = queue.take_one()
     queue.extend(job, token)
-    queue.tick(30_001)  # the lease ran out
+    queue.tick(30_001)  # the lease expires
     queue.resolve()
     assert queue.state(job) == "dead"
     assert len(queue.reader.list(task="alert")["jobs"]) == 1
@@ -106,13 +106,13 @@ def test_ids_are_enough_where_a_thousand_jobs_die_in_one_command_and_more_by_tim
     more = queue.submit_many([item] * 1_000)
     taken += [each for each in queue.take(count=1_000, lease_ms=1_000) if each[0] in set(more)][:100]
     queue.answer("Extend", commands.check_extend("w1", taken[-100:], 1_000))
-    queue.pass_time(2_000)  # a hundred leases have run out, and nobody has told the machine
+    queue.pass_time(2_000)  # 100 leases have expired, but no command has applied that yet
     died = queue.answer("Fail", commands.check_fail([[*each, "no", "", False] for each in taken]))
     assert sum(each["ok"] for each in died) >= 900
     queue.resolve()
     alerts = queue.connection.execute("SELECT count(*), count(DISTINCT id) FROM jobs WHERE task = 'alert'").fetchone()
     assert alerts == (queue.machine.counts()["dead"],) * 2
-    assert ids.IDS_PER_ENTRY - 1_000 < timers.MAX_TIMERS_PER_COMMAND  # so that the bound was needed
+    assert ids.IDS_PER_ENTRY - 1_000 < timers.MAX_TIMERS_PER_COMMAND  # without a lower timer budget, IDs would run out
 
 
 def test_a_submission_by_an_attempt_counts_only_while_its_token_is_valid(queue: QueueDriver) -> None:

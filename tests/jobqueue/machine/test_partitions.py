@@ -1,4 +1,4 @@
-"""Partitions of a queue: limits that hold exactly, turns, what a Take costs, and what is remembered."""
+"""Tests for queue partitions: limits, fairness, the cost of a Take, and the state kept for idle partitions."""
 
 from collections import Counter
 from collections.abc import Callable
@@ -19,7 +19,7 @@ def submit(queue: QueueDriver, partition: str, count: int = 1, **options: Any) -
 
 
 def served(queue: QueueDriver, count: int, **options: Any) -> list[str]:
-    """Whose jobs the next Take gets, in its order."""
+    """Apply a Take and return the partitions of the claimed jobs, in order."""
     return [queue.get(job).get("partition", "") for job, _ in queue.take(count=count, **options)]
 
 
@@ -54,7 +54,7 @@ def test_the_queue_s_own_limits_hold_beside_those_of_partitions(queue: QueueDriv
 
 
 def test_no_partition_is_a_partition_like_the_others(queue: QueueDriver) -> None:
-    """Also the jobs that were there before the queue told partitions apart."""
+    """This includes jobs that were submitted before the queue became partitioned."""
     queue.submit_many([{"task": "t"}] * 4)
     queue.take_one()
     queue.set_queue(partition_max_running=2)
@@ -138,7 +138,7 @@ def test_changed_limits_hold_at_once_and_open_partitions_in_steps(
     assert Counter(served(queue, 100)) == dict.fromkeys(names, 1)
     queue.resolve()
     queue.set_queue(partition_max_running=2)
-    assert len(queue.take(count=100)) == 4  # two that SetQueue looked at, and two more
+    assert len(queue.take(count=100)) == 4  # SetQueue opened two partitions, and the Take two more
     assert queue.machine.needs_tick(queue.now_ms)
     queue.restart()
     queue.resolve()
@@ -172,7 +172,7 @@ def test_wrong_settings_of_partitions_are_refused(wrong: Any) -> None:
         commands.check_set_queue("q", wrong)
 
 
-# Turns
+# Fairness
 
 
 def test_one_customer_s_jobs_never_hold_up_another_s_one(queue: QueueDriver) -> None:
@@ -225,11 +225,11 @@ def test_a_job_whose_deadline_has_passed_is_no_one_s_turn(queue: QueueDriver) ->
     assert served(queue, 9) == ["b", "b"]
 
 
-# What a Take costs
+# Cost of a Take
 
 
 def steps_of(queue: QueueDriver, count: int) -> tuple[list[list[Any]], int, int]:
-    """The next Take's jobs, the rows that it read, and the steps that SQLite took for it."""
+    """Apply a Take and return its jobs, the number of rows it read and the number of SQLite steps."""
     taken = 0
 
     def step() -> int:
@@ -247,7 +247,7 @@ def steps_of(queue: QueueDriver, count: int) -> tuple[list[list[Any]], int, int]
 @pytest.mark.thorough
 @pytest.mark.parametrize("fair", [False, True])
 def test_a_take_costs_what_it_grants_however_many_jobs_are_blocked(fair: bool) -> None:
-    """100,000 jobs of a partition at its limit come first: SQLite takes less than twice the steps for the others."""
+    """100,000 higher-priority jobs in a partition at its limit must at most double the SQLite steps of a Take."""
     costs = []
     for blocked in (0, 100_000):
         with new_queue() as queue:
@@ -281,7 +281,7 @@ def test_a_take_costs_what_it_grants_however_many_partitions_are_blocked(queue: 
     assert rows_read <= 5
 
 
-# What is remembered of partitions without jobs
+# State of idle partitions
 
 
 def finish_all(queue: QueueDriver) -> None:
@@ -306,7 +306,7 @@ def test_a_full_bucket_needs_no_row(queue: QueueDriver) -> None:
 def test_a_partition_that_was_forgotten_is_not_always_first(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It brings one job after each Take; the others get their turns all the same."""
+    """Two partitions alternately submit one job before each Take. The third must still be served."""
     monkeypatch.setattr(partitions, "MAX_IDLE_FAIR_PARTITIONS", 0)
     queue.set_queue(fair=True)
     submit(queue, "patient", 3)
@@ -351,7 +351,7 @@ def test_where_too_many_buckets_are_not_full_nothing_starts_until_one_is(
 
 
 def test_a_node_that_began_anew_forgets_the_same_buckets_at_the_same_command(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Else the others would look for the first full one too late."""
+    """Otherwise, the nodes that did not restart would check for the first full bucket too late."""
     monkeypatch.setattr(partition_cache, "MAX_IDLE_BUCKETS", 2)
     digests = set()
     for restarts in (False, True):

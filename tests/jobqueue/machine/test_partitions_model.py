@@ -1,6 +1,6 @@
-"""Limits and fairness of partitions say what the model in plain dicts says, whatever is done (Hypothesis).
+"""Hypothesis tests that compare partition limits and fairness with the reference model.
 
-test_model.py does everything to a queue, so partitions fill up there only now and then; here is nothing else.
+test_model.py uses every command, so its partitions rarely reach their limits. This file concentrates on them.
 """
 
 from typing import Any
@@ -61,7 +61,7 @@ class PartitionsAgainstModel(RuleBasedStateMachine):
 
     @initialize(fair=st.sets(st.sampled_from(QUEUES)), first=st.lists(queue_settings, min_size=2, max_size=3))
     def begin(self, fair: set[str], first: list[dict[str, Any]]) -> None:
-        """Fair from the beginning: what was served before is nobody's turn."""
+        """Enable fairness from the start, because earlier Takes do not count towards the round-robin order."""
         for queue in sorted(fair):
             self.set_queue(queue, {"fair": True})
         for each in first:
@@ -94,7 +94,7 @@ class PartitionsAgainstModel(RuleBasedStateMachine):
         known=st.sampled_from(["u", "u", "t", "tu", ""]),
     )
     def take_what_is_known(self, queues: list[str], count: int, known: str) -> None:
-        """The leader finds jobs for a worker that knows some tasks, and the Take names them."""
+        """Apply a Take that names the jobs that the leader found for a worker that supports only some tasks."""
         self.queue.tick()
         leader = self.queue.machine.matching
         knows = SupportedTasks(frozenset(known), lambda queue: None)
@@ -113,7 +113,7 @@ class PartitionsAgainstModel(RuleBasedStateMachine):
         assert outcome.response["jobs"]
 
     def startable(self, queue: str, known: str = "tu") -> list[Job]:
-        """What a Take would get that asks for all."""
+        """Return the jobs that a Take with no count limit would claim."""
         line = [job for job in self.ready(queue) if job.task in known and not self.model.would_miss_deadline(job)]
         limits, runs, now_ms = self.model.limits, self.model.count_running(queue), self.model.now_ms
         most = min(len(line), limits.queue_capacity(queue, runs.total(), now_ms))
@@ -153,7 +153,7 @@ class PartitionsAgainstModel(RuleBasedStateMachine):
 
     @invariant()
     def limits_are_never_exceeded_by_valid_tokens(self) -> None:
-        """Those that run under a lower limit than they began under are let run; no more begin."""
+        """Only the counts are compared: jobs that were already running may exceed a limit that was lowered."""
         for queue, partition, running in self.queue.connection.execute(
             "SELECT queue, partition, running FROM partitions"
         ):

@@ -1,6 +1,6 @@
-"""Every query of several rows has one order alone, so that no two nodes meet the rows in another one.
+"""Tests that every multi-row query has a total order, so that all nodes read the rows in the same order.
 
-The queries are found in the source, wherever they stand.
+The queries are collected from the string literals of the whole jobqueue package.
 """
 
 import ast
@@ -17,17 +17,17 @@ from tests.support.queue_driver import empty_queue
 FOLDER = Path(__file__).parents[3] / "glassraft" / "jobqueue"
 
 ALONE = {"partitions": [{"open", "job"}]}
-"""A partition that is open has a ready job, which is no other's."""
+"""Column sets that are unique without a unique index: an open partition's best ready job is in no other partition."""
 
 SORTED_BY_ITS_READER = "SELECT group_concat(id), min(is_plain) FROM (columns)"
-"""One row of another query's, in pruning.py: SQLite promises no order of these ids, and removal sorts them."""
+"""A query in pruning.py. SQLite does not guarantee the order of the concatenated IDs, so deletion sorts them."""
 
 GOES_ON = " INDEXED BY"
-"""So ends a part of matching.py's queries, which the leader alone asks."""
+"""The suffix of a query fragment in matching.py. It is exempt because only the leader runs those queries."""
 
 
 def text_of(node: ast.expr) -> str:
-    """A text as it stands there; what is put into it counts as a column."""
+    """Return the value of a string literal, with each f-string placeholder replaced by "columns"."""
     if isinstance(node, ast.JoinedStr):
         return "".join(text_of(part) for part in node.values)
     if isinstance(node, ast.Constant) and isinstance(node.value, str):
@@ -36,7 +36,7 @@ def text_of(node: ast.expr) -> str:
 
 
 def queries() -> Iterator[tuple[str, str]]:
-    """Each query with where it stands."""
+    """Yield the source location and the SQL of each query."""
     for path in sorted(FOLDER.rglob("*.py")):
         tree = ast.parse(path.read_text(encoding="utf-8"))
         parts = {id(part) for each in ast.walk(tree) if isinstance(each, ast.JoinedStr) for part in each.values}
@@ -57,12 +57,12 @@ def tables() -> Iterator[sqlite3.Connection]:
 
 
 def columns(text: str) -> set[str]:
-    """The columns of an ORDER BY."""
+    """Return the column names of an ORDER BY clause."""
     return {part.split()[0].split(".")[-1] for part in text.split(",")}
 
 
 def keys_of(tables: sqlite3.Connection, table: str) -> list[set[str]]:
-    """The columns that tell a row of the table from every other: its primary key's, and those of a unique index."""
+    """Return the table's unique column sets: its primary key and each unique index."""
     found = [{row[1] for row in tables.execute(f"PRAGMA table_info({table})") if row[5]}]
     for _, index, is_unique, *_ in tables.execute(f"PRAGMA index_list({table})").fetchall():
         if is_unique:

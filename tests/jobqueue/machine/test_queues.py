@@ -1,4 +1,4 @@
-"""Settings of queues: pausing, how many run at a time, and how many start in a while."""
+"""Tests for queue settings: pausing, concurrency limits and rate limits."""
 
 from typing import Any
 
@@ -80,7 +80,7 @@ def test_a_rate_lets_so_many_start_and_then_one_after_another(queue: QueueDriver
     assert queue.machine.ready_count(["default"]) == 1
     assert len(queue.take(count=10)) == 1
     queue.tick(60_000)
-    assert len(queue.take(count=10)) == 3  # what was not used is not saved up
+    assert len(queue.take(count=10)) == 3  # the bucket holds at most three tokens
 
 
 def test_a_rate_outlives_a_restart_and_can_be_lifted(queue: QueueDriver) -> None:

@@ -1,4 +1,4 @@
-"""Rates in and out are kept as jobs move: so many a second over the last minute, with no list and no scan."""
+"""Tests for the throughput statistics: jobs per second over the last minute, maintained incrementally."""
 
 import hypothesis.strategies as st
 import pytest
@@ -21,7 +21,7 @@ def test_a_rate_is_that_of_the_last_minute() -> None:
 
 @given(st.lists(st.tuples(st.integers(0, 70_000), st.integers(1, 9)), min_size=1, max_size=60), st.integers(0, 200_000))
 def test_it_is_between_half_and_twice_what_it_counts(steps: list[tuple[int, int]], later_ms: int) -> None:
-    """No more than what came in two minutes, and no less than what came since the minute began."""
+    """The estimate covers at least the current minute's jobs, and at most those of the previous minute as well."""
     now_ms = 5 * MINUTE_MS
     came: list[tuple[int, int]] = []
     recent = RateCounter()
@@ -53,7 +53,7 @@ def test_stats_show_what_came_in_was_done_and_failed_a_second(queue: QueueDriver
 
 
 def test_rates_and_ages_go_on_while_nothing_is_applied(queue: QueueDriver) -> None:
-    """An idle queue applies no command; whoever asks says what time it is."""
+    """An idle queue applies no commands, so the caller supplies the current time."""
     queue.pass_time(-queue.now_ms % MINUTE_MS)
     work(queue)
     later = queue.reader.stats(queue.now_ms + 3 * MINUTE_MS)

@@ -1,4 +1,4 @@
-"""What a backup's queue becomes in a new cluster, worked out by hand; and the pause with which that begins."""
+"""Tests for restoring a backup's queue into a new cluster, which starts paused."""
 
 import pytest
 
@@ -15,7 +15,7 @@ MINUTE_MS = 60_000
 
 
 def restore(queue: QueueDriver, after_ms: int) -> None:
-    """So long after the backup, the queue begins in another cluster, and a leader begins its term."""
+    """Restore the queue into a new cluster `after_ms` after the backup, and start a leader's term."""
     queue.pass_time(after_ms)
     old = queue.connection.execute("SELECT cluster_id FROM applied").fetchone()[0]
     beginning = RestoreParameters(restored_cluster_id(old, "", "5eed"), "{}", queue.now_ms)
@@ -74,7 +74,7 @@ def test_sessions_are_over_and_clients_learn_of_it(queue: QueueDriver) -> None:
 
 
 def test_retention_does_not_count_the_time_between(queue: QueueDriver) -> None:
-    """Seven days for a job that succeeded: one was over when the backup was made, six are left."""
+    """A succeeded job is retained for seven days. One had elapsed at the time of the backup, so six remain."""
     job = queue.submit()
     queue.complete(*queue.take_one())
     queue.tick(DAY_MS)
@@ -106,7 +106,7 @@ def test_until_it_is_resumed_nothing_starts(queue: QueueDriver) -> None:
         "the cluster is not paused",
         "The whole cluster is paused: nothing is taken until somebody resumes it.",
     )
-    assert queue.submit() > fair  # all else goes on
+    assert queue.submit() > fair  # other commands still work
     queue.set_cluster(paused=0)
     assert queue.machine.ready_count(["default", "fair"]) == 3
 

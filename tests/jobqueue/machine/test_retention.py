@@ -1,4 +1,4 @@
-"""Deadlines, and how long finished jobs are kept."""
+"""Tests for start deadlines, the retention and pruning of finished jobs, and the size limit of a Take."""
 
 import pytest
 
@@ -22,7 +22,7 @@ def finished(queue: QueueDriver, /, **options: object) -> str:
 
 
 def pruned(queue: QueueDriver, *jobs: str) -> list[str]:
-    """Those of the jobs that are gone once the next few commands have been applied."""
+    """Apply enough Ticks for one round of pruning, and return those of `jobs` that have been deleted."""
     for _ in range(pruning.PRUNE_INTERVAL_COMMANDS):
         queue.tick()
     return [job for job in jobs if queue.reader.get(job) is None]
@@ -76,7 +76,7 @@ def test_what_comes_back_too_late_does_not_start_again(queue: QueueDriver, how: 
 
 
 def test_a_take_passes_over_jobs_whose_deadline_has_passed(queue: QueueDriver) -> None:
-    """Though there is more to do first than one command may."""
+    """More timers are due than one command handles, so the deadline's timer has not run yet."""
     queue.submit_many([{"task": "t", "queue": "other", "delay_ms": 1}] * 300)
     queue.submit(start_within_ms=10)
     good = queue.submit()
@@ -126,7 +126,7 @@ def test_a_queue_keeps_so_many_in_each_finished_state(queue: QueueDriver, monkey
         jobs.append(finished(queue))
         queue.pass_time(1_000)
     others = [finished(queue, queue="other") for _ in range(3)]
-    assert pruned(queue, *jobs, *others) == []  # what finished just now is kept
+    assert pruned(queue, *jobs, *others) == []  # recently finished jobs are retained
     queue.restart()
     queue.pass_time(10 * MINUTE_MS)
     assert pruned(queue, *jobs, *others) == jobs[:2]
@@ -157,7 +157,7 @@ def test_a_command_prunes_a_bounded_number(queue: QueueDriver) -> None:
 def test_jobs_that_a_queue_has_too_many_of_go_together(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch, version: int
 ) -> None:
-    """Since the third version of the machine. The first to go decides when, by what the tables hold by then."""
+    """In version 3, the oldest job that is still in the tables determines when the group is pruned."""
     monkeypatch.setattr(cluster_settings, "DEFAULTS", ClusterSettings(kept_succeeded=1))
     monkeypatch.setattr(counts, "LARGE_COUNT", 1)
     queue.connection.execute("UPDATE applied SET machine_version = ?", (version,))
@@ -177,7 +177,7 @@ def test_jobs_that_a_queue_has_too_many_of_go_together(
 def test_what_is_remembered_of_the_oldest_is_what_a_node_reads_that_has_just_started(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """An unfinished job needed it, and lets it go: else one node would prune at another command than the others."""
+    """The cache must follow when a dependent frees the oldest job, or nodes would prune at different commands."""
     monkeypatch.setattr(cluster_settings, "DEFAULTS", ClusterSettings(kept_succeeded=1))
     monkeypatch.setattr(counts, "LARGE_COUNT", 1)
     queue.restart()
@@ -192,7 +192,7 @@ def test_what_is_remembered_of_the_oldest_is_what_a_node_reads_that_has_just_sta
     queue.pass_time(10 * MINUTE_MS)
     assert pruned(queue, oldest, *others) == others[:1]
     before = oldest_ms()
-    monkeypatch.setattr(pruning, "PRUNE_INTERVAL_COMMANDS", 1_000)  # nothing is pruned now
+    monkeypatch.setattr(pruning, "PRUNE_INTERVAL_COMMANDS", 1_000)  # prevent pruning from here on
     queue.complete(*queue.take_one(queues=["later"]))
     queue.submit()
     known = oldest_ms()
@@ -231,7 +231,7 @@ def test_a_deadline_is_an_instant_or_a_duration() -> None:
 
 
 def test_what_may_go_is_pruned_though_nobody_asks_for_anything(queue: QueueDriver) -> None:
-    """A full disk refuses submissions, and with nothing submitted nothing else would prune."""
+    """A full disk causes submissions to be rejected, and without commands nothing else would trigger pruning."""
     job = queue.submit(retention_ms=600_000)
     queue.complete(*queue.take_one())
     assert queue.machine.next_tick_ms() == queue.now_ms + 600_000 + pruning.MAX_PRUNE_DELAY_MS
@@ -260,7 +260,7 @@ def test_what_a_queue_has_too_many_of_is_pruned_though_nobody_asks_for_anything(
 
 
 def test_a_purge_before_a_job_s_end_was_told_lets_earlier_ones_go(queue: QueueDriver) -> None:
-    """Its links to them are looked at behind what came due meanwhile."""
+    """The dependent is purged while its cascade timer is still queued behind other due timers."""
     earlier = queue.submit(retention_ms=600_000)
     queue.complete(*queue.take_one())
     later = queue.submit(after=[earlier], retention_ms=600_000)

@@ -1,4 +1,4 @@
-"""Schedules in the machine: each due time once, what overlaps, what is kept of it."""
+"""Tests for schedules in the state machine: firing once per due time, overlap policies and firing history."""
 
 from typing import Any
 
@@ -11,7 +11,7 @@ from tests.support.queue_driver import QueueDriver
 
 
 def history(queue: QueueDriver, name: str = "s") -> list[tuple[str, str]]:
-    """The events of a schedule, with their reasons."""
+    """Return the event and the reason of each firing of a schedule."""
     shown = queue.reader.get_schedule(name)
     assert shown is not None
     return [(row["event"], row.get("reason", "")) for row in shown["history"]]
@@ -50,7 +50,7 @@ def test_a_due_time_submits_its_job(queue: QueueDriver) -> None:
 
 
 def test_each_due_time_fires_once(queue: QueueDriver) -> None:
-    """Two leaders may each propose it, and an edit may come in between."""
+    """Two leaders may propose the same firing, and the schedule may be edited before the firing is applied."""
     queue.set_schedule(overlap="allow")
     due_ms, version = shown(queue)["due_ms"], shown(queue)["version"]
     queue.pass_time(60_000)
@@ -90,7 +90,7 @@ def test_skip_waits_for_the_last_one(queue: QueueDriver) -> None:
 
 
 def test_a_job_of_another_task_holds_nothing_up_unless_it_runs(queue: QueueDriver) -> None:
-    """The task was renamed, and no worker knows it by its old name."""
+    """The task may have been renamed, in which case no worker would ever run the job with the old name."""
     queue.set_schedule(job={"task": "cleanup"})
     run(queue)
     job, token = queue.take_one()

@@ -1,4 +1,4 @@
-"""Exactly once: sessions, numbers, stored answers, and the end of sessions (diss. §6.3)."""
+"""Tests for exactly-once execution: sessions, sequence numbers, stored responses and expiry (diss. §6.3)."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Tags: names to find jobs by, in a table of their own; lists by tag, batch and age."""
+"""Tests for tags, and for listing jobs by tag and submission time."""
 
 from typing import Any
 
@@ -84,5 +84,5 @@ def test_wrong_tags_are_refused(wrong: object) -> None:
 )
 def test_no_list_and_no_filter_scans_or_sorts(queue: QueueDriver, query: str, values: tuple[Any, ...]) -> None:
     plan = [row[3] for row in queue.connection.execute(f"EXPLAIN QUERY PLAN {query}", values)]
-    steps = [step for step in plan if not step.startswith("SCALAR SUBQUERY")]  # a title
+    steps = [step for step in plan if not step.startswith("SCALAR SUBQUERY")]  # a heading, not a step
     assert all(step.startswith("SEARCH") for step in steps), plan

@@ -1,4 +1,4 @@
-"""Cluster time, lease time, and the bounded steps in which they advance."""
+"""Tests for cluster time, lease time, timers, job leases, and entries that the state machine cannot apply."""
 
 from typing import Any
 
@@ -100,7 +100,7 @@ def test_rows_are_handled_in_the_order_of_time_kind_and_id(queue: QueueDriver) -
 
 
 def test_what_is_due_at_one_time_is_handled_kind_by_kind(queue: QueueDriver) -> None:
-    """Leases run out first, then deadlines pass, then jobs come due; what one job's end does to others is last."""
+    """The order is lease expiries, deadlines, start times and finally cascades."""
     due, too_late, leased, after = queue.submit_many(
         [
             {"task": "t", "delay_ms": 1_000},
@@ -123,7 +123,7 @@ def test_time_advances_before_the_command_itself(queue: QueueDriver) -> None:
 
 
 def test_a_token_is_valid_until_its_expiry_is_applied(queue: QueueDriver) -> None:
-    """A row's state decides, not its times: behind 256 other rows, an overdue lease still stands."""
+    """The job's state decides, not its expiry time: an overdue lease is valid while 256 timers precede it."""
     queue.submit_many([{"task": "t", "queue": "late", "delay_ms": 10}] * 300)
     job = queue.submit()
     _, token = queue.take_one(lease_ms=1_000)
@@ -240,7 +240,7 @@ def test_an_unknown_command_stops_the_machine(queue: QueueDriver, command: str) 
 
 
 def test_a_row_of_an_unknown_kind_stops_the_machine(queue: QueueDriver) -> None:
-    """A newer program wrote it: what it stands for must not be passed over."""
+    """A newer version wrote the timer, so it must not be skipped."""
     queue.submit(delay_ms=100)
     queue.connection.execute("UPDATE due SET kind = 99")
     queue.restart()

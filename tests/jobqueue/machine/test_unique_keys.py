@@ -1,4 +1,4 @@
-"""Keys, which make a job unique in its queue, and changing jobs before they run."""
+"""Tests for unique keys, which prevent duplicate jobs in a queue, and for the Update command."""
 
 from collections.abc import Callable
 from typing import Any
@@ -52,7 +52,7 @@ def test_unique_for_holds_the_key_of_a_finished_job(queue: QueueDriver) -> None:
 def test_purged_without_a_success_a_job_lets_its_key_go(
     queue: QueueDriver, end: Callable[[QueueDriver, str], Any]
 ) -> None:
-    """So that the corrected one can be submitted under it."""
+    """This lets a corrected job be submitted with the same key."""
     first = queue.submit(key="k", unique_for_ms=DAY_MS)
     end(queue, first)
     assert submitted(queue, {"key": "k"}) == {"jobs": [first], "how": ["existing"]}
@@ -63,7 +63,7 @@ def test_purged_without_a_success_a_job_lets_its_key_go(
 
 
 def test_a_dead_job_that_is_pruned_lets_its_key_go(queue: QueueDriver) -> None:
-    """Nobody could purge it any more, for as long as the key was held."""
+    """Otherwise the key would stay held, with no job left that an operator could purge to release it."""
     first = queue.submit(key="k", unique_for_ms=90 * DAY_MS)
     queue.fail(*queue.take_one(), retry=False)
     queue.pass_time(31 * DAY_MS)
@@ -89,7 +89,7 @@ def test_in_one_command_the_first_wins(queue: QueueDriver) -> None:
 
 
 def test_replace_gives_a_waiting_holder_new_arguments_and_time(queue: QueueDriver) -> None:
-    """Debouncing: the last submission within the delay is the one that runs."""
+    """This is debouncing: the last submission within the delay is the one that runs."""
     job = queue.submit("t", key="k", args=[1], delay_ms=1_000)
     queue.pass_time(900)
     again = {"key": "k", "args": [2], "delay_ms": 1_000, "priority": 3, "on_conflict": "replace"}
@@ -118,7 +118,7 @@ def test_a_retry_by_hand_takes_the_key_again_or_is_refused(queue: QueueDriver) -
     first = queue.submit(key="k", unique_for_ms=5_000)
     queue.cancel(first)
     assert queue.retry(first)[0]["ok"]
-    queue.tick(60_000)  # it is not free after a while: the job is not finished
+    queue.tick(60_000)  # the key does not expire while the job is unfinished
     assert queue.submit(key="k") == first
     queue.cancel(first)
     queue.tick(5_000)
@@ -220,7 +220,7 @@ def test_wrong_changes_are_refused(change: Any) -> None:
 
 
 def test_replace_leaves_a_job_alone_that_was_taken_once(queue: QueueDriver) -> None:
-    """An outside store that skips the jobs it has seen would skip what was put into this one."""
+    """An external store that deduplicates by job ID would skip the replaced arguments."""
     job = queue.submit("t", key="k", args=["invoice A"])
     queue.fail(*queue.take_one())
     assert queue.state(job) == "scheduled"
@@ -230,7 +230,7 @@ def test_replace_leaves_a_job_alone_that_was_taken_once(queue: QueueDriver) -> N
 
 
 def test_a_completion_hands_its_key_on(queue: QueueDriver) -> None:
-    """A job that submits itself again, under one key: a loop without an overlap."""
+    """A job that resubmits itself with the same key forms a loop whose runs never overlap."""
     queue.submit(key="poll")
     for on_conflict in ("return", "refuse", "replace"):
         job, token = queue.take_one()
@@ -259,7 +259,7 @@ def test_a_key_that_outlives_its_job_is_not_handed_on(queue: QueueDriver) -> Non
 
 
 def test_a_death_that_submits_under_its_own_key_changes_nothing_of_the_dead(queue: QueueDriver) -> None:
-    """The job's own row still said that it waits for its retry."""
+    """Regression: the dying job's row still showed it as waiting for a retry, so it could be replaced."""
     job = queue.submit(
         key="k",
         unique_for_ms=3_600_000,
@@ -274,7 +274,7 @@ def test_a_death_that_submits_under_its_own_key_changes_nothing_of_the_dead(queu
 
 
 def test_replace_leaves_another_tasks_job_alone(queue: QueueDriver) -> None:
-    """A reminder's arguments would be charged."""
+    """Otherwise, the `charge` task would run with the reminder's arguments."""
     charge = queue.submit("charge", key="invoice 17", args=[17, 100], delay_ms=5_000)
     items = [{"task": "remind", "key": "invoice 17", "args": [17, "ada"], "on_conflict": "replace"}]
     refusal = queue.command("Submit", commands.check_submit(items)).rejection
@@ -284,7 +284,7 @@ def test_replace_leaves_another_tasks_job_alone(queue: QueueDriver) -> None:
 
 
 def test_replace_replaces_the_deadline_with_the_time(queue: QueueDriver) -> None:
-    """A debounced job is not late because somebody asked for it long before."""
+    """A debounced job must not miss its deadline because it was first submitted long ago."""
     first = {"key": "k", "delay_ms": 5_000, "start_within_ms": 8_000, "on_conflict": "replace"}
     [job] = submitted(queue, first)["jobs"]
     for _ in range(3):
@@ -297,7 +297,7 @@ def test_replace_replaces_the_deadline_with_the_time(queue: QueueDriver) -> None
 
 
 def test_a_job_whose_key_is_held_needs_nothing_that_it_names(queue: QueueDriver) -> None:
-    """An outbox submits its rows again: what came before them, and their batch, may be long gone."""
+    """An outbox may resubmit a job long after its dependencies were deleted and its batch was closed."""
     queue.command("OpenBatch", commands.check_open_batch("b"))
     first = queue.submit()
     chain = [{"task": "t", "key": "k", "after": [first], "batch": "b", "unique_for_ms": 30 * DAY_MS}]

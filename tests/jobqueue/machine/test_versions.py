@@ -1,4 +1,4 @@
-"""What came with the machine's versions; and that it does as before until it is raised."""
+"""Tests for behaviour added in state machine versions, and for the old behaviour before an upgrade."""
 
 import pytest
 
@@ -13,7 +13,7 @@ from tests.support.queue_driver import SESSION, QueueDriver, all_rows, new_queue
 
 
 def test_a_completion_hands_on_into_a_full_queue(queue: QueueDriver) -> None:
-    """Refused, it would be done again, and the queue never drain."""
+    """If the completion were rejected, the job would run again and the queue would never drain."""
     queue.set_cluster(max_unfinished=1)
     queue.submit()
     job, token = queue.take_one()
@@ -36,7 +36,7 @@ def test_a_job_of_an_unknown_task_waits_for_as_long_as_it_may(
 
 
 def test_whoever_does_not_submit_has_sessions_left(queue: QueueDriver) -> None:
-    """Workers go on, and people can help, though clients have used up what there is for them."""
+    """Workers and operators can still open sessions after submitting clients have used up their share."""
     queue.set_cluster(max_sessions=10)
 
     def begins(number: int, op: str, arguments: str) -> bool:
@@ -64,7 +64,7 @@ def test_old_batches_make_way_for_new_ones(queue: QueueDriver, monkeypatch: pyte
 
 
 def test_while_machines_sleep_no_lease_grows_older(queue: QueueDriver) -> None:
-    """The leader tells with a Tick by how much all clocks leapt; the next stamps go on from there."""
+    """The leader reports the length of the suspension in a Tick, and later timestamps continue from there."""
     queue.submit()
     job, _ = queue.take_one(lease_ms=30_000)
     queue.pass_time(7_200_000)
@@ -77,7 +77,7 @@ def test_while_machines_sleep_no_lease_grows_older(queue: QueueDriver) -> None:
 
 @pytest.mark.parametrize("version", [V2, V3])
 def test_a_number_that_is_used_again_for_another_job(queue: QueueDriver, version: int) -> None:
-    """Before the third version nothing is stored by which it could be noticed."""
+    """Before version 3, the session stores nothing by which the reuse could be detected."""
     queue.connection.execute("UPDATE applied SET machine_version = ?", (version,))
     queue.restart()
     first, other = (commands.check_submit([{"task": task}]) for task in "ab")
@@ -89,7 +89,7 @@ def test_a_number_that_is_used_again_for_another_job(queue: QueueDriver, version
 
 
 def test_jobs_that_are_completed_together_end_as_one_after_another() -> None:
-    """Since the third version their rows are written together: the tables hold the same."""
+    """Version 3 writes the rows of such jobs together, which must leave the same data in the tables."""
     options = [{}, {"key": "k"}, {"batch": "b"}, {"deadline_ms": 10**13}, {"retention_ms": DAY_MS}, {}, {}]
     found = []
     for version in (V2, V3):

@@ -1,4 +1,4 @@
-"""Why a job waits: each condition that Take goes by, with its answer worked out by hand."""
+"""Tests for the explanations of why a job is waiting, with one case for each condition that a Take checks."""
 
 import random
 from typing import Any
@@ -11,13 +11,13 @@ from glassraft.jobqueue.machine.dispatch.wait_reasons import MAX_ROWS_SCANNED_AH
 from tests.support.queue_driver import QueueDriver, new_queue
 
 BUSY = QueueWorkers(("w1",), 3_000, None)
-"""One that takes any job, and has no place free."""
+"""A worker that supports every task and has no free slot."""
 
 
 def ask(
     queue: QueueDriver, job: str, takers: QueueWorkers = BUSY, *, awaited: bool = False, last_index: int = 0
 ) -> Answer:
-    """What a leader answers at the test's time."""
+    """Return the leader's explanation of why the job is waiting at the test's current time."""
     end = last_index or queue.machine.applied_index
     seen = LeaderView(queue.now_ms, end, lambda queue: takers, lambda queue, task: awaited)
     found = queue.machine.explain_waiting(ids.from_text(job), seen)
@@ -26,7 +26,7 @@ def ask(
 
 
 def reason(answer: Answer) -> tuple[str, str, str]:
-    """The first condition that does not hold, with its values, and what is said of it."""
+    """Return the description and the values of the first unmet condition, and the conclusion."""
     assert answer.reason is not None, str(answer)
     return answer.reason.words, answer.reason.values, answer.conclusion
 
@@ -90,7 +90,7 @@ def test_a_job_that_was_given_back(queue: QueueDriver) -> None:
 
 
 def test_a_deadline_that_has_passed_before_the_next_command(queue: QueueDriver) -> None:
-    """Only a command's time counts, as for Take."""
+    """As in a Take, the deadline is compared with the time of the last command."""
     queue.submit_many([{"task": "t"}] * 300)
     job = queue.submit(deadline_ms=queue.now_ms + 1_000)
     queue.pass_time(2_000)
@@ -110,7 +110,7 @@ def test_a_paused_queue(queue: QueueDriver) -> None:
 
 
 def test_a_rate(queue: QueueDriver) -> None:
-    """A token comes back every 20 s; 5 of them have passed since the last start."""
+    """A token is added every 20 s, and 5 s have elapsed since the last start."""
     *_, last = queue.submit_many([{"task": "t"}] * 4)
     queue.set_queue(rate=[3, 60_000])
     queue.take(count=4)
@@ -142,7 +142,7 @@ def test_limits_of_partitions(queue: QueueDriver) -> None:
 
 
 def test_jobs_before_it(queue: QueueDriver) -> None:
-    """The one of a higher priority is next, though it came last."""
+    """The job with the higher priority is next, although it was submitted last."""
     job, other = queue.submit_many([{"task": "t"}] * 2)
     urgent = queue.submit(priority=5)
     words = "no other is taken before it"
@@ -168,7 +168,7 @@ def test_only_jobs_count_that_somebody_asks_for(queue: QueueDriver) -> None:
 
 
 def test_partitions_take_turns(queue: QueueDriver) -> None:
-    """Ada was served last, so Bob's only job is next, though hers came first."""
+    """Partition "ada" was served last, so the job of "bob" is next, although it was submitted later."""
     queue.set_queue(fair=True)
     jobs = [{"task": "t", "partition": name} for name in ("ada", "ada", "ada", "bob")]
     _, second, third, bob = queue.submit_many(jobs)
@@ -192,7 +192,7 @@ def test_partitions_take_turns(queue: QueueDriver) -> None:
     ],
 )
 def test_nobody_asks(queue: QueueDriver, takers: QueueWorkers, holds: bool | None, conclusion: str) -> None:
-    """Jobs before it do not matter then."""
+    """Without a worker, the jobs that are ahead do not matter."""
     queue.submit()
     answer = ask(queue, queue.submit(), takers)
     assert answer.conditions[-1].words == "a worker asks for its queue"
@@ -277,7 +277,7 @@ def test_ids_that_are_no_job_s(queue: QueueDriver) -> None:
 
 
 def test_the_answer_and_take_never_differ() -> None:
-    """Of queues of all kinds: who is said to be held up by nothing is taken, and nobody else."""
+    """With random queue settings, a Take claims exactly the jobs that are reported as not blocked."""
     chance = random.Random(7)
     held_up = taken = 0
     for _ in range(12):
@@ -308,7 +308,7 @@ def some_settings(chance: random.Random) -> dict[str, Any]:
 
 
 def a_step(queue: QueueDriver, chance: random.Random) -> str:
-    """Something happens to the queue."""
+    """Apply a random operation to the queue and return a description of it."""
     running = queue.reader.list(state="running")["jobs"]
     match chance.randrange(5):
         case 0 | 1:

@@ -1,4 +1,4 @@
-"""What people and workers read: jobs, lists, statistics; and that no query scans a table."""
+"""Tests for reading jobs, job lists and statistics, and checks that no query scans a table."""
 
 from typing import Any
 
@@ -131,7 +131,7 @@ def test_a_page_looks_at_a_bounded_number_of_rows(queue: QueueDriver, monkeypatc
     wanted = queue.submit("wanted", queue="a")
     for _ in range(3):
         queue.submit_many([{"task": "other", "queue": "a"}] * 8)
-    assert queue.reader.list(queue="a", task="wanted")["next"] == ""  # one page by its task
+    assert queue.reader.list(queue="a", task="wanted")["next"] == ""  # the task index needs only one page
     queue.submit_many([{"task": "wanted", "queue": "b"}] * 12)
     pages = [queue.reader.list(queue="a", task="wanted")]
     while pages[-1]["next"]:
@@ -167,7 +167,7 @@ def test_counts_are_kept_by_queue_and_state(queue: QueueDriver) -> None:
         "q": {"ready": 1, "submitted": 1},
     }
     assert stats["states"]["ready"] == 2
-    assert stats["oldest_ready_ms"] == {"default": 40, "q": 35}  # since it came due
+    assert stats["oldest_ready_ms"] == {"default": 40, "q": 35}  # measured from when the job became ready
     assert stats["applied_index"] == queue.machine.applied_index
 
 
@@ -191,14 +191,14 @@ QUERIES = {
     if isinstance(value, str) and value.startswith("SELECT")
 }
 WHOLE_ON_PURPOSE = {"SELECT_COUNTS", "SELECT_QUEUES_WITH_STATE", "SELECT_SETTINGS"}
-"""The tables of counts and settings have a row a queue, or a few, and these read all of it."""
+"""Queries that deliberately read a whole table. The counts and settings tables have only a few rows per queue."""
 
 SUBQUERY = "CORRELATED SCALAR SUBQUERY"
-"""A heading: its own steps follow."""
+"""A heading in a query plan. The subquery's own steps follow it."""
 
 
 def plan(driver: QueueDriver, sql: str) -> list[str]:
-    sql = sql.replace("{}", "?,?")  # of looking_up.py
+    sql = sql.replace("{}", "?,?")  # the ID placeholder of batch_lookup.py
     values = [1] * sql.count("?")
     return [row[3] for row in driver.connection.execute(f"EXPLAIN QUERY PLAN {sql}", values)]
 
@@ -233,7 +233,7 @@ def test_no_write_scans(name: str) -> None:
 def test_a_state_in_very_many_queues_is_listed_from_all_jobs(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A walk a queue would cost as much as there are queues."""
+    """Merging one index scan per queue would have a cost proportional to the number of queues."""
     jobs = queue.submit_many([{"task": "t", "queue": f"q{n}", "delay_ms": n % 2} for n in range(6)])
     merged = queue.reader.list(state="ready")
     monkeypatch.setattr(reader, "MAX_MERGED_SCANS", 2)
