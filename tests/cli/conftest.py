@@ -10,7 +10,7 @@ from glassraft.cli import main, options
 
 
 class Answer(NamedTuple):
-    """What a command answered: its exit status, what it printed, what it said on the error output."""
+    """The exit status, stdout and stderr of a command."""
 
     status: int
     out: str
@@ -19,7 +19,7 @@ class Answer(NamedTuple):
 
 @pytest.fixture
 def call(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> Callable[..., Answer]:
-    """Runs a command here, as it is typed."""
+    """Return a function that runs a command line in this process."""
     monkeypatch.setattr(sys, "argv", ["jobs.py"])
 
     def call(*arguments: object) -> Answer:
@@ -34,7 +34,7 @@ def call(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) ->
 def run(
     queue: JobQueue, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> Callable[..., tuple[int, str]]:
-    """Runs a command on the queue, which is a module's own; returns the exit status and what was written."""
+    """Return a function that runs a command on the test module's `queue` and returns its exit status and output."""
     monkeypatch.setattr(sys, "argv", ["jobs.py"])
     monkeypatch.setattr(options, "open_queue", lambda _: nullcontext(queue))
 

@@ -1,11 +1,11 @@
-"""The commands about jobs that have something in common: cancel, retry and purge by filter, bulk, batches, tags."""
+"""Tests of `cancel`, `retry` and `purge` with filters, and of bulk operations, batches and tags."""
 
 import json
 from typing import Any
 
 import pytest
 
-import jobs  # noqa: F401  # its tasks are what is submitted
+import jobs  # noqa: F401  # Registers the sample tasks.
 from glassraft.cli import exit_codes
 from glassraft.cli.format import batches
 from tests.conftest import MakeCluster

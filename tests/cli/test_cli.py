@@ -1,4 +1,4 @@
-"""The command line, as people and scripts use it: answers, one line for each error, exit statuses."""
+"""Tests of the command line's output, one-line error messages and exit statuses."""
 
 import json
 import os
@@ -151,7 +151,7 @@ def test_the_tasks_are_listed(call: Any) -> None:
 
 
 def test_a_submission_is_checked_by_the_tasks_of_a_file(tmp_path: Path) -> None:
-    """In a process of its own: what it imports stays imported."""
+    """Runs in a subprocess, because the task module would stay imported."""
     (tmp_path / "reports.py").write_text("from glassraft import task\n\n@task\ndef weekly(year: int): ...\n")
     program = "import sys; from glassraft.cli import main; sys.exit(main())"
     for arguments in (["weekly"], ["--from", "-"]):

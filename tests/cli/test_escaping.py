@@ -1,4 +1,4 @@
-"""What a job brings is shown by every command for people, whatever characters it has."""
+"""Tests that human-readable output escapes control characters in a job's arguments, result and error."""
 
 import json
 from collections.abc import Callable, Iterator

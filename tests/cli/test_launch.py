@@ -1,4 +1,4 @@
-"""Commands that are programs of their own: wherever options stand, the program is run, with its config.json."""
+"""Tests of the commands that launch another script, such as `cluster` and `node`, and of the options they forward."""
 
 import runpy
 import sys
@@ -12,7 +12,7 @@ from glassraft.client.addresses import CLUSTER_ENV_VAR
 
 @pytest.fixture(autouse=True)
 def run(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A program only ends, with its file's name and its arguments."""
+    """Make a launched script exit immediately, with its file name and arguments as the exit message."""
 
     def end(path: str, run_name: str) -> None:
         sys.exit(" ".join([Path(path).name, *sys.argv[1:]]))

@@ -1,4 +1,4 @@
-"""The commands about many jobs: submit --from, list, export, watch, workers; and completion."""
+"""Tests of `submit --from`, `list`, `export`, `watch`, `workers` and shell completion."""
 
 import json
 import shutil
@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-import jobs  # noqa: F401  # its tasks are what is submitted
+import jobs  # noqa: F401  # Registers the sample tasks.
 from glassraft.cli.app import build_parser
 from glassraft.cli.commands.completion import generate_script
 from glassraft.cli.format import jobs as display

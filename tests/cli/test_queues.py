@@ -1,4 +1,4 @@
-"""The command `queues`, on a queue in this process: limits of partitions, showing a queue, dropping it."""
+"""Tests of the `queues` command on an embedded queue: partition limits, `show` and `drop`."""
 
 import asyncio
 import json
@@ -19,7 +19,7 @@ def queue() -> Iterator[JobQueue]:
 
 @pytest.fixture
 def queues(run: Run) -> Run:
-    """Runs `queues ...`; returns the exit status and what was written."""
+    """Return a function that runs a `queues` subcommand and returns its exit status and output."""
 
     def queues(*arguments: object) -> tuple[int, str]:
         status, written = run("queues", *arguments)

@@ -1,4 +1,4 @@
-"""The sample jobs of jobs.py compute what they say."""
+"""Tests of the sample tasks in jobs.py."""
 
 import json
 import struct
@@ -62,7 +62,7 @@ def test_the_mandelbrot_set_is_a_png(tmp_path: Path) -> None:
     assert struct.unpack(">II", chunks[b"IHDR"][:8]) == (64, 48)
     pixels = zlib.decompress(chunks[b"IDAT"])
     assert len(pixels) == 48 * (1 + 3 * 64)
-    inside = 24 * (1 + 3 * 64) + 1 + 3 * 46  # the point 0 belongs to the set
+    inside = 24 * (1 + 3 * 64) + 1 + 3 * 46  # The point 0 belongs to the set.
     assert pixels[inside : inside + 3] == b"\0\0\0"
     assert pixels[1:4] != b"\0\0\0"
 

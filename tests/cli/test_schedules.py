@@ -1,4 +1,4 @@
-"""The commands of schedules, on a real node; and what they show."""
+"""Tests of the `schedules` commands on a real node, and of their output."""
 
 import json
 import sys
@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-import jobs  # noqa: F401  # its tasks are what can be scheduled
+import jobs  # noqa: F401  # Registers the sample tasks.
 from glassraft.cli import main
 from glassraft.cli.format import schedules
 from glassraft.client.client import JobQueue

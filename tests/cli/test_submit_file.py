@@ -1,4 +1,4 @@
-"""`submit --from`: each job of a file is submitted once, whatever interrupts it and however often one goes on."""
+"""Tests of `submit --from`: each job in a file is submitted exactly once, despite interruptions and resumptions."""
 
 import contextlib
 import gzip
@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-import jobs  # its tasks are what is submitted
+import jobs  # Registers the sample tasks.
 from glassraft.cli import main, options
 from glassraft.cli.job_file import parse_jobs
 from glassraft.client.client import JobQueue
@@ -27,15 +27,15 @@ from glassraft.tasks.job_specs import split_into_commands
 from tests.conftest import MakeCluster
 
 A_COMMAND = 10
-"""Jobs in these tests."""
+"""Maximum number of jobs per command in these tests."""
 
 
 class Killed(BaseException):
-    """What the program does not live to see."""
+    """A simulated kill of the process, which the command cannot handle."""
 
 
 class Calls:
-    """A queue in this process, for which `befalls` says what befalls the submissions that come next."""
+    """A transport to an embedded queue that injects `failures` into the next SubmitMany requests."""
 
     timeout_s = 5.0
 
@@ -43,7 +43,7 @@ class Calls:
         self.inner = EmbeddedTransport()
         self.cluster = "one"
         self.befalls: list[tuple[BaseException, bool]] = []
-        """Each an exception, and whether the command is done before."""
+        """Pairs of an exception to raise and whether the command is applied first."""
 
     def call(self, method: str, *params: Any, **how: Any) -> Any:
         if method == "Ping":
@@ -55,7 +55,7 @@ class Calls:
         return answer
 
     def close(self) -> None:
-        """The test's own affair."""
+        """Do nothing; the fixture closes the embedded queue."""
 
 
 @pytest.fixture
@@ -73,14 +73,14 @@ Submit = Callable[..., int]
 
 @pytest.fixture
 def file(tmp_path: Path) -> Path:
-    """35 jobs."""
+    """Return a job file with 35 jobs."""
     file = tmp_path / "jobs.jsonl"
     file.write_text("".join(f'{{"task": "nap", "args": [{number}]}}\n' for number in range(35)))
     return file
 
 
 def submitted(calls: Calls) -> list[Any]:
-    """The first argument of each job that is in, in their order."""
+    """Return the first argument of each submitted job, in submission order."""
     queue = JobQueue(calls)
     listed = queue.list(limit=1_000)["jobs"]
     return [queue.get(job["id"])["args"][0] for job in reversed(listed)]
@@ -110,7 +110,7 @@ def test_each_job_is_in_once_whatever_interrupts(seed: int, calls: Calls, file: 
 
 
 def drawn(draw: random.Random) -> tuple[BaseException | None, bool]:
-    """What can befall a command; NoQuorum says that it surely was not done."""
+    """Return a random entry for `failures`. `NoQuorum` guarantees that the command was not applied."""
     errors: list[tuple[BaseException | None, bool]] = [
         (None, True),
         (NoQuorum("none"), False),
@@ -145,7 +145,7 @@ def test_going_on_prints_the_ids_of_all(calls: Calls, file: Path, capsys: pytest
 
 
 def test_what_is_refused_can_be_mended(calls: Calls, file: Path) -> None:
-    """The lines that are in have to stay; what comes after them may change."""
+    """Lines that were submitted must stay the same, but later lines may change."""
     lines = file.read_text().splitlines()
     wrong = [*lines[:25], '{"task": "nap", "args": [25], "after": ["c16j00"]}', *lines[26:]]
     file.write_text("\n".join(wrong))
@@ -197,7 +197,7 @@ def test_a_journal_that_cannot_be_written_is_done_without(
 
 
 def test_two_programs_submit_one_file_each(calls: Calls, file: Path) -> None:
-    """The second finds the journal in use, and has none."""
+    """The second process finds the journal in use and runs without one."""
 
     class Second(list[Any]):
         def pop(self, _: Any = 0) -> Any:
@@ -266,13 +266,13 @@ def test_what_export_prints_is_taken(calls: Calls, file: Path, capsys: pytest.Ca
 
     before, again = as_said(exported), as_said(capsys.readouterr().out)
     assert before[0].pop("at_ms") < again[0].pop("at_ms")
-    assert before[1].pop("at_ms") < again[1].pop("at_ms")  # its delay begins anew
+    assert before[1].pop("at_ms") < again[1].pop("at_ms")  # The delay restarts.
     assert (before[1].pop("after"), again[1].pop("after")) == ([first], [copies[0]])
     assert again == before
 
 
 def test_what_was_exported_goes_in_again_in_its_order(calls: Calls, file: Path) -> None:
-    """Also a chain that was purged, and is longer than a command."""
+    """This includes a purged chain that is longer than one command."""
     queue = JobQueue(calls)
     queue.set_queue("default", paused=True)
     before = None
@@ -280,7 +280,7 @@ def test_what_was_exported_goes_in_again_in_its_order(calls: Calls, file: Path) 
         before = queue.submit("nap", number, after=[before] if before else None)
     with open(file, "w", encoding="utf-8") as exported, contextlib.redirect_stdout(exported):
         assert main(["export", "--full"]) == 0
-    queue.cancel(queue.list()["jobs"][-1]["id"])  # and with the first all others
+    queue.cancel(queue.list()["jobs"][-1]["id"])  # Cancelling the first job cancels the whole chain.
     queue.purge_where(state="cancelled")
     assert main(["submit", "--from", str(file), "--unchecked"]) == 0
     assert submitted(calls) == list(range(A_COMMAND + 2))
@@ -295,7 +295,7 @@ def test_a_file_without_jobs_is_told_of(calls: Calls, file: Path, capsys: pytest
 
 
 def test_a_column_of_whole_numbers_with_gaps_is_taken() -> None:
-    """As pandas writes it."""
+    """pandas writes an integer column with missing values as floats."""
     (line,) = parse_jobs('{"task": "nap", "args": [1.0], "priority": 5.0, "queue": null}', "f", {})
     assert (line.job["priority"], line.job["args"]) == (5, [1.0])
 
@@ -345,7 +345,7 @@ def test_blanks_around_names_are_no_part_of_them() -> None:
 
 
 def test_an_accent_is_no_character_of_its_own() -> None:
-    """File names on macOS have it so; Python's names of functions never do."""
+    """File names on macOS have decomposed accents, but Python function names never do."""
     [read] = parse_jobs(json.dumps({"task": "gro\u0308\u00dfe", "args": ["o\u0308"]}), "f", {}, is_checked=False)
     assert (read.job["task"], read.job["args"]) == ("gr\u00f6\u00dfe", ["o\u0308"])
 

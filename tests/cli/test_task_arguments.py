@@ -1,4 +1,4 @@
-"""What people type is what the task is called with: its signature says what a text means."""
+"""Tests of command-line parsing, including the conversion of task arguments according to the task's signature."""
 
 import enum
 import os
@@ -20,13 +20,13 @@ Customer = NewType("Customer", int)
 
 
 class Colour(enum.Enum):
-    """One that JSON can hold by its values."""
+    """An enum whose values are JSON strings."""
 
     RED = "1"
 
 
 def of(annotation: Any) -> Callable[..., None]:
-    """A function with one parameter."""
+    """Return a function whose only parameter has the given annotation."""
 
     def function(value: Any) -> None: ...
 
@@ -41,7 +41,7 @@ def test_a_text_stays_what_was_typed(text: str) -> None:
 
 
 def test_text_is_text_whatever_the_locale_and_else_refused() -> None:
-    """Python puts halves of surrogate pairs for bytes that it cannot read; no task could print them."""
+    """Python decodes invalid bytes to lone surrogates, which no task could print."""
     assert decode_cli_argument("Grüße") == "Grüße"
     assert decode_cli_argument(os.fsdecode("Grüße".encode())) == "Grüße"
     with pytest.raises(BadArgument, match=r"'\\udcff' is no text in UTF-8"):
@@ -103,7 +103,7 @@ def test_each_place_has_its_parameter() -> None:
     def function(first: str, *rest: int, by: str = "") -> None: ...
 
     assert parse_task_arguments(["1", "2", "3"], function) == ["1", 2, 3]
-    assert parse_task_arguments(["1", "2"], of(str)) == ["1", 2]  # one too many, which the call's check refuses
+    assert parse_task_arguments(["1", "2"], of(str)) == ["1", 2]  # The signature check rejects the extra one later.
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""What a worker's command prints, and what it leaves out where it is to be quiet."""
+"""Tests of the `worker` command's log output."""
 
 import logging
 import subprocess
@@ -15,7 +15,7 @@ from tests.support.scripts import ROOT
 
 
 def test_a_module_that_sets_logging_up_leaves_the_worker_s_words(monkeypatch: pytest.MonkeyPatch) -> None:
-    """logging.config turns off all loggers that were there before, unless it is told not to."""
+    """By default, `logging.config` disables all existing loggers."""
     monkeypatch.setattr(logging.root, "handlers", [])
     monkeypatch.setattr(run_worker, "discard_output_on_broken_pipe", lambda: None)
     monkeypatch.setattr(LOG, "disabled", True)
@@ -35,7 +35,7 @@ def test_a_log_level_leaves_out_what_went_well(make_cluster: MakeCluster, level:
         good = queue.submit("primes", 1, 100)
         bad = queue.submit("flaky", 1, max_attempts=1)
         eventually(lambda: len(queue.wait([good, bad], 1)) == 2, 60)
-        out, _ = worker.communicate(timeout=60)  # its standard input ends, and so does it
+        out, _ = worker.communicate(timeout=60)  # The worker exits when its stdin closes.
     assert worker.returncode == 0
     assert (f"{good} primes begins" in out, f"{good} primes succeeded" in out) == (told, told)
     assert f"{bad} flaky failed" in out

@@ -11,7 +11,7 @@ from tests.client.fake_cluster import PATIENCE_S, FakeCluster
 def cluster(monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeCluster]:
     monkeypatch.setattr(
         leader_client, "MIN_ATTEMPT_TIMEOUT_S", PATIENCE_S
-    )  # no answer is in doubt because other tests run
+    )  # So that CPU load from other tests cannot make a request time out.
     three = FakeCluster()
     yield three
     three.close()

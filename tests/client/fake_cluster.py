@@ -1,4 +1,4 @@
-"""A cluster of fakes that keep one queue as the machine does, and what can befall a command there."""
+"""A cluster of fake nodes that share one in-memory queue, and failures to inject into its requests."""
 
 import inspect
 import json
@@ -21,13 +21,13 @@ PATIENCE_S = 20.0
 Trouble = Callable[["FakeCluster", int, Callable[[], dict[str, Any]]], dict[str, Any]]
 
 SIGNATURES = {name: inspect.signature(method, eval_str=True) for name, method in Service(1, "").methods().items()}
-"""What a node's methods take: the fakes take the same."""
+"""Signatures of the real service's RPC methods, which the fake nodes reuse."""
 
 
 class FakeCluster:
-    """Nodes that share one queue, kept as the machine keeps it: sessions, numbers and stored answers.
+    """Fake nodes that share one queue, and deduplicate commands by session and sequence number like real nodes.
 
-    `troubles` befall the next commands, one each: they are given the command, to run it or not.
+    Each request consumes the next entry of `injected_failures`, if any, which decides whether the request runs.
     """
 
     def __init__(self, count: int = 3) -> None:
@@ -55,7 +55,7 @@ class FakeCluster:
                 trouble = self.troubles.popleft() if self.troubles else None
                 return trouble(self, node, lambda: run(*params)) if trouble else run(*params)
 
-            # A trouble may hold its thread up, so these promise no future.
+            # An injected failure may block its thread, so the signature must not declare a future.
             command.__signature__ = SIGNATURES[name].replace(return_annotation=dict)  # type: ignore[attr-defined]
             server.register_function(command, name)
 
@@ -94,7 +94,7 @@ class FakeCluster:
             raise Fault.named("not_leader", f"n{node + 1} does not lead", {"host": host, "port": port})
 
     def kill(self, node: int, *, waits: bool = True) -> None:
-        """Cut the node's connections. Nobody may wait for that from within a call, whose thread is the node's."""
+        """Close the node's connections. An RPC handler must pass `wait=False`, as it runs on a thread of the node."""
         server, self.servers[node] = self.servers[node], None
         if server is not None:
             self.stoppers.append(threading.Thread(target=server.stop, args=(0,)))
@@ -109,11 +109,11 @@ class FakeCluster:
 
     def close(self) -> None:
         for node in range(len(self.servers)):
-            self.kill(node, waits=False)  # all at once: each takes a moment
+            self.kill(node, waits=False)  # Stop the nodes in parallel, since each takes a while.
         for stopper in self.stoppers:
             stopper.join()
 
-    # The queue
+    # RPC handlers and their helpers
 
     def once(self, session: str, number: int, low: int, run: Callable[[], dict[str, Any]]) -> dict[str, Any]:
         with self.lock:
@@ -145,7 +145,7 @@ class FakeCluster:
         return self.once(session, number, low, lambda: {"event": "skipped", "job": "", "reason": "busy"})
 
     def schedules(self, after: str, stale: bool) -> dict[str, Any]:
-        """A page holds one."""
+        """Return one schedule per page."""
         name = "b" if after else "a"
         return {"schedules": json.dumps([{"name": name}]), "next": "" if after else "a"}
 
@@ -176,7 +176,7 @@ class FakeCluster:
 
     def take(self, session: str, number: int, low: int, *asked: Any) -> dict[str, Any]:
         if not self.jobs:
-            return {"jobs": "[]"}  # as a node does that logs nothing
+            return {"jobs": "[]"}  # Like a real node, which logs no command for an empty Take.
         return self.once(session, number, low, lambda: {"jobs": json.dumps([self.jobs.pop(0)])})
 
     def told(self, *params: Any) -> dict[str, Any]:
@@ -200,7 +200,7 @@ class FakeCluster:
 
 
 def gone() -> None:
-    """Wait until the node's server ends, and end the caller's connection unanswered, as its process would."""
+    """Wait for the server to stop, then abort the caller's connection without a response, as a crash would."""
     caller = CURRENT_CALLER.get()
     assert isinstance(caller, ServerConnection)
     deadline = time.monotonic() + PATIENCE_S
@@ -210,13 +210,13 @@ def gone() -> None:
 
 
 def answer_lost(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dict[str, Any]:
-    """The command is committed; the leader dies before it answers, and another leads."""
+    """Commit the command, then crash the leader before it responds. The next node becomes the leader."""
     run()
     return command_lost(cluster, node, run)
 
 
 def command_lost(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dict[str, Any]:
-    """The leader dies before it commits, and another leads."""
+    """Crash the leader before it commits the command. The next node becomes the leader."""
     cluster.leader = (node + 1) % len(cluster.servers)
     cluster.kill(node, waits=False)
     gone()
@@ -224,7 +224,7 @@ def command_lost(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dic
 
 
 def deposed(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dict[str, Any]:
-    """The command is committed, but its leader lost the lead meanwhile and cannot say so."""
+    """Commit the command, but depose the leader so that it reports an unknown outcome."""
     run()
     cluster.leader = (node + 1) % len(cluster.servers)
     host, port = cluster.addresses[cluster.leader]
@@ -239,7 +239,7 @@ def refused(name: str) -> Trouble:
 
 
 def alone(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dict[str, Any]:
-    """The others die, so that the leader can commit nothing and cannot say what will be."""
+    """Crash all followers, so that the leader cannot commit and reports an unknown outcome."""
     for other in range(len(cluster.servers)):
         if other != node:
             cluster.kill(other, waits=False)

@@ -1,4 +1,4 @@
-"""The user's side against a cluster of fakes: leaders change, answers get lost, and no job is there twice."""
+"""Tests of client sessions and retries: leader changes and lost responses never duplicate a job."""
 
 import os
 import threading
@@ -110,7 +110,7 @@ def _runs(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> Any:
 
 
 def test_no_more_than_64_numbers_are_open(cluster: FakeCluster, queue: JobQueue) -> None:
-    """One waits for its answer all the while; what would be 64 above it waits as well."""
+    """While one request is stuck, a request whose sequence number would be 64 higher must wait."""
     stuck, release = threading.Event(), threading.Event()
 
     def stick(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dict[str, Any]:
@@ -135,7 +135,7 @@ def test_no_more_than_64_numbers_are_open(cluster: FakeCluster, queue: JobQueue)
     for one in threads:
         one.start()
     eventually(lambda: max(number for _, number, _ in cluster.commands) == 65)
-    time.sleep(0.05)  # for a 66th, which `once` would refuse
+    time.sleep(0.05)  # Leave time for a 66th request, which `apply_once` would reject.
     release.set()
     for one in (thread, *threads):
         one.join(PATIENCE_S)
@@ -153,7 +153,7 @@ def test_an_expired_session_is_begun_anew(cluster: FakeCluster, queue: JobQueue)
 
 
 def test_an_expired_session_with_a_doubt_is_left_in_doubt(cluster: FakeCluster, queue: JobQueue) -> None:
-    """The first try may have been run before the session expired: nobody can tell any more."""
+    """The first attempt may have been applied before the session expired, so a retry could duplicate it."""
     queue.submit("t", 1)
 
     def forgotten(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dict[str, Any]:
@@ -207,7 +207,7 @@ def test_submissions_go_on_after_a_quorum_is_back(cluster: FakeCluster) -> None:
 
 
 def test_many_threads_without_a_quorum_all_fail_in_time(cluster: FakeCluster) -> None:
-    """Those that wait for the session to begin are told as soon as the one that begins it."""
+    """Threads that wait for the session to open fail as soon as the thread that opens it fails."""
     cluster.kill(0)
     cluster.kill(2)
     failures: list[GlassraftError] = []
@@ -267,7 +267,7 @@ def test_a_take_whose_answer_is_lost_gets_the_same_jobs(cluster: FakeCluster, qu
 
 
 def test_takes_that_got_nothing_do_not_begin_a_session(cluster: FakeCluster, queue: JobQueue) -> None:
-    """Nothing is logged for them, so the nodes do not know of a session whose number 1 was one."""
+    """An empty Take is not logged, so the nodes know no session whose first command was an empty Take."""
     assert queue.take("w") == []
     assert queue.take("w") == []
     cluster.jobs.append({"id": "a"})
@@ -306,7 +306,7 @@ def test_a_token_that_is_no_longer_valid(cluster: FakeCluster, queue: JobQueue, 
 def test_processes_that_were_forked_off_submit_under_sessions_of_their_own(
     cluster: FakeCluster, queue: JobQueue
 ) -> None:
-    """As under gunicorn --preload: two under one session would be told of each other's jobs, and theirs never be."""
+    """As under `gunicorn --preload`. Processes in one session would get each other's job IDs and lose jobs."""
     queue.submit("t", "before")
     told = [in_a_fork(lambda: str(queue.submit("t", "child"))) for _ in range(2)]
     told.append(queue.submit("t", "after"))

@@ -1,4 +1,4 @@
-"""Callers at the same time share a call, and each has his own answer, refusal and deadline."""
+"""Tests of request coalescing: concurrent callers share an RPC, but each has its own result, error and deadline."""
 
 import threading
 import time
@@ -19,7 +19,7 @@ from tests.support.live_cluster import eventually
 
 
 class Nodes:
-    """What is called: the first call stands until it is let go, so that others gather."""
+    """A fake server behind a `RequestCoalescer`. The call for "first" blocks until released, so others queue up."""
 
     def __init__(self, refuses: Callable[[str], Exception | None] = lambda text: None) -> None:
         self.calls: list[Sequence[str]] = []
@@ -44,7 +44,7 @@ class Nodes:
         return [text.upper() for text in texts]
 
     def ask_together(self, *texts: str) -> list[Any]:
-        """What comes of them, asked for while the first call is under way; an error as it is."""
+        """Send `texts` while the first call is in flight, and return the result or the exception of each."""
 
         def ask(text: str) -> Any:
             try:
@@ -66,7 +66,7 @@ class Nodes:
 
 @pytest.fixture(autouse=True)
 def patient(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A busy machine must not part those who are to go together."""
+    """Raise the wait timeout, so that a busy host does not split requests that should be coalesced."""
     monkeypatch.setattr(coalescing, "WAIT_TIMEOUT_S", 5.0)
 
 
@@ -83,7 +83,7 @@ def test_who_comes_meanwhile_goes_together_and_has_his_own_answer() -> None:
 
 
 def test_threads_that_come_again_and_again_stay_together(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Else half of them would be under way while the other half waits, in turns."""
+    """Otherwise the threads would split into two groups that alternate between sending and waiting."""
     monkeypatch.setattr(coalescing, "LINGER_FRACTION", 1e9)
     monkeypatch.setattr(coalescing, "MAX_LINGER_S", 10.0)
     nodes = Nodes()
@@ -124,12 +124,12 @@ def test_what_may_have_been_done_is_not_done_again(error: Exception) -> None:
     nodes = Nodes(lambda text: None if text == "first" else error)
     found = nodes.ask_together("a", "b")
     assert [repr(each) for each in found] == [repr(error)] * 2
-    assert found[0] is not found[1]  # each thread adds its own traceback
+    assert found[0] is not found[1]  # Each thread adds its own traceback.
     assert len(nodes.calls) == 2
 
 
 def test_one_that_is_refused_among_others_is_refused_alone() -> None:
-    """As the nodes answer completions: each by itself."""
+    """The nodes respond to completions in this way, with a separate result for each item."""
     nodes = Nodes()
     stale = Fault.named("stale_token", "another has it")
     nodes.calling._send_many = lambda texts: [stale if text == "b" else text for text in texts]
@@ -160,7 +160,7 @@ def test_nobody_waits_long_for_another(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.parametrize("is_to_call", [False, True])
 def test_who_is_interrupted_leaves_the_others_served(is_to_call: bool, monkeypatch: pytest.MonkeyPatch) -> None:
-    """By Ctrl-C, while he waits or just as he is to call for the others."""
+    """Ctrl-C arrives while the thread waits, or just as it is about to send on behalf of the others."""
     nodes = Nodes()
 
     class Interrupted(coalescing._PendingRequest[str, str]):
@@ -188,7 +188,7 @@ def test_who_is_interrupted_leaves_the_others_served(is_to_call: bool, monkeypat
 def interrupted_beside_another(
     nodes: Nodes, threads: ThreadPoolExecutor, monkeypatch: pytest.MonkeyPatch, wish: type[Any]
 ) -> Future[str]:
-    """One calls, and another who asks meanwhile is interrupted, as this wish is; what the first one gets."""
+    """Start a call, send a second request whose wait is interrupted, and return the future of the first."""
     first = threads.submit(nodes.ask, "first")
     eventually(lambda: bool(nodes.calls))
     with monkeypatch.context() as patched:
@@ -203,7 +203,7 @@ def test_who_is_interrupted_just_as_he_is_chosen_to_call_leaves_that_to_others(m
     chosen, is_gone = threading.Event(), threading.Event()
 
     class Lock:
-        """Whoever chose the next one comes no further before that one is gone."""
+        """A lock that blocks the thread that chose the next sender until that sender has left."""
 
         def __init__(self) -> None:
             self.own = threading.Lock()
@@ -290,7 +290,7 @@ def test_jobs_of_many_threads_are_there_once_and_bad_ones_are_refused(make_clust
 
 @pytest.mark.parametrize("is_quiet", [False, True])
 def test_who_gets_no_job_of_those_taken_together_waits_by_himself(is_quiet: bool) -> None:
-    """Where he wants to wait, and the worker may take jobs."""
+    """This applies only if the caller wants to wait and the worker is not quiet."""
     calls = []
     with JobQueue("127.0.0.1:1") as queue:
 

@@ -1,6 +1,6 @@
-"""The library, one suite on every kind of queue: a real cluster, embedded in this process, and inline.
+"""Tests of the public library API, run against a real cluster, an embedded queue and an inline queue.
 
-The first two have a worker with processes. What does not apply to a kind is marked so.
+The first two have a worker that runs jobs in child processes. Tests that do not apply inline are marked.
 """
 
 import asyncio
@@ -35,12 +35,12 @@ from tests.support.live_cluster import Cluster, Ports, write_config
 from tests.support.workers import at_work, tasks_of
 
 LONG_S = 60.0
-"""Far more than any of these jobs takes."""
+"""Seconds to wait for a job; far longer than any of these jobs takes."""
 
 KNOWN = tasks_of(tasks)
 
 not_inline = pytest.mark.parametrize("queue", ["cluster", "embedded"], indirect=True, scope="session")
-"""Jobs that wait, for a time or for somebody, do not apply where each is run at once."""
+"""Mark for tests of waiting jobs, which do not apply to an inline queue because it runs each job immediately."""
 
 
 @pytest.fixture(scope="session", params=["cluster", "embedded", "inline"])
@@ -63,10 +63,10 @@ def queue(request: pytest.FixtureRequest, ports: Ports, tmp_path_factory: pytest
 
 
 def served(queue: JobQueue) -> Iterator[JobQueue]:
-    """With a worker at work, whose process is there: what comes later was left behind by a test."""
+    """Yield the queue with a running worker. Its child processes start first, so that they do not count as leaks."""
     with at_work(Worker(queue, KNOWN, slots=1, name="library")):
         queue.submit(tasks.plus, 1).result(LONG_S)
-        queue.submit(tasks.sleeps_a_little, 0).result(LONG_S)  # the process of async jobs lasts as long, too
+        queue.submit(tasks.sleeps_a_little, 0).result(LONG_S)  # Start the long-lived process for async jobs too.
         yield queue
 
 
@@ -206,7 +206,7 @@ def test_an_async_task() -> None:
 def test_a_job_hands_on(queue: JobQueue) -> None:
     job = tasks.hands_on_a_sum.submit(5)
     assert job.result(LONG_S) == job
-    handed_on = tasks.plus.options(key=f"after {job}").submit(0)  # it holds the key
+    handed_on = tasks.plus.options(key=f"after {job}").submit(0)  # Returns the follow-up job, which holds the key.
     assert handed_on.result(LONG_S) == 15
 
 
@@ -421,7 +421,7 @@ def test_the_cluster_s_settings_are_changed_and_shown_alike(queue: JobQueue) -> 
 
 @not_inline
 def test_what_is_larger_than_a_command_is_split(queue: JobQueue) -> None:
-    """1,000 items: submitting, extending and completing."""
+    """A command holds at most 1,000 items."""
     jobs = queue.submit_many({"task": "large", "queue": "large"} for _ in range(1_500))
     assert len(set(jobs)) == 1_500
     taken: list[dict[str, object]] = []

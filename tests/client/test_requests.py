@@ -1,4 +1,4 @@
-"""What the calls of the library send, and what they refuse to send."""
+"""Tests of the requests that the client sends, and of the arguments that it rejects before sending."""
 
 import json
 from collections.abc import Callable
@@ -55,7 +55,7 @@ def test_many_are_split_into_commands(cluster: FakeCluster, queue: JobQueue) -> 
 
 
 def test_commands_stay_below_4_mib(cluster: FakeCluster, queue: JobQueue) -> None:
-    """Also where quotes count twice, in JSON within JSON, and markup five times, in XML."""
+    """This holds even though nested JSON doubles quotes and XML expands markup up to five times."""
     queue.submit_many([("t", ['"<&>' * 20_000]) for _ in range(40)])
     assert len(cluster.jobs) == 40
     for method, params in cluster.calls:
@@ -131,7 +131,7 @@ def test_what_workers_tell(cluster: FakeCluster, queue: JobQueue) -> None:
 
 
 def test_an_error_with_control_characters_is_reported(cluster: FakeCluster, queue: JobQueue) -> None:
-    """A traceback with a terminal's colours must not keep a failure from being told."""
+    """ANSI colour codes in a traceback must not prevent the failure from being reported."""
     queue.fail("a", 1, "\x1b[31mred\x1b[0m\ud800", "line\r\n\x00")
     assert cluster.calls[0][1][2:4] == ("\\x1b[31mred\\x1b[0m\\ud800", "line\r\n\\x00")
 

@@ -1,4 +1,4 @@
-"""What is sent again, for how long, and under which session."""
+"""Tests of which commands `SessionClient` retries, for how long, and in which session."""
 
 from itertools import pairwise
 from types import SimpleNamespace
@@ -15,7 +15,7 @@ OUTAGE_S = 3000.0
 
 
 class Outage:
-    """Calls to a cluster that nobody leads for a while: each waits for its whole time, and fails as it is told."""
+    """A fake transport that has no leader for `OUTAGE_S`. Until then, each call times out and raises `failure`."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, failure: type[GlassraftError]) -> None:
         self.timeout_s = 10 * OUTAGE_S
@@ -35,7 +35,7 @@ class Outage:
 def test_a_first_command_in_doubt_is_not_sent_again_once_its_session_may_be_forgotten(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """The nodes would run it a second time: they cannot tell it from the first of another session."""
+    """The nodes would apply it twice, since they cannot distinguish it from the first command of a new session."""
     outage = Outage(monkeypatch, OutcomeUnknown)
     with pytest.raises(OutcomeUnknown):
         SessionClient(outage, TTL_S).call("Submit", "{}")

@@ -1,4 +1,4 @@
-"""A job whose task is named has the options of its @task where that is known; and whoever meets a key is told."""
+"""Tests of submitting a task by name: its `@task` options apply if it is registered, and key conflicts are reported."""
 
 import asyncio
 import json
@@ -16,7 +16,7 @@ from glassraft.tasks.registry import TASKS
 
 @task(name="by name", queue="slow", timeout="1m", start_within=60, unique_for=5, tags=["t"], on_dead="by name")
 def by_name(number: int) -> None:
-    """Never run here."""
+    """Never runs in these tests."""
 
 
 @pytest.fixture
@@ -37,7 +37,7 @@ def test_a_named_task_has_its_own_options(queue: JobQueue) -> None:
     assert [job["queue"] for job in found] == ["slow", "slow", "slow", "fast", "slow"]
     assert {job["timeout_ms"] for job in found} == {60_000}
     assert found[0]["priority"] == 5
-    assert found[3]["deadline_ms"] == round(deadline * 1_000)  # and not the task's start_within
+    assert found[3]["deadline_ms"] == round(deadline * 1_000)  # It overrides the task's `start_within`.
     assert [job.get("unique_for_ms") for job in found] == [None, None, None, 5_000, None]
     own = {"task": "by name", "queue": "slow", "timeout_ms": 60_000, "start_within_ms": 60_000, "tags": ["t"]}
     assert [job["on_dead"] for job in found] == [own] * 4 + [{"task": "another"}]
@@ -62,7 +62,7 @@ def test_what_excludes_a_general_option_is_said_instead_of_it() -> None:
         "delay": 1,
         "start_within": 2,
         "unique_for": 4,
-    }  # to be refused
+    }  # Kept, so that validation rejects it later.
 
 
 def test_a_job_tells_how_it_came_to_be(queue: JobQueue) -> None:
@@ -101,7 +101,7 @@ def test_the_command_line_tells_of_a_held_key_and_of_an_unknown_task(
 def test_the_command_line_says_how_the_key_of_a_job_comes_free_that_will_not_run(
     queue: JobQueue, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A reminder is cancelled, and wanted again."""
+    """For example, a user cancels a reminder and then submits it again."""
     monkeypatch.setattr(JobQueue, "close", lambda _: None)
     monkeypatch.setattr(options, "open_queue", lambda _: queue)
     submit = ["submit", "by name", "17", "--key", "order 17", "--unique-for", "1d"]

@@ -1,4 +1,4 @@
-"""Waiting for jobs, and asking about them, while nodes come and go."""
+"""Tests of waiting for jobs and querying them, including during node failures and leader changes."""
 
 import threading
 import time
@@ -89,7 +89,7 @@ def test_wait_looks_at_all_jobs_even_without_time(cluster: FakeCluster, queue: J
 def test_all_are_looked_at_once_more_when_the_time_is_over(
     cluster: FakeCluster, queue: JobQueue, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """However long the last look before that took, such as in a change of leader."""
+    """This holds however long the previous poll took, for example during a leader change."""
     jobs = [job_id(number) for number in range(1, 301)]
     looks = []
     monkeypatch.setattr(waiting, "time", SimpleNamespace(monotonic=lambda: 9.0 if len(looks) > 3 else 0.0))

@@ -1,4 +1,4 @@
-"""config.json: what is read, what is refused and with which line, and what is derived from it."""
+"""Tests of config.json: parsing, validation messages and derived configurations."""
 
 import json
 import re
@@ -38,11 +38,11 @@ def test_the_files_own_config_makes_five_nodes_and_says_only_defaults() -> None:
     assert config.log_events is True
     assert (config.allow_faults, bare.allow_faults) == (True, False)
     assert (config.raft.lease_reads, bare.raft.lease_reads) == (False, False)
-    assert (config.raft.quick_elections, bare.raft.quick_elections) == (False, True)  # so timers are seen to run out
+    assert (config.raft.quick_elections, bare.raft.quick_elections) == (False, True)  # So that users see timers expire.
     assert (config.raft.fewer_messages, bare.raft.fewer_messages) == (
         False,
         True,
-    )  # so messages are seen as the paper has them
+    )  # So that users see the messages as the paper describes them.
 
 
 def test_everything_but_the_nodes_has_a_default() -> None:

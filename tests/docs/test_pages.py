@@ -1,4 +1,4 @@
-"""The README and the pages: their links lead somewhere, and our programs take the commands that they show."""
+"""Tests that the documentation's links resolve and that its command lines parse."""
 
 import re
 import shlex
@@ -24,13 +24,13 @@ PAGES = [
 
 
 def prose(page: Path) -> str:
-    """What a reader sees as text: without the blocks of code."""
+    """Return the page's text without code blocks."""
     text = re.sub(r"^```.*?^```", "", page.read_text(encoding="utf-8"), flags=re.DOTALL | re.MULTILINE)
     return re.sub(r"^ {4}.*$", "", text, flags=re.MULTILINE)
 
 
 def anchors(page: Path) -> set[str]:
-    """Where a link can lead on a page: its headings, as GitHub names them."""
+    """Return the anchors that GitHub generates for the page's headings."""
     headings = re.findall(r"^#+ (.+)$", prose(page), re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
@@ -63,7 +63,7 @@ PARSERS: dict[str, Callable[[list[str]], object]] = {
 
 
 def commands() -> Iterator[str]:
-    """The command lines of all pages, in blocks and in sentences."""
+    """Yield the indented code lines and inline code spans of all pages."""
     for page in PAGES:
         text = re.sub(r"^```.*?^```", "", page.read_text(encoding="utf-8"), flags=re.DOTALL | re.MULTILINE)
         for block, sentence in re.findall(r"^ {4}(\S.*)|(?<!`)`([^`]+)`", text, re.MULTILINE):
@@ -75,7 +75,7 @@ def commands() -> Iterator[str]:
     sorted({(start, each) for each in commands() for start in PARSERS if each.startswith(start)}),
 )
 def test_a_command_is_taken(program: str, command: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    ours = re.split(r" \\?\| ", command.removeprefix(program))[0]  # not what it is piped into
+    ours = re.split(r" \\?\| ", command.removeprefix(program))[0]  # Drop the rest of a pipeline.
     arguments = shlex.split(ours, comments=True)
     monkeypatch.setattr(sys, "argv", ["a program", *arguments])
     PARSERS[program](arguments)

@@ -1,4 +1,4 @@
-"""docs/reference.md shows the queue's tables as they are in the code, and every option of a job."""
+"""Tests that the generated sections of docs/reference.md match the code, and that it lists every job option."""
 
 import inspect
 import re
@@ -26,7 +26,7 @@ def states_table() -> Sequence[str]:
 
 
 def transitions_table() -> Sequence[str]:
-    """A row for all events in a row that make the same moves."""
+    """Return the table, with one row for each run of consecutive events that have the same transitions."""
     rows = ["| what happened | from → to |", "|---|---|"]
     for moves, events in groupby(states.TRANSITIONS, states.TRANSITIONS.__getitem__):
         sources: dict[str, list[str]] = {}
@@ -54,7 +54,7 @@ def statuses_text() -> Sequence[str]:
 
 
 def errors_tree(error: type[GlassraftError] = GlassraftError, depth: int = 0) -> Sequence[str]:
-    """The public errors from one down, as a nested list."""
+    """Return `error` and its public subclasses as a nested Markdown list."""
     for name in glassraft.__all__:
         getattr(glassraft, name)
     lines = [f"{'  ' * depth}- `{error.__name__}`: {(inspect.getdoc(error) or '').splitlines()[0]}"]

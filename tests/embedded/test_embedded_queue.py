@@ -1,4 +1,4 @@
-"""What only queues without servers have: their file, their clock, jobs at once, and glassraft.testing."""
+"""Tests of embedded and inline queues: the database file, the clock, immediate execution and `glassraft.testing`."""
 
 import asyncio
 import copy
@@ -62,7 +62,7 @@ def queue(clock: ManualClock) -> Iterator[JobQueue]:
         yield queue
 
 
-# The file
+# Database file
 
 
 def test_what_was_submitted_is_there_after_a_restart(tmp_path: Path) -> None:
@@ -96,7 +96,7 @@ def test_a_file_is_open_once(tmp_path: Path) -> None:
 
 @pytest.mark.skipif(sys.platform == "win32", reason="links are not for everybody there")
 def test_a_file_is_open_once_whatever_it_is_called(tmp_path: Path) -> None:
-    """Two that write to one file take each other's numbers."""
+    """Two queues that write to one file would allocate the same IDs."""
     (tmp_path / "latest.db").symlink_to("queue.db")
     for first, second in (("queue.db", "latest.db"), ("latest.db", "queue.db")):
         with (
@@ -134,7 +134,7 @@ def test_a_closed_queue_refuses_and_lets_nobody_wait(queue: JobQueue) -> None:
         queue.stats()
 
 
-# The clock
+# Clock
 
 
 def test_a_clock_is_moved_to_what_comes_due(queue: JobQueue, clock: ManualClock) -> None:
@@ -172,7 +172,7 @@ def test_time_passes_by_itself() -> None:
         assert taken["id"] == job
 
 
-# Inline
+# Inline queues
 
 
 def test_inline_needs_no_waiting() -> None:
@@ -185,7 +185,7 @@ def test_inline_needs_no_waiting() -> None:
 
 @task
 def submits_another(value: int) -> int:
-    """Waits for a job of its own, which where jobs are run at once is no deadlock."""
+    """Submit a job and wait for it, which does not deadlock on an inline queue."""
     mine = current_job().id
     found = tasks.plus.submit(value).result(0)
     assert current_job().id == mine
@@ -257,7 +257,7 @@ def test_any_number_of_waits_keeps_nobody_from_calling() -> None:
             batch = await queue.batch()
             job = await batch.submit(tasks.plus, 1)
             waits = [asyncio.create_task(batch.wait(60)) for _ in range(2 * async_client.THREAD_POOL_SIZE)]
-            await asyncio.sleep(0)  # all of them begin
+            await asyncio.sleep(0)  # Let all of the waits start.
             await job.cancel()
             await batch.close()
             assert all(counts["cancelled"] == 1 for counts in await asyncio.gather(*waits))
@@ -274,7 +274,7 @@ def test_those_who_wait_for_jobs_take_no_thread_from_others(monkeypatch: pytest.
         async with AsyncJobQueue.embedded() as queue:
             jobs = [await queue.submit(tasks.plus, 1) for _ in range(4)]
             waits = [asyncio.create_task(job.wait()) for job in jobs]
-            await asyncio.sleep(0)  # all of them begin
+            await asyncio.sleep(0)  # Let all of the waits start.
             await asyncio.wait_for(queue.cancel_many(jobs), 20)
             assert await asyncio.gather(*waits) == [True] * 4
 
@@ -329,7 +329,7 @@ with JobQueue.embedded() as queue:
 
 @pytest.mark.skipif(sys.platform == "win32", reason="there is no such signal")
 def test_a_submission_may_be_interrupted_at_any_moment(tmp_path: Path) -> None:
-    """As by Ctrl-C: others go on, whatever it was doing, and a job is there whole and counted, or not at all."""
+    """After Ctrl-C, other threads can still use the queue, and each job is stored and counted fully or not at all."""
     run_script(INTERRUPTED, tmp_path, timeout_s=30)
 
 
@@ -341,7 +341,7 @@ def test_a_job_is_sent_to_another_process_as_its_id(queue: JobQueue) -> None:
 
 
 def test_a_copy_of_a_job_is_the_job(queue: JobQueue) -> None:
-    """As dataclasses.asdict makes one."""
+    """`dataclasses.asdict` makes such copies."""
     job = tasks.plus.submit(1)
     assert copy.copy(job) is job
     assert copy.deepcopy([job])[0] is job
@@ -394,7 +394,7 @@ def test_a_queue_that_could_not_be_opened_is_not_left_open(tmp_path: Path, monke
 def test_whom_a_refusing_disk_does_not_concern_is_answered_and_who_waits_is_told(
     queue: JobQueue, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """What was submitted is durable, and said to be, or it would be submitted again; the Takes behind it fail."""
+    """The submission is durable, so it must succeed or it would be resubmitted. The waiting Take requests fail."""
     calls = queue._transport
     assert isinstance(calls, EmbeddedTransport)
     commits = iter([calls.queue.commit])
@@ -466,7 +466,7 @@ def test_the_fixtures(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-# What is loaded
+# Lazy imports
 
 
 def modules_after(program: str) -> set[str]:
@@ -492,7 +492,7 @@ def test_every_public_name_is_there() -> None:
 
 
 def test_wait_brings_all_that_have_finished_however_much_that_is(queue: JobQueue) -> None:
-    """An answer holds a mebibyte: the rest is asked for again."""
+    """A response holds at most 1 MiB, so the client must request the rest."""
     jobs = [queue.submit("t") for _ in range(30)]
     for job in queue.take("w", count=30):
         queue.complete(job["id"], job["token"], "x" * 100_000)
@@ -512,7 +512,7 @@ def test_whole_jobs_are_listed_in_pages_that_fit(queue: JobQueue) -> None:
 
 
 def test_waiting_for_many_ends_in_time(queue: JobQueue, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A hundred at a time are waited for, and all together no longer than was asked for."""
+    """The client waits for 100 jobs at a time, and all of the waits share one timeout."""
     jobs = queue.submit_many([("t", [])] * 1_000)
     waits_ms = []
     call = queue._transport.call
@@ -574,7 +574,7 @@ def test_what_programs_imported_from_the_rooms_is_there() -> None:
 
 
 def test_what_is_written_otherwise_than_meant_is_said() -> None:
-    """Nothing of it is passed over, and each says what to write."""
+    """No mistake is silently ignored, and each error shows the correct form."""
 
     @task
     def sent_by_mail(to: str) -> None: ...

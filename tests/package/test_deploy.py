@@ -1,4 +1,4 @@
-"""What deploy/ has for servers, as far as it can be tried here."""
+"""Static checks of the systemd unit and the container configuration in deploy/."""
 
 import json
 import shutil

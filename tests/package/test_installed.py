@@ -1,4 +1,4 @@
-"""The wheel in a fresh environment: the command, the library without servers, and a worker from another folder."""
+"""Tests of the wheel in a fresh virtual environment: the command, the library, a cluster and a worker."""
 
 import json
 import os
@@ -23,7 +23,7 @@ SOURCES = (
 )
 PIP_S = 100
 SETUPTOOLS_NEEDED = 77
-"""pyproject.toml's; one that is older here is not used, and pip has to get another."""
+"""Minimum setuptools version, from pyproject.toml. If the installed one is older, pip must download another."""
 
 TASKS = """
 from glassraft import task
@@ -49,7 +49,7 @@ def run(*command: object, folder: Path, **environment: str) -> subprocess.Comple
 
 @pytest.fixture(scope="session")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Built from a copy, so that no build leaves anything in the checkout."""
+    """Build the wheel from a copy of the sources, so that the checkout stays clean."""
     folder = tmp_path_factory.mktemp("wheel")
     for name in SOURCES:
         (folder / "source" / name).parent.mkdir(parents=True, exist_ok=True)
@@ -75,7 +75,7 @@ def _has_setuptools() -> bool:
 
 @pytest.fixture(scope="session")
 def programs(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The folder of a fresh environment's programs: python, and glassraft."""
+    """Install the wheel into a fresh virtual environment, and return the directory of its executables."""
     folder = tmp_path_factory.mktemp("fresh")
     venv.create(folder / "venv")
     programs = folder / "venv" / ("Scripts" if sys.platform == "win32" else "bin")
@@ -155,7 +155,7 @@ def test_a_worker_from_another_folder_runs_jobs_by_address(
             submit = ("submit", "double", 21, "--wait", "--within", 60, "--json")
             done = run(programs / "glassraft", *submit, folder=tmp_path, GLASSRAFT_CLUSTER=address)
             assert done.returncode == 0, done.stderr
-            assert "'double' is not known here" in done.stderr  # so its options are not either
+            assert "'double' is not known here" in done.stderr  # So its `@task` options do not apply.
             assert json.loads(done.stdout)["result"] == 42
         finally:
             worker.send_signal(signal.SIGTERM)

@@ -1,4 +1,4 @@
-"""What ends a program while it loads: a Python that is too old says so, and Ctrl-C needs no word."""
+"""Tests of exits during startup: an unsupported Python version is reported, and Ctrl-C is silent."""
 
 import ast
 import subprocess
@@ -44,7 +44,7 @@ def test_ctrl_c_while_a_program_loads_shows_no_traceback() -> None:
 
 
 def test_ctrl_c_while_the_installed_command_loads_is_no_error() -> None:
-    """It imports what pyproject.toml names, and nothing before that."""
+    """The installed command imports the entry point in pyproject.toml, and nothing before it."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     module, _, _ = project["scripts"]["glassraft"].partition(":")
     code = (

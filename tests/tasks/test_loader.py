@@ -1,6 +1,6 @@
-"""Files of tasks are loaded as themselves: in packages, beside modules of their names, with any name, from any folder.
+"""Tests of loading task files: inside packages, with conflicting or unusual names, and from any directory.
 
-Each is run by a worker whose processes load it anew, from a program of its own, since what is imported stays so.
+Each test uses a subprocess, because modules stay imported. The worker's child processes load the files again.
 """
 
 import json
@@ -42,7 +42,7 @@ if __name__ == "__main__":
 
 
 def run(folder: Path, *named: str) -> Any:
-    """What the tasks of these modules return, by their names, in a worker that was started in `folder`."""
+    """Run each task of the given modules in a worker started in `directory`, and return the results by task name."""
     programs = folder / "programs"
     programs.mkdir()
     out, _ = run_script(RUN.format(folder=str(folder), named=named), programs)
@@ -50,7 +50,7 @@ def run(folder: Path, *named: str) -> Any:
 
 
 def write(folder: Path, **files: str) -> None:
-    """`files`: what they return, for a task of each one's name, or a text of their own."""
+    """Write `files`, which maps relative paths to contents, under `directory`."""
     for name, text in files.items():
         file = folder / name
         file.parent.mkdir(parents=True, exist_ok=True)
@@ -96,7 +96,7 @@ def test_a_file_in_a_package_has_its_relative_imports(tmp_path: Path, package: s
 
 @pytest.mark.thorough
 def test_two_folders_modules_of_one_name_are_refused_with_both_places(tmp_path: Path) -> None:
-    """Python knows one module by a name: the second file's tasks ran the first one's helpers."""
+    """Regression: Python caches modules by name, so the second file's tasks used the first file's helpers."""
     for kind in ("orders", "bills"):
         text = f"def run():\n    import {kind}_only, helpers\n    return helpers.KIND\n"
         write(tmp_path / kind, **{"tasks.py": f"from glassraft import task\n@task(name={kind!r})\n{text}"})
@@ -112,7 +112,7 @@ def test_two_folders_modules_of_one_name_are_refused_with_both_places(tmp_path: 
 
 
 def list_tasks(folder: Path, *named: str) -> "subprocess.CompletedProcess[str]":
-    """`glassraft tasks` with these files, by a Python that looks for modules in the current folder first."""
+    """Run `glassraft tasks` on the given files, with the current directory first on `sys.path`."""
     options = [word for name in named for word in ("--tasks", name)]
     return subprocess.run(
         [sys.executable, "-c", PROGRAM, "tasks", *options],
@@ -131,7 +131,7 @@ def test_a_file_here_takes_no_standard_module_s_place_for_the_command(name: str,
 
 
 def test_a_file_without_a_task_is_refused_but_not_one_that_gathers_others(tmp_path: Path) -> None:
-    """It would run, and know nothing of what somebody meant to add."""
+    """Otherwise the worker would start without the tasks that the user meant to add."""
     write(tmp_path, **{"bad.py": "def greet(): ...\n", "chores.py": a_task("dust", "1")})
     write(tmp_path, **{"all.py": "import chores\n", "some.py": "from chores import run\n"})
     assert list_tasks(tmp_path, "chores.py", "all.py", "some.py").stdout.startswith("dust()")

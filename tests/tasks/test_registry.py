@@ -1,4 +1,4 @@
-"""A task is the function that it was made from: what is refused where two have one name, and what is the same task."""
+"""Tests of task registration: name conflicts, re-registration of the same function, signatures and options."""
 
 import functools
 import importlib
@@ -24,7 +24,7 @@ pytestmark = pytest.mark.usefixtures("tasks_as_before")
 
 @pytest.fixture
 def imported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Import:
-    """Writes a module of tasks, and imports it, anew each time."""
+    """Return a function that writes and imports a task module. The modules are unloaded at teardown."""
     monkeypatch.syspath_prepend(tmp_path)
     before = set(sys.modules)
 
@@ -39,7 +39,7 @@ def imported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Import:
 
 
 def test_other_processes_import_what_people_named_in_the_same_order(imported: Import, tmp_path: Path) -> None:
-    """A module may set up what those with tasks need, and have none."""
+    """A module without tasks may set up state that the task modules need."""
     (tmp_path / "a_shop.py").write_text("from glassraft import task\n@task\ndef order(): pass")
     (tmp_path / "set_up.py").write_text("import a_shop")
     load_tasks(Namespace(tasks=[str(tmp_path / "set_up.py")]))
@@ -47,7 +47,7 @@ def test_other_processes_import_what_people_named_in_the_same_order(imported: Im
 
 
 def logged(function: Callable[..., Any]) -> Callable[..., Any]:
-    """As many write one: without functools.wraps."""
+    """Decorate without `functools.wraps`, as many users do."""
 
     def wrapper(*args: Any) -> Any:
         return function(*args)
@@ -97,7 +97,7 @@ def test_one_factory_makes_tasks_with_names_of_their_own(imported: Import) -> No
 
 
 def test_a_file_that_is_run_again_replaces_its_tasks(imported: Import, tmp_path: Path) -> None:
-    """As a program and as a module, or reloaded after a change."""
+    """This happens if a file runs both as a script and as a module, or is reloaded after a change."""
     module = imported("@task\ndef answer(): return 41\n")
     (tmp_path / "places_written.py").write_text(
         "from glassraft import task\n\n\n@task\ndef answer(): return 42  # now\n"
@@ -115,7 +115,7 @@ def test_what_is_typed_again_at_a_prompt_replaces_what_was_there() -> None:
 
 
 def test_a_function_within_a_function_can_be_made_again_once_nobody_holds_the_first() -> None:
-    """As a test does that runs with several arguments."""
+    """This happens in a parametrised test."""
 
     def run(n: int) -> Any:
         @registry.task
@@ -132,7 +132,7 @@ def test_a_function_within_a_function_can_be_made_again_once_nobody_holds_the_fi
 
 
 def test_an_app_can_be_made_again_with_its_tasks() -> None:
-    """Whether the first is still held or not: one is as good as the other, and a task may submit itself."""
+    """The tasks are equivalent, so the first may still be referenced, for example by its own body."""
 
     def make_app() -> Any:
         @registry.task
@@ -163,7 +163,7 @@ def test_an_object_s_method_is_a_task_until_the_object_is_gone() -> None:
 
 
 def test_other_processes_import_the_module_in_which_a_task_is_registered(imported: Import) -> None:
-    """Not only that of the decorator which made the function."""
+    """The module of the decorator that created the function is not enough."""
     module = imported("from tests.tasks.test_registry import logged\n@task(name='a')\n@logged\ndef a(): ...\n")
     assert registry.modules_of([module.a]) == [module.__name__, __name__]
 

@@ -1,4 +1,4 @@
-"""A trace's context travels with a job, and around its task is a span. A stand-in for OpenTelemetry is installed."""
+"""Tests of trace context propagation and task spans, using a stub of OpenTelemetry."""
 
 import asyncio
 import importlib
@@ -34,7 +34,7 @@ def forget_the_library() -> None:
 
 @pytest.fixture(autouse=True)
 def spans(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Callable[[], list[dict[str, Any]]]]:
-    """The library can be imported, and nobody has; what the fixture gives returns the spans that have ended."""
+    """Make the stub importable without importing it, and yield a function that returns the finished spans."""
     file = tmp_path / "spans"
     monkeypatch.syspath_prepend(str(Path(__file__).parent / "stub_opentelemetry"))
     monkeypatch.setenv("STUB_OPENTELEMETRY_FILE", str(file))
@@ -50,7 +50,7 @@ def queue() -> Iterator[JobQueue]:
 
 
 def span(**baggage: str) -> Any:
-    """A span of the program that submits; `baggage` is in its context, too."""
+    """Return a span for the submitting application, with `baggage` added to its context."""
     context, trace = (importlib.import_module(f"opentelemetry.{name}") for name in ("context", "trace"))
     context.attach({**context.get_current(), **baggage})
     options = {"record_exception": False, "set_status_on_exception": False}
@@ -187,7 +187,7 @@ def test_a_library_that_fails_changes_nothing_for_the_job(
     assert "the trace context does not travel" in caplog.text
 
 
-# The machine
+# State machine
 
 
 def test_a_job_keeps_its_trace_and_tells_whoever_takes_it(queue_driver: QueueDriver) -> None:

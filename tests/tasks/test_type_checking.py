@@ -1,4 +1,4 @@
-"""Type checkers know what a task takes and what its result is, however it is submitted (ParamSpec)."""
+"""Tests that mypy knows a task's parameter and result types, however it is submitted (via `ParamSpec`)."""
 
 import re
 import subprocess

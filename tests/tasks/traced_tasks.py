@@ -1,11 +1,11 @@
-"""Tasks for the tests of traces, which a worker's processes import."""
+"""Tasks for the tracing tests, in a module that child processes can import."""
 
 from glassraft import Snooze, current_job, task
 
 
 @task
 def tells_baggage(to: str = "") -> str:
-    """The submitter's baggage; with its completion it submits another task, where it is told to."""
+    """Return the submitter's baggage. If `to` names a task, submit it on success."""
     from opentelemetry import context
 
     if to:
@@ -15,19 +15,19 @@ def tells_baggage(to: str = "") -> str:
 
 @task
 async def awaits() -> str:
-    """As tells_baggage."""
+    """Return the submitter's baggage from an async task."""
     return tells_baggage.function()
 
 
 @task(max_attempts=1)
 def breaks() -> None:
-    """Fails."""
+    """Raise `ValueError`."""
     raise ValueError("no")
 
 
 @task
 def snoozes() -> str:
-    """Says that it is too early, the first time."""
+    """Snooze on the first attempt and succeed on the second."""
     if current_job().attempt == 1:
         raise Snooze(0)
     return "later"

@@ -1,4 +1,4 @@
-"""Numbers that make no sense are refused where they are read, before anything is started."""
+"""Tests that out-of-range numeric options are rejected during argument parsing, before anything starts."""
 
 from argparse import ArgumentTypeError
 from importlib import import_module

@@ -1,4 +1,4 @@
-"""What belongs to one process begins anew in each that is forked off."""
+"""Tests that per-process state is initialised again in a forked child."""
 
 import os
 
@@ -9,7 +9,7 @@ from tests.support.forks import in_a_fork
 
 
 class Begun:
-    """Remembers in which processes it has begun."""
+    """Records the ID of each process in which it is initialised."""
 
     def __init__(self) -> None:
         self.processes: list[int] = []

@@ -1,4 +1,4 @@
-"""Users' text does nothing to a terminal, and a program whose output is closed ends quietly."""
+"""Tests of terminal escaping, Ctrl-C handling, and behaviour with closed pipes or missing standard streams."""
 
 import io
 import os
@@ -72,7 +72,7 @@ def test_programs_that_end_without_a_word_at_ctrl_c_still_do() -> None:
         cwd=ROOT,
         capture_output=True,
     )
-    assert done.returncode not in (0, 130)  # by the signal, which shells show as 130
+    assert done.returncode not in (0, 130)  # Killed by the signal, which shells show as 130.
     assert done.stderr == b""
 
 
@@ -106,7 +106,7 @@ def test_what_is_told_keeps_no_program_from_going_on(unbuffered: str) -> None:
 
 
 def unread(program: list[str], **variables: str) -> subprocess.CompletedProcess[bytes]:
-    """The program with an output that nobody reads any longer."""
+    """Run Python with `program` as its arguments and with stdout connected to a pipe that has no reader."""
     read, write = os.pipe()
     os.close(read)
     try:
@@ -120,7 +120,7 @@ def unread(program: list[str], **variables: str) -> subprocess.CompletedProcess[
 @pytest.mark.skipif(sys.platform == "win32", reason="there are no such descriptors")
 @pytest.mark.parametrize("number", [0, 1, 2])
 def test_a_program_without_an_input_or_output_does_its_work(number: int) -> None:
-    """As a daemon or `>&-` in a crontab starts it."""
+    """A daemon, or `>&-` in a crontab, starts a command in this way."""
     done = subprocess.run(
         ["/bin/sh", "-c", f'exec "$@" {number}>&-', "sh", sys.executable, "jobs.py", "tasks"],
         cwd=ROOT,
@@ -132,7 +132,7 @@ def test_a_program_without_an_input_or_output_does_its_work(number: int) -> None
 
 @pytest.mark.skipif(sys.platform == "win32", reason="there are no such descriptors")
 def test_a_program_without_an_output_has_an_empty_one(tmp_path: Path) -> None:
-    """Else what it starts would write into whatever was opened first."""
+    """Otherwise its subprocesses would write to the first file that it opens."""
     text = f"""
 import os, subprocess, sys
 from glassraft.util.console import ensure_standard_streams

@@ -1,4 +1,4 @@
-"""What is told to people must not end the program that tells it."""
+"""Tests of diagnostic logging, which must never crash the process."""
 
 import os
 import subprocess
@@ -29,7 +29,7 @@ def test_what_goes_on_is_told_once_and_after_a_while_again(
     monkeypatch.setattr(diagnostics.time, "monotonic", lambda: now[0])
     complaint = RateLimitedWarning("it is over")
     complaint.clear()
-    for why in ("one", "two", "one", "two"):  # two threads may meet two reasons
+    for why in ("one", "two", "one", "two"):  # Two threads may report different reasons.
         complaint.warn(why)
     assert capsys.readouterr().err == "one\ntwo\n"
     now[0] += diagnostics.WARNING_REPEAT_INTERVAL_S
@@ -52,7 +52,7 @@ def test_nobody_need_listen(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_there_need_be_no_output(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Python has none where a service closes it; the journal is then still named in its environment."""
+    """`sys.stdout` is None if a service closes it, but `JOURNAL_STREAM` may still be set."""
     monkeypatch.setenv("JOURNAL_STREAM", "1:2")
     monkeypatch.setattr(sys, "stdout", None)
     log_info("nobody reads this")
@@ -76,10 +76,10 @@ def test_a_program_whose_output_nobody_reads_goes_on_and_ends_well(tmp_path: Pat
 
 @pytest.mark.skipif(sys.platform == "win32", reason="its outputs have no locale to set")
 def test_any_text_can_be_told_also_where_nobody_reads_it_any_more() -> None:
-    """As the lines of a worker, which cluster.py passes on from threads that must not end."""
+    """cluster.py forwards a worker's output in this way, from threads that must not die."""
     code = (
         "import sys; from glassraft.util.diagnostics import log_info;"
-        "sys.stdout.reconfigure(errors='backslashreplace');"  # as printing.program does
+        "sys.stdout.reconfigure(errors='backslashreplace');"  # As `console.cli_entry_point` does.
         "log_info('one'); log_info(chr(0x4efb))"
     )
     read, write = os.pipe()

@@ -1,4 +1,4 @@
-"""Folders that are there after a power failure."""
+"""Tests of creating directories so that they survive a power failure."""
 
 from pathlib import Path
 
@@ -9,7 +9,7 @@ from glassraft.util import fsync
 
 @pytest.fixture
 def synced(monkeypatch: pytest.MonkeyPatch) -> set[Path]:
-    """The folders whose names were made durable."""
+    """Return the set of directories on which `sync_directory` is called."""
     folders: set[Path] = set()
     monkeypatch.setattr(fsync, "sync_directory", folders.add)
     return folders

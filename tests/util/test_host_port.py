@@ -1,4 +1,4 @@
-"""Addresses as people write them, and what listens there."""
+"""Tests of parsing HOST:PORT addresses, and of binding and connecting to them."""
 
 import socket
 from contextlib import closing
@@ -41,7 +41,7 @@ def test_what_is_no_address_is_refused(text: str) -> None:
 
 
 def test_a_server_is_reached_at_all_addresses_of_its_name(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Another machine may have IPv6 alone. One that this machine has not, or no longer, is passed over."""
+    """A client host may have only IPv6. Addresses that the server's host does not have are skipped."""
     places = [(socket.AF_INET6, "::1"), (socket.AF_INET6, "2001:db8::1"), (socket.AF_INET, "127.0.0.1")]
     real = socket.getaddrinfo
 
@@ -67,7 +67,7 @@ def test_a_server_is_reached_at_all_addresses_of_its_name(monkeypatch: pytest.Mo
 
 
 def test_a_link_local_address_is_bound_with_its_interface(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Without, the system refuses it."""
+    """The operating system rejects a link-local address without an interface."""
     place = ("fe80::1", 7401, 0, 2)
     found = (socket.AF_INET6, socket.SOCK_STREAM, 6, "", place)
     monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: [found])
@@ -75,7 +75,7 @@ def test_a_link_local_address_is_bound_with_its_interface(monkeypatch: pytest.Mo
 
 
 def test_a_name_that_is_looked_up_once_is_enough_to_serve(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A name server that fails now and then would end the node with a traceback."""
+    """Otherwise an intermittent DNS failure would crash the node with a traceback."""
     answers = iter([socket.getaddrinfo("127.0.0.1", 0, type=socket.SOCK_STREAM)])
 
     def look_up(*_: Any, **__: Any) -> list[Any]:
@@ -88,7 +88,7 @@ def test_a_name_that_is_looked_up_once_is_enough_to_serve(monkeypatch: pytest.Mo
 
 
 def test_a_port_that_cannot_be_is_not_another_one() -> None:
-    """The system would take 72937 for 7401."""
+    """The operating system would wrap 72937 around to 7401."""
     server = RpcServer("127.0.0.1", 0)
     server.start()
     port = 65_536 + server.port

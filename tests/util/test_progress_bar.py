@@ -1,4 +1,4 @@
-"""The progress bar, where nobody watches and on a terminal."""
+"""Tests of the progress bar, on a terminal and with redirected output."""
 
 import io
 import sys

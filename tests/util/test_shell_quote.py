@@ -1,4 +1,4 @@
-"""Commands that people paste: the shell must read each word as it was meant."""
+"""Tests of quoting commands so that users can paste them into a shell."""
 
 import shlex
 

@@ -1,4 +1,4 @@
-"""What is said has its level where systemd's journal reads it."""
+"""Tests of the priority prefixes that log lines carry when they go to the systemd journal."""
 
 import os
 import subprocess

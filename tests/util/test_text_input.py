@@ -1,4 +1,4 @@
-"""Files as people save them are read alike, and what cannot be read is refused with file, line and cause."""
+"""Tests of reading text and JSON files in common encodings, and of errors that give the file, line and cause."""
 
 import gc
 import gzip

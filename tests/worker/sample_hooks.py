@@ -1,4 +1,4 @@
-"""Hooks for the worker's tests, which a worker's processes import: each writes a line to a file."""
+"""Hooks for the worker tests, in a module that child processes can import."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -10,7 +10,7 @@ from glassraft.tasks.registry import task
 
 @task
 def hooked(path: str, error: str = "") -> str:
-    """Writes that it ran, and fails where it is told to."""
+    """Record the call in the file, and raise `error` if it is given."""
     note(path, "task")
     if error:
         raise ValueError(error)
@@ -18,18 +18,17 @@ def hooked(path: str, error: str = "") -> str:
 
 
 def note(path: str, line: str) -> None:
-    """Appends it."""
     with open(path, "a", encoding="utf-8") as file:
         file.write(line + "\n")
 
 
 def before(job: CurrentJob) -> None:
-    """Fails, which is no matter."""
+    """Always raise, which must not affect the job."""
     raise RuntimeError(f"before {job.task}")
 
 
 class Noting:
-    """Hooks that write to one file."""
+    """Hooks that record their calls in a file."""
 
     def __init__(self, path: str) -> None:
         self.path = path

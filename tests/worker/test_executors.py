@@ -1,4 +1,4 @@
-"""What a worker promises wherever its jobs run: in processes, in threads, or in an executor that somebody made."""
+"""Tests of the worker's guarantees with each executor: processes, threads and user-supplied executors."""
 
 import importlib.util
 import logging
@@ -40,7 +40,7 @@ def queue() -> Iterator[MachineQueue]:
 
 @pytest.fixture
 def start(queue: MachineQueue, monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
-    """Starts a worker, and ends it at the end."""
+    """Return a function that starts a worker, which is stopped at teardown."""
     monkeypatch.setattr(fetcher, "TAKE_WAIT_S", 0.2)
     with ExitStack() as until_the_end:
 
@@ -53,7 +53,7 @@ def start(queue: MachineQueue, monkeypatch: pytest.MonkeyPatch) -> Iterator[Star
 
 
 def test_what_a_task_says_counts_in_every_executor(queue: MachineQueue, start: Start, executor: str | Executor) -> None:
-    """Snooze is no failure, Cancel cancels, GiveUp is dead at once; so are retry_on and give_up_on kept."""
+    """`Snooze` is not a failure, `Cancel` cancels, `GiveUp` is final, and `retry_on` and `give_up_on` apply."""
     said = {what: queue.submit("says", what) for what in ("snooze", "cancel", "give up")}
     raised = {
         name: queue.submit("raises", name, max_attempts=2, backoff=NO_BACKOFF)
@@ -72,7 +72,6 @@ def test_what_a_task_says_counts_in_every_executor(queue: MachineQueue, start: S
 
 
 def test_async_jobs_run_together_in_one_loop(queue: MachineQueue, start: Start, tmp_path: Path) -> None:
-    """A hundred sleeping jobs are no hundred processes."""
     jobs = [queue.submit("waits_together", str(tmp_path), 100) for _ in range(100)]
     start("processes", slots=100)
     assert len({queue.finished(job, 60.0)["result"] for job in jobs}) == 1
@@ -121,7 +120,7 @@ def test_a_crash_in_native_code_takes_one_job_down(queue: MachineQueue, start: S
 def test_a_job_that_hands_on_what_cannot_be_sent_has_failed(
     queue: MachineQueue, start: Start, task: str, is_own: bool
 ) -> None:
-    """It is no crash; and an async one would stay running for ever."""
+    """It must not be reported as a crash, and an async job must not stay running forever."""
     job = queue.submit(task, backoff=NO_BACKOFF)
     with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as own:
         start(own if is_own else "processes")
@@ -152,10 +151,10 @@ def test_a_signal_to_all_processes_of_a_worker_ends_no_job(queue: MachineQueue, 
 def test_a_thread_that_outlasts_its_time_is_no_longer_extended(
     queue: MachineQueue, start: Start, tmp_path: Path
 ) -> None:
-    """It cannot be ended: its lease runs out, and its slot is free when it returns."""
+    """A thread cannot be killed, so the job's lease expires and the slot is freed only when the task returns."""
     flag = tmp_path / "go on"
     job = queue.submit("waits_for", str(flag), timeout_ms=1_000, max_attempts=1)
-    start("threads", slots=2)  # one goes on taking, so that time passes
+    start("threads", slots=2)  # The second slot keeps polling, which advances the queue's time.
     shown = queue.finished(job, 60.0)
     assert shown["state"] == "dead"
     assert shown["error"].startswith(("lease expired", "timed out"))
@@ -226,7 +225,7 @@ def test_what_ends_together_is_reported_together(queue: MachineQueue, start: Sta
 
 
 def test_a_worker_that_is_quiet_takes_no_more_until_it_is_resumed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The leader tells it with its next Take; what it knows of workers, `workers.list` shows."""
+    """The leader notifies the worker in the response to its next Take. `workers.list` shows the state."""
     monkeypatch.setattr(fetcher, "QUIET_POLL_INTERVAL_S", 0.1)
     monkeypatch.setattr(fetcher, "TAKE_WAIT_S", 0.2)
     with JobQueue.embedded() as queue, at_work(Worker(queue, KNOWN, name="w1", slots=3, executor="threads")):
@@ -281,7 +280,7 @@ if __name__ == "__main__":
 @pytest.mark.thorough
 @pytest.mark.skipif(not has_dask, reason="Dask is not installed: pip install 'dask[distributed]'")
 def test_jobs_run_on_a_dask_cluster(tmp_path: Path) -> None:
-    """In a process of its own, since Dask leaves threads behind. What crashes there is called once an attempt."""
+    """Runs in a subprocess, because Dask leaks threads. A task that crashes must be called once per attempt."""
     out, _ = run_script(ON_A_LOCAL_CLUSTER.replace('"notes"', repr(str(tmp_path / "notes"))), tmp_path)
     doubled, error, calls = out.splitlines()
     assert doubled == "doubled 8"

@@ -1,4 +1,4 @@
-"""What a task learns of its job and tells of it, and what a worker calls around it: hooks and log records."""
+"""Tests of a running task's context: `current_job`, progress, snoozing, hooks and log records."""
 
 import asyncio
 import logging
@@ -24,12 +24,12 @@ TAKEN: dict[str, Any] = {
     **{"id": "c16j00", "queue": "q", "attempt": 3, "token": 77, "timeout_ms": 5_000, "deadline_ms": 90_000},
     **{"args": [], "kwargs": {}},
 }
-"""A job as Take answers it."""
+"""A job as it appears in a Take response."""
 
 
 @pytest.fixture
 def calls(monkeypatch: pytest.MonkeyPatch) -> Any:
-    """Runs a function as the task of a job; returns what came of it."""
+    """Return a function that runs a callable as a job's task and returns the outcome."""
 
     def call(function: Any, hooks: Hooks = invocation.NO_HOOKS, **more: Any) -> invocation.AttemptOutcome:
         monkeypatch.setitem(registry._tasks, "t", registry.Task("t", function))
@@ -64,7 +64,7 @@ def test_a_time_that_has_passed_is_now(calls: Any) -> None:
 
 @pytest.mark.parametrize("how_long", ["soon", float("nan"), float("inf"), None])
 def test_a_snooze_without_a_time_is_a_failure_that_is_told(calls: Any, how_long: Any) -> None:
-    """Read where nobody told the queue any more, it left the job running for ever; or it ran again and again."""
+    """Regression: the delay was parsed too late to report an error, so the job stayed running or kept rerunning."""
 
     def task() -> None:
         raise Snooze(how_long, "the bank sleeps")
@@ -73,7 +73,7 @@ def test_a_snooze_without_a_time_is_a_failure_that_is_told(calls: Any, how_long:
 
 
 class Unread:
-    """An output whose reader is gone."""
+    """An output stream whose reader has closed the pipe."""
 
     def write(self, text: str) -> int:
         return len(text)
@@ -91,7 +91,7 @@ def test_an_output_that_nobody_reads_is_not_what_came_of_a_job(
 
 
 class Told:
-    """A channel that keeps what was told."""
+    """A fake channel that records progress and always requests a stop."""
 
     queue = None
 
@@ -197,12 +197,12 @@ def test_async_tasks_of_one_loop_know_each_its_own_job(monkeypatch: pytest.Monke
     assert asyncio.run(run()) == ['"a"', '"b"', '"c"']
 
 
-# In a worker
+# Tests with a running worker
 
 
 @contextmanager
 def working(queue: MachineQueue, **known: Any) -> Iterator[None]:
-    """A worker with threads, which knows these tasks."""
+    """Run a worker with the thread executor and the given tasks."""
     before = dict(registry._tasks)
     for name, function in known.items():
         registry._tasks[name] = registry.Task(name, function)
@@ -211,7 +211,7 @@ def working(queue: MachineQueue, **known: Any) -> Iterator[None]:
             yield
     finally:
         registry._tasks.clear()
-        registry._tasks.update(before)  # other tests' tasks may have the same names
+        registry._tasks.update(before)  # Tasks of other tests may have the same names.
 
 
 @pytest.fixture
@@ -237,7 +237,7 @@ def test_what_a_task_tells_is_read_while_it_runs(queue: MachineQueue) -> None:
 
 
 def test_async_tasks_share_an_event_loop(queue: MachineQueue) -> None:
-    """Each waits for the other, so that neither could end before it."""
+    """Each task waits for the other, so they must run concurrently."""
     begun: list[int] = []
 
     async def task() -> int:

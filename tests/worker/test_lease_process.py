@@ -1,4 +1,4 @@
-"""A worker whose process stands still for longer than a lease, since a task keeps the interpreter to itself."""
+"""Tests of job leases when a task holds the GIL, and so stalls the worker's process, for longer than a lease."""
 
 import os
 import signal
@@ -24,7 +24,7 @@ pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="ctypes finds no
 
 
 class ClockThatLeaps(Clock):
-    """Runs, and can have run on while nothing else did."""
+    """A real-time clock that can also jump forward, as if the process had been stalled."""
 
     leapt_ms = 0
 
@@ -58,9 +58,9 @@ def test_a_task_that_keeps_the_interpreter_runs_once_in_an_embedded_queue() -> N
 
 @pytest.mark.thorough
 def test_a_task_that_keeps_the_interpreter_keeps_its_lease_on_a_cluster(make_cluster: MakeCluster) -> None:
-    """Its worker waits for another job at the leader, and would get this one again.
+    """Otherwise the worker's pending long poll would claim the same job again.
 
-    The process that keeps the lease must have started by a third of it, also on a busy machine.
+    The lease process must start within a third of the lease, even on a busy host.
     """
     with (
         JobQueue(make_cluster().config.path) as queue,
@@ -72,7 +72,6 @@ def test_a_task_that_keeps_the_interpreter_keeps_its_lease_on_a_cluster(make_clu
 
 
 def start_keeper() -> subprocess.Popen[bytes]:
-    """The process that keeps a worker's leases."""
     return subprocess.Popen(
         [sys.executable, "-I", "-c", lease_process._STARTUP_CODE, str(ROOT), "w1", "30", str(os.getpid())],
         stdin=subprocess.PIPE,
@@ -82,7 +81,7 @@ def start_keeper() -> subprocess.Popen[bytes]:
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells what a process ignores")
 def test_what_stops_a_worker_does_not_end_who_keeps_its_leases() -> None:
-    """Ctrl-C and a closed terminal reach all of its processes."""
+    """Ctrl-C and a closed terminal signal all of the worker's processes."""
 
     def ignored() -> int:
         status = Path(f"/proc/{process.pid}/status").read_text()
@@ -107,7 +106,7 @@ def test_who_keeps_the_leases_ends_quietly_while_its_pipe_is_open() -> None:
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells of a paused process")
 @pytest.mark.thorough
 def test_a_paused_worker_loses_its_jobs(make_cluster: MakeCluster, tmp_path: Path) -> None:
-    """Nothing keeps the interpreter there: it does not run at all."""
+    """A worker stopped by SIGSTOP is not just blocked on the GIL, so its leases must expire."""
     cluster = make_cluster()
     text = f"""
         from glassraft import JobQueue, Worker, task

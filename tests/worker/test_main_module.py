@@ -1,4 +1,4 @@
-"""A worker in a program of one's own: what its processes for jobs run again of it, and what tasks start themselves."""
+"""Tests of a worker in a user's script: re-import of the main module, and threads and processes that tasks start."""
 
 import multiprocessing
 import signal
@@ -30,7 +30,7 @@ print("submitted")
 
 
 def test_a_worker_without_the_main_guard_stops_before_it_takes_a_job(tmp_path: Path) -> None:
-    """Else each of its processes would submit the job again, and start one more worker."""
+    """Otherwise each child process would submit the job again and start another worker."""
     run = "try:\n    Worker(queue).run()\nfinally:\n    print(queue.get(job)['state'])"
     with start_script(UNGUARDED.format(run=run), tmp_path) as program:
         out, said = program.communicate(timeout=60)
@@ -71,7 +71,7 @@ threading.Thread(target=Worker(queue, slots=1).run, daemon=True).start()
 
 
 def test_a_web_program_s_module_may_start_a_worker(tmp_path: Path) -> None:
-    """Its processes import the module, too, and start none; and the program ends, though nobody stops the worker."""
+    """Child processes import the module but start no worker. The script exits without stopping the worker."""
     (tmp_path / "app.py").write_text(APP, "utf-8")
     text = """
 import app
@@ -94,7 +94,7 @@ assert apps.ready, "Apps aren't loaded yet."
 def order(n): return n
 """,
 }
-"""As much of it as matters here: models can be imported once apps.ready is true."""
+"""Files of a minimal Django stub and of a task module that can be imported only once `apps.ready` is true."""
 
 
 def test_processes_for_jobs_set_django_up_as_the_program_did(tmp_path: Path) -> None:
@@ -206,7 +206,7 @@ finally:
 
 
 def test_what_no_file_holds_runs_in_threads(tmp_path: Path) -> None:
-    """A notebook's tasks, say, which no other process can import."""
+    """For example, tasks defined in a notebook, which no other process can import."""
     text = TYPED.format(imports="", executor="", task="square")
     assert run_script(text, tmp_path, is_typed=True)[0] == "49\n"
 
@@ -231,9 +231,9 @@ def test_a_worker_leaves_what_no_file_holds_to_others(tmp_path: Path) -> None:
 
 @pytest.mark.skipif(sys.platform == "win32", reason="nothing can be forked off")
 def test_what_a_task_forks_off_ends_by_a_signal() -> None:
-    """A multiprocessing.Pool waits for that."""
+    """`multiprocessing.Pool` relies on this."""
     with stop_on_signals(lambda: None):
-        for _ in range(20):  # also right after it began
+        for _ in range(20):  # Repeat to hit the window just after the fork.
             process = multiprocessing.get_context("fork").Process(target=time.sleep, args=(60,))
             process.start()
             process.terminate()
@@ -267,7 +267,7 @@ def leaves_a_process(file):
 def test_a_worker_s_program_does_not_wait_for_what_threads_left_behind(
     make_cluster: MakeCluster, tmp_path: Path, task: str
 ) -> None:
-    """Python itself would, at its end: for ten minutes here."""
+    """A normal interpreter exit would wait for them, which takes ten minutes here."""
     config, tasks, begun = make_cluster(1).config.path, tmp_path / "leaving.py", tmp_path / "begun"
     tasks.write_text(LEAVES)
     command = [sys.executable, ROOT / "jobs.py", "worker", "--config", config, "--tasks", tasks]

@@ -1,4 +1,4 @@
-"""What a worker keeps of its jobs, which is nothing, and what their log records tell."""
+"""Tests that a worker retains no memory per job, and that log records identify their job."""
 
 import logging
 import threading
@@ -19,13 +19,13 @@ KNOWN = tasks_of(sample_tasks)
 
 
 def job_of(number: int) -> dict[str, Any]:
-    """As Take answers it."""
+    """Return a job as it appears in a Take response."""
     known = {"task": "double", "args": [number], "kwargs": {}, "queue": "default", "timeout_ms": None}
     return {"id": f"c{number}", "token": 5, "attempt": 2, "failures": 0, "max_attempts": 10, **known}
 
 
 class EndlessQueue:
-    """Has jobs for ever, and counts them."""
+    """A fake queue that never runs out of jobs and counts completions."""
 
     def __init__(self) -> None:
         self.completed = 0
@@ -64,7 +64,7 @@ def test_memory_is_steady_over_many_jobs() -> None:
         worker.stop_now()
         thread.join(30)
         tracemalloc.stop()
-    assert sizes[1] - sizes[0] < 500_000  # bytes: 50 for each of 10,000 jobs
+    assert sizes[1] - sizes[0] < 500_000  # 50 bytes for each of 10,000 jobs.
 
 
 def test_log_records_tell_their_job() -> None:

@@ -1,4 +1,4 @@
-"""Tasks that wait for other jobs of the same worker, which has no slot for those but their own."""
+"""Tests of tasks that wait for other jobs on a worker that has no free slot for those jobs."""
 
 import asyncio
 import threading
@@ -33,7 +33,7 @@ def test_processes_lend_their_slots_too(make_cluster: MakeCluster) -> None:
 
 @pytest.mark.thorough
 def test_what_is_waited_for_comes_before_others_that_would_wait() -> None:
-    """There are more of them than slots to lend."""
+    """There are more waiting tasks than slots that can be lent."""
     with JobQueue.embedded() as queue:
         jobs = [queue.submit(tasks.sums_below, 1) for _ in range(40)]
         with at_work(Worker(queue, KNOWN, slots=1)):
@@ -71,7 +71,7 @@ def test_where_all_wait_and_nothing_is_left_to_lend_it_is_said(monkeypatch: pyte
 
 
 def test_an_async_task_that_waits_in_its_event_loop_is_told_of(caplog: pytest.LogCaptureFixture) -> None:
-    """So it may wait for ever: what it waits for may need that loop."""
+    """It could deadlock, because the awaited job may need the same event loop."""
 
     async def waits() -> None:
         record_awaited_jobs(["b"])

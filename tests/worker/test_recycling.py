@@ -1,4 +1,4 @@
-"""Processes for jobs that are replaced after so many jobs, or once they hold so much memory."""
+"""Tests of recycling child processes after a number of jobs or above a memory limit."""
 
 import sys
 from collections.abc import Iterator
@@ -24,7 +24,7 @@ def working(**options: Any) -> Iterator[MachineQueue]:
 
 
 def results(queue: MachineQueue, jobs: list[str]) -> list[int]:
-    """What they returned; each ran once."""
+    """Return the jobs' results, asserting that each job succeeded on its first attempt."""
     shown = [queue.finished(job, 60.0) for job in jobs]
     assert [(each["state"], each["attempt"]) for each in shown] == [("succeeded", 1)] * len(jobs)
     return [each["result"] for each in shown]
@@ -41,7 +41,7 @@ def test_a_process_ends_after_so_many_jobs(task: str) -> None:
 
 @pytest.mark.thorough
 def test_async_jobs_in_a_worn_process_end_there() -> None:
-    """New ones go to another meanwhile."""
+    """New jobs go to another process in the meantime."""
     with working(slots=3, max_jobs_per_process=1) as queue:
         long = queue.submit("leaks_none", 5.0)
         queue.until(long, lambda shown: shown["state"] == "running")

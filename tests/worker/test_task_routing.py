@@ -1,4 +1,4 @@
-"""A job goes to a worker that knows its task, though others of its queue do not: real workers, in this process."""
+"""Tests that a job reaches a worker that has its task, even if other workers of the queue lack it."""
 
 import os
 import sys
@@ -31,7 +31,7 @@ def events(queue: JobQueue, job: str) -> list[str]:
 
 
 def test_a_job_does_not_starve_beside_a_worker_that_knows_it(queue: JobQueue) -> None:
-    """The other one, which does not, is given it once, and not each time that it comes due."""
+    """The worker that lacks the task claims the job only once, not every time that the job becomes due."""
     begun, go_on = threading.Event(), threading.Event()
 
     @task(name="long")

@@ -1,4 +1,4 @@
-"""A worker with real processes on a queue without a cluster: what becomes of jobs of every kind."""
+"""Tests of a worker with real child processes on an in-memory queue: outcomes, leases, cancellation and shutdown."""
 
 import logging
 import math
@@ -46,7 +46,7 @@ def queue() -> Iterator[MachineQueue]:
 
 @pytest.fixture
 def start(queue: MachineQueue, monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
-    """Starts a worker, and ends it at the end."""
+    """Return a function that starts a worker, which is stopped at teardown."""
     monkeypatch.setattr(fetcher, "TAKE_WAIT_S", 0.2)
     with ExitStack() as until_the_end:
 
@@ -88,7 +88,7 @@ def test_a_job_that_raises_fails_with_its_traceback(
     traceback = shown["history"][-1]["traceback"]
     assert "in fails" in traceback
     assert "glassraft" not in traceback.replace(str(Path(sample_tasks.__file__).parents[2]), "")
-    eventually(lambda: traceback.rstrip() in caplog.text)  # it is logged once the queue has it
+    eventually(lambda: traceback.rstrip() in caplog.text)  # It is logged only after the queue has recorded it.
 
 
 def test_a_job_that_fails_is_tried_again(queue: MachineQueue, start: Start) -> None:
@@ -135,7 +135,7 @@ def test_a_job_that_runs_too_long_is_ended(queue: MachineQueue, start: Start) ->
 
 
 def test_the_time_that_a_process_takes_to_start_is_not_its_job_s() -> None:
-    """Modules may take longer to import than a job may run: it would be dead, and never have begun."""
+    """Imports may take longer than the job's timeout, and the job would then die without ever starting."""
     attempt = Attempt({"id": "c16j00", "token": 5, "timeout_ms": 1_000}, 10.0, 30.0)
     assert attempt.timeout_at == math.inf
     attempt.start(InProcessHandle(), 15.0)
@@ -167,7 +167,7 @@ def nobody_writes(pipe: int) -> bool:
 def test_what_a_job_started_ends_with_it(
     queue: MachineQueue, start: Start, tmp_path: Path, crashes: bool, error: str
 ) -> None:
-    """Else it would go on beside the next attempt."""
+    """Otherwise the subprocess would keep running alongside the next attempt."""
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
     job = queue.submit("starts_another", str(pipe), crashes, timeout_ms=3_000, max_attempts=1)
@@ -186,7 +186,7 @@ def test_leases_are_kept_while_jobs_run(queue: MachineQueue, start: Start, tmp_p
     job = queue.submit("waits_for", str(flag))
     start(lease_s=1.0)
     first = queue.until(job, lambda shown: shown["state"] == "running")["lease_until_ms"]
-    queue.until(job, lambda shown: shown["lease_until_ms"] > first + 1_000)  # longer than without
+    queue.until(job, lambda shown: shown["lease_until_ms"] > first + 1_000)  # Beyond the original lease.
     assert queue.extends >= 4
     flag.touch()
     assert queue.finished(job)["attempt"] == 1
@@ -206,7 +206,7 @@ def test_a_job_s_own_lease_is_kept_however_long_the_worker_s_is(
 
 
 def test_an_attempt_that_outlasts_its_limit_was_said_to_be_started() -> None:
-    """Else it would not count, where nothing can end it before its lease runs out."""
+    """Otherwise an attempt that cannot be stopped before its lease expires would not count as a failure."""
     job = {"id": "c16j00", "token": 5, "timeout_ms": 1_000}
     attempt = Attempt(job, 10.0, 30.0)
     attempt.start(InProcessHandle(), 12.0)
@@ -219,7 +219,7 @@ def test_a_job_whose_lease_is_lost_is_ended(queue: MachineQueue, start: Start, t
     start(lease_s=1.0)
     queue.until(job, lambda shown: shown["history"][-1]["event"] == "taken")
     queue.fail(job, queue.get(job)["token"], "given up elsewhere", "")
-    assert queue.finished(queue.submit("double", 4))["result"] == 8  # the slot is free again
+    assert queue.finished(queue.submit("double", 4))["result"] == 8  # The slot is free again.
 
 
 def test_a_job_can_read_that_it_is_to_stop(queue: MachineQueue, start: Start, tmp_path: Path) -> None:
@@ -230,7 +230,7 @@ def test_a_job_can_read_that_it_is_to_stop(queue: MachineQueue, start: Start, tm
     queue.command("Cancel", commands.check_cancel([job]))
     shown = queue.finished(job)
     assert (shown["state"], shown["result"]) == ("succeeded", f"stopped {job}")
-    again = queue.submit("stops_when_told", str(tmp_path / "again"))  # in the same process
+    again = queue.submit("stops_when_told", str(tmp_path / "again"))  # Runs in the same process.
     queue.until(again, lambda shown: (tmp_path / "again").exists())
     assert queue.get(again)["state"] == "running"
     queue.command("Cancel", commands.check_cancel([again]))
@@ -249,7 +249,7 @@ def test_a_cancelled_job_that_raises_is_cancelled(queue: MachineQueue, start: St
 def test_a_job_that_does_not_listen_is_ended_soon_after_its_lease(
     queue: MachineQueue, start: Start, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Not with the next Extend as of a job that may go on, which would come in twenty minutes here."""
+    """The worker must not wait for the next regular Extend, which would take twenty minutes here."""
     monkeypatch.setattr(in_memory_queue, "PACE", 1.0)
     queue.command("SetCluster", cluster_settings.check_set_cluster({"cancel_grace_ms": 2_000}))
     job = queue.submit("slow", 60)
@@ -257,7 +257,7 @@ def test_a_job_that_does_not_listen_is_ended_soon_after_its_lease(
     queue.until(job, lambda shown: shown["state"] == "running")
     queue.command("Cancel", commands.check_cancel([job]))
     assert queue.finished(job)["state"] == "cancelled"
-    assert queue.finished(queue.submit("double", 4))["result"] == 8  # the only slot is free again
+    assert queue.finished(queue.submit("double", 4))["result"] == 8  # The only slot is free again.
 
 
 def test_a_job_hands_on_when_it_succeeds(queue: MachineQueue, start: Start) -> None:
@@ -274,7 +274,7 @@ def test_a_job_hands_on_when_it_succeeds(queue: MachineQueue, start: Start) -> N
 def test_a_job_fails_at_once_that_hands_on_to_what_comes_after_a_job_that_is_gone(
     queue: MachineQueue, start: Start
 ) -> None:
-    """Its lease is not lost: it would be run again and again, each time until its lease ran out."""
+    """If this were treated as a lost lease, the job would rerun after every lease expiry."""
     gone = ids.to_text(ids.make_id(9_999, 0))
     job = queue.submit("hands_on_to_nobody", gone, max_attempts=1)
     start()
@@ -327,7 +327,7 @@ def test_an_unknown_task_is_given_back_for_longer_each_time(
 def test_a_job_that_still_runs_after_a_second_is_said_to_be_started(
     queue: MachineQueue, start: Start, tmp_path: Path
 ) -> None:
-    """Once; the next is due when a third of the lease is over. A job that is over by then costs none."""
+    """The next Extend is due after a third of the lease. A job that finishes within a second needs none."""
     flag = tmp_path / "go on"
     start(lease_s=3_600.0)
     assert queue.finished(queue.submit("double", 4))["result"] == 8
@@ -355,7 +355,7 @@ def test_the_first_signal_lets_jobs_finish_and_the_second_ends_them(queue: Machi
 
 @pytest.fixture
 def hangup() -> Iterator[signal.Signals]:
-    """The signal of a closed terminal, which ends a program as usual, also where the tests run under nohup."""
+    """Return SIGHUP with its default handler installed, even if the tests run under nohup."""
     usual = signal.signal(signal.SIGHUP, signal.SIG_DFL)
     yield signal.SIGHUP
     signal.signal(signal.SIGHUP, usual)
@@ -363,7 +363,7 @@ def hangup() -> Iterator[signal.Signals]:
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no SIGHUP")
 def test_a_closed_terminal_lets_jobs_finish(queue: MachineQueue, hangup: signal.Signals) -> None:
-    """Its shell sends a signal, and the system another."""
+    """Closing a terminal sends SIGHUP twice: once from the shell and once from the kernel."""
     told: SimpleQueue[str] = SimpleQueue()
     with stop_on_signals(lambda: told.put("stop")):
         assert callable(signal.getsignal(hangup))
@@ -385,7 +385,7 @@ def test_a_worker_under_nohup_goes_on_without_its_terminal(hangup: signal.Signal
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no SIGINT to send")
 def test_a_worker_of_a_program_s_own_stops_with_its_first_signal(tmp_path: Path) -> None:
-    """As `Worker(queue).run()` stands at the end of a script, without a word about signals."""
+    """The script ends with `Worker(queue).run()` and installs no signal handlers itself."""
     go_on = tmp_path / "go on"
     program = start_script(
         "import logging, pathlib, time\n"
@@ -472,7 +472,7 @@ def test_a_call_is_checked_against_the_signature() -> None:
 
 
 def test_a_last_attempt_is_told_of_before_it_begins(queue: MachineQueue, start: Start) -> None:
-    """Whatever becomes of its worker: a job that may be tried once never runs twice."""
+    """This ensures that a job with `max_attempts=1` never runs twice, whatever happens to its worker."""
     start()
     queue.finished(queue.submit("double", 1))
     assert queue.extends == 0

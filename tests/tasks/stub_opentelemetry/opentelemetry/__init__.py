@@ -1,1 +1,1 @@
-"""Stands in for OpenTelemetry's API in tests: as much of it, by its names and rules, as a job's trace needs."""
+"""A stub of the parts of the OpenTelemetry API that job tracing uses."""

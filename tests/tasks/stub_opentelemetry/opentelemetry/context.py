@@ -1,4 +1,4 @@
-"""Contexts: mappings that are current in a thread or an asyncio task."""
+"""Stub of `opentelemetry.context`: the current context of a thread or asyncio task."""
 
 from collections.abc import Mapping
 from contextvars import ContextVar, Token

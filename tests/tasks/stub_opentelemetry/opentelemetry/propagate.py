@@ -1,4 +1,4 @@
-"""Contexts as texts by name, and back."""
+"""Stub of `opentelemetry.propagate`: conversion between contexts and string mappings."""
 
 from collections.abc import Mapping
 from typing import Any

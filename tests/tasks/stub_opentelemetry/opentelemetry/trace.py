@@ -1,4 +1,4 @@
-"""Spans. Each that ends is a line of JSON in the file that the environment names."""
+"""Stub of `opentelemetry.trace`. Finished spans are appended as JSON lines to `$STUB_OPENTELEMETRY_FILE`."""
 
 import json
 import os
