@@ -1,4 +1,4 @@
-"""What the tests of answers share: clusters made by a script."""
+"""The fixture that creates simulated clusters for the tests of `glassraft.explain`."""
 
 import pathlib
 from collections.abc import Callable, Iterator
@@ -10,7 +10,7 @@ from tests.explain.harness import Stage
 
 @pytest.fixture
 def stage(tmp_path: pathlib.Path) -> Iterator[Callable[[str], Stage]]:
-    """Makes a cluster by the lines of a script: stage("cluster 3 leader=n1")."""
+    """Yield a function that creates a cluster from a script, such as `make_cluster_from("cluster 3 leader=n1")`."""
     made: list[Stage] = []
 
     def make(script: str) -> Stage:

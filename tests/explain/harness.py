@@ -1,4 +1,4 @@
-"""A simulated cluster in which messages wait, and the moment that its own event files tell of."""
+"""A harness that runs a scenario and rebuilds the cluster state from the recorded events."""
 
 import pathlib
 
@@ -8,20 +8,20 @@ from glassraft.simulation.scenario import Scenario
 
 
 class Stage:
-    """A scenario, and the moment that its events tell of."""
+    """A simulated cluster that records its events in a directory."""
 
     def __init__(self, folder: pathlib.Path) -> None:
         self.scenario = Scenario(record=folder)
         self.folder = folder
 
     def run(self, script: str) -> "Stage":
-        """Each line in turn."""
+        """Run each line of the script, and return this harness."""
         for line in script.strip().splitlines():
             self.scenario.run(line.strip())
         return self
 
     def moment(self) -> ClusterState:
-        """As the window would fold it; who runs and what is held, the simulator knows."""
+        """Replay the events as the window does. Node liveness and held messages come from the simulator."""
         world = self.scenario.world
         up = [node for node in world.nodes.values() if node.replica is not None]
         for node in up:
@@ -37,5 +37,5 @@ class Stage:
         )
 
     def broken(self) -> list[str]:
-        """The properties that did not hold."""
+        """Return the transcript lines that report a violated invariant."""
         return [line for line in self.scenario.lines if line.startswith("BROKEN")]

@@ -1,8 +1,9 @@
-"""Looks for a run of real servers in which an entry gets lost: the other way to answer what vanish.py works out.
+"""A search for a run of real `Server` objects that loses an entry, as an independent check of `assess_entry_loss`.
 
-A plain `Server` is frozen to a tuple and made anew from it, so that no run has to be played twice. It goes by moves:
-a timer runs out or a heartbeat is due, some of the others hear it, and either no answer returns, or the answers do, or
-all talk until they are quiet; and each message that was under way may arrive at any time, once.
+Each server is frozen to a tuple and rebuilt from it, so no run has to be replayed. In one move, an election or
+heartbeat timer fires and a subset of the other servers receives the messages. The replies are then dropped,
+delivered once, or exchanged until no messages remain. In addition, each message that was initially in flight may be
+delivered once, at any time.
 """
 
 from collections import deque
@@ -20,13 +21,13 @@ from glassraft.simulation.scenario.commands.cluster import BASIC_RAFT_SETTINGS
 from glassraft.simulation.world.node import Node
 
 Frozen = tuple[Any, ...]
-"""Id, term, vote, log, commit index, role, and a candidate's votes. A leader learns anew what the others have."""
+"""ID, term, vote, log, commit index, role and a candidate's votes. A leader's follower progress is not kept."""
 
 Talk = Literal["no answers", "answers", "until quiet", "no last answers"]
 
 
 def frozen(server: Server) -> Frozen:
-    """The server as a value."""
+    """Return the server's state as a hashable tuple."""
     log = server.log
     entries = tuple(Entry(index, log.term_at(index), "command", "") for index in range(1, log.last_index + 1))
     votes = tuple(sorted(server.votes.items())) if server.role == "candidate" else ()
@@ -34,7 +35,7 @@ def frozen(server: Server) -> Frozen:
 
 
 def frozen_node(node: Node) -> Frozen:
-    """A simulated machine's server; what a process that ended has forgotten is gone."""
+    """Return the frozen server of a simulated node. A crashed node has only its persistent state."""
     if node.replica is not None:
         return frozen(node.server)
     log, state = node.disk.open(), node.disk.hard_state
@@ -43,7 +44,7 @@ def frozen_node(node: Node) -> Frozen:
 
 
 class Search:
-    """The servers n1 to nN."""
+    """A breadth-first search over the states of the servers n1 to nN."""
 
     def __init__(self, size: int) -> None:
         self.ids = tuple(range(1, size + 1))
@@ -52,9 +53,10 @@ class Search:
     def finds_a_loss(
         self, servers: Iterable[Frozen], late: Iterable[Message], entry: tuple[int, int], terms: int, cap: int
     ) -> tuple[bool | None, int]:
-        """Whether in some run another is committed in the entry's place; None: not all was tried. And the states seen.
+        """Return whether some run commits a different entry at the entry's index, and the number of states visited.
 
-        A run ends where the entry is committed: from then on it stays (§5.4.3).
+        The first value is None if the search reached `max_states`. A run ends once the entry is committed, because
+        it can then never be lost (§5.4.3).
         """
         index, term = entry
         first = self._plain({each[0]: each for each in servers}, tuple(late))
@@ -79,7 +81,7 @@ class Search:
     def _plain(
         self, servers: dict[int, Frozen], late: tuple[Message, ...]
     ) -> tuple[dict[int, Frozen], tuple[Message, ...]]:
-        """Without what matters no longer: commit indexes, messages of terms that are over, hopeless candidates."""
+        """Remove irrelevant state: commit indexes, messages from past terms, and candidacies that cannot succeed."""
         late = tuple(message for message in late if message.term >= servers[message.receiver][1])
         standing = {
             message.sender if isinstance(message, RequestVote) else message.receiver
@@ -116,7 +118,7 @@ class Search:
                         yield self._talk(servers, id, group, talk), late
 
     def _talk(self, servers: dict[int, Frozen], id: int, group: tuple[int, ...], talk: Talk) -> dict[int, Frozen]:
-        """Its timer runs out, or its heartbeat is due; a leader without an entry of its term gets one first."""
+        """Fire the timer and exchange messages with `group`. A leader with no entry of its term first appends one."""
         servers = dict(servers)
         leads = servers[id][5] == "leader"
         if leads and (not servers[id][3] or servers[id][3][-1].term != servers[id][1]):
@@ -184,7 +186,7 @@ class Search:
 
 
 def _plain(message: Message) -> Message:
-    """Without what changes nothing here: rounds, commands, and reasons in words."""
+    """Return the message without the fields that do not affect the search: rounds, commands and reasons."""
     plain = {"round": 0, "why": "", "entries": tuple(map(_empty, getattr(message, "entries", ())))}
     return message._replace(**{name: value for name, value in plain.items() if name in message._fields})
 
@@ -194,6 +196,6 @@ def _empty(entry: Entry) -> Entry:
 
 
 def late(message: Message) -> list[Message]:
-    """A message that is under way, if it may matter: pre-votes and acknowledgements do not."""
+    """Return the in-flight message in a list, or an empty list unless it is about a real vote or carries entries."""
     binds = isinstance(message, RequestVote | RequestVoteReply) and not message.pre_vote
     return [_plain(message)] if binds or getattr(message, "entries", ()) else []

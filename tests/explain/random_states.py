@@ -1,9 +1,9 @@
-"""Moments that chance makes, and whether what vanish.py says of them is right.
+"""A check of `assess_entry_loss` against random cluster states.
 
-Each "can vanish" is played to the loss by the very lines that the window would play. From each "safe" a loss is looked
-for (search.py), two terms further, as far as the cap on its states lets it see.
+For a "can vanish" verdict, the generated loss scenario is run, as the window would run it. For a "safe" verdict,
+loss_search.py looks for a loss within two more terms, up to a maximum number of states.
 
-    python -m tests.explain.random_states 1000        what a thousand came to
+    python -m tests.explain.random_states 1000        # check 1,000 states and print a summary
 """
 
 import sys
@@ -26,15 +26,15 @@ WORDS = {
 
 
 class Verdict(NamedTuple):
-    """What was said of one entry of one moment, and what came of it."""
+    """The verdict for one entry in one state, and the outcome of checking it."""
 
     said: str
     outcome: str
-    """"played" to its loss; or, of a safe one: "no loss" in any run, "undecided" at the cap, or "lost"."""
+    """"played" if the loss was reproduced. For a safe entry: "no loss", "undecided" (search limit) or "lost"."""
 
 
 def chance(seed: int, folder: Path) -> tuple[Stage, Random]:
-    """A cluster of three or five in which messages arrive late, or not, or twice, and processes come and go."""
+    """Return a cluster of three or five nodes after random crashes and delayed, lost or duplicated messages."""
     random = Random(seed)
     size = random.choice((3, 5))
     stage = Stage(folder).run(f"cluster {size} leader=n1 {random.choice(SETTINGS)} seed={seed}\nhold * -> *")
@@ -46,7 +46,7 @@ def chance(seed: int, folder: Path) -> tuple[Stage, Random]:
 
 
 def _line(stage: Stage, random: Random) -> str:
-    """Something that can be done just now, if the word that was drawn finds anything."""
+    """Return a random command, or an empty string if the chosen kind of command has no possible target."""
     world = stage.scenario.world
     [word] = random.choices(list(WORDS), list(WORDS.values()))
     if word in ("release", "drop", "duplicate"):
@@ -71,7 +71,7 @@ def _name(carried) -> str:
 
 
 def an_entry(moment: ClusterState, random: Random) -> tuple[int, int] | None:
-    """One that nobody knows to be committed; rather one that several have."""
+    """Choose an entry that is not known to be committed, preferring those on the most nodes."""
     counted = Counter(
         (index, term)
         for node in moment.nodes.values()
@@ -86,7 +86,7 @@ def an_entry(moment: ClusterState, random: Random) -> tuple[int, int] | None:
 
 
 def judge(seed: int, cap: int) -> Verdict | None:
-    """What is said of an entry in this seed's moment, and what comes of it; None where all is committed."""
+    """Assess an entry in the seed's state, and check the verdict. Return None if all entries are committed."""
     with tempfile.TemporaryDirectory() as folder:
         stage, random = chance(seed, Path(folder))
         try:
@@ -130,7 +130,7 @@ def _search(stage: Stage, entry: tuple[int, int], cap: int) -> str:
 
 
 def main() -> None:
-    """Judge so many moments, and count what came of them."""
+    """Check random states, and print the number of each outcome. Arguments: count, first seed, search limit."""
     wanted = int(sys.argv[1]) if len(sys.argv) > 1 else 100
     first = int(sys.argv[2]) if len(sys.argv) > 2 else 1
     cap = int(sys.argv[3]) if len(sys.argv) > 3 else 3_000

@@ -1,4 +1,4 @@
-"""Why an entry is not committed: each answer worked out by hand from the states that the paper's figures show."""
+"""Tests of `why_not_committed`. The expected answers were derived by hand, partly from the paper's figures."""
 
 from collections.abc import Callable
 from copy import deepcopy
@@ -16,7 +16,7 @@ Make = Callable[[str], Stage]
 
 
 def lesson(name: str, blocks: int | None = None) -> str:
-    """The lines of the first blocks of a lesson's first part, without the last that only look."""
+    """Return the commands in the first part of a lesson, limited to the first `blocks` blocks if given."""
     text = (LESSONS / name).read_text(encoding="utf-8")
     return "\n".join(line for block in parse_transcript(split_by_cluster(text)[0])[:blocks] for line in block.lines)
 
@@ -38,12 +38,12 @@ def test_figure_8_c_an_old_entry_on_a_majority(stage: Make) -> None:
     ]
     assert answer.section == "§5.4.2"
     assert answer.conclusion == ("2 more must have entry 3: it is on its way to n2, n3 and n4, n5 does not run.")
-    replaced = why_not_committed(moment, 2, 3)  # that of n5, which is down
+    replaced = why_not_committed(moment, 2, 3)  # the entry of n5, which is down
     assert rows(replaced)[1] == ("the leader has it", False, "n1 has one of term 2")
 
 
 def test_an_old_entry_is_on_a_majority_before_the_leader_has_heard_so(stage: Make) -> None:
-    """Figure 8 (c) again: n3 has entry 2, and n1 has not got its answer. The term decides all the same."""
+    """Figure 8 (c): n3 has entry 2, but n1 has not received its reply. The entry's term is still the reason."""
     cluster = stage(lesson("06_an_old_entry_on_a_majority.txt", 4))
     moment = cluster.moment()
     del moment.node(1).match_index[3]
@@ -69,7 +69,7 @@ def test_figure_7_nobody_leads_and_then_an_entry_of_its_own_term_is_still_to_com
         ("or one after it is committed", None, "there is none"),
     ]
     assert answer.conclusion == "n1 commits it with the first entry of its own term 8: that is to come."
-    (_, has) = why_not_committed(moment, 11, 6).conditions  # on n4 alone
+    (_, has) = why_not_committed(moment, 11, 6).conditions  # only n4 has this entry
     assert (has.holds, has.values) == (False, "the log of n1 ends at 10")
 
 
@@ -164,7 +164,10 @@ def test_who_was_not_told_yet(stage: Make) -> None:
 
 
 def forgotten(base_term: int, last: int, match: int = 0) -> ClusterState:
-    """n1 leads term 3, and n2 follows: their logs begin at 100. n3 fell with entries of term 2, committed up to 40."""
+    """Return a state in which n1 leads term 3 and n2 follows, both with logs that start at index 100.
+
+    n3 crashed with entries of term 2, of which it had committed 40.
+    """
     logs = {"log": [[100, 200, 3]], "first_log_index": 100, "base_term": base_term}
     nodes = [
         ReplayedNode(1, role="leader", term=3, commit_index=200, match_index={2: 200, 3: match}, **deepcopy(logs)),

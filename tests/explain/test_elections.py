@@ -1,4 +1,4 @@
-"""Why a node does not lead, and who could: each answer worked out by hand from the states that the figures show."""
+"""Tests of the explanations of elections and votes. The expected answers were derived by hand."""
 
 from collections.abc import Callable
 
@@ -24,12 +24,12 @@ def chances(cluster: Stage) -> dict[int, tuple[tuple[int, ...], tuple[int, ...],
 
 
 def test_figure_7_who_could_win_and_who_votes_for_the_leader_at_the_top(stage: Make) -> None:
-    """n1 is the leader at the top, n2 to n7 are (a) to (f)."""
+    """In Figure 7, n1 is the leader at the top, and n2 to n7 are (a) to (f)."""
     cluster = stage(lesson("05_six_followers.txt", 1))
     assert chances(cluster) == {
         1: ((1, 2, 3, 6, 7), (1, 2, 3, 6, 7), 8),
         2: ((2, 3, 6, 7), (2, 3, 6, 7), 8),
-        3: ((), (), 8),  # (b) has 1 1 1 4: only (f), whose last term is 3, lacks more
+        3: ((), (), 8),  # (b) has 1 1 1 4: only (f), whose last term is 3, is less up to date
         4: ((1, 2, 3, 4, 6, 7), (1, 2, 3, 4, 6, 7), 8),
         5: ((1, 2, 3, 4, 5, 6, 7), (1, 2, 3, 4, 5, 6, 7), 8),
         6: ((), (), 5),
@@ -58,7 +58,7 @@ def test_figure_8_c_who_could_win_and_the_voter_in_both_majorities(stage: Make) 
         2: ((2, 3, 4), (2, 3, 4), 5),
         3: ((2, 3, 4), (2, 3, 4), 5),
         4: ((), (), 5),
-        5: ((), (2, 3, 4, 5), 5),  # as (d) shows, once it is back
+        5: ((), (2, 3, 4, 5), 5),  # after it restarts, as in (d)
     }
     moment = cluster.moment()
     both = find_majority_overlap(moment, 2, 2)
@@ -110,7 +110,7 @@ def test_a_learner_and_a_removed_node_do_not_stand(stage: Make) -> None:
 
 
 def of_last_request(moment: ClusterState, candidate: int, voter: int) -> Answer:
-    """What became of the last request of the one for the vote of the other."""
+    """Explain the outcome of the candidate's last RequestVote to the voter."""
     asked = (candidate, voter, "RequestVote")
     ids = [id for id, each in moment.messages.items() if (each.src, each.dst, each.kind) == asked]
     return why_no_vote(moment, ids[-1])
@@ -133,7 +133,7 @@ def test_what_became_of_a_vote(stage: Make) -> None:
 
 
 def test_who_is_asked_next_is_not_asked_yet(stage: Make) -> None:
-    """A moment may lie between two messages of one turn."""
+    """A state can fall between two messages that are sent in the same iteration."""
     cluster = stage("cluster 3 leader=n1\nhold * -> *\ntimeout n2")
     cluster.moment()
     fold = Fold()
@@ -146,7 +146,7 @@ def test_who_is_asked_next_is_not_asked_yet(stage: Make) -> None:
 
 
 def test_what_became_of_a_request_is_told_of_then(stage: Make) -> None:
-    """n1 leads by now, and was never answered by n3."""
+    """n1 has won the election without a reply from n3."""
     cluster = stage("cluster 3\nhold * -> *\ntimeout n1\ndrop n1 -> n3\nflow")
     moment = cluster.moment()
     assert moment.node(1).role == "leader"
@@ -157,7 +157,7 @@ def test_what_became_of_a_request_is_told_of_then(stage: Make) -> None:
 
 
 def test_a_split_vote(stage: Make) -> None:
-    """n1 has the votes of n1 and n4, n2 those of n2 and n5, n3 its own: 3 of 5 cannot be had any more."""
+    """n1 has the votes of n1 and n4, n2 those of n2 and n5, and n3 its own, so no candidate can reach three."""
     cluster = stage("""
         cluster 5
         hold * -> *
@@ -197,7 +197,7 @@ def test_why_one_won_and_not_the_other(stage: Make) -> None:
 
 
 def test_a_follower_says_when_it_last_heard_a_silent_leader(stage: Make) -> None:
-    """A recorded run tells of a leader's pause only that it writes nothing."""
+    """In a recorded run, the only sign of a paused leader is that it writes no events."""
     moment = stage("cluster 3 leader=n1\nheartbeat n1").moment()
     heard = moment.node(2)
     heard.timer_started, heard.timer_duration = moment.now - 0.6, 1.0
@@ -205,7 +205,7 @@ def test_a_follower_says_when_it_last_heard_a_silent_leader(stage: Make) -> None
 
 
 def test_the_shorter_log_is_the_more_up_to_date_one_if_it_ends_in_a_later_term(stage: Make) -> None:
-    """n1 has entries 1 to 3, all of term 1; n3 has 1 and 2, the last of term 2."""
+    """n1 has entries 1 to 3, all of term 1. n3 has entries 1 and 2, the last of term 2."""
     moment = stage("""
         cluster 3 leader=n1
         heartbeat n1

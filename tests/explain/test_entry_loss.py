@@ -1,4 +1,4 @@
-"""Whether an entry can still get lost: the paper's figures, runs in which logs alone mislead, and moments by chance."""
+"""Tests of `assess_entry_loss` on the paper's figures, on runs with delayed messages and on random states."""
 
 from collections.abc import Callable
 
@@ -14,7 +14,7 @@ Make = Callable[[str], Stage]
 
 
 def play_the_loss(stage: Stage, index: int, term: int) -> tuple[str, ...]:
-    """Its lines, after which another entry is committed there, and no running node has this one."""
+    """Run the entry's loss scenario, check that the entry is lost without a violation, and return the commands."""
     lines = build_loss_scenario(stage.moment(), index, term)
     after = stage.run("\n".join(lines)).moment()
     assert any(node.commit_index >= index for node in after.nodes.values())
@@ -67,7 +67,8 @@ def test_an_entry_of_the_leaders_own_term_on_a_majority_is_safe_before_anybody_k
 
 def test_half_of_an_even_cluster_can_make_an_entry_safe(stage: Make) -> None:
     cluster = stage("cluster 4 leader=n1\nheartbeat n1\nhold * -> *\npropose n1 a\nrelease n1 -> n2")
-    assert assess_entry_loss(cluster.moment(), 2, 1).verdict == "safe"  # n3 and n4 are two of the three that are needed
+    # n3 and n4 have only two of the three required votes
+    assert assess_entry_loss(cluster.moment(), 2, 1).verdict == "safe"
 
 
 def test_who_leads_without_an_entry_needs_no_election_to_replace_it(stage: Make) -> None:
@@ -121,7 +122,7 @@ def test_late_votes_elect_who_could_not_win_by_its_log(stage: Make) -> None:
     lines = play_the_loss(cluster, 2, 1)
     assert lines[:2] == ("release n3 -> n5 RequestVoteReply", "release n4 -> n5 RequestVoteReply")
 
-    lost = stage(LATE_VOTES + "drop\n")  # without the votes only logs count
+    lost = stage(LATE_VOTES + "drop\n")  # without the delayed votes, only the logs matter
     assert assess_entry_loss(lost.moment(), 2, 1).verdict == "safe"
 
 
@@ -222,9 +223,9 @@ def test_a_learner_elects_nobody_and_a_removed_server_neither(stage: Make) -> No
         release n1 -> n2
     """)
     moment = removed.moment()
-    assert moment.node(4).members == [1, 2, 3, 4]  # nobody told it
+    assert moment.node(4).members == [1, 2, 3, 4]  # n4 never learned of its removal
     assert [id for id in (1, 2, 3, 4) if has_entry(moment.node(id), 3, 1)] == [1, 2]
-    assert assess_entry_loss(moment, 3, 1).verdict == "safe"  # two of the three that are left
+    assert assess_entry_loss(moment, 3, 1).verdict == "safe"  # on two of the three remaining members
 
 
 @pytest.mark.parametrize(

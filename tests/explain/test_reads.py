@@ -1,4 +1,4 @@
-"""Why a read gets no answer, and what a node knows of the others: worked out by hand."""
+"""Tests of `why_read_waits` and `get_peer_knowledge`. The expected answers were derived by hand."""
 
 from collections.abc import Callable
 
@@ -11,7 +11,7 @@ Make = Callable[[str], Stage]
 
 
 def test_a_new_leader_does_not_know_yet_what_is_committed(stage: Make) -> None:
-    """Figure 8 (c): n1 leads term 4, and has nothing of it on a majority."""
+    """Figure 8 (c): n1 leads term 4, but no entry of that term is on a majority."""
     answer = why_read_waits(stage(lesson("06_an_old_entry_on_a_majority.txt", 4)).moment(), 1)
     assert rows(answer)[2] == ("it has committed an entry of its own term", False, "1, of term 4")
     assert answer.section == "§8"

@@ -1,4 +1,4 @@
-"""A display of the test's own (Xvfb), and a person at the window: real clicks and keys by xdotool."""
+"""Fixtures for the GUI tests: a private Xvfb display, and drivers that send real input with xdotool."""
 
 import os
 import shutil
@@ -19,7 +19,7 @@ SIZE = (1440, 960)
 
 @pytest.fixture(scope="session")
 def display() -> Iterator[str]:
-    """The name of a display that this run alone uses."""
+    """Start an Xvfb server for this test session, and yield the name of its display."""
     if shutil.which("Xvfb") is None:
         pytest.skip("Xvfb is not installed (apt-get install xvfb), so there is no display to draw on")
     pytest.importorskip("tkinter", reason="Python has no tkinter (apt-get install python3-tk)")
@@ -41,13 +41,13 @@ def display() -> Iterator[str]:
 
 
 class Hands:
-    """Controls that remember what they were asked to do, and on which thread."""
+    """An implementation of `Controls` that only records each call and the thread that made it."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self.asked: list[tuple[str, int]] = []
         self.links: Sequence[Link] = []
-        """Those that were changed last."""
+        """The links passed to the last call of `set_links`."""
         self.threads: set[str] = set()
         self.refusals: dict[str, str] = {"restart": "it runs", "resume": "it is not paused"}
 
@@ -58,52 +58,45 @@ class Hands:
         self.asked.append((what, id))
 
     def change_node(self, operation: NodeOperation, id: int) -> None:
-        """Remember."""
         self._note(operation, id)
 
     def add_node(self) -> str:
-        """Remember."""
         self._note("add", 0)
         return "n6 was started"
 
     def set_links(
         self, links: Sequence[Link], *, cut: bool, one_way: bool = False, delay_ms: int = 0, loss: int = 0
     ) -> None:
-        """Remember."""
         how = f"slow {delay_ms}, lossy {loss}" if delay_ms or loss else "connect"
         self._note(("cut" if cut else how) + " one way" * one_way, len(links))
         self.links = list(links)
 
     def submit_sample_jobs(self) -> str | None:
-        """Remember."""
         self._note("submit", 0)
         return "6 sample jobs were submitted"
 
     def why(self, job: str) -> Answer:
-        """Remember, and say that it is next."""
         self._note("why", 0)
         taken = Condition("one of them is free", False, "4 of its queue run")
         return Answer(f"Why does job {job} wait?", (taken,), "It is next.")
 
     def can_perform(self, action: Action, id: int) -> tuple[bool, str]:
-        """Whatever is not refused."""
         return action not in self.refusals, self.refusals.get(action, "")
 
     def log_path(self, id: int) -> Path | None:
-        """A file that is not there."""
+        """Return the path of a file that does not exist."""
         return self.folder / f"node-{id}.jsonl"
 
 
 class AtTheScreen:
-    """Someone with a mouse and a keyboard. Tk's loop runs only while that person waits."""
+    """Sends mouse and keyboard input to a Tk window, whose event loop runs only while the driver waits."""
 
     def __init__(self, root: Any, display: str) -> None:
-        """`root` is Tk's, of the window that is to live."""
         self.root = root
         self._environment = {**os.environ, "DISPLAY": display}
 
     def waits(self, until: Callable[[], bool], timeout_s: float = 15.0) -> None:
-        """Let the window live until something has come about."""
+        """Process Tk events until the condition is true, or fail after `timeout_s` seconds."""
         deadline = time.monotonic() + timeout_s
         while not until():
             assert time.monotonic() < deadline, "it never came about"
@@ -111,12 +104,11 @@ class AtTheScreen:
             time.sleep(0.002)
 
     def does(self, *words: str) -> None:
-        """What xdotool calls so."""
         subprocess.run(["xdotool", *words], env=self._environment, check=True)
 
 
 class Person(AtTheScreen):
-    """Someone at the cluster's window."""
+    """A driver for the main window, which finds click targets in its panels."""
 
     def __init__(self, window: "object", display: str) -> None:
         from glassraft.gui.windows.main import MainWindow
@@ -126,12 +118,11 @@ class Person(AtTheScreen):
         self.window = window
 
     def waits_for_frames(self, count: int) -> None:
-        """Let the window draw so many frames."""
         wanted = self.window.frame_count + count
         self.waits(lambda: self.window.frame_count >= wanted)
 
     def clicks(self, panel: str, what: tuple[str | int, ...], button: int = 1) -> None:
-        """Move the real pointer to a place in a panel and press its button."""
+        """Move the pointer to the centre of a hit area in a panel, and click."""
         spot = next(spot for spot in self.window.panels.hit_areas[panel] if spot.target == what)
         canvas = self.window.panels.painters[panel].canvas
         x = canvas.winfo_rootx() + round((spot.region.x0 + spot.region.x1) / 2)
@@ -139,7 +130,7 @@ class Person(AtTheScreen):
         self.does("mousemove", str(x), str(y), "click", str(button))
 
     def drags(self, panel: str, *places: tuple[float, float]) -> None:
-        """Draw a line in a panel, from place to place, and let go."""
+        """Drag the pointer through the given points of a panel, and release the button."""
         canvas = self.window.panels.painters[panel].canvas
         (x, y), *others = [(canvas.winfo_rootx() + round(x), canvas.winfo_rooty() + round(y)) for x, y in places]
         self.does("mousemove", str(x), str(y), "mousedown", "1")
@@ -149,15 +140,14 @@ class Person(AtTheScreen):
         self.does("mouseup", "1")
 
     def presses(self, *keys: str) -> None:
-        """Press keys, by their X names."""
+        """Press keys, given by their X keysym names."""
         self.does("key", *keys)
 
     def points(self, x: int, y: int) -> None:
-        """Move the pointer."""
         self.does("mousemove", str(x), str(y))
 
     def looks(self) -> dict[bytes, int]:
-        """What is on the screen: each colour and how many pixels have it."""
+        """Take a screenshot, and return the number of pixels of each colour."""
         shot = subprocess.run(
             ["import", "-window", "root", "-depth", "8", "rgb:-"],
             env=self._environment,
@@ -175,20 +165,19 @@ OpenWindow = Callable[..., Person]
 
 
 def shown(person: Person, panel: str) -> list[str]:
-    """The texts that a panel shows now."""
+    """Return the strings that a panel currently displays."""
     painter = person.window.panels.painters[panel]
     return [painted.options["text"] for painted in painter._painted.values() if painted.kind == "text"]
 
 
 @pytest.fixture
 def hands(tmp_path: Path) -> Hands:
-    """Controls that only remember."""
     return Hands(tmp_path)
 
 
 @pytest.fixture
 def open_window(display: str, hands: Hands, monkeypatch: pytest.MonkeyPatch) -> Iterator[OpenWindow]:
-    """`open_window(source, members)`: a window, and a person at it; closed after the test."""
+    """Yield a function that opens a main window and returns its driver. The windows close after the test."""
     monkeypatch.setenv("DISPLAY", display)
     from glassraft.gui.windows.main import MainWindow
 

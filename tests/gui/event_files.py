@@ -1,4 +1,4 @@
-"""The made-up run as nodes would have written it."""
+"""Writes the synthetic sample run as the event files that real nodes would produce."""
 
 from pathlib import Path
 
@@ -9,7 +9,7 @@ COMMON = frozenset(("ts", "mono", "clock", "node", "seq", "event", "term", "why"
 
 
 def write_logs(folder: Path) -> None:
-    """Write its event files into this folder."""
+    """Write one event file per node of the sample run to the directory."""
     script, moment = story(), [0.0]
     for node in MEMBERS:
         writer = EventWriter(

@@ -1,7 +1,7 @@
-"""Made-up event streams: a cluster of five as the nodes would write it, without any node.
+"""Synthetic event streams, which let the GUI tests run without any nodes.
 
-`Script` writes events with their common fields; `story` is a whole run that ends as a picture
-of everything at once; `CalmCluster` is a source that goes on by the wall clock.
+`EventScript` builds events as nodes would write them. `build_sample_run` returns a complete run whose final state
+exercises most of the display. `FakeClusterSource` generates events in real time.
 """
 
 import time
@@ -14,7 +14,7 @@ MEMBERS = [1, 2, 3, 4, 5]
 
 
 class Script:
-    """Writes events of several nodes; `at` is the current moment, seconds after `zero`."""
+    """Builds the events of several nodes. Each event's timestamp is `start_time` plus `elapsed_s`."""
 
     def __init__(self, zero: float = 1000.0, members: list[int] | None = None) -> None:
         self.members = members or MEMBERS
@@ -28,7 +28,7 @@ class Script:
         self._ids = 0
 
     def write(self, node: int, event: str, why: str = "", **fields: Any) -> Event:
-        """One event of that node, now."""
+        """Append and return an event of the node at the current time."""
         self._clock += 1
         self._seqs[node] += 1
         now = self.zero + self.at
@@ -48,7 +48,7 @@ class Script:
         return line
 
     def start(self, *nodes: int) -> None:
-        """These nodes come up with an empty log."""
+        """Start the nodes with empty logs."""
         for node in nodes:
             self.write(
                 node,
@@ -81,17 +81,17 @@ class Script:
             self.timer(node)
 
     def timer(self, node: int, duration: float = 1.0) -> None:
-        """An election timer starts."""
+        """Restart the node's election timer."""
         self.write(node, "timer", "heard_leader", kind="election", duration=duration)
 
     def term(self, node: int, term: int, why: str = "term_is_newer") -> None:
-        """The node's term rises."""
+        """Set the node's term, and write an event if it changed."""
         was, self.terms[node] = self.terms[node], term
         if was != term:
             self.write(node, "term", why, was=was)
 
     def message(self, src: int, dst: int, kind: str, *, received: bool = True, lost: str = "", **fields: Any) -> None:
-        """A message and, half a millisecond later, its receipt."""
+        """Send a message. By default, it is received half a millisecond later."""
         self._ids += 1
         id, term = f"n{src}-{self._ids}", self.terms[src]
         common = {"kind": kind, "id": id, **fields, "msg_term": term}
@@ -103,7 +103,7 @@ class Script:
             self.write(dst, "receive", sent=sent["clock"], sent_ts=sent["ts"], **{"from": src}, **common)
 
     def candidate(self, node: int) -> None:
-        """The node begins an election, and votes for itself."""
+        """Make the node start an election and vote for itself."""
         self.term(node, self.terms[node] + 1, "election_timeout_elapsed")
         self.write(node, "role", "election_timeout_elapsed", role="candidate", was="follower", leader_id=None)
         self.write(node, "vote", "votes_for_itself", candidate=node, granted=True)
@@ -111,7 +111,7 @@ class Script:
         self.write(node, "votes", granted=[node], refused=[], needed=len(self.members) // 2 + 1)
 
     def elect(self, node: int, *voters: int) -> None:
-        """The node becomes leader by these votes, and appends its empty entry."""
+        """Elect the node with the votes of `voters`, and append its no-op entry."""
         self.candidate(node)
         term = self.terms[node]
         for voter in voters:
@@ -131,7 +131,7 @@ class Script:
             self.write(voter, "leader", "heard_leader_of_its_term", leader_id=node)
 
     def append(self, node: int, count: int, what: str = "Submit", term: int | None = None) -> None:
-        """Entries at the end of a node's log."""
+        """Append `count` entries to the node's log."""
         first = self.ends[node] + 1
         self.ends[node] += count
         kind = "noop" if what == "noop" else "command"
@@ -139,7 +139,7 @@ class Script:
         self.write(node, "append", entries=rows)
 
     def replicate(self, leader: int, follower: int, count: int = 0, what: str = "Submit", **how: Any) -> None:
-        """An AppendEntries with so many entries, and its reply."""
+        """Send an AppendEntries with `count` entries, and the reply if the request arrives."""
         last = self.ends[follower]
         self.message(
             leader,
@@ -163,17 +163,17 @@ class Script:
             self.write(leader, "progress", peer=follower, next=self.ends[follower] + 1, match=self.ends[follower])
 
     def commit(self, node: int, index: int, was: int, holders: list[int] | None = None) -> None:
-        """The commit index rises."""
+        """Advance the node's commit index from `was` to `index`."""
         extra = {"holders": holders} if holders else {}
         self.write(node, "commit", "commit_index_by_majority", index=index, was=was, **extra)
 
     def apply(self, node: int, first: int, last: int, *jobs: tuple[str, str, str]) -> None:
-        """Entries are applied."""
+        """Apply the entries from `first` to `last`. Each job is an ID, an old state and a new state."""
         self.write(node, "apply", first=first, last=last, jobs=[list(job) for job in jobs])
 
 
 def story() -> Script:
-    """Fourteen seconds: three leaders, one node killed, one that lags and begins an election."""
+    """Return a 12-second run with three successive leaders, an unreachable node and a lagging candidate."""
     script = Script()
     script.start(*MEMBERS)
     script.at = 0.4
@@ -220,7 +220,7 @@ def story() -> Script:
 
 
 class CalmCluster:
-    """A live source: a leader that sends heartbeats and now and then an entry; nodes can be killed."""
+    """A live event source whose leader sends heartbeats and occasional entries. Its nodes can be killed."""
 
     live = True
 
@@ -236,7 +236,7 @@ class CalmCluster:
         self._standings: list[NodeStatus] = [NodeStatus(id, "running", 0.0) for id in self.members]
 
     def start(self) -> None:
-        """Elect a leader at once."""
+        """Start all nodes and elect a leader immediately."""
         script = self.script
         script.at = time.time()
         script.start(*self.members)
@@ -245,12 +245,12 @@ class CalmCluster:
         self._entry = self._beat = script.at
 
     def kill(self, id: int, state: str = "refusing") -> None:
-        """The node is gone from now on; "silent" for one that is paused."""
+        """Make the node stop responding. Pass the state "silent" to simulate a pause."""
         self.gone[id] = state
         self._standings.append(NodeStatus(id, state, time.time()))  # type: ignore[arg-type]
 
     def back(self, id: int) -> None:
-        """The node is there again."""
+        """Restart a killed node, or resume a paused one."""
         if self.gone.pop(id) == "refusing":
             self.script.start(id)
             self.script.ends[id] = 0
@@ -259,7 +259,7 @@ class CalmCluster:
         self._standings.append(NodeStatus(id, "running", time.time()))
 
     def drain(self) -> list[SourceItem]:
-        """What has happened since."""
+        """Return the events and status changes since the previous call."""
         self._go_on(time.time())
         fresh = self.script.events[self._taken :]
         self._taken = len(self.script.events)
@@ -272,7 +272,7 @@ class CalmCluster:
         return items
 
     def stop(self) -> None:
-        """Nothing to end."""
+        """Do nothing, because this source has no threads."""
 
     def _go_on(self, now: float) -> None:
         script = self.script

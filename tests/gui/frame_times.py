@@ -1,6 +1,7 @@
-"""Measures how long the window's thread is busy at a time: `python -m tests.gui.frame_times` (needs a display).
+"""Measure the duration of the window's frame steps: `python -m tests.gui.frame_times` (needs a display).
 
-Not a test. Five nodes, logs of 10,000 entries that grow, and as many messages on their way as are ever shown.
+This is a benchmark, not a test. It shows five nodes with growing logs of 10,000 entries, and the maximum number of
+animated messages.
 """
 
 import sys
@@ -14,13 +15,13 @@ from tests.gui.event_streams import MEMBERS, Script
 
 ENTRIES = 10_000
 VOTES_A_SECOND = 600
-"""Votes are always shown, each for two thirds of a second."""
+"""Rate of RequestVote messages, which are always animated, each for two thirds of a second."""
 
 LASTS_S = 20.0
 
 
 class BusyCluster:
-    """A source that goes on by the wall clock."""
+    """A live event source that generates heavy traffic in real time."""
 
     live = True
 
@@ -38,7 +39,7 @@ class BusyCluster:
     def stop(self) -> None: ...
 
     def drain(self) -> list[SourceItem]:
-        """What has happened since the last call."""
+        """Return the events since the previous call."""
         script, now = self._script, time.time()
         items: list[SourceItem] = [] if self._has_begun else [NodeStatus(id, "running", now) for id in MEMBERS]
         self._has_begun = True
@@ -59,7 +60,7 @@ class BusyCluster:
 
 
 class Timed(MainWindow):
-    """A window that notes how long its steps take, by the clock and by the processor."""
+    """A window that records the wall-clock time and the CPU time of each frame step."""
 
     def _run_frame_step(self) -> None:
         wall, used = time.perf_counter(), time.thread_time()
@@ -77,13 +78,13 @@ def _flying(model: Model) -> int:
 
 
 def main() -> None:
-    """Draw for a while, and say how long the steps took."""
+    """Run the window for `DURATION_S` seconds, and print percentiles of the step durations."""
     from pathlib import Path
 
     window = Timed("frames", MEMBERS, Hands(Path()), BusyCluster())
     window.root.after(round(LASTS_S * 1000), window.close)
     window.run()
-    steps = TOOK[len(TOOK) // 10 :]  # the first ones read fonts and make images
+    steps = TOOK[len(TOOK) // 10 :]  # the first steps load fonts and create images
     for name, at in (("by the clock", 0), ("of the processor", 1)):
         times = sorted(took[at] * 1000 for took in steps)
         print(f"{name}: p50 {times[len(times) // 2]:.1f} ms, p99 {times[len(times) * 99 // 100]:.1f} ms")

@@ -1,9 +1,10 @@
-"""Makes a long run of five nodes, and measures how soon the window has all of it.
+"""Generate a long run of five nodes, and measure how long the window takes to load it.
 
-    python -m tests.gui.long_run /tmp/long 1000000     # write the event files of so many events
-    python -m tests.gui.long_run /tmp/long             # show them in a window, which needs a display
+    python -m tests.gui.long_run /tmp/long 1000000     # write event files with this many events
+    python -m tests.gui.long_run /tmp/long             # load them in a window (needs a display)
 
-Not a test. The rhythm is a real cluster's under some fifty submissions a second, with an election now and then.
+This is a benchmark, not a test. The run resembles a real cluster with about 50 submissions per second and
+occasional elections.
 """
 
 import contextlib
@@ -22,7 +23,7 @@ PAUSE_S = 0.02
 
 
 def write(folder: Path, count: int) -> None:
-    """The files of a run of at least so many events."""
+    """Write the event files of a run with at least `count` events."""
     folder.mkdir(parents=True, exist_ok=True)
     script, written = Script(time.time()), 0
     script.start(*MEMBERS)
@@ -44,7 +45,7 @@ def write(folder: Path, count: int) -> None:
 
 
 def _reach_all(script: Script, what: str) -> None:
-    """The leader's last entry is copied, committed and run everywhere."""
+    """Replicate, commit and apply the leader's last entry on all nodes."""
     leader, last = script.leader, script.ends[script.leader]
     followers = [id for id in MEMBERS if id != leader]
     for follower in followers:
@@ -56,7 +57,7 @@ def _reach_all(script: Script, what: str) -> None:
 
 
 class Timed(MainWindow):
-    """A window that says how long the first picture and the last took, and closes."""
+    """A window that prints the time to its first frame and to the end of loading, and then closes."""
 
     def __init__(self, folder: Path) -> None:
         self.began, self.first_s = time.perf_counter(), 0.0

@@ -1,8 +1,8 @@
-"""Takes the README's picture: a real cluster of five under load, one node killed, in the real window.
+"""Take the README's screenshot: the window on a real five-node cluster under load, with one node killed.
 
     python -m tests.gui.screenshot docs/window.png
 
-Needs Xvfb and ImageMagick's `import`. Not a test; the folder of the run is a temporary one.
+This is a script, not a test. It needs Xvfb and ImageMagick's `import`, and runs the cluster in a temporary directory.
 """
 
 import _thread
@@ -24,18 +24,18 @@ SCREEN = "1360x900x24"
 SUBMIT_EVERY_S = 0.7
 KILL_AT_S, RESTART_AT_S, KILL_AGAIN_AT_S = 6.0, 11.0, 18.0
 TAKE_AFTER_S = 0.45
-"""So soon after the second election its votes are still on their way."""
+"""Seconds from the second failover to the screenshot, short enough that the votes are still animated."""
 
 
 def submit(cluster: Cluster, ended: threading.Event) -> None:
-    """Sample jobs, one after the other."""
+    """Submit the sample jobs periodically until the event is set."""
     with JobQueue(tuple(cluster.config.addresses().values())) as queue:
         while not ended.wait(SUBMIT_EVERY_S):
             queue.submit_many(SAMPLE_JOBS)
 
 
 def direct(cluster: Cluster, file: Path, ended: threading.Event) -> None:
-    """A leader dies, returns, the next one dies; then the picture is taken."""
+    """Kill the leader, restart it, kill the current leader, and then take the screenshot."""
     began = time.monotonic()
 
     def at(seconds: float) -> None:
@@ -56,7 +56,7 @@ def direct(cluster: Cluster, file: Path, ended: threading.Event) -> None:
 
 
 def main() -> int:
-    """Take the picture; returns the exit status."""
+    """Take the screenshot, and return the exit status."""
     if len(sys.argv) != 2:
         print(__doc__, file=sys.stderr)
         return 2

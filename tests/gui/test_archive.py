@@ -1,4 +1,4 @@
-"""A run as one file: it opens elsewhere, by itself too; what is no such file, or not all of it, is refused."""
+"""Tests of packed runs: an archive is self-contained, and invalid or incomplete archives are rejected."""
 
 import subprocess
 import sys

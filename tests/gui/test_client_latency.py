@@ -1,4 +1,4 @@
-"""What clients saw over time: the slowest answers, and while nobody was served."""
+"""Tests of `ClientLatency`: peak latencies and outages over time."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from glassraft.gui.state.client_latency import ClientLatency
 
 
 def told(*rows: tuple[float, float, str]) -> ClientLatency:
-    """Of answers as (when, after how many milliseconds, outcome)."""
+    """Return a `ClientLatency` for Submit responses given as (timestamp, latency in milliseconds, outcome)."""
     calls = ClientLatency()
     for at, ms, outcome in rows:
         event = {"event": "answer", "method": "Submit", "ms": ms, "outcome": outcome}

@@ -1,4 +1,4 @@
-"""The page to learn from and a lesson in its window: by real clicks and keys, and by keys alone."""
+"""Tests of the course window, its pages and the learner's saved progress, partly with real mouse and keyboard input."""
 
 import shutil
 import subprocess
@@ -36,7 +36,7 @@ def progress(tmp_path):
 
 @pytest.fixture
 def opened(display, progress, monkeypatch) -> Iterator[tuple]:
-    """The window, what it started, and somebody at it."""
+    """Yield the course window, the arguments of each window that it spawned, and a driver."""
     if shutil.which("xdotool") is None:
         pytest.skip("xdotool is not installed")
     monkeypatch.setenv("DISPLAY", display)
@@ -72,7 +72,7 @@ def test_every_lesson_and_every_way_out_is_reached_by_keys_alone(opened):
     assert sorted(map(str, reached)) == sorted(map(str, whats))
     lessons = [lesson for chapter in read_course(ROOT / "lessons") for lesson in chapter.lessons]
     assert {("lesson", lesson.number) for lesson in lessons} <= set(reached)
-    # behind the last comes the first: the name, the other language, and then the cluster
+    # Tab wraps around: first the name, then the other language, then the cluster.
     learner.does("key", "Tab", "Tab", "Tab", "Return")
     learner.waits(lambda: bool(started))
 
@@ -95,7 +95,7 @@ def test_a_lesson_is_played_where_it_was_left(opened, progress, monkeypatch):
     seen = []
 
     def plays_on(lesson):
-        """In the place of somebody who closes it after a step."""
+        """Replace `LessonWindow.run`: press space once, finish the lesson and close the window."""
         lesson.start()
         learner.root = lesson.root
         seen.append(lesson.guide.step_index)
@@ -116,7 +116,10 @@ def test_a_lesson_is_played_where_it_was_left(opened, progress, monkeypatch):
 
 
 def goes_on(monkeypatch, until: Callable, meanwhile: Callable = lambda: None):
-    """Each lesson is played so far, in the place of somebody who closes it then; `meanwhile`: in another window."""
+    """Make every lesson window advance until `until` is true, and then close.
+
+    `while_open` is called while the lesson is open, to simulate activity in another window.
+    """
     from glassraft.gui.windows.lesson import LessonWindow
 
     def run(lesson):
@@ -171,7 +174,7 @@ def test_large_text_and_dark_colours_are_one_click_away(opened):
     small = window.fonts.measure("Learn", "title")
     window.activate(("large",))
     assert window.scale == 1.5 * window.fonts._scale / window.theme.zoom
-    assert window.fonts.measure("Learn", "title") == pytest.approx(small, rel=0.1)  # logical: pixels are larger
+    assert window.fonts.measure("Learn", "title") == pytest.approx(small, rel=0.1)  # widths are in logical pixels
     window.toggle_theme()
     assert window.theme == replace(DARK, zoom=PROJECTOR_ZOOM)
 
@@ -223,7 +226,7 @@ def test_nothing_on_the_page_lies_over_anything_else(width, progress):
         assert box.x0 >= 0
         assert box.x1 <= width
         assert box.y1 <= height
-        assert not any(  # a button may lie on a card
+        assert not any(  # a button may lie inside a card
             not (other.x0 >= box.x0 and other.y1 <= box.y1)
             and box.x0 < other.x1
             and other.x0 < box.x1
@@ -281,15 +284,15 @@ def test_the_session_plan_says_how_much_of_a_lesson_there_is_time_for():
     assert [shape.text for shape in picture.shapes if isinstance(shape, Text)].count("first part") == 2
 
 
-# What is remembered
+# Saved progress
 
 
 def test_only_the_game_s_own_parts_count_for_its_best_results(tmp_path, monkeypatch):
-    """Any script may have a goal."""
+    """A user's own script can also have a goal, but must not set a best score."""
     from glassraft.gui.windows import playground
 
     class Player:
-        """In the place of a window and of who wins in it."""
+        """A replacement for `PlaygroundWindow` that plays a winning sequence of moves."""
 
         def __init__(self, playground, *_):
             self._playground = playground
@@ -360,7 +363,7 @@ def test_each_system_has_its_place_for_it(environment, platform, ends):
 
 
 def test_my_cluster_is_the_one_whose_window_the_lessons_were_opened_from(display, tmp_path, monkeypatch):
-    """Each window is a process of its own; here each does at once what somebody would click."""
+    """Each window normally has its own process. Here, each runs in this process and performs one click."""
     monkeypatch.setenv("DISPLAY", display)
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     from glassraft.gui.windows.course import CourseWindow

@@ -1,4 +1,4 @@
-"""The table of keys is what the manual shows, and fits into the smallest window."""
+"""Tests that the key bindings match the manual, and that their list fits in the smallest window."""
 
 from pathlib import Path
 
@@ -16,7 +16,7 @@ def test_the_manual_lists_the_keys_as_they_are() -> None:
 
 
 def test_the_manual_lists_the_keys_of_a_playground() -> None:
-    from glassraft.gui.windows.playground import PlaygroundWindow  # it needs tkinter
+    from glassraft.gui.windows.playground import PlaygroundWindow  # needs tkinter
 
     rows = "\n".join(
         f"| `{key.label}` | {key.description} |" for key in PlaygroundWindow.key_bindings if key not in KEY_BINDINGS

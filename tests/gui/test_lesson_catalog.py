@@ -1,4 +1,4 @@
-"""What a window offers to play."""
+"""Tests of the catalogue of playable lessons and scenarios."""
 
 from pathlib import Path
 

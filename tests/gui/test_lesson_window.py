@@ -1,4 +1,4 @@
-"""A lesson in its window: what keys do to the lesson, and what they leave alone."""
+"""Tests of keyboard input in the lesson window."""
 
 import shutil
 from collections.abc import Iterator
@@ -31,7 +31,7 @@ timeot n1
 
 @pytest.fixture
 def pupil(display: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Person]:
-    """Somebody who has the lesson before them."""
+    """Open a window on `LESSON`, and yield its driver."""
     monkeypatch.setenv("DISPLAY", display)
     from glassraft.gui.windows.lesson import LessonWindow
 
@@ -39,7 +39,7 @@ def pupil(display: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iter
     guide = PlaygroundLessonRunner(read_lesson_parts(tmp_path / "24_two.txt"))
     window = LessonWindow(guide, animate=False)
     person = Person(window, display)
-    person.points(700, 400)  # keys go to the window under the pointer
+    person.points(700, 400)  # key events go to the window under the pointer
     window.start()
     person.waits_for_frames(3)
     yield person
@@ -54,7 +54,7 @@ def test_a_letter_pressed_too_late_changes_no_cluster(pupil: Person) -> None:
     pupil.presses("space")
     pupil.waits(lambda: guide.has_step_run)
     happened = guide.playground.current
-    pupil.presses("a", "v")  # a letter that is no answer still does what it does elsewhere
+    pupil.presses("a", "v")  # a letter that selects no answer keeps its usual binding
     pupil.waits(lambda: pupil.window.view.tab == "messages")
     assert (guide.playground.current, guide.selected_choice) == (happened, 1)
 

@@ -1,4 +1,4 @@
-"""The live source on real nodes: killed, paused and running ones are told apart, and the fold is theirs."""
+"""Tests of `LiveSource` and the model against real nodes that are killed, paused and removed."""
 
 import sys
 import time
@@ -18,7 +18,7 @@ from tests.conftest import MakeCluster
 
 @pytest.fixture
 def sources() -> Iterator[list[LiveSource]]:
-    """Sources that end with the test."""
+    """Yield a list of sources, which are stopped after the test."""
     opened: list[LiveSource] = []
     yield opened
     for source in opened:
@@ -26,7 +26,7 @@ def sources() -> Iterator[list[LiveSource]]:
 
 
 def watch(model: Model, source: LiveSource, until: Callable[[], bool]) -> None:
-    """Go on as a window would, until something has come about."""
+    """Feed the source's items to the model, as a window does, until the condition is true."""
     deadline = time.monotonic() + 20
     while not until():
         assert time.monotonic() < deadline, {id: model.node_state(id) for id in model.ids}
@@ -71,7 +71,7 @@ def test_a_real_cluster_is_watched_through_a_kill_and_a_pause(
 def test_who_joined_elsewhere_is_watched_and_who_is_removed_is_marked(
     make_cluster: MakeCluster, sources: list[LiveSource]
 ) -> None:
-    """The window's configuration lists two of three members: the nodes tell of the third."""
+    """The source is configured with two of the three members, and learns of the third from their events."""
     cluster = make_cluster(3)
     source, model = LiveSource(cluster.config.nodes[:2]), Model([1, 2])
     sources.append(source)
@@ -85,7 +85,7 @@ def test_who_joined_elsewhere_is_watched_and_who_is_removed_is_marked(
 
 
 def pause_and_resume(model: Model, source: LiveSource, supervisor: Supervisor, id: int) -> None:
-    """A paused node is silent, which is not the same as gone; its lane says from when to when."""
+    """Check that a paused node is shown as paused rather than killed, and that its timeline has a paused span."""
     supervisor.pause(id)
     watch(model, source, lambda: model.node_state(id) == "paused")
     supervisor.resume(id)

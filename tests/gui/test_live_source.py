@@ -1,4 +1,4 @@
-"""What the live source makes of a node's answers, of refusals, and of its end."""
+"""Tests of how `LiveSource` handles a node's responses, rejections and shutdown."""
 
 import json
 import os
@@ -30,7 +30,7 @@ Answer = Callable[[int], list[Event]]
 
 
 class Watched:
-    """A window's source and model, and a server in the place of n1 that gives the events which the test has for it."""
+    """A `LiveSource` and a model, connected to a fake node n1 that serves the events supplied by the test."""
 
     def __init__(self, answer: Answer, log: Path | None) -> None:
         def events(since: int) -> dict[str, Any]:
@@ -45,7 +45,7 @@ class Watched:
         self.source.start()
 
     def until(self, is_so: Callable[[Model], object]) -> None:
-        """Go on as a window would."""
+        """Feed the source's items to the model, as a window does, until the condition is true."""
         deadline = time.monotonic() + PATIENCE_S
         while not is_so(self.model):
             assert time.monotonic() < deadline, [each.text for each in self.model.sentences]
@@ -54,13 +54,12 @@ class Watched:
             time.sleep(0.01)
 
     def stop(self) -> None:
-        """End both."""
         self.source.stop()
         self.server.stop(0.0)
 
 
 class Watch(Protocol):
-    """Makes what is watched, and ends it with the test."""
+    """A factory for harnesses, which are stopped after the test."""
 
     def __call__(self, answer: Answer, log: Path | None = None) -> Watched: ...
 
@@ -103,7 +102,7 @@ def test_what_is_over_in_a_moment_is_not_told(watch: Watch) -> None:
 def test_a_window_that_stood_still_itself_takes_no_node_for_paused(
     watch: Watch, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """As after Ctrl-Z and `fg`: the time to wait for an answer is long over."""
+    """After Ctrl-Z and `fg`, the response timeout has long expired through no fault of the node."""
     asked, lost_s, true_clock = [], [0.0], live.wall_clock
 
     def answer(since: int) -> list[Event]:
@@ -148,7 +147,7 @@ def test_the_queue_is_asked_about_again_though_an_answer_cannot_be_read(
 
 
 def ended_process() -> int:
-    """The number of a process that is no more."""
+    """Return the PID of a process that has exited."""
     process = subprocess.Popen([sys.executable, "-c", ""])
     process.wait()
     return process.pid
@@ -188,7 +187,7 @@ def test_a_node_that_stops_was_not_killed_though_it_says_so_after_it_has_ceased_
 
 
 def test_a_window_begins_anew_with_another_cluster(open_window: OpenWindow) -> None:
-    """As `cluster.py --fresh` makes it at the same addresses."""
+    """`cluster.py --fresh` creates a new cluster at the same addresses."""
     old, new = Script(time.time() - 5, [1, 2, 3]), Script(time.time(), [1])
     for script, cluster_id, jobs in ((old, "old", 7), (new, "new", 2)):
         script.start(1)
@@ -197,7 +196,7 @@ def test_a_window_begins_anew_with_another_cluster(open_window: OpenWindow) -> N
         script.append(1, jobs)
         script.commit(1, jobs + 1, 0)
         script.apply(1, 1, jobs + 1, *((f"{cluster_id}{at}", "", "ready") for at in range(jobs)))
-    old.timer(1)  # it has told more than the new one has yet
+    old.timer(1)  # the old cluster has more events than the new one
     running = [old]
 
     def events(since: int) -> dict[str, Any]:

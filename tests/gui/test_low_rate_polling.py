@@ -1,4 +1,4 @@
-"""A window that only glances at a busy cluster: when it does, and that it knows then what it would have known."""
+"""Tests of low-rate polling: when it starts and stops, and that fast scans yield the same state as full parsing."""
 
 import json
 import os
@@ -43,7 +43,7 @@ def as_answer(lines: list[str]) -> str:
 
 
 def skimmed(lines: list[str], until: float = float("inf")) -> ScannedBatch | None:
-    """As a poller would have it; None where they are no routine."""
+    """Scan the lines as a poller does. Return None unless they are all routine events."""
     rare = match_routine_events(as_answer(lines), len(lines))
     return None if rare is None else scan_batch(as_answer(lines), rare, until)
 
@@ -53,14 +53,14 @@ def known(model: Model, id: int) -> object:
     return node.whole(), node.last_seq, node.timer_started
 
 
-# What is read
+# Fast scanning
 
 
-@pytest.mark.parametrize("seed", [0, 1, 3, 315])  # 315: a turn that proposes in its last round
+@pytest.mark.parametrize("seed", [0, 1, 3, 315])  # 315: a proposal in the last round of an iteration
 def test_the_gist_of_routine_folds_to_the_state_that_all_of_it_does(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Of runs with faults, cut anywhere. No invariant seems broken by what is left out, and none goes unchecked."""
+    """Split runs with faults into random batches. Skipped events must cause no false or unchecked invariant."""
     with_many_states = lambda *args, **more: EventWriter(*args, **more | {"ring": 30})  # noqa: E731
     monkeypatch.setattr(recording, "EventWriter", with_many_states)
     simulate(seed, record=tmp_path)
@@ -72,7 +72,7 @@ def test_the_gist_of_routine_folds_to_the_state_that_all_of_it_does(
             count = chance.choice((1, 3, 10, 40))
             some, lines = lines[:count], lines[count:]
             events, routine = [json.loads(line) for line in some], skimmed(some)
-            routine = None if has_started else routine  # a window attends to what comes after a start
+            routine = None if has_started else routine  # events after a start are always parsed in full
             has_started = events[-1]["event"] == "start"
             for event in events:
                 following.apply_item(event["ts"], event, animate=True)
@@ -90,7 +90,7 @@ def test_the_gist_of_routine_folds_to_the_state_that_all_of_it_does(
 
 @pytest.fixture(scope="module")
 def busy(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The event files of three nodes that commit job after job, some together."""
+    """Return a directory with the event files of three nodes that commit 120 jobs, some of them in batches."""
     folder = tmp_path_factory.mktemp("busy")
     jobs = "".join(f"propose n1 {' '.join(f'j{n}x{m}' for m in range(1 + n % 3))}\n" for n in range(60))
     run_transcript(split_by_cluster(f"cluster 3\ntimeout n1\n{jobs}heartbeat n1\n")[0], Scenario(record=folder))
@@ -98,7 +98,7 @@ def busy(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def watched(folder: Path, *, glances: bool, every_s: float = 1.0) -> Playback:
-    """A model that was given all of the run, so much of it at a time."""
+    """Feed the whole run to a model in batches of `every_s` seconds, and return its playback."""
     history = EventHistory()
     model = Model(IDS, history)
     end = 0.0
@@ -190,7 +190,7 @@ def test_what_is_spelt_otherwise_or_comes_behind_a_gap_is_no_routine(busy: Path)
     assert match_routine_events(json.dumps([json.loads(line) for line in lines]), 20) is None
 
 
-# When
+# Polling policy
 
 
 class Clock:
@@ -200,7 +200,7 @@ class Clock:
         monkeypatch.setattr(poll_policy, "time", SimpleNamespace(time=lambda: self.now + self.set_by))
 
     def passes(self, seconds: float, paid: PollPolicy, bytes_per_s: float) -> bool:
-        """Three nodes write so much together; whether the window glances afterwards."""
+        """Advance time while the nodes write `bytes_per_s` in total. Return True if polling is at the low rate."""
         for _ in range(round(seconds * 4)):
             self.now += 0.25
             for id in IDS:
@@ -257,7 +257,7 @@ def test_it_glances_only_where_it_takes_processors_from_the_nodes(
 
 @pytest.fixture
 def submitting() -> Iterator[list[JobQueue]]:
-    """One job after another goes to the queue that is put in here, until it is taken out."""
+    """Yield a list. A background thread submits jobs continuously to every queue in it."""
     queues: list[JobQueue] = []
     is_over = threading.Event()
 
@@ -281,7 +281,7 @@ def test_a_window_glances_at_real_nodes_until_it_is_touched_or_one_is_killed(
     monkeypatch.setattr(poll_policy, "FULL_RATE_DURATION_S", 1.5)
     cluster = make_cluster(3)
     source = LiveSource(cluster.config.nodes, cluster.config.log_file)
-    source.poll_policy.allow_low_rate = True  # however many processors there are
+    source.poll_policy.allow_low_rate = True  # regardless of the number of CPUs
     person = open_window(source, list(IDS))
     model = person.window.model
 

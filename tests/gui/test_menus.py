@@ -1,4 +1,4 @@
-"""What a click opens, and that everything can be reached in a small window: real clicks and keys."""
+"""Tests of menus, tooltips and image export in the smallest window, with real mouse and keyboard input."""
 
 import shutil
 from pathlib import Path
@@ -16,12 +16,12 @@ pytestmark = pytest.mark.skipif(shutil.which("xdotool") is None, reason="xdotool
 
 @pytest.fixture
 def small(open_window: OpenWindow) -> Person:
-    """A person at the smallest window."""
+    """Return a driver for a window of the minimum size."""
     person = open_window(CalmCluster(), MEMBERS, launchers=WindowLaunchers(lambda theme: None))
     window = person.window
     window.root.geometry("{}x{}".format(*layout.MIN_WINDOW_SIZE))
     person.waits(lambda: window.root.winfo_width() == layout.MIN_WINDOW_SIZE[0] and window.model.leader is not None)
-    person.points(300, 300)  # keys go to where the pointer is
+    person.points(300, 300)  # key events go to the window under the pointer
     person.waits_for_frames(20)
     return person
 

@@ -1,4 +1,4 @@
-"""The model: events in order of time, what a node's silence means, and numbers."""
+"""Tests of the window's model: event ordering, clock skew, the status of unresponsive nodes, and metrics."""
 
 import itertools
 import time
@@ -13,7 +13,7 @@ from tests.gui.event_streams import MEMBERS, Script
 
 
 def fed(script: Script, *standings: NodeStatus, members: Sequence[int] = ()) -> Model:
-    """A model that was told of all that; `members` are configured, if not the script's."""
+    """Return a model that has applied the script and the statuses. `members` overrides the configured members."""
     model = Model(members or script.members)
     end = script.zero + script.at
     model.advance(end - 10)
@@ -183,7 +183,7 @@ def test_what_a_busy_machine_takes_late_keeps_its_time() -> None:
         event = script.write(node, "timer", kind="election", duration=1.0)
         model.enqueue([EventBatch(node, [event], event["ts"] + late_s, caught_up=True)])
     assert (model._buffer.clock_offset(1), model._buffer.clock_offset(2)) == (0, 0)
-    for _ in range(3):  # again and again: so it is the clock
+    for _ in range(3):  # a consistent delay indicates clock skew
         script.at += 1
         event = script.write(1, "timer", kind="election", duration=1.0)
         model.enqueue([EventBatch(1, [event], event["ts"] + 3.0, caught_up=True)])
@@ -248,7 +248,7 @@ def test_a_flood_is_folded_though_its_messages_are_not_followed() -> None:
 
 
 def test_a_picture_that_is_behind_shows_the_moment_to_which_it_has_come() -> None:
-    """So timers are as they were then, and have not all run out."""
+    """Otherwise, all election timers would appear to have expired."""
     script = Script(members=[1, 2])
     script.start(1, 2)
     for _ in range(200):
@@ -267,7 +267,7 @@ def test_a_picture_that_is_behind_shows_the_moment_to_which_it_has_come() -> Non
 
 
 def test_a_window_that_draws_once_a_second_is_not_late_as_well(monkeypatch: pytest.MonkeyPatch) -> None:
-    """500 events a second, of which 64 take a millisecond of the processor: in 8 ms a frame it would never catch up."""
+    """At 500 events per second and 1 ms of CPU time per 64 events, a fixed 8 ms per frame would never catch up."""
     script, work = Script(members=[1]), itertools.count()
     script.start(1)
     monkeypatch.setattr(time, "thread_time", lambda: next(work) / 1000)
@@ -312,11 +312,11 @@ def test_causes_stand_above_effects_though_clocks_differ_and_batches_come_late()
     script.at = 1.0
     script.elect(1, 2)
     for event in script.events:
-        if event["node"] == 2:  # its clock is behind: by it the vote was given before it was asked for
+        if event["node"] == 2:  # n2's clock is behind, so its vote appears to precede the request
             event["ts"] -= 0.05
     model = Model(script.members)
     model.advance(script.zero - 10)
-    for at_s, node in ((1.1, 2), (1.1, 3), (1.5, 1)):  # and the candidate is heard last
+    for at_s, node in ((1.1, 2), (1.1, 3), (1.5, 1)):  # the candidate's events arrive last
         events = [event for event in script.events if event["node"] == node]
         model.enqueue([EventBatch(node, events, script.zero + at_s, caught_up=False)])
         model.advance(script.zero + at_s + DISPLAY_DELAY_S)

@@ -1,4 +1,4 @@
-"""What happened and why, in words."""
+"""Tests of the narrator, which converts events to the sentences of the event list."""
 
 import re
 from collections import Counter, deque
@@ -170,7 +170,7 @@ def test_what_is_committed_is_told_before_it_is_run() -> None:
     script = Script()
     script.start(*MEMBERS)
     script.elect(3, 1, 2)
-    for index in range(1, 60):  # the next is always committed before the last is run
+    for index in range(1, 60):  # each entry is committed before the previous one is applied
         script.at += 0.001
         script.write(3, "commit", "commit_index_by_majority", index=index, was=index - 1, holders=[1, 2, 3])
         script.at += 0.001

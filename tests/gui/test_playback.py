@@ -1,4 +1,4 @@
-"""Past moments: as they were, found again on the tape, whatever has happened since."""
+"""Tests of playback: rebuilding past states from the event history, stepping, pausing and changing speed."""
 
 import math
 from collections import Counter
@@ -18,7 +18,7 @@ FRAME_S = 0.02
 
 
 def watch(script: Script, until_s: float, *standings: NodeStatus, live: bool = True) -> Playback:
-    """A window's model that has seen the script up to then, frame by frame."""
+    """Feed the script to a model frame by frame for `until_s` seconds, and return its playback."""
     history = EventHistory()
     model = Model(MEMBERS, history)
     model.advance(script.zero - 10)
@@ -34,7 +34,7 @@ def watch(script: Script, until_s: float, *standings: NodeStatus, live: bool = T
 @pytest.fixture
 def script() -> Script:
     script = story()
-    script.timer(4)  # the last that is heard of it before it is killed
+    script.timer(4)  # n4's last event before it is killed
     return script
 
 
@@ -49,7 +49,7 @@ def facts(model: Model) -> dict[int, object]:
 
 
 def test_a_past_moment_is_as_it_was_then(watched: Playback, script: Script) -> None:
-    """To and fro, against a window that was not told of anything later."""
+    """Seek back and forth, and compare with a model that has applied no later events."""
     for at_s in (14.0, 0.5, 2.95, 7.7, 11.5, 3.0, 13.9, 7.55):
         watched.seek(script.zero + at_s)
         then = watch(script, at_s + 0.18, NodeStatus(4, "refusing", script.zero + 12.5)).present
@@ -70,7 +70,7 @@ def test_a_node_is_killed_when_it_was_last_heard_though_that_is_found_out_later(
 
 
 def test_what_comes_in_late_is_shown_at_its_own_time(script: Script) -> None:
-    """The clock, the list and what has happened agree, though n1 was taken half a second before the others."""
+    """The time, the event list and the state agree, although n1's later events arrived before those of the others."""
     script = Script()
     script.start(*MEMBERS)
     script.at = 5.0
@@ -155,7 +155,7 @@ def test_a_step_shows_a_leader_only_after_its_requests_have_arrived(watched: Pla
 
 
 def test_what_is_seen_stays_as_it_is_while_time_stands(script: Script) -> None:
-    """More of the same is told in another sentence, and is no part of what was seen."""
+    """Later events of the same kind start a new sentence instead of extending a visible one."""
     script.at = 14.0
     for index in range(18, 40):
         script.at += 0.02
@@ -220,7 +220,7 @@ def test_a_finished_run_is_played_from_its_beginning(script: Script) -> None:
 
 
 def test_in_a_finished_run_a_node_is_killed_when_it_was(script: Script) -> None:
-    """Though its files say so only where its next process starts."""
+    """The event files reveal the kill only when the node's next process starts."""
     killed_at = script.zero + script.at
     script.at += 1.0
     script.write(5, "start", pid=77, members=MEMBERS)
@@ -235,7 +235,7 @@ def test_in_a_finished_run_a_node_is_killed_when_it_was(script: Script) -> None:
 
 
 def recorded(script: Script) -> Playback:
-    """A finished run, read to its end."""
+    """Return the playback of a finished run that is fully loaded."""
     history = EventHistory()
     model = Model(script.members, history)
     assert model.load_events(iter(script.events), budget_s=math.inf)
@@ -243,7 +243,7 @@ def recorded(script: Script) -> Playback:
 
 
 def led_by_3(followers: Iterable[int], count: int = 0) -> Script:
-    """For ten seconds n3 leads, and sends these followers so many entries each second."""
+    """Return a script in which n3 leads for ten seconds and sends `count` entries per second to each follower."""
     script = Script(members=[1, 2, 3])
     script.start(1, 2, 3)
     script.elect(3, 1, 2)
@@ -269,7 +269,7 @@ def test_a_node_whose_file_ends_early_was_not_killed_while_others_heard_it() -> 
 
 
 def test_a_leader_without_work_is_killed_when_it_was_last_heard() -> None:
-    """Though until its next process starts it told of nothing but heartbeats."""
+    """The leader's only events until its restart are heartbeats."""
     script = led_by_3([1])
     script.at = 12
     script.write(3, "start", pid=77, members=script.members)
@@ -279,7 +279,7 @@ def test_a_leader_without_work_is_killed_when_it_was_last_heard() -> None:
 
 
 def test_what_a_node_tells_of_that_is_met_later_can_be_seen_again_though_it_came_first() -> None:
-    """The others have forgotten it: their memories are full of what they did since."""
+    """The other nodes' event buffers no longer reach back to the time of n5's events."""
     script = Script()
     script.start(5)
     script.at = 100.0

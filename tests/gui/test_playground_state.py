@@ -1,4 +1,4 @@
-"""A playground as its window tells of it."""
+"""Tests of the model, the narration and the controls of a playground window, without a display."""
 
 from contextlib import closing
 

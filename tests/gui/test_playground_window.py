@@ -1,4 +1,4 @@
-"""The window on a playground, by real clicks: messages, timers, steps, and the paper's Figure 8 by the mouse alone."""
+"""Tests of the playground window with real clicks: messages, timers, steps and Figure 8 of the Raft paper."""
 
 import shutil
 from collections.abc import Callable, Iterator
@@ -17,10 +17,10 @@ pytestmark = pytest.mark.skipif(shutil.which("xdotool") is None, reason="xdotool
 
 
 class Player(Person):
-    """Someone at a playground, with nothing but a mouse."""
+    """A driver for the playground window."""
 
     def clicks(self, panel: str, what: tuple[str | int, ...]) -> None:
-        """A place in a panel, or on the card that lies over them; on a ring, where it begins."""
+        """Click a hit area in a panel, or in the overlay if `panel` is "list". A ring is clicked at its right edge."""
         panels = self.window.panels
         self.waits(lambda: any(spot.target == what for spot in panels.hit_areas[panel]))
         box = next(spot.region for spot in panels.hit_areas[panel] if spot.target == what)
@@ -32,7 +32,7 @@ class Player(Person):
         self.does("mousemove", str(canvas.winfo_rootx() + round(x)), str(canvas.winfo_rooty() + round(y)), "click", "1")
 
     def after(self, act: Callable[[], None]) -> None:
-        """Do something, and wait until a step came of it."""
+        """Perform an action, and wait until the playground is at a different step."""
         before = self.playground.current
         act()
         self.waits(lambda: self.playground.current is not before)
@@ -46,7 +46,7 @@ class Player(Person):
         self.after(lambda: self.clicks("cluster", ("timer", id)))
 
     def chooses(self, label: str) -> None:
-        """Of the menu that is open, with the pointer."""
+        """Click the item with the given label in the open menu."""
         self.waits(lambda: bool(self.window.panels.menu and self.window.panels.menu.winfo_ismapped()))
         menu = self.window.panels.menu
         last = menu.index("end")
@@ -55,7 +55,7 @@ class Player(Person):
         self.does("mousemove", str(x - 3), str(y), "mousemove", str(x), str(y), "click", "1")
 
     def message(self, chosen: str, does: str) -> None:
-        """Click the message that is called so, the last that was sent, and say what becomes of it."""
+        """Click the newest held message that matches `selector`, and choose `action` from its menu."""
         waiting = self.playground.current.held_messages
         at = max(at for at, each in enumerate(waiting) if each.selector.rpartition(" ")[0] == chosen)
 
@@ -66,11 +66,11 @@ class Player(Person):
         self.after(act)
 
     def controls(self, key: str) -> None:
-        """Click a button above the runs."""
+        """Click the button for `key` above the Runs panel."""
         self.after(lambda: self.clicks("time", ("key", key)))
 
     def node(self, id: int, does: str) -> None:
-        """Click a node, and choose."""
+        """Click a node, and choose `action` from its menu."""
 
         def act() -> None:
             self.clicks("cluster", ("node", id))
@@ -79,14 +79,14 @@ class Player(Person):
         self.after(act)
 
     def elects(self, id: int, *voters: int) -> None:
-        """Its timer runs out, and these vote for it; nobody else hears of it."""
+        """Fire the node's election timer, and deliver only the requests to `voters` and their replies."""
         self.times_out(id)
         for voter in voters:
             self.message(f"n{id} -> n{voter} RequestVote", "Deliver it")
             self.message(f"n{voter} -> n{id} RequestVoteReply", "Deliver it")
 
     def log(self, id: int) -> list[int]:
-        """The terms of its entries."""
+        """Return the term of each entry in the node's log."""
         fold = Fold()
         for event in self.playground.events:
             fold.apply(event)
@@ -137,7 +137,7 @@ def test_keys_let_messages_arrive_and_take_steps_back(player: Player) -> None:
 
 
 def test_a_message_that_is_gone_is_no_longer_pointed_at(player: Player) -> None:
-    """The picture goes on, though the pointer rests where the message was."""
+    """Drawing must continue while the pointer rests where the message was."""
     player.times_out(1)
     window = player.window
     window.view.hovered = ("message", 3)
@@ -149,7 +149,7 @@ def test_a_message_that_is_gone_is_no_longer_pointed_at(player: Player) -> None:
 
 
 def test_a_long_script_is_scrolled_to_its_beginning(player: Player) -> None:
-    """Also where its lines tell nothing of which a sentence could be made."""
+    """Scrolling must also work if the commands produce no sentences."""
     player.after(lambda: [player.playground.run_holding_messages("wait 0.1") for _ in range(60)])
     player.window.view.tab = "script"
     player.window.scroll(1_000)
@@ -176,7 +176,7 @@ def test_a_run_keeps_its_name_when_it_goes_on(player: Player, monkeypatch: pytes
     player.after(lambda: player.presses("f"))
     assert "hello" in shown(player, "time")
     player.after(lambda: player.presses("comma"))
-    player.after(lambda: player.presses("g"))  # a branch, which is another run
+    player.after(lambda: player.presses("g"))  # starts a new branch
     assert shown(player, "time").count("hello") == 1
     player.presses("n")
     player.waits(lambda: shown(player, "time").count("hello") == 2)
@@ -193,7 +193,7 @@ def test_what_cannot_be_done_is_said(player: Player) -> None:
 @pytest.mark.thorough
 def test_a_node_and_a_refusal_are_asked_about(player: Player) -> None:
     player.elects(1, 2, 3)
-    player.times_out(4)  # term 1 is taken, so nobody there votes for it
+    player.times_out(4)  # the others have already voted in term 1
     player.message("n4 -> n2 RequestVote", "Deliver it")
     player.clicks("cluster", ("node", 4))
     player.chooses("Why does n4 not lead?")
@@ -217,7 +217,7 @@ def test_a_node_and_a_refusal_are_asked_about(player: Player) -> None:
 
 @pytest.mark.thorough
 def test_a_click_on_a_sentence_asks_why_that_happened_then(player: Player) -> None:
-    """n2 votes for n4 in term 2, but had refused it in term 1: that is what the sentence tells of."""
+    """n2 votes for n4 in term 2, but the clicked sentence is about the vote that it denied in term 1."""
     player.elects(1, 2, 3)
     player.times_out(4)
     player.message("n4 -> n2 RequestVote", "Deliver it")
@@ -251,7 +251,7 @@ def test_a_window_can_be_closed_while_it_asks_for_something(
     player: Player, key: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     player.times_out(1)
-    player.window.root.after(1000, player.window.close)  # the dialog has a loop of its own until then
+    player.window.root.after(1000, player.window.close)  # the dialog runs its own event loop until then
     player.presses(key)
     player.window.root.mainloop()
     assert not player.window.is_open
@@ -266,7 +266,7 @@ def test_one_sees_what_a_node_can_know(player: Player) -> None:
         return " ".join(shown(player, "cluster"))
 
     player.waits(lambda: "Cluster, as n2 sees it" in seen())
-    assert seen().count("never heard") == 3  # it has got a request of n1 alone
+    assert seen().count("never heard") == 3  # n2 has received a message only from n1
     player.presses("Escape")
     player.waits(lambda: "as n2 sees it" not in seen())
 
@@ -296,27 +296,27 @@ def test_a_loss_lies_ahead_of_where_one_stands_and_is_gone_through_step_by_step(
     player.waits(lambda: player.playground.current is before)
     player.waits_for_frames(2)
     steps = len(before.path)
-    player.does("click", "--repeat", "2", "--delay", "30", "1")  # too quick to be two clicks for Tk
+    player.does("click", "--repeat", "2", "--delay", "30", "1")  # fast enough for Tk to report a double click
     player.waits(lambda: len(player.playground.current.path) == steps + 2)
 
 
 @pytest.mark.thorough
 def test_figure_8_with_the_mouse_alone(player: Player, tmp_path: Path) -> None:
-    """An old entry is on a majority, and is overwritten (§5.4.2): clicked, saved, and played again to the same end."""
+    """An old entry on a majority is overwritten (§5.4.2). The saved script replays to the same result."""
     player.elects(3, 1, 2)
-    player.controls("f")  # entry 1 is everywhere
-    player.elects(1, 2, 5)  # (a): n1 leads term 2, and gets its entry 2 to n2 alone
+    player.controls("f")  # entry 1 reaches all nodes
+    player.elects(1, 2, 5)  # (a): n1 leads term 2, and replicates entry 2 only to n2
     player.message("n1 -> n2 AppendEntries", "Deliver it")
     assert [player.log(id) for id in (1, 2, 3)] == [[1, 2], [1, 2], [1]]
     player.node(1, "Kill")
-    player.elects(5, 3, 4)  # (b): n5 leads term 3, with another entry 2
+    player.elects(5, 3, 4)  # (b): n5 leads term 3, with a different entry 2
     assert player.log(5) == [1, 3]
     player.node(5, "Kill")
     player.node(1, "Restart")
-    player.times_out(1)  # term 3 is taken
+    player.times_out(1)  # term 3 already has a leader
     player.message("n1 -> n3 RequestVote", "Deliver it")
-    player.elects(1, 2, 3)  # (c): n1 leads term 4, and copies its old entry to n3
-    for _ in range(2):  # n3 lacks the entry before the first one that it gets
+    player.elects(1, 2, 3)  # (c): n1 leads term 4, and replicates its old entry to n3
+    for _ in range(2):  # the first AppendEntries fails the consistency check on n3
         player.message("n1 -> n3 AppendEntries", "Deliver it")
         player.message("n3 -> n1 AppendEntriesReply", "Deliver it")
     player.message("n1 -> n2 AppendEntries", "Deliver it")
@@ -336,9 +336,9 @@ def test_figure_8_with_the_mouse_alone(player: Player, tmp_path: Path) -> None:
     player.after(lambda: player.playground.go_to(before))
     player.node(1, "Kill")
     player.node(5, "Restart")
-    player.times_out(5)  # term 4 is taken
+    player.times_out(5)  # term 4 already has a leader
     player.message("n5 -> n3 RequestVote", "Deliver it")
-    player.elects(5, 3, 4)  # (d): n5 leads term 5, and entry 2 of term 2 is gone everywhere but on n1
+    player.elects(5, 3, 4)  # (d): n5 leads term 5, and overwrites entry 2 on all nodes except n1
     player.controls("f")
     assert [player.log(id) for id in (2, 3, 4, 5)] == [[1, 3, 5]] * 4
     player.playground.save(tmp_path / "figure_8.txt")

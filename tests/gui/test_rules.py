@@ -1,4 +1,4 @@
-"""The paper's Figure 2 as a page: what has decided something is marked, with when, and leads to its source."""
+"""Tests of the Rules tab, which marks the rules of Figure 2 that were applied and links to their source code."""
 
 from glassraft.gui.drawing.shapes import Circle, Text
 from glassraft.gui.drawing.theme import LIGHT
@@ -18,7 +18,7 @@ def drawn(playground):
 
 
 def marked(picture):
-    """The rules that have decided something."""
+    """Return the names of the rules that are marked as applied."""
     marks = {shape.key: shape for shape in picture.shapes if isinstance(shape, Circle)}
     return {rule.name for rule in RULES if marks[f"rule {rule.name} mark"].fill != LIGHT.panel}
 

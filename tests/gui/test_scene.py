@@ -1,4 +1,4 @@
-"""The scene: folded events and a time to shapes, without a display."""
+"""Tests of the panel renderers and the layout, which turn a model into shapes without a display."""
 
 from collections import Counter
 from contextlib import closing
@@ -29,7 +29,7 @@ def measure(text: str, font: str) -> float:
 
 
 def model_of(script: Script, *standings: NodeStatus) -> Model:
-    """The model at the script's end."""
+    """Return the model at the end of the script."""
     model = Model(script.members)
     for node in script.members:
         events = [event for event in script.events if event["node"] == node]
@@ -110,7 +110,7 @@ def test_role_is_told_by_shape(told: Model) -> None:
 def test_a_candidates_votes_leave_its_term_to_be_read(
     told: Model, height: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(told.node(5), "members", [1, 2, 5])  # the fewer, the larger
+    monkeypatch.setattr(told.node(5), "members", [1, 2, 5])  # fewer members make the vote markers larger
     context = RenderContext(told, ViewState(), LIGHT, measure, 480, height)
     shapes = by_key(PANEL_RENDERERS["cluster"](context))
     term, pip = shapes["n5 term"], shapes["n5 pip 0"]
@@ -190,7 +190,7 @@ def test_a_line_is_drawn_around_nodes() -> None:
 
 @pytest.mark.parametrize("count", range(2, 8))
 def test_each_link_can_be_pointed_at(count: int) -> None:
-    """Links cross, but each has a place where it alone is meant."""
+    """Links cross, but each must have a point that hits no other target."""
     spots = draw("cluster", Model(range(1, count + 1))).hit_areas
     links = [spot for spot in spots if spot.target[0] == "link"]
     assert len(links) == count * (count - 1) // 2
@@ -293,7 +293,7 @@ def test_next_index_marks_stay_in_sight_when_the_grid_is_full() -> None:
 
 @pytest.mark.parametrize("size", [layout.DEFAULT_WINDOW_SIZE, layout.MIN_WINDOW_SIZE])
 def test_buttons_stay_where_they_are_whatever_the_numbers(size: tuple[float, float]) -> None:
-    """A click on "Submit jobs" makes some of them longer."""
+    """Clicking "Submit jobs" makes some numbers wider, which must not move the button."""
     box = layout.layout_panels(*size, 5)["header"]
     offer = WindowFeatures(
         can_submit=True, can_fault_links=True, can_add_node=True, has_lessons=True, can_open_playground=True
@@ -338,7 +338,7 @@ def test_who_was_never_heard_is_not_said_to_be_killed_where_there_is_no_majority
 
 
 def test_the_commit_index_is_the_same_wherever_it_stands() -> None:
-    """A dead leader knew of more than those who are left: committed is committed."""
+    """The header shows the highest known commit index, even if only a killed leader knew it."""
     script = story()
     for event in script.events:
         if event["event"] == "commit" and event["node"] in (1, 2) and event["index"] == 17:
@@ -371,7 +371,7 @@ def test_a_leader_that_died_before_it_could_tell_all_has_more() -> None:
     script.start(1, 2, 3)
     script.elect(1, 2, 3)
     script.replicate(1, 2, 1, "noop")
-    script.append(2, 3)  # what n1 had sent, and did not tell of any more
+    script.append(2, 3)  # entries that n1 sent, but whose events it never wrote
     assert "and more" not in texts(draw("logs", model_of(script)))
     assert "and more" in texts(draw("logs", model_of(script, NodeStatus(1, "refusing", script.zero + script.at))))
 
@@ -437,7 +437,7 @@ def test_the_header_says_whether_the_invariants_hold() -> None:
     script = story()
     sound = model_of(script)
     assert f"{len(INVARIANTS)} invariants hold" in texts(draw("header", sound))
-    script.write(1, "role", role="leader", was="follower", leader_id=1)  # in the term of n3
+    script.write(1, "role", role="leader", was="follower", leader_id=1)  # a second leader in n3's term
     broken = model_of(script)
     sign = by_key(draw("header", broken))["invariants text"]
     assert isinstance(sign, Text)
@@ -536,7 +536,7 @@ def test_the_log_window_moves_in_steps_and_not_at_once() -> None:
 
 
 def test_a_past_moment_has_its_own_columns_whichever_way_one_came() -> None:
-    """Of 22 entries the last 13 to 16 are in sight, where there is room for 16."""
+    """With 16 columns, the last 13 to 16 of 22 entries are visible."""
     window = LogViewport()
     assert [window.snap_to_index(last, 16) for last in (22, 400, 22, 16, 3)] == [9, 385, 9, 1, 1]
 
@@ -572,7 +572,7 @@ def test_the_mark_of_where_one_stands_covers_no_words() -> None:
 
 
 def test_what_clients_heard_of_their_jobs() -> None:
-    """a is committed; b is overwritten, and its client cannot know."""
+    """Job a is committed. Job b is overwritten, so its client cannot know the outcome."""
     playground = Playground.with_nodes(3)
     alone, whole = "cut n1 | n2\ncut n1 | n3", "heal n1 | n2\nheal n1 | n3"
     lines = ("timeout n1", "flow", "propose n1 a", "flow", alone, "propose n1 b", "timeout n2", "flow")

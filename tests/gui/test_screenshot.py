@@ -1,4 +1,4 @@
-"""Pictures of a moment, written without a window or a display."""
+"""Tests of the export of screenshots to SVG and PNG, which needs no display."""
 
 import struct
 import sys
@@ -31,7 +31,7 @@ def texts(file: Path) -> list[str]:
 
 
 def pixels(data: bytes) -> tuple[tuple[int, int], dict[bytes, int]]:
-    """The size of a PNG as it is made here, and how many pixels have each colour."""
+    """Return the size of a PNG from the exporter, and the number of pixels of each colour."""
     width, height = struct.unpack(">II", data[16:24])
     start = data.index(b"IDAT")
     size = struct.unpack(">I", data[start - 4 : start])[0]
@@ -164,7 +164,7 @@ def test_what_users_wrote_is_text_and_nothing_else() -> None:
 
 
 def test_each_kind_of_shape_is_drawn_where_it_is() -> None:
-    """Against areas that are worked out by hand."""
+    """Compare the area that each shape covers with a value calculated by hand."""
     red, area = "#FF0000", {}
     shapes = {
         "disc": Circle("c", 50, 50, 20, fill=red),

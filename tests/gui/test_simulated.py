@@ -1,4 +1,4 @@
-"""What `--play` makes of a scenario: who ran when it was over, and what came first."""
+"""Tests of how `--play` shows a recorded scenario: the final node states and the order of events."""
 
 import math
 from pathlib import Path
@@ -11,7 +11,7 @@ from glassraft.simulation.scenario import Scenario, run_transcript
 
 
 def after(folder: Path, *lines: str, size: int = 5) -> Model:
-    """The end of a run of these lines, in a cluster of that size."""
+    """Run the commands on a cluster of `size` nodes, and return the model at the end of the run."""
     run_transcript("\n".join([f"cluster {size}", *lines]), Scenario(folder))
     source = RecordedSource(folder)
     model = Model(source.ids)
@@ -46,7 +46,7 @@ def test_a_node_that_came_back_runs_and_so_does_one_of_which_nobody_heard(tmp_pa
 
 
 def test_votes_are_told_before_the_lead_that_they_bring(tmp_path: Path) -> None:
-    """Though by the clocks of a scenario, which stand still, they were asked for later."""
+    """A scenario's clocks are frozen, so a vote request can have a later timestamp than its effects."""
     told = [each.text for each in after(tmp_path, "timeout n1", size=3).sentences]
     votes = [at for at, text in enumerate(told) if text.startswith("votes for n1")]
     assert len(votes) == 2

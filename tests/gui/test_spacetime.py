@@ -1,4 +1,4 @@
-"""Messages over time, and what led to an event."""
+"""Tests of the space-time diagram and of the causal past of an event."""
 
 from typing import Any
 
@@ -29,12 +29,12 @@ def received(node: int, clock: int, id: str, source: int, at: int) -> Event:
 
 
 def told(*events: Event) -> list[TimedItem]:
-    """Each at the moment that its clock says."""
+    """Return the events as timed items, using each logical clock value as the timestamp."""
     return [TimedItem(float(event["clock"]), event) for event in events]
 
 
 def test_what_led_to_an_event_goes_back_along_the_messages_before_it() -> None:
-    """n1 tells n2 (a), n2 tells n3 (b); n1 tells n3 (c) after that; n3 tells n1 (d) before it has c."""
+    """n1 sends a to n2, which sends b to n3. n1 then sends c to n3, which sends d to n1 before c arrives."""
     run = told(
         sent(1, 1, "a", 2),
         received(2, 2, "a", 1, 1),
@@ -73,7 +73,7 @@ def test_a_message_arrives_or_is_lost_or_is_under_way() -> None:
 
 @pytest.fixture
 def script() -> Script:
-    """n1 leads, and copies an entry to n2 first, which commits it, then to n3."""
+    """Return a script in which n1 replicates an entry to n2, commits it, and then replicates it to n3."""
     script = Script(members=[1, 2, 3])
     script.start(1, 2, 3)
     script.elect(1, 2, 3)
@@ -134,7 +134,7 @@ def test_a_message_is_chosen_by_a_click_and_let_go_by_a_key(open_window: OpenWin
     shows_s = window.view.messages_span_s
     person.presses("Up")
     person.waits(lambda: window.view.messages_span_s == shows_s / 2)
-    person.waits_for_frames(2)  # what was in sight before may be no longer
+    person.waits_for_frames(2)  # zooming may have moved some messages out of view
     person.waits(lambda: any(spot.target[0] == "cause" for spot in window.panels.hit_areas["tabs"]))
     what = next(spot.target for spot in window.panels.hit_areas["tabs"] if spot.target[0] == "cause")
     person.clicks("tabs", what)

@@ -1,4 +1,4 @@
-"""The real window on a display of its own: real clicks and keys, what it draws, and that it never freezes."""
+"""Tests of the main window on a private display: real mouse and keyboard input, rendering and responsiveness."""
 
 import gc
 import os
@@ -283,7 +283,7 @@ def test_no_text_is_cut_off_or_lies_on_another(open_window: OpenWindow, size: tu
 
 
 def check_texts(person: Person, panel: str) -> None:
-    """Every text lies within its panel; none that stands still lies on another."""
+    """Assert that every text item lies within its panel, and that no two overlap. Message labels are ignored."""
     painter = person.window.panels.painters[panel]
     canvas = painter.canvas
     width, height = canvas.winfo_width(), canvas.winfo_height()
@@ -315,7 +315,7 @@ def test_items_are_kept_and_not_drawn_again(calm: tuple[Person, CalmCluster]) ->
 
 
 class CoreFont(tkinter.font.Font):
-    """As Tk without Xft measures: it writes the code of a character that no X font has."""
+    """A font that measures like Tk without Xft, which shows an escape code for a character that no X font has."""
 
     def measure(self, text: str, displayof: tkinter.Misc | None = None) -> int:
         return 6 * len(text.encode("latin-1", "backslashreplace"))
@@ -339,7 +339,7 @@ def test_what_the_font_lacks_is_written_in_plainer_characters(display: str, monk
 
 @dataclass(frozen=True)
 class Place:
-    """Where a node is said to be."""
+    """The address of a node, as `LiveSource` expects it."""
 
     id: int
     host: str
@@ -360,7 +360,7 @@ def test_frozen_and_dead_nodes_freeze_nothing(open_window: OpenWindow) -> None:
 
         wanted = person.window.frame_count + 30
         person.waits(lambda: long_enough() and person.window.frame_count >= wanted)
-        # A window that waited for its nodes would do so in every frame; a busy machine holds up a few.
+        # Blocking on a node would delay every frame, whereas a busy host delays only a few.
         assert statistics.median(after - before for before, after in pairwise(gaps)) < 0.25
         person.window.close()
 
@@ -418,7 +418,7 @@ def test_ctrl_c_closes_it(display: str, monkeypatch: pytest.MonkeyPatch, hands: 
 
     window = MainWindow("Glassraft", MEMBERS, hands, CalmCluster())
     window.root.after(300, lambda: signal.raise_signal(signal.SIGINT))
-    before = signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background jobs ignore it
+    before = signal.signal(signal.SIGINT, signal.default_int_handler)  # shell background jobs ignore SIGINT
     try:
         with pytest.raises(KeyboardInterrupt):
             window.run()
@@ -427,7 +427,7 @@ def test_ctrl_c_closes_it(display: str, monkeypatch: pytest.MonkeyPatch, hands: 
 
 
 def test_a_closed_window_leaves_nothing_of_tk_to_other_threads(open_window: OpenWindow) -> None:
-    """Each image that another thread collected held it up for a second: leases ran out."""
+    """Regression: each Tk image that another thread garbage-collected blocked it for a second, so leases expired."""
     kinds = (tkinter.Image, tkinter.font.Font)
     gc.collect()
     before = {id(each) for each in gc.get_objects() if isinstance(each, kinds)}
@@ -462,7 +462,7 @@ def test_large_text_and_a_small_screen_leave_room_for_the_whole_window(
 
 
 def test_another_thread_may_collect_what_is_left_of_a_closed_window(display: str) -> None:
-    """Else Tcl aborts the process, and cluster.py has its nodes to stop then."""
+    """Otherwise Tcl aborts the process before cluster.py has stopped its nodes."""
     environment = {**os.environ, "DISPLAY": display}
     command = [sys.executable, "-c", COLLECTED_ELSEWHERE]
     done = subprocess.run(command, cwd=visualizer.ROOT, env=environment, capture_output=True, text=True)
@@ -485,7 +485,7 @@ def test_without_a_display_it_says_what_to_do(
 def test_a_scenario_is_played_without_processes(
     open_window: OpenWindow, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """As `visualizer.py --play FILE` does, but that the window is not waited for."""
+    """Run `visualizer.py --play FILE`, without waiting for the window to close."""
     titles = []
 
     def show(
@@ -527,7 +527,6 @@ def test_a_folder_without_logs_is_refused(capsys: pytest.CaptureFixture[str], tm
 
 
 def header(person: Person) -> list[str]:
-    """The texts of the header."""
     return shown(person, "header")
 
 
@@ -550,7 +549,7 @@ def test_what_was_not_read_of_a_run_is_said(
 
 
 def test_a_click_on_a_job_asks_why_it_waits(calm: tuple[Person, CalmCluster], hands: Hands) -> None:
-    """The leader is asked, on another thread; of the past the events tell its state."""
+    """For the present, a background thread queries the leader. For the past, the state comes from the events."""
     person, _ = calm
     panels = person.window.panels
 

@@ -1,4 +1,4 @@
-"""Each broken rule is played beside the same run intact, and they part."""
+"""Tests of the side-by-side comparison of a run with a broken rule and the same run with the rule intact."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Every lesson runs to its end, and the run answers each of its questions."""
+"""Tests of the course: how lesson files are loaded, and that every lesson runs and answers its own questions."""
 
 from collections.abc import Sequence
 from functools import cache
@@ -18,7 +18,7 @@ FILES = sorted((LESSONS / "classic").glob("*.txt"))
 
 @cache
 def walk(file: Path, guess: int) -> Sequence[tuple[LessonStep, int]]:
-    """Go through a lesson with this guess (-1: always the last): its questions, and which answer the run gave."""
+    """Run a lesson, always selecting choice `guess` (-1 is the last). Return each question and its correct choice."""
     guide, found = PlaygroundLessonRunner(read_lesson(file).parts), []
     try:
         while not guide.is_finished:
@@ -52,7 +52,7 @@ def test_what_is_said_is_short(file: Path) -> None:
 
 @pytest.mark.parametrize("say", load_translators(LESSONS), ids=lambda say: say.language)
 def test_the_right_answer_cannot_be_told_by_its_length_or_its_place(say: Translator) -> None:
-    """Who always takes the longest, the shortest or the first answer is right no oftener than by chance, nearly."""
+    """Always choosing the longest, shortest, first or last answer must do little better than chance."""
     asked = [question for file in FILES for question in walk(file, 0)]
     lengths = [([len(say(choice.text)) for choice in step.choices], right) for step, right in asked]
     by_chance = sum(1 / len(each) for each, _ in lengths)

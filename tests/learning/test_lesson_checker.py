@@ -1,4 +1,4 @@
-"""The command that goes through a lesson and says what is wrong with it; and the page that explains it."""
+"""Tests of the lesson checker, `python -m glassraft.learning`, and of its example in docs/lessons.md."""
 
 import re
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Each lesson on real processes answers its own questions."""
+"""Tests of the lessons that run on real node processes, and of their runner."""
 
 import contextlib
 import time
@@ -38,7 +38,7 @@ def test_a_lesson_on_real_processes_answers_its_questions(file):
 
 
 class NoCluster:
-    """Does what lines say, in a moment."""
+    """A cluster that records each command and returns immediately. The command "fail" raises an error."""
 
     def __init__(self):
         self.done = []

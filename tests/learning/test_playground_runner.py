@@ -1,4 +1,4 @@
-"""A lesson asks before it shows, and the run itself says who was right."""
+"""Tests of lesson parsing and of `PlaygroundLessonRunner`, which checks each prediction against the run."""
 
 from contextlib import closing
 
@@ -80,7 +80,7 @@ def test_the_guess_is_compared_with_the_run(guide):
     guide.advance()
     assert (guide.step_index, guide.selected_choice, guide.correct_choice) == (1, 0, 1)
     guide.select_choice(1)
-    assert guide.selected_choice == 0  # it has happened
+    assert guide.selected_choice == 0  # the step has already run
 
 
 def test_the_parts_follow_each_other_to_the_end_and_back(guide):
@@ -103,7 +103,7 @@ def test_the_parts_follow_each_other_to_the_end_and_back(guide):
     [(SPLIT.replace("heartbeat n1", "hartbeat n1"), NOBODY), (SPLIT, NOBODY.replace("cluster 3", "cluster 3 size=x"))],
 )
 def test_where_a_lesson_cannot_go_on_one_stays(texts):
-    """What is wrong in a step, or in the next part's scene, is said as often as one tries."""
+    """An error in a step, or in the setup of the next part, is raised again on every attempt."""
     with closing(PlaygroundLessonRunner([parse_lesson_part(text.splitlines()) for text in texts])) as guide:
         with pytest.raises(ScenarioError):
             guide.skip_to(guide.step_count)
@@ -141,7 +141,7 @@ def test_who_leaves_the_rails_comes_back_to_where_the_lesson_was(guide):
     assert guide.is_off_script
     guide.return_to_lesson()
     assert guide.playground.current is here
-    assert len(here.children) == 1  # what was done stays
+    assert len(here.children) == 1  # the off-script branch is retained
 
 
 def test_the_time_that_is_left_falls_with_each_step(guide):

@@ -1,4 +1,4 @@
-"""Every question of the quiz is answered by its run, whatever is guessed, and all right answers give the full score."""
+"""Tests of the quiz: the order and length of its questions, their answers and the score."""
 
 from contextlib import closing
 from pathlib import Path
@@ -11,7 +11,7 @@ from glassraft.learning.playground_runner import PlaygroundLessonRunner
 PARTS = read_quiz(Path(__file__).parents[2] / "lessons")
 QUESTIONS = range(1, 9)
 MOST_WORDS, MOST_LETTERS = 45, 70
-"""Of a text and of an answer: what the window has room for."""
+"""The most words in a text, and characters in an answer, that fit in the window."""
 
 
 def test_the_questions_are_asked_in_their_order():
@@ -29,7 +29,7 @@ def test_the_texts_are_short():
 
 
 def answer(guide, guess):
-    """Go through it, with `guess` saying what to choose at each step; what was chosen there, and what is right."""
+    """Run the quiz, selecting `guess(step_index)`. Return the selected and the correct choice for each step."""
     found = {}
     while not guide.is_finished:
         choices = guide.step.choices

@@ -1,4 +1,4 @@
-"""All that a lesson says has room in the smallest window."""
+"""Tests that the text of every lesson step fits in the smallest window, in every language."""
 
 from pathlib import Path
 
@@ -22,7 +22,7 @@ FILES = [
 
 
 def too_long(part, lowest, say):
-    """The steps that have no room, before or after they have happened."""
+    """Yield a message for each step whose text does not fit, before or after the step has run."""
     way = LessonRunner([say.translate_part(part)], say)
     nodes = int(part.setup_lines[0].split()[1])
     box = layout.layout_lesson_panels(*layout.MIN_WINDOW_SIZE, nodes, max_time_height=lowest)["tabs"]

@@ -1,4 +1,4 @@
-"""What learners read can be said in another language, and what that lacks is said in English."""
+"""Tests of the translation of lessons and their user interface, and of the fallback to English."""
 
 import shutil
 from pathlib import Path
@@ -93,7 +93,7 @@ def test_what_has_no_translation_yet_is_listed(capsys):
 
 
 def test_a_language_is_begun_with_what_is_listed(tmp_path, capsys, monkeypatch):
-    """All is said in English until somebody has translated it, whatever an editor does to the ends of lines."""
+    """Empty translations fall back to English, even if an editor strips the trailing spaces."""
     shutil.copytree(LESSONS, tmp_path / "lessons")
     monkeypatch.setattr(translations, "SCRIPTS_DIR", tmp_path)
     translations.main(["french"])

@@ -1,4 +1,4 @@
-"""Lesson 22: who is the network may beat the cluster, with a number of moves."""
+"""Tests of playground goals (lesson 22), in which the player controls the network and has limited moves."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -43,12 +43,12 @@ def test_one_begins_at_the_goal_and_the_script_knows_a_way(part: int, begins: st
 
 def test_what_comes_by_itself_is_free_and_all_else_is_a_move(three: Playground) -> None:
     for lines, cost in (
-        (["timeout n1"], 0),  # requests to n2 and n3 wait
-        (["release n1 -> n3 RequestVote 1"], 1),  # out of its turn
-        (["timeout n2"], 1),  # while two wait: they are late
+        (["timeout n1"], 0),  # the requests to n2 and n3 are held
+        (["release n1 -> n3 RequestVote 1"], 1),  # delivered out of order
+        (["timeout n2"], 1),  # delays the two held messages
         (["aside n1 -> n2 RequestVote 1"], 1),
-        (["release n3 -> n1 RequestVoteReply 1"], 0),  # the first in turn
-        (["drop"], 5),  # a request to n2, two of n2's own, and the new leader's two entries
+        (["release n3 -> n1 RequestVoteReply 1"], 0),  # the next message in order
+        (["drop"], 5),  # a request to n2, two requests from n2, and the new leader's two AppendEntries
         (["heartbeat n1"], 0),
         (["cut n1 | n2", "cut n1 | n3"], 2),
         (["crash n3"], 1),

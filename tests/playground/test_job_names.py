@@ -1,4 +1,4 @@
-"""A job has one name, the script's, in all that a window shows of a simulated cluster."""
+"""Tests that the events of a simulated cluster refer to each job by its name in the script."""
 
 from pathlib import Path
 
@@ -19,7 +19,7 @@ heartbeat n1
 take w1 n1
 heartbeat n1
 """
-"""Two jobs have one name, and n3 gets them all with a snapshot."""
+"""A script in which two jobs share a name, and n3 receives all jobs in a snapshot."""
 
 
 def test_the_list_tells_of_a_job_by_the_name_that_it_was_submitted_under() -> None:

@@ -1,4 +1,4 @@
-"""The playground: nothing happens until somebody lets it, each act is a line of a scenario, and no run is lost."""
+"""Tests of `Playground`: held messages, the branching history of steps, and saving and loading scripts."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -56,7 +56,7 @@ def test_what_is_done_in_the_past_begins_a_branch_and_nothing_is_lost(three: Pla
 
 
 def test_runs_stand_in_the_order_in_which_they_began(three: Playground) -> None:
-    """A branch from the beginning comes last, though it leaves the first run before the other does."""
+    """The branch from the root is listed last, although it forks at an earlier step than the other branch."""
     three.run_holding_messages("timeout n1")
     three.run_holding_messages("flow")
     three.undo()

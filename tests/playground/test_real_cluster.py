@@ -1,4 +1,4 @@
-"""From life into the playground: real processes with 2,000 entries, in the middle of an election."""
+"""Tests the import of a real cluster into the playground, with 2,000 entries and an election in progress."""
 
 import contextlib
 from collections.abc import Iterator
@@ -20,7 +20,7 @@ ENTRIES = 2_000
 
 
 def submit(config: Config, count: int) -> None:
-    """An entry for each job: threads that share a queue would gather them."""
+    """Submit jobs with a separate client, so that each gets its own entry. A shared client would batch them."""
     with JobQueue(config.path) as queue:
         for number in range(count):
             queue.submit("nobody", [number])
@@ -28,7 +28,7 @@ def submit(config: Config, count: int) -> None:
 
 @pytest.fixture
 def recorded(tmp_path: Path) -> Iterator[tuple[list[Event], Leader]]:
-    """The events of three nodes, from their start until another leads after the leader was killed; and who that was."""
+    """Run three nodes through a failover, and yield their events and the leader that was killed."""
     with contextlib.closing(Ports()) as ports:
         cluster = Cluster(write_config(tmp_path, ports.take(3)))
         try:
@@ -38,14 +38,14 @@ def recorded(tmp_path: Path) -> Iterator[tuple[list[Event], Leader]]:
             leader = cluster.leader()
             cluster.supervisor.kill(leader.id)
             cluster.leader(after_term=leader.term)
-            cluster.supervisor.stop_all()  # a killed node would keep the last events to itself
+            cluster.supervisor.stop_all()  # a killed node would not flush its last events
         finally:
             cluster.close()
         yield list(read_all(cluster.config.folders.logs, merge_by_time)), leader
 
 
 def moment_of_the_election(events: list[Event], killed: Leader) -> ClusterState:
-    """As the first vote is asked for of those that made another one leader after this one was killed."""
+    """Return the cluster state just before the first RequestVote of the successor's term is received."""
     led = (event["term"] for event in events if event["event"] == "role" and event["role"] == "leader")
     elected = next(term for term in led if term > killed.term)
     fold = Fold()

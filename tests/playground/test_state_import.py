@@ -1,4 +1,4 @@
-"""A moment as a script: a cluster that is taken over is what it was, and goes on by the rules."""
+"""Tests of `state_to_script`: an imported cluster has the original state, and continues to follow Raft's rules."""
 
 from collections.abc import Sequence
 
@@ -75,7 +75,7 @@ def test_it_goes_on_by_the_rules() -> None:
 
 @pytest.mark.parametrize("dead", [(), ("crash n1",), ("crash n2 n3",)])
 def test_an_entry_of_a_real_cluster_is_lost_as_was_said(dead: Sequence[str]) -> None:
-    """There servers ask for pre-votes, which a playground does without."""
+    """The original cluster uses pre-vote, which the playground turns off."""
     before = Playground(["cluster 5 leader=n1 pre_vote=on check_quorum=on", "hold * -> *"])
     for line in ("heartbeat n1", "flow", "propose n1 b", *dead):
         before.run_holding_messages(line)
