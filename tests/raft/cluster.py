@@ -1,14 +1,11 @@
-"""Whole clusters for tests by section: the simulator's, after the lines of a scenario.
-
-docs/correctness.md has the words.
-"""
+"""Helpers that build a simulated cluster from scenario commands, which docs/correctness.md describes."""
 
 from glassraft.simulation.scenario import Scenario
 from glassraft.simulation.scenario.world import ScenarioWorld
 
 
 def cluster(*lines: str) -> ScenarioWorld:
-    """The nodes after these lines."""
+    """Run the scenario lines and return the resulting cluster."""
     scenario = Scenario()
     for line in lines:
         scenario.run(line)
@@ -16,13 +13,13 @@ def cluster(*lines: str) -> ScenarioWorld:
 
 
 def only_leader(world: ScenarioWorld) -> int:
-    """The one that leads, whom all that run follow."""
+    """Assert that all running nodes follow the same, only leader, and return its ID."""
     [id] = {node.server.leader_id for node in world.running_nodes}
     assert [node.id for node in world.leaders] == [id]
     return id
 
 
 def jobs_at(world: ScenarioWorld, id: int) -> list[str]:
-    """The jobs that a node has applied, by their names, oldest first."""
+    """Return the task names of the jobs that a node has applied, oldest first."""
     world.commit_queue(world.nodes[id])
     return [job["task"] for job in reversed(world.nodes[id].reader.list()["jobs"])]

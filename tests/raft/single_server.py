@@ -1,7 +1,7 @@
-"""One server by itself, so that a test can say each message that reaches it and see all that it does.
+"""A harness for one Raft server, in which a test supplies every input and inspects every output.
 
-`Single` carries out `Ready` in its order, on the simulator's disk. Logs are given as terms by
-index: `terms=[1, 1, 2]`. The makers below fill in what a test does not care for.
+`ServerHarness` processes each `Ready` in the required order, on the simulator's disk. A log is given as the term at
+each index: `terms=[1, 1, 2]`. The message factories have defaults for fields that a test does not need.
 """
 
 from collections.abc import Sequence
@@ -42,27 +42,26 @@ M = TypeVar("M", bound=Message)
 
 
 def entry(index: int, term: int, command: str = "x") -> Entry:
-    """A command's entry."""
     return Entry(index, term, "command", command)
 
 
 def entries(*terms: int, first: int = 1) -> tuple[Entry, ...]:
-    """Entries from `first` on with these terms."""
+    """Return one command entry per term, starting at index `first`."""
     return tuple(entry(first + number, term) for number, term in enumerate(terms))
 
 
 def request_vote(sender: int = 2, term: int = 1, last: tuple[int, int] = (0, 0)) -> RequestVote:
-    """`last` is (index, term)."""
+    """Return a vote request from a candidate whose log ends at `last`, given as (index, term)."""
     return RequestVote(sender, ME, term, LogPosition(last[1], last[0]))
 
 
 def ask_pre_vote(sender: int = 2, term: int = 1, last: tuple[int, int] = (0, 0)) -> RequestVote:
-    """Would you vote for me in this term? `last` is (index, term)."""
+    """Return a pre-vote request from a server whose log ends at `last`, given as (index, term)."""
     return RequestVote(sender, ME, term, LogPosition(last[1], last[0]), pre_vote=True, round=1)
 
 
 def pre_vote(sender: int = 2, term: int = 0, granted: bool = True, round: int = 1) -> RequestVoteReply:
-    """`term` is the voter's."""
+    """Return a pre-vote reply. `term` is the voter's current term."""
     return RequestVoteReply(sender, ME, term, granted, pre_vote=True, round=round)
 
 
@@ -78,7 +77,7 @@ def append_entries(
     commit: int = 0,
     round: int = 1,
 ) -> AppendEntries:
-    """`prev` is (index, term)."""
+    """Return an AppendEntries request whose entries follow `prev`, given as (index, term)."""
     return AppendEntries(sender, ME, term, LogPosition(prev[1], prev[0]), tuple(entries), commit, round)
 
 
@@ -89,7 +88,7 @@ def ok(sender: int, term: int, match: int, round: int) -> AppendEntriesReply:
 def refusal(
     sender: int, term: int, round: int, conflict: tuple[int, int] = (0, 0), why: str = "log_holds_previous_entry"
 ) -> AppendEntriesReply:
-    """`conflict` is (index, term)."""
+    """Return a failed AppendEntries reply. `conflict` is given as (index, term)."""
     return AppendEntriesReply(
         sender, ME, term, False, round, conflict_term=conflict[1], conflict_index=conflict[0], why=why
     )
@@ -97,7 +96,7 @@ def refusal(
 
 @dataclass
 class Done:
-    """All that a server did about some events."""
+    """Everything that a server produced in response to a batch of inputs."""
 
     messages: list[Message] = field(default_factory=list)
     committed: list[Entry] = field(default_factory=list)
@@ -108,21 +107,20 @@ class Done:
     notes: list[TraceEvent] = field(default_factory=list)
     chunks: list[SnapshotChunk] = field(default_factory=list)
     asked: list[str] = field(default_factory=list)
-    """What is to be done beside the turns: "sync", "snapshot", "drop" or "check"."""
+    """The background work that the server requested: "sync", "snapshot", "drop" or "check"."""
     installs: list[SnapshotInstallation] = field(default_factory=list)
 
     def to(self, receiver: int) -> list[Message]:
-        """The messages to one server."""
         return [message for message in self.messages if message.receiver == receiver]
 
     def the(self, kind: type[M], receiver: int = 2) -> M:
-        """The one message of this kind to this receiver."""
+        """Return the only message of the given type that was sent to `receiver`."""
         (found,) = (message for message in self.to(receiver) if isinstance(message, kind))
         return found
 
 
 class Single:
-    """Server n1 of a cluster, with its disk."""
+    """Server n1 of a cluster, with a simulated disk and a manual clock."""
 
     def __init__(
         self,
@@ -138,7 +136,7 @@ class Single:
         assertions: Assertions | None = None,
         snapshot: bytes = b"",
     ) -> None:
-        """`snapshot`: what it has made, once it has made one."""
+        """Create the server. `snapshot` is the data from which it reads outgoing snapshot chunks."""
         self.disk = RaftDisk(lambda effect: None)
         self.disk.contents = DiskContents(HardState(term, voted_for), entries=list(entries(*terms)))
         self.now = 0.0
@@ -157,23 +155,22 @@ class Single:
         self.server.take_trace_events()
 
     def leads(self) -> bool:
-        """Whether it is leader now."""
         return self.server.role == "leader"
 
     @property
     def terms(self) -> list[int]:
-        """The log as terms by index."""
+        """The term of each log entry, in index order."""
         log = self.server.log
         return [log.term_at(index) for index in range(1, log.last_index + 1)]
 
     def step(self, *events: RaftInput) -> Done:
-        """Take in the events together, then do what comes of them."""
+        """Pass the inputs to the server as one batch, and process the resulting work."""
         for event in events:
             self.server.step(event, self.now)
         return self.carry_out()
 
     def carry_out(self) -> Done:
-        """Ready by Ready, until nothing is left to do."""
+        """Process each `Ready` until the server has no more work."""
         done = Done()
         while not (ready := self.ready()).is_empty:
             done.messages += ready.messages_now
@@ -191,7 +188,7 @@ class Single:
         return done
 
     def look_after_log(self, ready: Ready, done: Done) -> None:
-        """Cut the disk's log; the rest is told to the test."""
+        """Compact the log on disk, and record requests for background work without performing them."""
         if ready.compact_to is not None:
             self.disk.compact(ready.compact_to)
         wanted = {
@@ -206,7 +203,7 @@ class Single:
         return self.server.ready()
 
     def persist(self, ready: Ready) -> None:
-        """Write it, and tell the server."""
+        """Write the changes in `ready` to disk, and notify the server that they are durable."""
         if not ready.must_persist:
             return
         changes = (ready.hard_state, ready.truncate_from, ready.entries)
@@ -218,17 +215,17 @@ class Single:
         self.server.step(self.disk.persisted_input(self.server.log.last), self.now)
 
     def wait(self, seconds: float) -> Done:
-        """Time passes."""
+        """Advance the clock and deliver a timer tick."""
         self.now += seconds
         return self.step(TimerTick())
 
     def time_out(self) -> Done:
-        """Time passes until the next timer runs out."""
+        """Advance the clock to the server's next deadline and deliver a timer tick."""
         self.now = max(self.now, self.server.next_deadline)
         return self.step(TimerTick())
 
     def lead(self) -> Done:
-        """Become leader, by everybody's vote."""
+        """Win an election with the votes of all peers."""
         self.time_out()
         if self.server.pre_vote.current is not None:
             self.step(*(pre_vote(peer, round=self.server.pre_vote.current.round) for peer in self.server.peers))
@@ -236,7 +233,7 @@ class Single:
 
 
 def leader(size: int = 3, **options: Any) -> Single:
-    """A server that leads, and whose followers hold all that it has."""
+    """Return a leader whose followers have acknowledged its whole log."""
     single = Single(size, **options)
     single.lead()
     server = single.server

@@ -1,4 +1,4 @@
-"""diss. §3.10: a leader hands its place over to a server of its choice."""
+"""Leadership transfer (diss. §3.10)."""
 
 import pytest
 
@@ -51,7 +51,7 @@ def test_reads_are_served_meanwhile() -> None:
 
 
 def test_a_leader_that_is_being_removed_can_hand_over() -> None:
-    """The target has it no longer among its peers, and answers it all the same."""
+    """The target replies even though the leader is not among its peers."""
     single = Single(2, settings=DEFAULT_SETTINGS)
     single.step(append_entries(sender=3, term=1))
     done = single.step(TimeoutNow(3, 1, 1))
@@ -114,7 +114,7 @@ def test_anybody_means_the_follower_that_answers_and_is_furthest() -> None:
 
 
 def test_who_missed_the_last_heartbeats_is_asked_after_all_others() -> None:
-    """It may be paused. Both have everything, and n2 would come first."""
+    """Such a follower may be paused. Both logs are up to date, so n2 would otherwise be chosen."""
     single = leading()
     for _ in range(3):
         single.time_out()
@@ -210,7 +210,7 @@ def test_a_leader_that_is_elected_again_has_not_handed_over() -> None:
     single = leading()
     single.step(TransferLeadership("t", 3))
     single.step(TimeoutNowReply(3, 1, 2))
-    single.server.election_deadline = single.now  # before the transfer is given up
+    single.server.election_deadline = single.now  # before the transfer times out
     single.lead()
     done = single.step(vote(2, term=3))
     assert single.leads()
@@ -227,7 +227,7 @@ def test_a_server_that_stops_declines_and_never_stands() -> None:
     assert not single.time_out().messages
 
 
-# Together
+# In a cluster
 
 
 @pytest.mark.parametrize("size", [2, 3, 5])
@@ -237,7 +237,7 @@ def test_a_cluster_has_the_leader_that_was_asked_for(size: int) -> None:
 
 
 def test_a_target_that_does_not_know_its_leader_as_a_member_yet_stands_and_answers() -> None:
-    # Its configuration may be older than the leader's (diss. §4.2.2).
+    # The target's configuration may be older than the leader's (diss. §4.2.2).
     single = Single(3, settings=DEFAULT_SETTINGS, term=1)
     done = single.step(TimeoutNow(4, 1, 1))
     assert single.server.role == "candidate"

@@ -1,4 +1,4 @@
-"""Dissertation §4.1: a server uses the newest configuration in its log, committed or not."""
+"""Cluster configurations (diss. §4.1): a server uses the newest one in its log, committed or not."""
 
 import pytest
 
@@ -67,8 +67,8 @@ def test_history_can_be_compacted_and_reset() -> None:
     assert history.at(4) == (0, THREE)
     history.compact(5)
     assert history.at(5) == (5, FOUR)
-    assert history.at(3) == (5, FOUR)  # nothing older is known
-    assert not history.truncate(5)  # the last one stays: what is compacted is committed
+    assert history.at(3) == (5, FOUR)  # older configurations have been discarded
+    assert not history.truncate(5)  # a compacted configuration is committed, so it is never removed
     history.reset(9, THREE)
     assert (history.newest_index, history.newest) == (9, THREE)
 

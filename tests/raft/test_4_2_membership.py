@@ -1,4 +1,4 @@
-"""Dissertation §4: servers are added and removed one at a time."""
+"""Membership changes, which add or remove one server at a time (diss. §4)."""
 
 import pytest
 
@@ -15,14 +15,14 @@ ADD_4 = ChangeMembership("add 4", "add", 4)
 
 
 def answers(single: Single, *senders: int, match: int | None = None) -> Done:
-    """These servers hold the whole log, or so much of it."""
+    """Deliver successful replies from `senders` up to index `match`, which defaults to the end of the log."""
     server = single.server
     match = server.log.last_index if match is None else match
     return single.step(*(ok(sender, server.current_term, match, server.round) for sender in senders))
 
 
 def with_learner() -> Single:
-    """A leader of three that is adding n4; the entry is committed, n4 has nothing yet."""
+    """Return a leader of three that has committed the entry adding learner n4, whose log is still empty."""
     single = leader()
     single.step(ADD_4)
     answers(single, 2, 3)
@@ -38,7 +38,7 @@ def test_a_new_server_is_a_learner_until_it_has_all() -> None:
     assert single.server.configuration == Configuration((1, 2, 3), (4,))
     done = answers(single, 4)
     assert single.server.configuration == Configuration((1, 2, 3, 4))
-    assert done.placed == [ProposalAppended("add 4", 3, 1)]  # it is answered when this is committed
+    assert done.placed == [ProposalAppended("add 4", 3, 1)]  # the request completes when this entry commits
 
 
 def test_a_slow_learner_is_not_made_a_voter_and_who_asked_is_told() -> None:
@@ -100,7 +100,7 @@ def test_a_lone_voter_with_a_learner_commits_alone() -> None:
     single.step(refusal(2, 1, single.server.round, conflict=(1, 0)))
     answers(single, 2)
     assert single.server.configuration == Configuration((1, 2))
-    assert single.server.commit_index == 2  # from now on both are needed
+    assert single.server.commit_index == 2  # the majority includes n2 from here on
     answers(single, 2)
     assert single.server.commit_index == 3
 
@@ -111,7 +111,7 @@ def test_a_learner_and_a_server_of_no_cluster_never_stand() -> None:
     assert outside.server.next_deadline > outside.clock.monotonic()
 
 
-# Servers outside (§4.2.2)
+# Servers outside the configuration (§4.2.2)
 
 
 def test_a_server_votes_for_a_candidate_that_is_in_no_configuration_of_its_own() -> None:
@@ -174,7 +174,7 @@ def test_what_is_refused_while_a_change_is_under_way(change: str, server: int, w
 
 
 def test_a_server_is_called_no_member_only_once_that_is_committed() -> None:
-    """Whoever is told so before may start it anew, while the next leader has it as a voter."""
+    """After a premature reply, an operator might reset a server that the next leader counts as a voter."""
     single = leader()
     single.step(ChangeMembership("remove 3", "remove", 3))
     again = ChangeMembership("again", "remove", 3)
@@ -206,11 +206,11 @@ def test_a_leader_changes_nothing_before_its_first_commit() -> None:
     assert not single.step(ADD_4).refused
 
 
-# Not the last that run
+# Removals that would lose the quorum
 
 
 def test_a_voter_is_not_removed_while_the_others_that_answer_are_no_majority() -> None:
-    """n3 is dead, and somebody types 2 for 3: nobody could ever undo that."""
+    """n3 is down, and an operator removes n2 by mistake. The cluster could never undo that change."""
     single = leader()
     single.wait(0.1)
     answers(single, 2)

@@ -1,4 +1,4 @@
-"""§5.1: terms are a logical clock, and tell each server what is out of date."""
+"""Terms as a logical clock, with which servers detect stale information (§5.1)."""
 
 import pytest
 
@@ -45,7 +45,7 @@ def test_a_leader_steps_down_for_a_newer_term(message: Message) -> None:
 
 def test_a_newer_term_begins_without_a_vote() -> None:
     single = Single(term=3, voted_for=3, terms=[1])
-    single.step(request_vote(term=4))  # its log is behind, so it is refused
+    single.step(request_vote(term=4))  # denied, because the candidate's log is behind
     assert single.disk.hard_state == (4, None)
 
 

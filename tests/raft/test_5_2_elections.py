@@ -1,4 +1,4 @@
-"""§5.2: leader election, and the receiver of RequestVote in Figure 2."""
+"""Leader election (§5.2), and the RequestVote receiver rules of Figure 2."""
 
 from dataclasses import replace
 from random import Random
@@ -19,7 +19,7 @@ from tests.raft.single_server import Single, append_entries, leader, request_vot
 SETTINGS = replace(BASIC_RAFT_SETTINGS, heartbeat_s=0.1, election_shortest_s=0.6, election_longest_s=1.2)
 
 
-# Beginning an election
+# Starting an election
 
 
 def test_a_server_starts_as_follower_in_the_term_that_its_disk_has() -> None:
@@ -55,7 +55,7 @@ def test_timeouts_are_drawn_anew_from_the_whole_interval() -> None:
 
 
 def test_a_split_vote_ends_because_timeouts_differ() -> None:
-    # The paper's Figure 16, top: were all timeouts alike, it would go on for ever.
+    # The paper's Figure 16, top: with identical timeouts, split votes would repeat forever.
     class AllAlike(Rules):
         def election_timeout_s(self, shortest_s: float, longest_s: float, random: Random) -> float:
             return shortest_s
@@ -158,7 +158,7 @@ def test_a_candidate_follows_the_leader_of_its_term() -> None:
     single.time_out()
     single.step(append_entries(sender=3, term=4))
     assert (single.server.role, single.server.leader_id) == ("follower", 3)
-    assert single.disk.hard_state == (4, 1)  # and keeps the vote for itself
+    assert single.disk.hard_state == (4, 1)  # its vote for itself is retained
 
 
 def test_a_candidate_ignores_a_leader_of_an_older_term() -> None:
@@ -204,7 +204,7 @@ def test_the_same_candidate_may_ask_again() -> None:
 
 def test_a_vote_survives_a_crash() -> None:
     voted = ("cluster 3", "cut n1", "hold n3 -> n2", "timeout n2", "crash n3", "restart n3", "drop", "heal")
-    world = cluster(*voted, "cut n2", "timeout n1")  # which stands in the same term, and gets no vote
+    world = cluster(*voted, "cut n2", "timeout n1")  # n1 campaigns in the same term and gets no vote
     assert [node.server.current_term for node in world.running_nodes] == [1, 1, 1]
     assert world.nodes[1].server.role == "candidate"
 
@@ -221,7 +221,7 @@ def test_a_candidate_and_a_leader_vote_for_no_other() -> None:
 
 
 def restarts(single: Single, *events: object) -> bool:
-    """Whether these events make the server wait anew."""
+    """Return whether the inputs reset the election timer."""
     single.now += 0.5
     deadline = single.server.election_deadline
     single.step(*events)  # type: ignore[arg-type]
@@ -263,7 +263,7 @@ def test_many_appends_in_a_row_move_the_deadline_each_time_but_note_it_seldom() 
         done = single.step(append_entries(round=number))
         noted += sum(note.event == "timer" for note in done.notes)
         assert single.server.election_deadline >= single.now + 0.6
-    assert noted == 2  # a heartbeat's half apart
+    assert noted == 2  # at most one event per half heartbeat interval
 
 
 def test_the_next_deadline_is_the_timer_that_counts() -> None:
@@ -281,7 +281,7 @@ def test_time_never_goes_back() -> None:
 
 
 def test_a_server_that_knows_no_member_votes_for_nobody() -> None:
-    """Its files may stand for others that were lost: with them it had voted, and held entries that are committed."""
+    """Its files may replace lost ones, which held earlier votes and committed entries."""
     single = Single(0)
     for pre_vote in (True, False):
         reply = single.step(request_vote(2, term=5)._replace(pre_vote=pre_vote)).the(RequestVoteReply)

@@ -1,4 +1,4 @@
-"""§5.3: log replication, and the receiver of AppendEntries in Figure 2."""
+"""Log replication (§5.3), and the AppendEntries receiver rules of Figure 2."""
 
 from dataclasses import replace
 from random import Random
@@ -83,7 +83,7 @@ def test_a_follower_commits_what_the_leader_has_committed_and_it_has_checked() -
 
 
 def test_a_follower_commits_nothing_beyond_what_was_just_checked() -> None:
-    # Figure 2: min(leaderCommit, index of last new entry). What follows it may not be the leader's.
+    # Figure 2: min(leaderCommit, index of last new entry). Later entries may differ from the leader's.
     single = Single(terms=[1, 1, 2, 2], term=3)
     done = single.step(append_entries(term=3, prev=(1, 1), entries=entries(1, first=2), commit=4))
     assert [e.index for e in done.committed] == [1, 2]
@@ -140,7 +140,7 @@ def test_a_conflicting_entry_and_all_after_it_are_deleted() -> None:
 
 
 def test_what_follows_the_new_entries_stays_when_it_does_not_conflict() -> None:
-    # A doubled or reordered request of the same leader must not shorten the log.
+    # A duplicated or reordered request from the same leader must not shorten the log.
     single = Single(terms=[1, 1, 1, 1], term=1)
     reply = single.step(append_entries(prev=(1, 1), entries=entries(1, first=2))).the(AppendEntriesReply)
     assert single.terms == [1, 1, 1, 1]
@@ -148,7 +148,7 @@ def test_what_follows_the_new_entries_stays_when_it_does_not_conflict() -> None:
 
 
 def test_a_heartbeat_deletes_nothing() -> None:
-    # Figure 7 (c) and (d): they lose their tails only when the leader has an entry of its own there.
+    # Figure 7 (c) and (d): extra entries are deleted only when they conflict with an entry from the leader.
     single = Single(terms=[1, 1, 4, 4, 7, 7], term=7)
     reply = single.step(append_entries(term=8, prev=(4, 4), commit=4)).the(AppendEntriesReply)
     assert single.terms == [1, 1, 4, 4, 7, 7]
@@ -204,7 +204,7 @@ def test_indexes_go_past_32_bits() -> None:
 
 
 def next_after(leader_terms: list[int], reply: AppendEntriesReply) -> int:
-    """nextIndex after a refusal of the leader's first request."""
+    """Return nextIndex after the follower rejects the leader's first request with `reply`."""
     single = Single(terms=leader_terms, term=reply.term - 1)
     single.lead()
     single.step(reply)
@@ -223,7 +223,7 @@ def test_of_a_term_that_both_have_the_shared_part_is_kept() -> None:
     assert next_after([1, 1, 4, 4, 5], refusal(2, 6, 1, conflict=(3, 4))) == 5
 
 
-# Batches, and one AppendEntries under way
+# Batching, with one AppendEntries in flight per follower
 
 
 def test_batches_are_bounded_in_entries() -> None:
@@ -319,7 +319,7 @@ def test_a_slow_follower_is_sent_older_entries_from_the_disk(monkeypatch: pytest
     done = single.step(refusal(2, 2, single.server.progress[2].round_in_flight or 0, conflict=(11, 0)))
     request = sent(done)
     assert request.prev_log.index == 10
-    assert [e.index for e in request.entries] == list(range(11, 47))  # up to where memory begins
+    assert [e.index for e in request.entries] == list(range(11, 47))  # up to the start of the in-memory tail
     done = single.step(ok(2, 2, 46, request.round))
     assert [e.index for e in sent(done).entries] == [47, 48, 49, 50, 51]
 

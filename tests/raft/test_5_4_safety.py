@@ -1,4 +1,4 @@
-"""§5.4: who may be elected, which entries may be called committed, and §5.5, §5.6: crashes and timing."""
+"""Safety: the election restriction and the commit rule (§5.4), crashes (§5.5) and timing (§5.6)."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from glassraft.raft.messages import RequestVoteReply
 from tests.raft.cluster import cluster, jobs_at
 from tests.raft.single_server import Single, ok, refusal, request_vote
 
-# §5.4.1: the later last term, else the longer log, is more up to date
+# §5.4.1: the log with the later last term is more up to date; if the terms are equal, the longer one is
 
 
 @pytest.mark.parametrize(
@@ -14,9 +14,9 @@ from tests.raft.single_server import Single, ok, refusal, request_vote
     [
         ((3, 2), True),  # equal
         ((4, 2), True),  # longer
-        ((1, 3), True),  # shorter, but of a later term
+        ((1, 3), True),  # shorter, but with a later term
         ((2, 2), False),  # shorter
-        ((9, 1), False),  # longer, but of an older term
+        ((9, 1), False),  # longer, but with an earlier term
         ((0, 0), False),  # empty
     ],
 )
@@ -39,11 +39,11 @@ def test_a_candidate_tells_where_its_log_ends_even_if_it_is_not_committed() -> N
     assert (request.last_log.index, request.last_log.term) == (3, 2)  # type: ignore[union-attr]
 
 
-# §5.4.2: only entries of the leader's own term are committed by counting
+# §5.4.2: only entries from the leader's own term are committed by counting replicas
 
 
 def old_entry_on_a_majority() -> Single:
-    """n1 leads term 4 with entries of terms 1 and 2, and n2 has both; the entry of term 4 is on n1 alone."""
+    """Return a leader of term 4 whose entries from terms 1 and 2 are on n2, but whose no-op entry is not."""
     single = Single(terms=[1, 2], term=3)
     single.lead()
     progress = single.server.progress[2]
@@ -64,7 +64,7 @@ def test_it_is_committed_with_an_entry_of_the_leaders_own_term() -> None:
     assert [e.index for e in done.committed] == [1, 2, 3]
 
 
-# §5.5: followers and candidates crash; §5.6: what matters is on disk
+# §5.5: follower and candidate crashes; §5.6: timing and availability
 
 
 def test_a_crashed_follower_is_told_again_and_doing_so_does_no_harm() -> None:
@@ -72,7 +72,7 @@ def test_a_crashed_follower_is_told_again_and_doing_so_does_no_harm() -> None:
         "cluster 3 leader=n1",
         "hold n3 -> n1",
         "propose n1 a",
-        "crash n3",  # after it has written a, before its answer arrives
+        "crash n3",  # after it has persisted the entry, but before its reply arrives
         "restart n3",
         "drop",
         "release n3 -> n1",

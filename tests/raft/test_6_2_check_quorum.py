@@ -1,4 +1,4 @@
-"""diss. §6.2: a leader that no majority has answered for an election timeout steps down by itself."""
+"""Check-quorum (diss. §6.2): a leader steps down if no majority replies within an election timeout."""
 
 import pytest
 
@@ -11,7 +11,7 @@ LONGEST_S = DEFAULT_SETTINGS.election_longest_s
 
 
 def leads_after(single: Single, seconds: float) -> bool:
-    """Whether it still leads when so much time has passed, with its timers going off."""
+    """Advance the clock, firing each timer that expires, and return whether the server is still the leader."""
     end = single.now + seconds
     while single.leads() and single.server.next_deadline <= end:
         single.now = single.server.next_deadline
@@ -25,7 +25,7 @@ def test_it_steps_down_within_an_election_timeout() -> None:
     assert leads_after(single, LONGEST_S - 0.01)
     assert not leads_after(single, 0.02)
     assert (single.server.role, single.server.current_term, single.server.leader_id) == ("follower", 1, None)
-    assert single.disk.hard_state == (1, 1)  # its vote stays given
+    assert single.disk.hard_state == (1, 1)  # its vote is retained
 
 
 def test_it_leads_on_while_a_majority_answers() -> None:
@@ -70,7 +70,7 @@ def test_who_waits_for_it_is_told() -> None:
 
 @pytest.mark.parametrize("cuts", [("cut n1",), ("cut n2 -> n1", "cut n3 -> n1")])
 def test_a_leader_that_is_cut_off_makes_room_for_another(cuts: tuple[str, ...]) -> None:
-    # One way: the others still hear it and would follow it for ever, but it hears nobody.
+    # With a one-way cut, the followers still receive heartbeats and would never start an election.
     began = ("cluster 3 leader=n1 pre_vote=on check_quorum=on", *cuts)
     assert cluster(*began, f"run {LONGEST_S + 0.1}").nodes[1].server.role == "follower"
     [leads] = cluster(*began, "run 10").leaders

@@ -1,4 +1,4 @@
-"""diss. §6.4.1: reads under a lease, and what it trusts."""
+"""Read leases, and the assumptions on which they depend (diss. §6.4.1)."""
 
 from dataclasses import replace
 
@@ -15,7 +15,7 @@ LEASE_S = LEASES.election_shortest_s / CLOCK_DRIFT
 
 
 def renewed(size: int = 3, settings: Settings = LEASES) -> Single:
-    """A leader whose last heartbeat was answered at once; n3 was sent the last round."""
+    """Return a leader whose latest heartbeat was acknowledged immediately by n3, which got the last round."""
     single = leader(size, settings=settings)
     single.time_out()
     single.step(ok(3, 1, 1, single.server.round))
@@ -46,7 +46,7 @@ def test_a_lease_ends_and_reads_ask_again() -> None:
     done = single.step(Read("late"))
     assert not done.reads
     assert single.step(ok(3, 1, 1, single.server.round)).reads == ["late"]
-    assert reads_at_once(single)  # the answer has renewed it
+    assert reads_at_once(single)  # the reply renewed the lease
 
 
 def test_a_lease_counts_from_the_sending_not_from_the_answer() -> None:
@@ -54,7 +54,7 @@ def test_a_lease_counts_from_the_sending_not_from_the_answer() -> None:
     single.now += 0.1
     single.step(TimerTick())
     round = single.server.round
-    single.now += LEASE_S - 0.01  # the answer is slow, though no slower than a lease
+    single.now += LEASE_S - 0.01  # the reply is slow, but arrives within the lease duration
     single.step(ok(3, 1, 1, round))
     assert reads_at_once(single)
     single.now += 0.02
@@ -97,7 +97,7 @@ def test_the_oldest_of_a_majority_counts() -> None:
     single = leader(5, settings=LEASES)
     single.now += 0.1
     single.step(TimerTick())
-    first = {peer: single.server.round - 5 + peer for peer in (2, 3, 4, 5)}  # one round a peer, in order
+    first = {peer: single.server.round - 5 + peer for peer in (2, 3, 4, 5)}  # one round per peer, in order
     single.step(ok(2, 1, 1, first[2]))
     single.now += 0.2
     single.step(TimerTick())
@@ -125,7 +125,7 @@ def test_a_leader_drops_it_before_it_tells_another_to_stand() -> None:
 
 
 def test_and_has_none_for_the_rest_of_its_term() -> None:
-    # TimeoutNow may be on its way for a long time.
+    # TimeoutNow may be delayed in the network for a long time.
     single = renewed()
     single.step(TransferLeadership("t", 3))
     for _ in range(30):

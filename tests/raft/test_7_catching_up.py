@@ -1,4 +1,4 @@
-"""§7: a follower that comes back by a snapshot catches up while the leader goes on committing at full rate."""
+"""A follower catches up from a snapshot while the leader continues to commit at full rate (§7)."""
 
 from dataclasses import replace
 from random import Random
@@ -15,27 +15,27 @@ from glassraft.simulation.world.snapshots import MemorySnapshots
 from glassraft.simulation.world.world import World
 
 SCALE = 50
-"""A fiftieth of a real node's entries, of what comes in and of what is kept, is the same race."""
+"""Divisor for both the entry rate and the log retention of a real node, which leaves the race unchanged."""
 
 ENTRIES_A_SECOND = 5_000 // SCALE
 BEAT_S = 0.01
-"""So often clients hand over what came in since: a hundredth of a second's entries."""
+"""Seconds between batches of client commands."""
 
 TAKES_S = {"make": 1.0, "check": 4.0}
-"""How long a snapshot takes to be made, and to be checked: then the leader has twice its tail more."""
+"""Seconds to create and to verify a snapshot. Meanwhile, the leader appends twice as many entries as it retains."""
 
 NOTHING = commands.check_cancel(["a100"])
-"""A command that finds no job."""
+"""Arguments of a Cancel command that matches no job."""
 
 
 class Unanswered:
-    """Nobody waits for what comes of a command."""
+    """A completion that discards its result."""
 
     def resolve(self, result: Result) -> None: ...
 
 
 class SlowSnapshots(MemorySnapshots):
-    """They take their time, and entries come in all the while."""
+    """Snapshots that take simulated time to create and verify."""
 
     def _start_task(self) -> None:
         takes_s = TAKES_S.get(self._tasks[0].__name__, 0.0)
@@ -47,7 +47,7 @@ def make_node(world: World, id: int, clock: NodeClock, random: Random) -> Node:
 
 
 class UnderLoad(World):
-    """Three servers, one of which leads."""
+    """A cluster of three servers with an elected leader, to which a test can apply a constant load."""
 
     def __init__(self, raft: Settings) -> None:
         fewer = {
@@ -64,7 +64,7 @@ class UnderLoad(World):
         self.installs += 1
 
     def go_on(self, seconds: float) -> None:
-        """Entries come in for so long; the leader commits them as fast as they come."""
+        """Submit commands at a constant rate for `seconds`, and assert that the leader commits them promptly."""
         a_beat = round(ENTRIES_A_SECOND * BEAT_S)
         for _ in range(round(seconds / BEAT_S)):
             self.leader.inbox += [CommandRequest("Cancel", NOTHING, Unanswered()) for _ in range(a_beat)]
@@ -74,11 +74,11 @@ class UnderLoad(World):
 
     @property
     def gap(self) -> int:
-        """How many committed entries the follower has not applied."""
+        """Number of committed entries that the follower has not applied."""
         return self.leader.server.commit_index - self.follower.server.last_applied
 
     def come_back(self) -> None:
-        """The follower is down until the log no longer goes back to its end; then it is started again."""
+        """Stop the follower until the entries that it needs are compacted, and then restart it."""
         self.follower.stop(power=False)
         self.go_on(4.0)
         assert self.leader.server.log.base.index > self.follower.disk.last_index, "what it lacks is compacted"
@@ -98,7 +98,7 @@ def test_a_follower_with_a_snapshot_catches_up_while_5000_entries_a_second_come_
 
 
 def test_without_the_entries_that_follow_its_snapshot_it_would_be_chased_for_ever() -> None:
-    """Why a leader keeps more than its ordinary tail for who gets a snapshot."""
+    """This is why a leader retains extra entries for a follower that is receiving a snapshot."""
     settings = Settings()
     world = UnderLoad(replace(settings, kept_for_snapshot=settings.kept_entries))
     world.come_back()

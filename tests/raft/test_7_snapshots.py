@@ -1,4 +1,4 @@
-"""§7: the log is cut where the state machine holds what came of it, and who needs what is gone gets a snapshot."""
+"""Log compaction, and snapshots for followers that need compacted entries (§7)."""
 
 from dataclasses import replace
 from random import Random
@@ -38,7 +38,7 @@ DATA = b"0123456789"
 
 
 def meta(index: int, term: int, id: str = "s", **other: Any) -> SnapshotMeta:
-    """A snapshot of DATA."""
+    """Return the metadata of a snapshot that contains `DATA`."""
     fields: dict[str, Any] = {"size": len(DATA), "sha256": "", "configuration_index": 0, **other}
     return SnapshotMeta(LogPosition(term, index), id, configuration=Configuration((1, 2, 3)), **fields)
 
@@ -55,7 +55,7 @@ def wanted(sender: int, request: InstallSnapshot, offset: int, installed: bool =
 
 
 def leader_of(count: int, settings: Settings = SMALL, synced: bool = True) -> Single:
-    """A leader with so many committed entries after its empty one, all applied; synced, so that it may compact."""
+    """Return a leader that has applied `count` entries after its no-op, and compacted its log if `synced`."""
     single = leader(settings=settings, snapshot=DATA)
     for number in range(count):
         done = single.step(Propose(number, f"c{number}"))
@@ -69,7 +69,7 @@ def leader_of(count: int, settings: Settings = SMALL, synced: bool = True) -> Si
 
 
 def without(single: Single, count: int) -> None:
-    """So many more entries, which n3 does not get; the log is compacted behind them."""
+    """Commit `count` entries that n3 does not acknowledge, and compact the log."""
     for number in range(count):
         done = single.step(Propose(number, f"d{number}"))
         single.step(ok(2, 1, single.server.log.last_index, done.the(AppendEntries, 2).round))
@@ -146,7 +146,7 @@ def test_a_compacted_log_still_finds_where_logs_part() -> None:
 
 
 def test_entries_that_are_compacted_here_are_taken_for_agreed() -> None:
-    """What a snapshot stands for was committed, so every leader has it (§5.4)."""
+    """Compacted entries are committed, so every leader has them (§5.4)."""
     single = Single(terms=[1, 1, 1, 1, 1, 1], term=1, applied=6, settings=SMALL)
     single.step(StateMachineSynced(6))
     assert single.server.log.base.index == 2
@@ -161,7 +161,7 @@ def test_entries_that_are_compacted_here_are_taken_for_agreed() -> None:
 
 
 def need_snapshot() -> tuple[Single, Done]:
-    """n3 answers again after it missed much: what the leader does."""
+    """Return a leader, and its output when n3 replies again after missing entries that are compacted."""
     single = leader_of(2)
     without(single, 12)
     heartbeat = single.wait(SMALL.election_shortest_s).the(AppendEntries, 3)
@@ -258,7 +258,7 @@ def test_a_snapshot_that_cannot_be_made_is_tried_again_later() -> None:
 
 
 def damaged(single: Single, snapshot: SnapshotMeta) -> Done:
-    """n3 gets all of the snapshot, finds it damaged, and wants it anew: what the leader does then."""
+    """Let n3 receive the whole snapshot and request it again as if damaged. Return the leader's output."""
     first = single.wait(SMALL.election_shortest_s).the(InstallSnapshot, 3)
     whole = single.step(wanted(3, first, snapshot.size))
     assert not whole.to(3), "it is being checked"
@@ -269,9 +269,10 @@ def damaged(single: Single, snapshot: SnapshotMeta) -> Done:
 
 @pytest.mark.parametrize("id", ["another", "s"])
 def test_a_snapshot_that_a_follower_finds_damaged_is_sent_no_more_and_another_is_made_later(id: str) -> None:
-    """Else what is damaged here would go out again and again, for ever.
+    """Otherwise, a snapshot that is damaged on the leader would be resent forever.
 
-    The new one may be the same: who is needed for a majority was killed and not damaged, and nothing was applied since.
+    The new snapshot may be identical: if a follower that is needed for a majority was merely restarted, nothing has
+    been applied in the meantime.
     """
     single, _ = need_snapshot()
     snapshot = made(single)
@@ -288,7 +289,7 @@ def test_a_snapshot_that_a_follower_finds_damaged_is_sent_no_more_and_another_is
 
 
 def silent(single: Single, peer: int, seconds: float) -> list[str]:
-    """Only the other follower answers for so long; what is asked for meanwhile."""
+    """Run for `seconds` without replies from `peer`, and return the background work that the leader requested."""
     asked: list[str] = []
     for _ in range(round(seconds / 0.5)):
         done = single.wait(0.5)
@@ -338,7 +339,7 @@ def follower(**options: Any) -> Single:
 
 
 def receive(single: Single, snapshot: SnapshotMeta) -> Done:
-    """All of it, in three chunks: what the last one leads to."""
+    """Deliver a snapshot in three chunks, and return the output for the last one."""
     single.step(chunk(snapshot, 0, DATA[:4]))
     single.step(chunk(snapshot, 4, DATA[4:8]))
     return single.step(chunk(snapshot, 8, DATA[8:]))
@@ -393,7 +394,7 @@ def test_a_log_that_differs_is_thrown_away() -> None:
 
 @pytest.mark.parametrize(("rules", "end"), [(Rules(), 5), (SnapshotThrowsTheLogAway(), 3)])
 def test_what_was_acknowledged_while_a_snapshot_was_checked_stays(rules: Rules, end: int) -> None:
-    """Another leader, whose log begins earlier, may count on it for what it commits."""
+    """Another leader, whose log starts earlier, may rely on these entries to commit."""
     single = follower(rules=rules)
     snapshot = meta(3, 2)
     receive(single, snapshot)
@@ -496,7 +497,7 @@ def test_an_older_leaders_chunk_is_refused() -> None:
 
 
 def test_a_newer_term_is_durable_together_with_the_snapshot() -> None:
-    """Apart from it, a killed server could come back in a term before that of its own log."""
+    """Otherwise, a crashed server could restart with a term lower than that of its last log entry."""
     single = follower()
     snapshot = meta(7, 9)
     receive(single, replace(snapshot))

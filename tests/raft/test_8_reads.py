@@ -1,4 +1,4 @@
-"""§8 and dissertation §6.4: clients read what is committed, without a log entry, and never what is old."""
+"""Linearizable reads that need no log entry (§8, diss. §6.4)."""
 
 from glassraft.raft.inputs import Propose, Read
 from glassraft.raft.messages import AppendEntries
@@ -71,7 +71,7 @@ def test_a_read_and_what_was_proposed_before_it_by_a_lone_server() -> None:
 
 
 def test_a_new_leader_answers_only_after_committing_in_its_term() -> None:
-    # It may not know yet what its predecessor has committed (§8).
+    # Until then, it may not know which entries its predecessor committed (§8).
     single = Single(terms=[1, 1], term=1)
     single.lead()
     done = single.step(Read("r"))

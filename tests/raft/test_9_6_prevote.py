@@ -1,4 +1,4 @@
-"""diss. §9.6: a server asks whether it could win before it stands; and §4.2.3: voters stand by their leader."""
+"""Pre-vote (diss. §9.6), and the denial of votes while a leader is alive (diss. §4.2.3)."""
 
 import pytest
 
@@ -10,15 +10,15 @@ from tests.raft.single_server import Single, append_entries, ask_pre_vote, leade
 
 PRE_VOTE = Settings(check_quorum=False)
 POLITE = "pre_vote=on check_quorum=on"
-"""Of a cluster in a scenario: as nodes run."""
+"""The scenario options that match the defaults of a real node."""
 
 
 def polite(size: int = 3, **options: object) -> Single:
-    """A server with pre-vote and check-quorum, as nodes run."""
+    """Return a server with pre-vote and check-quorum enabled, as on a real node."""
     return Single(size, settings=DEFAULT_SETTINGS, **options)  # type: ignore[arg-type]
 
 
-# Asking
+# Requesting pre-votes
 
 
 def test_a_server_that_hears_nothing_asks_and_changes_nothing() -> None:
@@ -84,7 +84,7 @@ def test_a_late_promise_counts_for_nothing() -> None:
 
 
 def test_a_promise_counts_from_a_voter_of_an_older_term() -> None:
-    # It stood before, in vain: nobody else is in its term, and it must not wait for them for ever.
+    # The server's earlier elections failed, so no peer has reached its term. It must not wait for them forever.
     single = polite(3, term=7)
     single.time_out()
     single.step(pre_vote(2, term=3))
@@ -136,7 +136,7 @@ def test_a_cluster_elects_one_leader_whom_all_follow(size: int) -> None:
     assert only_leader(cluster(f"cluster {size} {POLITE}", "run 5"))
 
 
-# Being asked
+# Receiving pre-vote requests
 
 
 def test_asked_for_a_newer_term_it_would_vote_and_binds_itself_to_nothing() -> None:
@@ -170,11 +170,11 @@ def test_asked_by_one_whose_log_is_behind_it_would_not() -> None:
     assert (reply.vote_granted, reply.why) == (False, "candidate_log_is_up_to_date")
 
 
-# Standing by a leader
+# Denying votes while a leader is alive
 
 
 def hearing(settings: Settings = DEFAULT_SETTINGS) -> Single:
-    """A follower that has just heard its leader n3, in term 5."""
+    """Return a follower in term 5 that has just received a heartbeat from its leader, n3."""
     single = Single(3, term=5, settings=settings)
     single.step(append_entries(sender=3, term=5))
     return single
@@ -222,7 +222,7 @@ def test_a_leader_that_hears_nobody_does_not() -> None:
 
 
 def test_a_leader_of_an_older_term_hears_of_the_newer_one() -> None:
-    # Or a server whose term has grown would be left alone, and leave the leader alone, for ever.
+    # Otherwise, the leader and a server with a higher term would ignore each other forever.
     single = polite(3, term=9)
     reply = single.step(append_entries(sender=3, term=5)).the(AppendEntriesReply, 3)
     assert (reply.success, reply.term) == (False, 9)

@@ -1,4 +1,4 @@
-"""Figure 3 from inside: a server that finds itself where the paper says it cannot be stops."""
+"""The runtime checks that stop a server when it violates an invariant of Figure 3."""
 
 from collections.abc import Callable
 

@@ -1,4 +1,4 @@
-"""§5.3 asks that every follower gets every entry, not that each gets it at once: a majority is enough to commit."""
+"""Deferred replication: a majority is enough to commit, so other followers get their entries in batches (§5.3)."""
 
 from dataclasses import replace
 
@@ -14,12 +14,12 @@ REST_EVERY_S = 0.01
 
 
 def gathering(size: int = 3) -> Single:
-    """A leader whose first entry all have, and who has told them all of it just now."""
+    """Return a leader that defers followers, and that has just replicated its first entry to all of them."""
     return leader(size, settings=replace(BASIC_RAFT_SETTINGS, rest_every_s=REST_EVERY_S))
 
 
 def sent(done: Done) -> dict[int, list[int]]:
-    """By follower, the entries that it was sent."""
+    """Return the indexes of the entries that were sent to each follower."""
     return {
         message.receiver: [entry.index for entry in message.entries]
         for message in done.messages
@@ -95,7 +95,7 @@ def test_the_one_that_answers_sooner_is_asked_first() -> None:
     single.step(ok(2, 1, 2, slow.round))
     quick = single.time_out().the(AppendEntries, 3)
     single.step(ok(3, 1, 2, quick.round))
-    assert list(sent(single.step(Propose("b", "b")))) == [3, 2]  # n2, too, has rested by now
+    assert list(sent(single.step(Propose("b", "b")))) == [3, 2]  # n2's deferral has also expired
 
 
 def test_nobody_waits_for_one_that_is_sent_nothing() -> None:

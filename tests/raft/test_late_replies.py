@@ -1,4 +1,4 @@
-"""Late and doubled replies count for nothing that they did not see (§5.1, §5.3, diss. §6.4)."""
+"""Late and duplicated replies must not be mistaken for replies to newer requests (§5.1, §5.3, diss. §6.4)."""
 
 from glassraft.raft.inputs import Propose, Read
 from glassraft.raft.messages import AppendEntries
@@ -6,7 +6,7 @@ from tests.raft.single_server import Single, leader, ok, refusal, vote
 
 
 def test_refusal_of_a_request_of_an_earlier_term_moves_no_next_index() -> None:
-    # The request was of a term that this leader led before; the refusal tells nothing but the term.
+    # The request dates from an earlier term of the same leader, so the rejection says nothing about the log.
     single = Single(terms=[1] * 50, term=1)
     single.lead()
     single.step(refusal(3, 2, round=1, why="term_is_stale"))
@@ -14,8 +14,8 @@ def test_refusal_of_a_request_of_an_earlier_term_moves_no_next_index() -> None:
 
 
 def test_refusal_of_a_request_of_an_earlier_life_confirms_no_read() -> None:
-    # Rounds begin anew with a life, so a request of an earlier life may have carried a higher one. Its
-    # refusal may be older than the read, and the refuser may follow another by now.
+    # Rounds restart with each incarnation, so a request sent before a restart may have a higher round. Its
+    # rejection may predate the read, and the sender may have a new leader by then.
     single = leader(term=4)
     assert single.step(Read("r")).reads == []
     late = refusal(2, single.server.current_term, round=1000, why="term_is_stale")
@@ -32,7 +32,7 @@ def test_refusal_of_a_request_of_an_earlier_term_takes_no_vote_back() -> None:
 
 
 def test_doubled_refusal_backs_up_once() -> None:
-    # The follower's log is 1 1 2 2, the leader's 1 1 2 3 3: it goes on after their common term 2.
+    # The follower's log is 1 1 2 2 and the leader's is 1 1 2 3 3. Replication resumes after the leader's term 2.
     single = Single(terms=[1, 1, 2, 3, 3], term=3)
     single.lead()
     under_way = single.server.progress[2].round_in_flight

@@ -1,4 +1,4 @@
-"""A leader whose process has ended is not waited for: who knows that votes for others, and stands soon."""
+"""Fast elections: a follower that detects its leader's exit grants votes immediately and campaigns early."""
 
 from dataclasses import replace
 
@@ -12,7 +12,7 @@ CANDIDATE = 3
 
 
 def follower(size: int = 5, **settings: object) -> Single:
-    """One that has just heard its leader, 2, in term 1."""
+    """Return a follower in term 1 that has just received a heartbeat from its leader, n2."""
     single = Single(size, settings=replace(DEFAULT_SETTINGS, **settings), term=1)  # type: ignore[arg-type]
     single.step(append_entries(sender=2, term=1))
     return single
@@ -33,7 +33,7 @@ def test_it_stands_soon_and_votes_for_others_at_once() -> None:
 
 
 def test_it_still_asks_first_whether_it_could_win() -> None:
-    """Where its evidence is wrong, the others refuse, and nobody is disturbed."""
+    """If the leader is in fact alive, the peers deny the pre-vote and the cluster is not disrupted."""
     single = follower()
     single.step(LeaderGone(2))
     assert single.time_out().the(RequestVote, 3).pre_vote
@@ -67,7 +67,7 @@ def test_hearing_a_leader_ends_the_hurry() -> None:
 
 
 def test_a_lease_is_waited_for() -> None:
-    """diss. §6.4.1: its holder may answer reads while nobody can connect to it."""
+    """The leader may still serve reads under its lease while no node can connect to it (diss. §6.4.1)."""
     single = follower(lease_reads=True)
     single.step(LeaderGone(2))
     assert single.server.leader_id == 2

@@ -1,4 +1,4 @@
-"""The log against a plain list: terms, truncation, the tail in memory, and older entries from a reader."""
+"""The in-memory log: terms, truncation, the bounded tail, and reading older entries from disk."""
 
 from collections.abc import Sequence
 
@@ -21,7 +21,7 @@ def make(*terms: int) -> Log:
 
 
 class LogMachine(RuleBasedStateMachine):
-    """Whatever is done to a log, it reads like a list of entries; the disk has a prefix of it."""
+    """A model-based test that compares a `Log` with a list of entries, of which the disk holds a prefix."""
 
     @initialize(
         max_entries=st.integers(1, 6),
@@ -164,7 +164,6 @@ def test_the_runs_of_a_log() -> None:
 
 
 def in_memory(log: Log) -> int:
-    """How many entries do not come from the reader."""
     return len(log._tail)
 
 
@@ -173,7 +172,7 @@ def test_the_tail_in_memory_stays_bounded_in_entries() -> None:
     for each in entries(*[1] * 1000):
         log.append(each)
         log.release(each.index)
-        assert in_memory(log) <= 10  # a stride of a quarter over
+        assert in_memory(log) <= 10  # may exceed the limit by a quarter, since entries are released in batches
     assert in_memory(log) >= 8
 
 

@@ -1,4 +1,4 @@
-"""Followers without room are sent no entries, which to the cluster is nothing but slow followers (§5.3, §5.5)."""
+"""Paused replication to followers that are low on disk space, which Raft treats as slow followers (§5.3, §5.5)."""
 
 from glassraft.raft.inputs import PauseReplication, Propose, TransferLeadership
 from glassraft.raft.messages import AppendEntries, InstallSnapshot, TimeoutNow
@@ -7,7 +7,7 @@ from tests.raft.single_server import Single, leader, ok, refusal
 
 
 def sparing(*spared: int, settings: Settings = DEFAULT_SETTINGS) -> Single:
-    """A leader of three, whose first entry is on all of them."""
+    """Return a leader of three whose first entry is fully replicated, with replication to `paused` paused."""
     single = leader(settings=settings)
     single.step(ok(3, 1, 1, single.server.round), PauseReplication(frozenset(spared)))
     return single
@@ -32,7 +32,7 @@ def test_it_hears_its_leader_and_gets_what_it_lacks_once_it_has_room() -> None:
 
 
 def test_it_is_sent_no_snapshot_and_none_is_made_for_it() -> None:
-    """§7: its next entry is gone from the log."""
+    """The follower's next entry has been compacted (§7)."""
     single = sparing(3)
     single.step(Propose("p", "a"))
     single.step(ok(2, 1, 2, single.server.round))
@@ -48,7 +48,7 @@ def test_it_is_sent_no_snapshot_and_none_is_made_for_it() -> None:
 
 
 def test_the_lead_is_not_handed_to_it() -> None:
-    """diss. §3.10: it will not have every entry. n2 would come first otherwise."""
+    """A paused follower cannot catch up (diss. §3.10). n2 would otherwise be chosen."""
     assert sparing(2).step(TransferLeadership("t")).the(TimeoutNow, 3)
     [refused] = sparing(2).step(TransferLeadership("t", 2)).refused
     assert refused.why == "target_spared"

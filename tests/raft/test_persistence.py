@@ -1,4 +1,4 @@
-"""Figure 2's persistent state, and what waits until the disk has it (§5.6, diss. §10.2.1)."""
+"""The persistent state of Figure 2, and the actions that must wait until it is durable (§5.6, diss. §10.2.1)."""
 
 import pytest
 
@@ -10,13 +10,13 @@ from tests.raft.single_server import Single, append_entries, entries, leader, ok
 
 
 def ready_after(single: Single, *events: RaftInput) -> Ready:
-    """What the server wants done about these events, before anything of it is done."""
+    """Pass the inputs to the server, and return its next `Ready` without processing it."""
     for event in events:
         single.server.step(event, single.now)
     return single.ready()
 
 
-# What waits for the disk
+# Messages that wait for the disk
 
 
 def test_a_candidates_requests_wait() -> None:
@@ -50,14 +50,14 @@ def test_a_leaders_entries_go_out_while_its_own_disk_writes_them() -> None:
 
 def test_nothing_goes_out_while_the_hard_state_is_unwritten() -> None:
     single = leader()
-    # Deposed in the very batch in which it would have sent.
+    # The leader is deposed in the same batch in which it would have sent the entry.
     ready = ready_after(single, Propose("t", "a"), request_vote(term=2, last=(1, 1)))
     assert ready.hard_state is not None
     assert ready.messages_now == []
 
 
 def test_what_was_told_before_a_batch_ended_is_told_after_it_is_written() -> None:
-    # Vote in term 1, then term 2 in the same batch: both answers wait for what the disk holds at the end.
+    # Votes in terms 1 and 2 share a batch, so both replies wait until the final state is persisted.
     ready = ready_after(Single(), request_vote(2, term=1), request_vote(3, term=2))
     assert ready.hard_state == (2, 3)
     assert [(m.receiver, m.term) for m in ready.messages_after] == [(2, 1), (3, 2)]
@@ -70,7 +70,7 @@ def test_nothing_new_is_nothing_to_write() -> None:
     assert not ready_after(single, append_entries(round=2)).must_persist
 
 
-# What counts only once it is written
+# State that counts only once it is persisted
 
 
 def test_a_servers_own_vote_counts_once_it_is_written() -> None:
@@ -120,7 +120,7 @@ def test_followers_alone_may_commit_what_the_leaders_disk_still_writes() -> None
         assert isinstance(message, AppendEntries)
         single.server.step(ok(message.receiver, 1, 2, message.round), single.now)
     assert single.server.commit_index == 2
-    assert single.ready().committed == ()  # but it applies only what its own disk has
+    assert single.ready().committed == ()  # but the leader applies only entries that it has persisted
     single.persist(ready)
     assert [e.index for e in single.ready().committed] == [2]
 
@@ -178,4 +178,4 @@ def test_term_vote_and_log_are_back_after_a_restart_and_nothing_else(size: int) 
     assert (server.current_term, server.voted_for) == (1, 1)
     assert server.log.last == LogPosition(1, 2)
     assert (server.role, server.leader_id, server.progress) == ("follower", None, {})
-    assert server.commit_index == world.nodes[1].machine.applied_index  # the queue's file has it
+    assert server.commit_index == world.nodes[1].machine.applied_index  # restored from the queue file

@@ -1,4 +1,4 @@
-"""The notes are complete: folding them gives the server's state at every moment."""
+"""Trace events are complete: replaying them reproduces the server's state at any time."""
 
 import sys
 from dataclasses import dataclass, field
@@ -18,12 +18,12 @@ from tests.raft.single_server import Single, append_entries, entries, leader, ok
 
 @dataclass
 class Fold:
-    """A server as its notes tell it."""
+    """The state of a server, reconstructed from its trace events."""
 
     term: int
     voted_for: int | None
     log: list[Entry | None]
-    """None for what a snapshot stands for."""
+    """The log entries, with None for each one that a snapshot covers."""
     commit_index: int
     role: str = "follower"
     leader_id: int | None = None
@@ -64,7 +64,7 @@ class Fold:
 
 
 class FoldedWorld(World):
-    """A run with faults in which each node's notes are folded and compared with the node."""
+    """A simulation that replays each node's trace events and compares the result with the node's state."""
 
     def on_node_started(self, node: Node) -> None:
         if not hasattr(self, "folds"):
@@ -86,7 +86,8 @@ class FoldedWorld(World):
         disk = node.disk.contents  # type: ignore[attr-defined]
         assert len(fold.log) == server.log.last.index
         saved = node.disk.last_index
-        assert saved == len(fold.log) or node._has_pending_work  # what a turn proposed last, the next one saves
+        # an iteration's last proposals are persisted by the next one
+        assert saved == len(fold.log) or node._has_pending_work
         unsaved = server.log.slice(saved + 1, max_entries=len(fold.log), max_bytes=sys.maxsize)
         assert fold.log[disk.base.index :] == [*disk.entries, *unsaved]
         progress = {peer: (known.next_index, known.match_index) for peer, known in server.progress.items()}

@@ -1,6 +1,6 @@
-"""The scripts that come with Glassraft are runs of the protocol, compared whole.
+"""Each bundled lesson script reproduces its recorded transcript.
 
-`pytest --update-transcripts` rewrites the files; a reviewer reads the difference.
+`pytest --update-transcripts` rewrites the files. Review the resulting diff.
 """
 
 from pathlib import Path
