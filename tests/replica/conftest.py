@@ -1,4 +1,4 @@
-"""Leaders among fakes, for all tests of this folder."""
+"""Fixtures that provide an elected leader with fake dependencies."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from tests.replica.fakes import Bench
 
 @pytest.fixture
 def lone() -> Bench:
-    """A leader alone: what it proposes is committed and applied within the turn."""
+    """The leader of a single-node cluster, which commits and applies a proposal within one iteration."""
     bench = Bench(size=1)
     bench.become_leader()
     return bench
@@ -15,7 +15,7 @@ def lone() -> Bench:
 
 @pytest.fixture
 def led() -> Bench:
-    """A leader of three: what it proposes is applied when the others acknowledge it."""
+    """The leader of a three-node cluster, which applies a proposal once the test acknowledges it."""
     bench = Bench()
     bench.become_leader()
     return bench

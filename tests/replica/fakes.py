@@ -1,6 +1,6 @@
-"""What a Replica is given, as fakes that record the order of effects and can be made to fail between any two.
+"""Fake dependencies for a `Replica`, which record the order of effects and can fail between any two.
 
-Time stands still unless a test moves it. Next: world.py, several replicas on real files.
+The clock advances only when a test moves it.
 """
 
 import itertools
@@ -45,28 +45,27 @@ WALL_MS = 1_700_000_000_000
 SETTINGS = Settings(
     heartbeat_s=0.1, election_shortest_s=0.6, election_longest_s=1.2, pre_vote=False, check_quorum=False
 )
-"""Elections as the paper prints them: a test that plays the peers need not answer pre-votes and heartbeats."""
+"""Settings for basic Raft elections, so that a test need not reply to pre-votes and heartbeats."""
 
 
 class Cut(BaseException):
-    """The process is gone, between two effects."""
+    """A simulated process crash between two effects."""
 
 
 class Effects(list[str]):
-    """What was done, in order. `before` is called before each; it may raise."""
+    """The effects of a replica, in order. `before_effect` is called before each one, and may raise."""
 
     def __init__(self) -> None:
         super().__init__()
         self.before: Callable[[str], None] = lambda effect: None
 
     def do(self, effect: str) -> None:
-        """An effect happens now."""
         self.before(effect)
         self.append(effect)
 
 
 class FakeClock:
-    """Stands still until it is moved."""
+    """A clock that advances only when a test changes `now`."""
 
     def __init__(self, now: float = 100.0, wall_ms: int = WALL_MS) -> None:
         self.now = now
@@ -80,7 +79,7 @@ class FakeClock:
 
 
 class RealClock(FakeClock):
-    """The machine's own."""
+    """The system clock."""
 
     def monotonic(self) -> float:
         return time.monotonic()
@@ -90,7 +89,7 @@ class RealClock(FakeClock):
 
 
 class MemoryDisk:
-    """Term, vote and log, durable when save() has returned."""
+    """In-memory storage for the term, vote and log, which count as durable once `save` returns."""
 
     def __init__(self, effects: Effects, hard_state: HardState, entries: Sequence[Entry]) -> None:
         self.effects = effects
@@ -132,7 +131,7 @@ class MemoryDisk:
 
 
 class MemoryQueue:
-    """The queue in memory. `committed_index` is what readers can see."""
+    """An in-memory job queue. Readers see its state as of `committed_index`."""
 
     def __init__(self, effects: Effects) -> None:
         self.effects = effects
@@ -161,14 +160,14 @@ class MemoryQueue:
 
     @contextmanager
     def open_reader(self) -> Iterator[QueueReader]:
-        """For any thread: a connection of its own to what was committed."""
+        """Yield a reader of the committed state. It has its own connection, so any thread may call this."""
         with closing(sqlite3.connect(":memory:", isolation_level=None)) as connection:
             connection.deserialize(self._committed)
             yield QueueReader(connection)
 
 
 class RecordingSnapshots:
-    """Does nothing by itself; the test brings what comes of it."""
+    """A snapshot manager that only records calls. The test supplies their results as inputs."""
 
     last_error = ""
 
@@ -199,7 +198,7 @@ class RecordingSnapshots:
 
 
 class RecordingNetwork:
-    """Keeps what is sent."""
+    """A network that records messages instead of sending them."""
 
     def __init__(self, effects: Effects) -> None:
         self.effects = effects
@@ -212,7 +211,7 @@ class RecordingNetwork:
         self.sent.append((message, metadata))
 
     def take(self, kind: type, receiver: int = 0) -> list[Any]:
-        """The messages of one kind sent to this peer, or to any, and not taken before."""
+        """Remove and return the sent messages of one type, for `receiver` or by default for all peers."""
 
         def wanted(message: Message) -> bool:
             return isinstance(message, kind) and receiver in (0, message.receiver)
@@ -223,7 +222,7 @@ class RecordingNetwork:
 
 
 class Waiter:
-    """A ticket that remembers its result, and that it came once."""
+    """A completion that stores its result and asserts that it is resolved only once."""
 
     def __init__(self, effects: Effects | None = None, name: str = "answer") -> None:
         self.effects = effects
@@ -239,7 +238,7 @@ class Waiter:
 
 @dataclass
 class Bench:
-    """One replica among fakes. `size` members; the others are played by the test."""
+    """One replica with fake dependencies, in a cluster of `size` members. The test plays the other members."""
 
     size: int = 3
     id: int = 1
@@ -286,24 +285,24 @@ class Bench:
         return self.replica.server
 
     def turn(self, *inputs: Input) -> bool:
-        """One turn. What it did is in `effects`."""
+        """Run one iteration of the Ready loop, and return whether work remains."""
         return run_once(self.replica, inputs)
 
     def did(self, *inputs: Input) -> list[str]:
-        """One turn, and what it did."""
+        """Run one iteration of the Ready loop, and return only its effects."""
         self.effects.clear()
         self.turn(*inputs)
         return list(self.effects)
 
     def arrives(self, message: Message) -> MessageArrived:
-        """A message from another node, whose clocks are right."""
+        """Wrap a message as an input from a peer whose clock is accurate."""
         return MessageArrived(message, MessageMetadata(f"n{message.sender}-{next(self._ids)}", 1, self.clock.wall_ms()))
 
     def pass_time(self, seconds: float) -> None:
         self.clock.now += seconds
 
     def become_leader(self) -> None:
-        """Elected by n2, and its empty entry committed."""
+        """Win an election with a bare majority, and commit the no-op entry."""
         self.clock.now = max(self.clock.now, self.server.next_deadline)
         self.turn()
         for voter in range(2, self.size // 2 + 2):
@@ -312,19 +311,19 @@ class Bench:
         self.acknowledge()
 
     def acknowledge(self, *peers: int) -> None:
-        """These peers (all unless given) take what was sent to them, until there is nothing more."""
+        """Acknowledge every AppendEntries to `peers` (by default, all) until the leader sends no more."""
         wanted = peers or self.server.peers
         while requests := [request for peer in wanted for request in self.network.take(AppendEntries, peer)]:
             self.turn(*(self.arrives(accepted(request)) for request in requests))
 
     def command(self, name: str = "answer", **job: Any) -> tuple[CommandRequest, Waiter]:
-        """A submission, and where its answer comes."""
+        """Return a Submit request for one job, and its completion."""
         waiter = Waiter(self.effects, name)
         arguments = commands.check_submit([{"task": "nothing", **job}])
         return CommandRequest("Submit", arguments, waiter), waiter
 
     def submit(self, **job: Any) -> Waiter:
-        """A job is submitted and committed."""
+        """Submit a job, commit it, and return the completion."""
         item, waiter = self.command(**job)
         self.turn(item)
         self.acknowledge()
@@ -333,7 +332,7 @@ class Bench:
     def take(
         self, name: str = "take", *, wait_s: float = 10.0, count: int = 1, queue: str = "default", **other: Any
     ) -> tuple[TakeRequest, Waiter]:
-        """A worker that asks for jobs. `other`: session, number, low; is_alive, knows."""
+        """Return a Take request and its completion. `other` accepts session fields, `is_alive` and `knows`."""
         waiter = Waiter(self.effects, name)
         is_alive = other.pop("is_alive", lambda: True)
         knows = other.pop("knows", lambda: None)
@@ -343,7 +342,7 @@ class Bench:
 
 
 def accepted(request: AppendEntries) -> AppendEntriesReply:
-    """What a follower answers that took everything."""
+    """Return the reply of a follower that accepted all entries of `request`."""
     return AppendEntriesReply(
         request.receiver,
         request.sender,
@@ -355,7 +354,7 @@ def accepted(request: AppendEntries) -> AppendEntriesReply:
 
 
 def describe(message: Message) -> str:
-    """A message in a few words."""
+    """Return a short description of a message for the effect log."""
     kind = type(message).__name__
     if isinstance(message, AppendEntries):
         return f"{kind} n{message.receiver} {[entry.index for entry in message.entries]}"
@@ -363,7 +362,7 @@ def describe(message: Message) -> str:
 
 
 def runs(entries: Sequence[Entry]) -> list[tuple[int, int]]:
-    """(term, first index) of each run."""
+    """Return (term, first index) for each run of entries with the same term."""
     found: list[tuple[int, int]] = []
     for entry in entries:
         if not found or found[-1][0] != entry.term:
@@ -372,11 +371,9 @@ def runs(entries: Sequence[Entry]) -> list[tuple[int, int]]:
 
 
 def opening(index: int, term: int, stamp_ms: int = WALL_MS) -> Entry:
-    """The empty entry of a term."""
     return Entry(index, term, "noop", commands.encode_noop(stamp_ms))
 
 
 def submission(index: int, term: int, stamp_ms: int = WALL_MS, **job: Any) -> Entry:
-    """An entry that submits a job."""
     arguments = commands.check_submit([{"task": "nothing", **job}])
     return Entry(index, term, "command", commands.encode_command("Submit", arguments, stamp_ms))

@@ -1,4 +1,4 @@
-"""Cluster time: the median of the nodes' clocks, never going back, whatever one clock says."""
+"""Cluster time: the median of the nodes' clocks, which never goes backwards and tolerates one wrong clock."""
 
 from itertools import pairwise
 
@@ -22,12 +22,12 @@ def clock_of(members: int) -> ClusterClock:
 
 
 def wall(now: float) -> int:
-    """What a right clock shows at this monotonic time."""
+    """Return the reading of an accurate wall clock at monotonic time `now`."""
     return int(NOW_MS + now * 1000)
 
 
 def hear(clock: ClusterClock, now: float, **offsets_ms: int) -> None:
-    """Each of these nodes says what its clock shows: right but for so much."""
+    """Add a clock sample from each named node, with the given offset from the accurate time."""
     for name, offset_ms in offsets_ms.items():
         clock.add_sample(int(name[1:]), wall(now) + offset_ms, now)
 
@@ -63,7 +63,7 @@ def test_it_never_goes_back_and_never_stands_still(steps: list[tuple[float, str,
         assert read == stamps[-1][1]
     for (before, earlier, _), (after, later, what) in pairwise(stamps):
         assert later >= earlier
-        if what != "go on":  # a new leader begins at the last stamp in its log
+        if what != "go on":  # a new leader resumes from the last timestamp in its log
             assert later - earlier >= int((after - before) * 500) - 1, "at half speed at least"
 
 
@@ -94,7 +94,7 @@ def test_a_minority_of_wrong_clocks_among_five_moves_nothing() -> None:
 
 @given(wrong=offsets, who=st.integers(1, 2))
 def test_with_one_of_three_silent_a_wrong_clock_neither_slows_it_nor_makes_it_leap(wrong: int, who: int) -> None:
-    """Of two clocks nobody can say which is wrong: what the three agreed on before goes on."""
+    """With two samples it is unknown which is wrong, so time continues from the last agreed value."""
     clock = clock_of(3)
     shows = {1: 0, 2: 0} | {who: wrong}
     for second in range(100, 200):
@@ -107,7 +107,7 @@ def test_with_one_of_three_silent_a_wrong_clock_neither_slows_it_nor_makes_it_le
 
 
 def test_of_two_clocks_alone_both_bound_it() -> None:
-    """After an outage the last stamp is no guide: it is at the present at once, by the earlier of the two."""
+    """After an outage the last timestamp is far behind, so time jumps to the earlier of the two clocks."""
     clock = clock_of(3)
     clock.resume_from(NOW_MS - 7_200_000, 10.0)
     hear(clock, 10.0, n2=-60_000)
@@ -120,7 +120,7 @@ def test_a_node_alone_is_its_own_majority() -> None:
 
 
 def test_without_a_majority_it_goes_on_from_the_last_stamp_at_full_speed() -> None:
-    """A new leader that has heard nobody does not believe its own clock alone."""
+    """A new leader without samples from its peers does not trust its own clock alone."""
     clock = clock_of(3)
     clock.resume_from(NOW_MS, 10.0)
     wrong = wall(10.0) + 3_600_000
@@ -142,7 +142,7 @@ def test_a_clock_counts_for_a_while_after_it_was_heard() -> None:
 
 
 def test_messages_that_come_late_set_it_neither_back_nor_leaping_forward() -> None:
-    """Else the leases of whoever works end early when messages come in time again."""
+    """Otherwise, job leases would expire early once messages arrive promptly again."""
     clock = clock_of(3)
     hear(clock, 0.0, n2=0, n3=0)
     stamps = [clock.next_timestamp(0.0, wall(0.0) - 5_000)]
@@ -191,7 +191,7 @@ def test_after_an_outage_it_is_at_the_present_at_once() -> None:
 
 @pytest.mark.parametrize("ahead_ms", [0, 100])
 def test_stamps_closer_than_a_millisecond_do_not_freeze_it(ahead_ms: int) -> None:
-    """Each takes up what the last one left of a millisecond."""
+    """The fraction of a millisecond carries over from one timestamp to the next."""
     clock = clock_of(1)
     clock.resume_from(wall(10.0) + ahead_ms, 10.0)
     for n in range(1, 10_001):
@@ -208,7 +208,7 @@ def test_an_older_stamp_changes_nothing() -> None:
 
 def test_how_far_each_clock_is_from_the_median() -> None:
     clock = clock_of(3)
-    assert clock.clock_skews_ms(10.0, wall(10.0)) == {}  # no majority was heard
+    assert clock.clock_skews_ms(10.0, wall(10.0)) == {}  # no samples from a majority yet
     hear(clock, 10.0, n2=100, n3=-7_000)
     assert clock.clock_skews_ms(10.0, wall(10.0)) == {1: 0, 2: 100, 3: -7_000}
     assert clock.clock_skews_ms(10.0, wall(10.0) + 60_000) == {1: 59_900, 2: 0, 3: -7_100}
@@ -224,7 +224,7 @@ YEAR_MS = 31_536_000_000
 
 
 def led(members: int = 3) -> ClusterClock:
-    """A leader's, that has stamped a command by right clocks."""
+    """Return the clock of a leader that has issued one timestamp while all clocks were accurate."""
     clock = clock_of(members)
     clock.resume_from(NOW_MS, 1.0)
     hear(clock, 1.0, **{f"n{node}": 0 for node in range(2, members + 1)})
@@ -233,7 +233,7 @@ def led(members: int = 3) -> ClusterClock:
 
 
 def test_all_clocks_far_ahead_for_a_moment_move_nothing() -> None:
-    """One machine's clock, on which all nodes are, was set wrongly and back: there would be no way back for time."""
+    """All nodes share a host whose clock is set wrongly and then corrected. Cluster time could never go back."""
     clock = led()
     hear(clock, 2.0, n2=YEAR_MS, n3=YEAR_MS)
     assert clock.next_timestamp(2.0, wall(2.0) + YEAR_MS) == wall(2.0)
@@ -259,7 +259,7 @@ def test_clocks_that_are_set_on_by_a_minute_are_followed_at_once() -> None:
 
 
 def test_a_new_leader_begins_where_the_clocks_are_however_long_nobody_led() -> None:
-    """Also where it hears a majority only after its first stamp."""
+    """This holds even if samples from a majority arrive only after the first timestamp."""
     for hears_first in (True, False):
         clock = clock_of(3)
         if hears_first:

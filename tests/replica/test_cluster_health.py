@@ -1,4 +1,4 @@
-"""What a leader sees of its nodes once a second, and what it tells people to see to."""
+"""The leader's periodic health check of the nodes, and the warnings that it produces."""
 
 import json
 from typing import Any
@@ -19,7 +19,7 @@ def troubles(bench: Bench) -> dict[str, str]:
 
 
 def events(bench: Bench) -> list[tuple[str, bool]]:
-    """What began and what is over, as the log has it."""
+    """Return (subject, has ended) for each health warning event in the event log."""
     lines, _ = bench.writer.since(0, 4_000)
     found = [json.loads(line) for line in lines]
     return [(event["about"], event["over"]) for event in found if event["event"] == "trouble"]
@@ -38,7 +38,7 @@ def test_what_people_should_see_to_is_told_when_it_begins_and_when_it_is_over() 
 
 
 def set_clock(bench: Bench, monkeypatch: pytest.MonkeyPatch, node: int, ahead_ms: int) -> None:
-    """This node's clock is so far ahead from now on."""
+    """Shift all future clock samples from `node` by `ahead_ms`."""
     monkeypatch.undo()
     heard = bench.replica.cluster_clock.add_sample
 
@@ -57,7 +57,7 @@ def test_a_clock_more_than_5_s_off_the_median_is_reported(
     look_again(led)
     assert troubles(led) == {}
     set_clock(led, monkeypatch, 3, ahead_ms)
-    for _ in range(8):  # what came quickest counts on for a while
+    for _ in range(8):  # the sample with the least delay remains valid for a while
         look_again(led)
     assert troubles(led) == {
         "clock of n3": f"the clock of n3 is {side} the median of the nodes' clocks, which is the cluster's time: "

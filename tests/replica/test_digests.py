@@ -1,4 +1,4 @@
-"""Two nodes that differ are found as soon as they applied up to the same index, and the one that is alone stops."""
+"""Digest comparison: diverged state machines are detected at the same applied index, and the minority stops."""
 
 import pytest
 
@@ -53,7 +53,7 @@ def test_only_so_many_are_kept() -> None:
 
 
 def follower() -> Bench:
-    """It has applied two entries of n2's."""
+    """Return a follower of n2 that has applied two entries."""
     bench = Bench()
     entries = (opening(1, 1), submission(2, 1))
     bench.turn(bench.arrives(AppendEntries(2, 1, 1, LogPosition(0, 0), entries, 2, 1)))
@@ -61,7 +61,7 @@ def follower() -> Bench:
 
 
 def answer(bench: Bench, digest: str) -> tuple[int, str]:
-    """n2's heartbeat says that this is its digest after entry 2; what the answer says of this node's."""
+    """Deliver a heartbeat with n2's digest at index 2, and return the index and digest in the reply."""
     arrived = bench.arrives(AppendEntries(2, 1, 1, bench.server.log.last, (), 2, 2))
     bench.network.sent.clear()
     bench.turn(arrived._replace(metadata=arrived.metadata._replace(applied=2, digest=digest)))
@@ -80,7 +80,7 @@ def test_a_follower_tells_its_leader_that_it_differs_and_stops_if_that_goes_on()
 
 
 def contradicted(bench: Bench, *followers: int) -> None:
-    """These answer a heartbeat with another digest than the leader's."""
+    """Let `followers` reply to a heartbeat with a digest that differs from the leader's."""
     bench.clock.now = bench.server.heartbeat_due
     bench.turn(DeadlineReached())
     for follower in followers:
@@ -91,7 +91,7 @@ def contradicted(bench: Bench, *followers: int) -> None:
 
 
 def test_a_leader_from_whom_a_majority_differs_stops() -> None:
-    """Else all who are right would, one after another."""
+    """Otherwise, all the correct followers would stop, one after another."""
     bench = Bench(size=5)
     bench.become_leader()
     bench.submit()
@@ -101,7 +101,7 @@ def test_a_leader_from_whom_a_majority_differs_stops() -> None:
 
 
 def test_who_agrees_again_differs_no_more(led: Bench) -> None:
-    """As a new server under the id of one that was replaced: one of three that differs then is no majority."""
+    """This happens when a new server reuses a replaced one's ID. A later mismatch on n3 alone is not a majority."""
     led.submit()
     contradicted(led, 2)
     led.clock.now = led.server.heartbeat_due
@@ -111,7 +111,7 @@ def test_who_agrees_again_differs_no_more(led: Bench) -> None:
 
 
 def test_a_node_knows_its_digest_from_the_start() -> None:
-    """Before it applies anything in this life: its files may have been exchanged."""
+    """The digest is needed before any entry is applied, since the node's files may have been replaced."""
     bench = Bench(size=1)
     bench.become_leader()
     bench.submit()

@@ -1,4 +1,4 @@
-"""Sizes are bounded: beyond them the leader refuses what adds jobs, while all else goes on."""
+"""Size limits and low disk space: the leader rejects new jobs but continues to serve all other commands."""
 
 import pytest
 
@@ -47,7 +47,7 @@ def test_a_disk_that_is_nearly_full_says_what_to_do(space: DiskSpace, shown: str
 
 
 def test_what_is_free_within_its_own_files_counts_while_some_is_really_free() -> None:
-    """They never get smaller: else a disk that was nearly full once would refuse jobs for ever."""
+    """The files never shrink, so a disk that was once nearly full would otherwise reject jobs forever."""
     disk = 10 * GIB
     assert shortage(DiskSpace(0, GIB // 2, disk, reusable=GIB // 2)) == ""
     assert shortage(DiskSpace(0, GIB // 2, disk, reusable=GIB // 2 - 1)) != ""
@@ -59,7 +59,7 @@ def test_who_keeps_nothing_free_has_room_on_any_disk() -> None:
 
 
 def test_who_had_no_room_has_some_again_with_an_eighth_more() -> None:
-    """800 bytes are to be free: 900 from then on."""
+    """The minimum is 800 free bytes. Once the node is below it, recovery requires 900."""
     free = iter((800, 799, 800, 899, 900, 800, 799))
     room = DiskSpaceMonitor(lambda: DiskSpace(0, next(free), 1_000), 800)
     seen = [bool(room.low_disk_reason(float(now))) for now in range(1, 8)]
@@ -82,7 +82,7 @@ def test_a_disk_is_looked_at_once_a_second_and_a_new_bound_counts_at_once() -> N
     assert len(looks) == 2
 
 
-# What nodes tell their leader
+# Status reports from followers
 
 
 def test_what_a_node_said_counts_for_a_while() -> None:
@@ -109,19 +109,19 @@ def test_a_version_is_known_when_every_node_said_it_lately() -> None:
     assert standings.common_machine_version([3], 2.0) == 0
 
 
-# In the turn
+# In the Ready loop
 
 FULL = PeerStatus(1, "its disk is full: make room there")
 ROOM = PeerStatus(1)
 
 
 def full(bench: Bench) -> None:
-    """This node's disk is nearly full from now on."""
+    """Make the node's disk appear nearly full."""
     bench.replica.disk_monitor = DiskSpaceMonitor(lambda: DiskSpace(0, 5, 100), min_free_bytes=10)
 
 
 def told(bench: Bench, node: int, standing: PeerStatus) -> Input:
-    """A heartbeat's reply by which this node says so."""
+    """Trigger a heartbeat, and return the reply in which `node` reports `status`."""
     bench.clock.now = bench.server.heartbeat_due
     bench.turn(DeadlineReached())
     [request] = bench.network.take(AppendEntries, node)
@@ -130,7 +130,7 @@ def told(bench: Bench, node: int, standing: PeerStatus) -> Input:
 
 
 def look_again(bench: Bench) -> None:
-    """The leader has looked at its nodes again, which answer meanwhile."""
+    """Run acknowledged heartbeats until the leader has repeated its health check."""
     for _ in range(25):
         bench.clock.now = bench.server.heartbeat_due
         bench.turn(DeadlineReached())
@@ -198,7 +198,7 @@ def test_a_submission_that_was_answered_before_gets_its_answer() -> None:
 
 
 def entries_for(bench: Bench, node: int) -> list[int]:
-    """The entries that this node is sent now; the others answer."""
+    """Return the indexes of the entries sent to `node`, and acknowledge those sent to the other peers."""
     sent = [entry.index for request in bench.network.take(AppendEntries, node) for entry in request.entries]
     bench.acknowledge()
     return sent
@@ -226,7 +226,7 @@ def test_a_node_without_room_is_sent_no_entries_while_a_majority_has_some() -> N
 
 @pytest.mark.parametrize("all_have_told", [True, False])
 def test_no_refusals_are_warned_of_where_there_are_none(all_have_told: bool) -> None:
-    """The leader looks in the very turn in which it hears of it, before it has spared the node."""
+    """The health check runs in the iteration that receives the report, before replication is paused."""
     led = leading()
     if all_have_told:
         led.turn(told(led, 2, ROOM))
@@ -266,11 +266,11 @@ def test_a_node_that_is_silent_is_none_that_has_room() -> None:
 
 
 def test_a_leader_without_room_hands_over_to_one_that_has_some_and_refuses_nothing() -> None:
-    """n2 has none either, in a cluster of five."""
+    """In this cluster of five, n2 is also low on disk space."""
     led = Bench(5)
     led.become_leader()
     full(led)
-    assert isinstance(led.submit().result, Applied)  # nobody has said yet how it is
+    assert isinstance(led.submit().result, Applied)  # no follower has reported its status yet
     for node, standing in ((2, FULL), (3, ROOM), (4, ROOM), (5, ROOM)):
         led.network.sent.clear()
         led.turn(told(led, node, standing))
@@ -299,7 +299,7 @@ def test_a_node_tells_its_leader_once_a_second() -> None:
 
 
 def test_a_follower_that_gets_no_entries_says_how_old_its_reads_are() -> None:
-    """It hears its leader all the while. What it has is as old as the last word that nothing else was committed."""
+    """Despite heartbeats, its state is only as fresh as the last one that showed no newer commits."""
     bench = Bench()
     bench.turn(bench.arrives(AppendEntries(2, 1, 1, LogPosition(0, 0), (opening(1, 1),), 1, 1)))
     began = bench.clock.now

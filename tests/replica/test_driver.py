@@ -1,4 +1,4 @@
-"""Who runs turns and on which thread: every arrival once, in order a thread, nobody left waiting, no spinning timer."""
+"""The threads that run the Ready loop: each input is processed once and in order, and the timer never spins."""
 
 import threading
 import time
@@ -19,7 +19,7 @@ ENOUGH_S = 20.0
 
 
 class Stub:
-    """Stands for a replica: `turn` is replaced by what the test wants to happen in one."""
+    """A stand-in for a replica, whose iterations call the test's `on_iteration` callback."""
 
     def __init__(self) -> None:
         self.clock = RealClock()
@@ -50,7 +50,7 @@ class Stub:
 
     @property
     def stepped(self) -> list[Any]:
-        """Everything that was stepped, in order, but for the timer's."""
+        """All processed inputs in order, except those from the timer."""
         return [item for turn in self.turns for item in turn if not isinstance(item, DeadlineReached)]
 
 
@@ -63,7 +63,7 @@ def stub(monkeypatch: pytest.MonkeyPatch) -> Stub:
 
 @pytest.fixture
 def driver(stub: Stub) -> Iterator[Driver]:
-    """A driver of the stub, started, and stopped after the test."""
+    """A running driver for the stub replica."""
     failures: list[BaseException] = []
     made = Driver(stub, failures.append)  # type: ignore[arg-type]
     made.failures = failures  # type: ignore[attr-defined]
@@ -75,17 +75,17 @@ def driver(stub: Stub) -> Iterator[Driver]:
 
 
 def item(name: object) -> Input:
-    """Something that arrives; the stub's turn does not care what."""
+    """Cast any object to an input. The stub replica accepts all types."""
     return name  # type: ignore[return-value]
 
 
 def command(name: str) -> CommandRequest:
-    """A command that nobody waits for."""
+    """Return a command whose result is ignored."""
     return CommandRequest(name, "{}", Waiter())
 
 
 def in_threads(*targets: Callable[[], None]) -> None:
-    """Run them at the same time, and wait for all."""
+    """Run the functions concurrently, and wait for all of them to finish."""
     threads = [threading.Thread(target=target) for target in targets]
     for thread in threads:
         thread.start()
@@ -133,7 +133,7 @@ def test_what_gathers_during_a_turn_is_stepped_together_in_the_next(stub: Stub, 
     first.start()
     assert in_first.wait(ENOUGH_S)
     for n in range(5):
-        driver.enqueue(item(n))  # returns at once: another thread drives
+        driver.enqueue(item(n))  # returns immediately, because another thread runs the loop
     may_go_on.set()
     first.join(ENOUGH_S)
     assert [turn for turn in stub.turns if turn != [DeadlineReached()]] == [["first"], [0, 1, 2, 3, 4]]
@@ -159,7 +159,7 @@ def test_one_turn_steps_no_more_than_so_many(stub: Stub, driver: Driver) -> None
 
 
 def test_a_thread_that_drives_for_others_is_relieved(stub: Stub, driver: Driver) -> None:
-    """Each turn brings the next, so the first thread would never get away; the timer's takes over."""
+    """Each iteration enqueues another input, so the caller would never return unless the timer thread took over."""
     mine = threading.current_thread()
     by_me = by_others = 0
     enough = threading.Event()
@@ -182,7 +182,7 @@ def test_a_thread_that_drives_for_others_is_relieved(stub: Stub, driver: Driver)
 
 
 def test_a_thread_is_relieved_of_a_long_backlog_too(stub: Stub, driver: Driver) -> None:
-    """A turn that stopped half-way has more to do, though nothing arrives."""
+    """An interrupted iteration leaves work to do even though no input arrives."""
     counted = Counter[str]()
     finished = threading.Event()
 
@@ -199,7 +199,7 @@ def test_a_thread_is_relieved_of_a_long_backlog_too(stub: Stub, driver: Driver) 
     assert counted["me"] <= MAX_ITERATIONS_PER_CALLER
 
 
-# Commands that come together
+# Batching of commands
 
 
 def test_a_command_alone_never_waits(stub: Stub, driver: Driver) -> None:
@@ -217,7 +217,7 @@ def test_commands_that_come_while_others_are_under_way_share_the_next_turn(stub:
 
 
 def test_a_command_is_not_left_when_what_was_under_way_ends_meanwhile(stub: Stub, driver: Driver) -> None:
-    """Nothing else may come for long that would take it along."""
+    """The next input, which would flush the command, may not arrive for a long time."""
 
     def end(inputs: list[Any]) -> None:
         if "answer" in inputs:
@@ -247,7 +247,7 @@ def test_commands_that_come_together_share_a_sync_and_a_message() -> None:
 
 
 def test_a_command_waits_no_longer_than_until_the_next_heartbeat() -> None:
-    """The others may be gone, and answer nothing."""
+    """The followers may be down and never reply."""
     bench = Bench()
     bench.become_leader()
     driver = Driver(bench.replica, print)
@@ -278,13 +278,13 @@ def test_an_earlier_deadline_wakes_the_timer(stub: Stub, driver: Driver) -> None
         driver.enqueue(item("x"))
 
     make(time.monotonic() + 3600)
-    time.sleep(0.01)  # the timer may be asleep by now or not: either way it must hear of the next
+    time.sleep(0.01)  # whether or not the timer is asleep yet, it must notice the next deadline
     make(time.monotonic() + 0.02)
     eventually(lambda: stub.turns[-1] == [DeadlineReached()])
 
 
 def test_nobody_looks_at_the_replica_while_a_turn_runs(stub: Stub, driver: Driver) -> None:
-    """Its deadlines are made of what a turn changes; the timer must not read them then."""
+    """Deadlines are computed from state that an iteration changes."""
     stub.deadline = time.monotonic() - 1
 
     def slow(inputs: list[Any]) -> None:
@@ -313,7 +313,7 @@ def test_the_timer_does_not_spin_while_another_thread_drives(stub: Stub, driver:
     holding = threading.Thread(target=driver.enqueue, args=(item("hold"),))
     holding.start()
     assert in_turn.wait(ENOUGH_S)
-    time.sleep(0.3)  # the deadline has long come
+    time.sleep(0.3)  # well past the deadline
     may_go_on.set()
     holding.join(ENOUGH_S)
     held = next(place for place, turn in enumerate(stub.turns) if item("hold") in turn)
@@ -327,7 +327,7 @@ def test_an_idle_timer_sleeps(stub: Stub, driver: Driver) -> None:
     assert len(stub.turns) == turns
 
 
-# Looking
+# Inspection
 
 
 def test_look_shows_the_replica_between_two_turns(stub: Stub, driver: Driver) -> None:
@@ -338,7 +338,7 @@ def test_look_shows_the_replica_between_two_turns(stub: Stub, driver: Driver) ->
 
 
 def test_an_error_of_who_looks_is_his_own(stub: Stub, driver: Driver) -> None:
-    """It must not reach the turn, which would end the node."""
+    """The exception must not reach the Ready loop, where it would stop the node."""
     stub.during = lambda inputs: [item.callback(stub) for item in inputs if isinstance(item, InspectRequest)] and None
 
     def break_down(replica: object) -> None:
@@ -351,7 +351,7 @@ def test_an_error_of_who_looks_is_his_own(stub: Stub, driver: Driver) -> None:
     assert not driver.failures  # type: ignore[attr-defined]
 
 
-# Failure and stop
+# Failure and shutdown
 
 
 def test_a_failure_is_told_once_and_stops_all(stub: Stub, driver: Driver) -> None:
@@ -387,7 +387,7 @@ def test_stop_without_start_and_twice_is_no_error(stub: Stub) -> None:
 
 @pytest.fixture
 def lone() -> Iterator[tuple[Bench, Driver]]:
-    """A real replica alone in its cluster, led and driven."""
+    """A real replica that leads a single-node cluster, and its running driver."""
     bench = Bench(size=1, clock=RealClock())
     driver = Driver(bench.replica, print)
     driver.start()
@@ -414,15 +414,13 @@ def test_real_commands_from_many_threads_are_all_answered(lone: tuple[Bench, Dri
 
 
 class SlowDisk(MemoryDisk):
-    """One that takes its time."""
-
     def save(self, *what: Any) -> None:
         time.sleep(0.002)
         super().save(*what)
 
 
 def test_stop_tells_everybody_though_others_keep_bringing() -> None:
-    """None of those who came before the stop is left without an answer, however busy the node is."""
+    """Stopping a busy node must finish, and resolve commands only as applied or not served."""
     bench = Bench(size=1, clock=RealClock())
     bench.replica.disk = SlowDisk(bench.effects, bench.disk.hard_state, [])
     driver = Driver(bench.replica, print)
@@ -437,7 +435,7 @@ def test_stop_tells_everybody_though_others_keep_bringing() -> None:
             waiter.effects = None
             driver.enqueue(item)
             waiters.append(waiter)
-            # Told by somebody else, it might be 10,000 by then, more than the log remembers.
+            # If another thread set this, 10,000 commands might come first, which is more than the log retains.
             if len(waiters) > 100:
                 stopping.set()
 
@@ -450,7 +448,7 @@ def test_stop_tells_everybody_though_others_keep_bringing() -> None:
 
 
 def test_a_deadline_is_not_missed_between_two_threads(lone: tuple[Bench, Driver]) -> None:
-    """Jobs that come due are made ready though a thousand other things happen meanwhile."""
+    """Delayed jobs become ready while many other inputs are being processed."""
     bench, driver = lone
     for n in range(30):
         item, waiter = bench.command(delay_ms=20 + n)
@@ -465,11 +463,11 @@ def test_a_deadline_is_not_missed_between_two_threads(lone: tuple[Bench, Driver]
     eventually(look)
 
 
-# Stalled
+# Stall detection
 
 
 def test_who_looks_does_not_drive(stub: Stub, driver: Driver) -> None:
-    """A disk that stalls would keep him for longer than he has."""
+    """Otherwise, a stalled disk could block the caller beyond its timeout."""
     threads: list[threading.Thread] = []
 
     def during(inputs: list[Any]) -> None:

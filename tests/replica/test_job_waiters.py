@@ -1,4 +1,4 @@
-"""Those who wait for jobs to finish are woken once readers can see the end, and nobody else is."""
+"""Clients that wait for a job are woken once readers can see that it has finished."""
 
 import threading
 
@@ -12,7 +12,7 @@ from tests.replica.fakes import Bench
 
 
 def submitted(bench: Bench) -> int:
-    """The number of a new job."""
+    """Submit a job and return its numeric ID."""
     waiter = bench.submit()
     assert isinstance(waiter.result, Applied)
     assert waiter.result.outcome.response is not None
@@ -20,7 +20,7 @@ def submitted(bench: Bench) -> int:
 
 
 def end(bench: Bench, number: int, op: str = "Complete") -> None:
-    """A worker takes the job and ends it."""
+    """Claim the job, and end the attempt with the operation `op`."""
     take, waiter = bench.take(wait_s=0)
     bench.turn(take)
     assert isinstance(waiter.result, Applied)
@@ -63,7 +63,7 @@ def test_only_a_jobs_end_wakes_only_those_who_wait_for_it(lone: Bench) -> None:
 
 
 def test_nobody_waits_no_commit(lone: Bench) -> None:
-    """Without a waiter, an end shares a commit with what comes after it."""
+    """Without a waiter, the finishing entry shares a queue commit with later entries."""
     number = submitted(lone)
     lone.effects.clear()
     end(lone, number)

@@ -1,4 +1,4 @@
-"""Workers that wait for jobs in the leader's memory, and the Ticks that a leader proposes by itself."""
+"""Long-polling Take requests, and the Tick commands that a leader proposes."""
 
 from typing import Any
 
@@ -16,7 +16,7 @@ SESSION = "0123456789abcdef0123456789abcdef"
 
 
 def jobs(waiter: Waiter) -> list[str]:
-    """What a Take got."""
+    """Return the IDs of the jobs that a Take request claimed."""
     assert isinstance(waiter.result, Applied), waiter.result
     assert waiter.result.outcome.response is not None
     return [job for job, _ in waiter.result.outcome.response["jobs"]]
@@ -27,12 +27,12 @@ def waiting(*waiters: Waiter) -> list[bool]:
 
 
 def proposed(bench: Bench) -> list[str]:
-    """The operations in the log, but for the empty entries."""
+    """Return the operation names of the commands in the log."""
     entries = bench.server.log.slice(1, max_entries=10_000, max_bytes=1 << 30)
     return [commands.parse_operation(entry.command) for entry in entries if entry.kind == "command"]
 
 
-# Takes
+# Take requests
 
 
 def test_nothing_is_logged_until_there_is_a_job(lone: Bench) -> None:
@@ -66,7 +66,7 @@ def test_nothing_ready_is_answered_when_the_wait_is_over(lone: Bench) -> None:
 
 
 def test_a_job_is_found_though_the_wait_is_over_at_once(lone: Bench) -> None:
-    """A busy leader steps the Take and the end of its wait in one turn."""
+    """A busy leader processes the Take and its timeout in the same iteration."""
     lone.submit()
     take, waiter = lone.take(wait_s=0)
     lone.turn(take, DeadlineReached())
@@ -117,7 +117,7 @@ def test_no_more_are_woken_than_there_are_jobs(led: Bench) -> None:
 
 
 def test_jobs_promised_to_one_are_not_promised_to_another(led: Bench) -> None:
-    """Until the first Take is applied, its jobs still count as ready."""
+    """The jobs of the first Take still count as ready until it is applied."""
     led.submit()
     first, of_first = led.take("w1")
     second, of_second = led.take("w2")
@@ -183,7 +183,7 @@ def test_a_job_that_is_given_back_wakes_the_next(lone: Bench) -> None:
 
 
 def test_asking_again_under_the_same_number_is_answered_at_once_with_the_same_jobs(lone: Bench) -> None:
-    """Though no job is ready: the answer of the first was lost on the way."""
+    """The first response was lost. The retry must not wait, although no job is ready."""
     lone.submit()
     first, of_first = lone.take("w1", session=SESSION, number=1, low=1)
     lone.turn(first)
@@ -218,7 +218,7 @@ def test_asking_a_new_leader_again_is_answered_once_it_knows_what_the_old_one_di
 
 
 def test_asking_again_while_the_first_still_waits_is_answered_with_it(led: Bench) -> None:
-    """The first one's client is gone, which nobody noticed yet."""
+    """The first request's connection is broken, but the leader has not detected that yet."""
     first, _ = led.take("w1", session=SESSION, number=1, low=1)
     again, of_again = led.take("w1", session=SESSION, number=1, low=1)
     led.turn(first)
@@ -237,7 +237,7 @@ def test_an_expired_session_is_told_without_waiting(lone: Bench) -> None:
 
 
 def test_looking_for_old_answers_costs_waiting_workers_nothing(lone: Bench) -> None:
-    """A turn with nothing for them asks the queue's tables nothing on their behalf."""
+    """An iteration that has no jobs for the waiting workers must not look up their sessions."""
     takes = [lone.take(f"w{n}", session=f"{n:032x}", number=1, low=1) for n in range(50)]
     lone.turn(*(take for take, _ in takes))
     statements: list[str] = []
@@ -259,7 +259,7 @@ def test_waiting_takes_are_told_when_the_leader_is_deposed(led: Bench) -> None:
 
 
 def test_a_promise_of_an_earlier_leadership_binds_nobody(led: Bench) -> None:
-    """The Take that was woken is lost with it; the job is still there for the next."""
+    """The proposed Take is lost with the leadership, so its job is available to the next request."""
     led.submit()
     first, of_first = led.take("w1")
     led.turn(first)
@@ -343,7 +343,7 @@ def test_a_lease_that_runs_out_is_noticed_without_anybody_asking(lone: Bench) ->
 
 
 def test_a_tick_comes_at_least_once_a_second_while_a_job_is_leased(lone: Bench) -> None:
-    """Lease time leaves out what passes between the last stamp and a new leader: so there must be stamps."""
+    """Lease time excludes the gap between the last timestamp and a new leader, so timestamps must be frequent."""
     lone.submit()
     lone.turn(lone.take(wait_s=0)[0])
     for _ in range(5):
@@ -354,7 +354,7 @@ def test_a_tick_comes_at_least_once_a_second_while_a_job_is_leased(lone: Bench) 
 
 
 def test_a_lease_runs_out_though_leaders_change_all_the_time(led: Bench) -> None:
-    """Nobody else speaks: each leader leads for 3 s, half as long again as the lease all together."""
+    """Clients are idle. Each term lasts 3 s, and all terms together last 1.5 times the job lease."""
     led.submit()
     led.turn(led.take(wait_s=0)[0])
     led.acknowledge()
@@ -380,10 +380,10 @@ def test_a_follower_proposes_no_ticks() -> None:
 
 
 def test_a_new_leader_ticks_though_its_old_tick_was_lost(led: Bench) -> None:
-    """The index that its old Tick had may not be reached for long."""
+    """The log may not reach the index of the lost Tick again for a long time."""
     led.submit(delay_ms=5_000)
     for _ in range(20):
-        led.turn(led.command()[0])  # not acknowledged: the log runs ahead
+        led.turn(led.command()[0])  # not acknowledged, so the log runs ahead of the commit index
     led.pass_time(4.5)
     led.turn(DeadlineReached())
     led.pass_time(0.6)
@@ -398,7 +398,7 @@ def test_a_new_leader_ticks_though_its_old_tick_was_lost(led: Bench) -> None:
 
 
 def submit_scheduled(bench: Bench, count: int) -> None:
-    """So many jobs that come due in a second, in one command."""
+    """Commit one Submit of `count` jobs that are due in a second."""
     item, _ = bench.command()
     job: dict[str, Any] = {"task": "nothing", "delay_ms": 1_000}
     bench.turn(item._replace(arguments=commands.check_submit([job] * count)))
@@ -406,7 +406,7 @@ def submit_scheduled(bench: Bench, count: int) -> None:
 
 
 def test_who_waits_for_a_job_like_this_one(lone: Bench) -> None:
-    """Of the right queue, alive, and there for its task; one that has not said what it knows is there for all."""
+    """A worker that has not reported its tasks matches every task."""
     gone, _ = lone.take(queue="left", is_alive=lambda: False)
     knowing, _ = lone.take(queue="some", knows=lambda: SupportedTasks(frozenset("a"), lambda queue: None))
     lone.turn(gone, knowing, lone.take(queue="any")[0])

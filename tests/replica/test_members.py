@@ -1,4 +1,4 @@
-"""A node speaks to whom the newest configuration in its log names, where that says (diss. §4.1)."""
+"""A node's peers and their addresses follow the newest configuration in its log (diss. §4.1)."""
 
 from collections.abc import Mapping
 
@@ -18,7 +18,7 @@ PLACES = {id: ("127.0.0.1", 7400 + id) for id in range(1, 6)}
 
 
 class Acquaintances:
-    """Whom a node was told to speak to, newest last."""
+    """Records each set of peer addresses that a replica passes to its network, oldest first."""
 
     def __init__(self, replica: Replica) -> None:
         self.met: list[dict[int, Address]] = []

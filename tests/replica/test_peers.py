@@ -1,4 +1,4 @@
-"""A node's connections to its peers, against a real server in this process, or a socket that misbehaves."""
+"""Connections to peers, tested against a real in-process RPC server or a misbehaving socket."""
 
 import socket
 import threading
@@ -31,7 +31,7 @@ PATIENCE_S = 20.0
 
 
 class Arrivals(list[Input]):
-    """What a peer brought."""
+    """The inputs that a `Peer` has enqueued."""
 
     @property
     def lost(self) -> list[tuple[str, str]]:
@@ -39,7 +39,7 @@ class Arrivals(list[Input]):
 
     @property
     def rounds(self) -> list[int]:
-        """Of the replies."""
+        """The round number of each AppendEntries reply received."""
         return [
             item.message.round
             for item in self
@@ -48,7 +48,7 @@ class Arrivals(list[Input]):
 
 
 class Node:
-    """A node that says yes to everything, served for real."""
+    """A real RPC server that accepts every AppendEntries, unless `fault` is set."""
 
     def __init__(self, port: int = 0, *, id: int = 2, limits: ServerLimits | None = None) -> None:
         self.id = id
@@ -93,7 +93,7 @@ class Node:
 
 
 class Silent:
-    """Accepts and never answers, as a paused process does."""
+    """A listening socket that never responds, like a paused process."""
 
     def __init__(self) -> None:
         self._listener = socket.create_server(("127.0.0.1", 0), backlog=16)
@@ -113,13 +113,13 @@ def arrivals() -> Arrivals:
 
 @pytest.fixture
 def links() -> LinkFaults:
-    """What is in force on n1's links."""
+    """The faults injected on n1's links."""
     return LinkFaults()
 
 
 @pytest.fixture
 def connect(arrivals: Arrivals, links: LinkFaults) -> Iterator[Connect]:
-    """`connect(port)`: n1's connections to n2 at that port."""
+    """A function that starts n1's `Peer` for n2 at a given port."""
     made: list[Peer] = []
 
     def connect_to(port: int) -> Peer:
@@ -142,7 +142,7 @@ def node() -> Iterator[Node]:
 
 @pytest.fixture
 def network(node: Node, arrivals: Arrivals, links: LinkFaults) -> Iterator[PeerNetwork]:
-    """n1's, which speaks to n2."""
+    """The network of n1, connected to n2."""
 
     def make_peer(id: int, address: tuple[str, int]) -> Peer:
         return Peer(id, *address, node=1, cluster_id=CLUSTER, enqueue=arrivals.append, links=links)
@@ -246,7 +246,7 @@ def test_what_was_under_way_when_a_peer_dies_is_lost_and_told_once(connect: Conn
         send(peer, round)
     send(peer, 11, LARGE)
     eventually(lambda: peer._bulk.pending_calls)
-    silent.close()  # the system resets what nobody accepted
+    silent.close()  # the kernel resets connections that were never accepted
     eventually(lambda: len(arrivals) == 11)
     assert sorted(id for id, _ in arrivals.lost) == sorted(f"n1-{round}" for round in range(1, 12))
     assert {why for _, why in arrivals.lost} == {"connection broke"}
@@ -268,7 +268,7 @@ def test_it_connects_again_after_the_peers_restart(connect: Connect, arrivals: A
         connected(peer)
         send(peer, 3)
         eventually(lambda: 3 in arrivals.rounds)
-        send(peer, 4, LARGE)  # finds at the latest by now that its old connection is gone
+        send(peer, 4, LARGE)  # detects the broken bulk connection, if that has not happened yet
         eventually(lambda: len(arrivals) == 4)
         send(peer, 5, LARGE)
         eventually(lambda: 5 in arrivals.rounds)
@@ -284,7 +284,7 @@ def test_it_connects_again_after_the_peers_restart(connect: Connect, arrivals: A
 def test_a_paused_peer_never_blocks_who_sends(
     connect: Connect, arrivals: Arrivals, monkeypatch: pytest.MonkeyPatch, command: str
 ) -> None:
-    """However much is sent, and however long it gets on the wire: at some point the buffer is called full."""
+    """Whatever the number and encoded size of the messages, sending ends with "buffer full" instead of blocking."""
 
     def send_all(opened: socket.socket, message: bytes) -> None:
         assert send_nonblocking(opened, message) == len(message), "this would have waited"
@@ -359,7 +359,7 @@ def test_who_refuses_this_node_is_told_once_and_when_it_is_over(
 def test_a_follower_that_was_refused_learns_that_it_is_over(
     node: Node, connect: Connect, arrivals: Arrivals, capfd: Told, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It has nothing else to ask of the others once it hears a leader."""
+    """A follower with a leader sends no requests of its own, so it has to probe the peer."""
     monkeypatch.setattr(peers, "AUTH_PROBE_INTERVAL_S", 0.01)
     node.fault = Fault.named("unauthorised", "for a reason")
     peer = connected(connect(node.port))
@@ -403,7 +403,7 @@ def test_a_peer_with_which_no_tls_is_agreed_upon_is_told_and_one_that_is_down_is
 
 
 def test_an_answer_from_another_node_counts_for_nothing(connect: Connect, arrivals: Arrivals) -> None:
-    """Two addresses are mixed up in a config.json: n3 must not speak for n2."""
+    """If two addresses are swapped in config.json, a reply from n3 must not count for n2."""
     other = Node(id=3)
     try:
         peer = connected(connect(other.port))
@@ -417,7 +417,7 @@ def test_an_answer_from_another_node_counts_for_nothing(connect: Connect, arriva
 def test_a_server_that_is_full_is_not_hammered(
     connect: Connect, arrivals: Arrivals, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It accepts and says 503: that is no reason to come again at once."""
+    """The server accepts each connection and responds with 503, which must not cause an immediate reconnect."""
     full = Node(limits=ServerLimits(max_connections=1, reserved_connections=0))
     connects: list[float] = []
     accept = full.server._reject_connection
@@ -437,7 +437,7 @@ def test_a_server_that_is_full_is_not_hammered(
 
 
 class Vanishing(deque[Any]):
-    """Somebody else takes the one thing out just before it is looked at."""
+    """A deque that is emptied just before each item access, as if by another thread."""
 
     def __getitem__(self, place: Any) -> Any:
         self.clear()
@@ -457,7 +457,7 @@ def test_an_answer_that_comes_while_the_next_is_sent_is_no_error(connect: Connec
 
 
 def test_stop_leaves_no_thread_also_while_nothing_answers(arrivals: Arrivals, monkeypatch: pytest.MonkeyPatch) -> None:
-    """And waits for no time to be over: each is longer here than the test allows."""
+    """Stopping must not wait for a timeout. Each one is set longer than the test allows."""
     for name in ("CONNECT_TIMEOUT_S", "BULK_TIMEOUT_S", "AUTH_PROBE_INTERVAL_S"):
         monkeypatch.setattr(peers, name, 2 * PATIENCE_S)
     silent = Silent()
@@ -509,7 +509,7 @@ def test_stop_before_start_is_no_error(arrivals: Arrivals) -> None:
 
 
 def test_replies_go_to_the_calls_that_they_answer(network: PeerNetwork) -> None:
-    """Each request gets the one reply that the server makes for it, in order, whoever else asked."""
+    """Each reply goes to the oldest unanswered request from its receiver, regardless of other peers' requests."""
     answered: list[tuple[str, object]] = []
     for sender, name in ((2, "a"), (3, "b"), (2, "c")):
         request = RequestVote(sender, 1, 1, LogPosition(0, 0)) if name == "c" else append_from(sender)
@@ -540,7 +540,7 @@ def test_where_only_the_way_back_is_cut_the_call_arrives_and_its_answer_is_lost(
 ) -> None:
     links.set([2], cut=True, direction="from")
     network.send(append(1), origin(1))
-    eventually(lambda: arrivals.lost == [("n2-1", "cut off")])  # the answer's id
+    eventually(lambda: arrivals.lost == [("n2-1", "cut off")])  # the ID of the reply
     assert node.received == [1]
     links.set([2], cut=True, direction="to")
     links.set([2], cut=False, direction="from")
@@ -585,7 +585,7 @@ def test_a_lossy_way_loses_its_share(
     assert arrivals.lost == [("n1-1", "lost on purpose")]
     network.send(append(2), origin(2))
     eventually(lambda: arrivals.rounds == [2])
-    network.send(append(3), origin(3))  # arrives, and its answer is lost
+    network.send(append(3), origin(3))  # the request arrives, but its reply is lost
     eventually(lambda: arrivals.lost[1:] == [("n2-1", "lost on purpose")])
     assert node.received == [2, 3]
 

@@ -1,4 +1,4 @@
-"""A Take follows the Submit whose jobs it gets into the log at once, and waits on where they do not come."""
+"""A waiting Take follows a Submit into the log immediately, and continues to wait if no job results."""
 
 from typing import Any
 
@@ -14,13 +14,12 @@ from tests.replica.test_long_polls import SESSION, jobs, proposed, waiting
 
 
 def change(bench: Bench, op: str, arguments: str) -> None:
-    """Another command, committed."""
     bench.turn(bench.command()[0]._replace(op=op, arguments=arguments))
     bench.acknowledge()
 
 
 def done_before(bench: Bench) -> CommandRequest:
-    """A Submit that is sent again: its job came the first time, and was taken."""
+    """Submit and claim a job, and return a retry of that Submit request."""
     submit = bench.command()[0]._replace(session=SESSION, number=1, low=1)
     bench.turn(submit)
     bench.acknowledge()
@@ -35,7 +34,7 @@ def test_both_are_committed_together(led: Bench) -> None:
     submit, of_submit = led.command()
     led.turn(submit)
     assert proposed(led) == ["Submit", "Take"]
-    led.acknowledge(2)  # once
+    led.acknowledge(2)  # a single round trip
     assert waiting(of_submit, of_take) == [False, False]
     assert len(jobs(of_take)) == 1
 
@@ -97,7 +96,7 @@ def test_none_follows_a_long_submit(led: Bench, monkeypatch: pytest.MonkeyPatch)
 
 
 def test_a_worker_that_knows_some_tasks_gets_what_is_there(led: Bench) -> None:
-    """Which job that is, is looked up once it can be."""
+    """The matching job is looked up only after the Submit is applied."""
     take, of_take = led.take(knows=lambda: SupportedTasks(frozenset({"nothing"}), lambda queue: None))
     led.turn(take)
     led.turn(led.command()[0])
@@ -108,7 +107,7 @@ def test_a_worker_that_knows_some_tasks_gets_what_is_there(led: Bench) -> None:
 
 
 def test_a_take_waits_on_where_no_job_came(led: Bench) -> None:
-    """The Submit was sent again, and had brought its job before."""
+    """The Submit is a retry, and its job has already been claimed."""
     submit = done_before(led)
     take, of_take = led.take("w2", wait_s=10, session="f" * 32, number=1, low=1)
     led.turn(take)

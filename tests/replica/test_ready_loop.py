@@ -1,4 +1,4 @@
-"""One turn on fakes: what happens in which order, who is told what, and what a cut leaves."""
+"""The Ready loop with fake dependencies: the order of effects, responses to clients, and crashes between effects."""
 
 import json
 from collections.abc import Sequence
@@ -27,7 +27,7 @@ from tests.replica.fakes import SETTINGS, Bench, Cut, Effects, Waiter, accepted,
 
 
 def before(effects: list[str], first: str, then: str) -> bool:
-    """Whether the one comes before the other, both exactly once."""
+    """Assert that both effects occur exactly once, and return whether `first` precedes `then`."""
     places = [[n for n, effect in enumerate(effects) if effect.startswith(what)] for what in (first, then)]
     assert all(len(found) == 1 for found in places), effects
     return places[0][0] < places[1][0]
@@ -84,7 +84,7 @@ def test_a_leaders_entries_go_out_while_its_own_disk_writes_them() -> None:
 
 
 def test_a_new_leader_opens_its_term_with_its_vote_on_disk() -> None:
-    """Its election was durable before anybody granted it, so its empty entry may go out at once."""
+    """Its term and vote were persisted before it requested votes, so the no-op entry can be sent immediately."""
     bench = Bench()
     bench.clock.now = bench.server.next_deadline
     bench.turn(DeadlineReached())
@@ -144,7 +144,7 @@ def test_an_applied_command_is_committed_to_the_queues_file_a_little_later() -> 
     assert not any(effect.startswith("commit") for effect in bench.did(DeadlineReached()))
 
 
-# Those who wait for a command
+# Pending commands
 
 
 def newer_leader(bench: Bench, *entries: object, prev: LogPosition) -> AppendEntries:
@@ -167,7 +167,7 @@ def test_whoever_waits_is_told_that_the_leader_is_deposed(led: Bench) -> None:
 
 
 def test_whoever_waits_does_not_get_what_another_leaders_entry_came_to(led: Bench) -> None:
-    """Its entry takes the place of theirs, and is committed by the same message."""
+    """The new leader's entry replaces the command, and the same message commits it."""
     item, waiter = led.command()
     led.turn(item)
     other = Entry(2, 2, "noop", commands.encode_noop(0))
@@ -311,7 +311,7 @@ def test_a_read_is_refused_by_a_follower_and_by_a_leader_that_is_deposed(led: Be
 
 
 def test_a_read_without_a_majority_is_given_up_and_forgotten(led: Bench) -> None:
-    """Or a leader without a quorum would keep every read that was ever asked of it."""
+    """Otherwise, a leader without a quorum would accumulate reads without limit."""
     waiter = Waiter()
     led.turn(ReadRequest(waiter))
     led.pass_time(QUORUM_TIMEOUT_S + 0.01)
@@ -320,7 +320,7 @@ def test_a_read_without_a_majority_is_given_up_and_forgotten(led: Bench) -> None
     assert led.server.reads.pending == []
 
 
-# Messages lost, and queues that differ
+# Lost messages, digests and events
 
 
 def test_a_lost_append_goes_out_again_with_the_next_heartbeat(led: Bench) -> None:
@@ -372,11 +372,11 @@ def test_each_job_that_was_removed_is_named_after_its_other_moves(led: Bench) ->
     ]
 
 
-# A cut between any two effects
+# Crashes between effects
 
 
 def play(cut_at: int) -> tuple[Bench, Effects, Waiter, bool]:
-    """A leader takes two commands and is cut before effect number `cut_at`."""
+    """Run two commands on a leader that crashes before effect number `crash_at`."""
     bench = Bench()
     bench.become_leader()
     bench.effects.clear()
@@ -440,7 +440,7 @@ def test_commands_are_stamped_with_cluster_time_that_never_goes_back(led: Bench)
 
 
 def test_commands_are_stamped_with_the_median_of_the_clocks_that_replies_carry(led: Bench) -> None:
-    """The leader's own clock is a minute behind the others, who are two."""
+    """The leader's clock is a minute behind those of both followers."""
     led.pass_time(SETTINGS_HEARTBEAT_S)
     led.turn(DeadlineReached())
     for request in led.network.take(AppendEntries):
@@ -451,7 +451,7 @@ def test_commands_are_stamped_with_the_median_of_the_clocks_that_replies_carry(l
 
 
 def test_a_new_leader_goes_on_from_the_last_stamp_in_its_log() -> None:
-    """Its own clock is an hour behind, and it has heard only one vote."""
+    """The leader's own clock is an hour behind, and it has received only one vote."""
     ahead_ms = Bench().clock.wall_ms() + 3_600_000
     bench = Bench(hard_state=HardState(1, None), entries=[opening(1, 1, ahead_ms)])
     bench.become_leader()
@@ -459,7 +459,7 @@ def test_a_new_leader_goes_on_from_the_last_stamp_in_its_log() -> None:
 
 
 def test_a_large_backlog_is_applied_in_steps() -> None:
-    """A node far behind takes in what has arrived in between."""
+    """A node that is far behind can then process new inputs between batches."""
     entries = [opening(1, 1), *(submission(index, 1) for index in range(2, 2502))]
     bench = Bench(hard_state=HardState(1, None), entries=entries)
     heartbeat = AppendEntries(2, 1, 1, LogPosition(1, 2501), (), 2501, 1)
@@ -471,7 +471,7 @@ def test_a_large_backlog_is_applied_in_steps() -> None:
 
 
 def slow(bench: Bench, command_s: float) -> None:
-    """From now on each command takes so long to apply."""
+    """Make each entry take `command_s` seconds to apply."""
     apply = bench.queue.apply
 
     def apply_slowly(entries: Sequence[Entry]) -> list[Outcome]:
@@ -482,7 +482,7 @@ def slow(bench: Bench, command_s: float) -> None:
 
 
 def test_a_turn_that_gets_long_leaves_entries_and_the_reads_after_them_for_the_next(led: Bench) -> None:
-    """A node that applied for seconds would not be heard, and take for fresh what its leader said before."""
+    """A node that spent seconds applying would appear dead, and would mistake old leader messages for recent ones."""
     submitted = [led.command(str(number)) for number in range(10)]
     read = Waiter()
     led.turn(*(item for item, _ in submitted), ReadRequest(read))

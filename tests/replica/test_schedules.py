@@ -1,4 +1,4 @@
-"""What a leader proposes of schedules: the times it works out, and what it catches up with."""
+"""The leader's firing of periodic schedules: due times, and catching up on missed ones."""
 
 import json
 from collections.abc import Iterator
@@ -22,7 +22,7 @@ from tests.support.queue_driver import QueueDriver, new_queue
 
 MINUTE_MS = 60_000
 DUE_MS = 1_790_000_040_000
-"""A whole minute."""
+"""A due time that falls on a whole minute."""
 
 
 @pytest.fixture
@@ -37,7 +37,7 @@ def schedule(**options: Any) -> Schedule:
 
 
 def fired(now_ms: int, **options: Any) -> tuple[int | None, int | None]:
-    """For which due time it fires, and when it is due next; from DUE_MS, in ms."""
+    """Return the due time that fires and the next due time, both in milliseconds after `DUE_MS`."""
     text = firing_arguments(schedule(**options), now_ms)
     assert text is not None
     command = json.loads(text)
@@ -85,7 +85,7 @@ def test_the_last_times_are_those_of_going_through_all(every_ms: int, late_ms: i
 
 
 def test_a_due_time_that_is_none_of_its_times_any_more_still_counts() -> None:
-    """The rules of a time zone can change under a schedule."""
+    """The rules of a time zone can change after a schedule is created."""
     assert fired(DUE_MS + 20, every_ms=None, cron="30 12 1 1 *", zone="UTC")[0] == 0
 
 
@@ -104,7 +104,7 @@ def test_a_time_zone_must_be_known(name: str) -> None:
 
 
 def test_utc_is_known_where_the_system_knows_no_time_zone(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It is what a line goes by that names none, and a node must not end for want of it."""
+    """UTC is the default zone of a cron schedule, so a missing time zone database must not stop the node."""
 
     def unknown(name: str) -> None:
         raise ZoneInfoNotFoundError(name)
@@ -147,7 +147,7 @@ def test_those_that_cannot_be_fired_do_not_keep_the_others_waiting(
     assert Scheduler().due_firings(queue.machine, 0.0, queue.now_ms) == ["d", "e"]
 
 
-# In the turn
+# In the Ready loop
 
 
 def set_schedule(bench: Bench, **options: Any) -> None:
@@ -164,7 +164,7 @@ def test_a_leader_alone_fires_when_it_is_due() -> None:
     lone.server.heartbeat_due = lone.clock.now + 1_000
     for fired in range(1, 4):
         lone.pass_time(0.1)
-        lone.turn(DeadlineReached())  # the queue's file is committed
+        lone.turn(DeadlineReached())  # commits the queue file
         assert lone.replica.next_deadline == pytest.approx(lone.clock.now + 1.9, abs=0.01)
         lone.clock.now = lone.replica.next_deadline
         lone.turn(DeadlineReached())

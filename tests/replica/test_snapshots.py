@@ -1,4 +1,4 @@
-"""Snapshots around the turn: in which order a turn installs one, and what the keeper does beside the turns."""
+"""Snapshots in the replica: the order of effects in the Ready loop, and the background work of `SnapshotManager`."""
 
 import re
 import sqlite3
@@ -55,7 +55,7 @@ def test_a_snapshot_is_written_checked_and_installed_in_this_order() -> None:
 
 
 def test_a_later_snapshot_that_begins_just_then_does_not_take_the_place_of_the_one_that_is_installed() -> None:
-    """Both in one Ready: written first, the piece of the later one would end the other before it is installed."""
+    """Both are in one `Ready`. Writing the new chunk first would discard the verified snapshot before its install."""
     bench = Bench()
     bench.turn(bench.arrives(chunk(0, b"01234567")))
     bench.queue.machine = _at(bench.queue.machine, 9)
@@ -114,11 +114,11 @@ def _at(machine: StateMachine, index: int) -> StateMachine:
     return machine
 
 
-# The keeper
+# The snapshot manager
 
 
 class Kept:
-    """A node's files and the keeper beside them; what it brings is taken one by one."""
+    """A node's real files with a `SnapshotManager`, whose results the test reads one at a time."""
 
     def __init__(self, folder: Path) -> None:
         self.raft_file = folder / "node-1.raft.db"
@@ -142,7 +142,7 @@ class Kept:
         return SnapshotMeta(taken.last, "s", taken.size, taken.sha256, VOTERS, 0)
 
     def receive(self, snapshot: SnapshotMeta) -> None:
-        """Its own snapshot comes back in chunks."""
+        """Feed the node's own snapshot back to it in chunks."""
         for offset in range(0, snapshot.size, 10_000):
             data = self.keeper.read(snapshot, offset, 10_000)
             self.keeper.write(SnapshotChunk(snapshot, offset, data))
@@ -240,7 +240,7 @@ def test_people_are_told_who_waits_for_a_snapshot_that_finds_no_room_and_when_th
 
 
 def test_a_node_whose_queue_is_damaged_ends_and_sends_no_snapshot_of_it(kept: Kept) -> None:
-    """Somebody else will lead, whose queue is whole."""
+    """Another node, whose queue is intact, can then become the leader."""
     kept.files.queue.apply([submission(index, 1) for index in range(10, 500)])
     kept.files.queue.commit()
     kept.files.queue.sync()

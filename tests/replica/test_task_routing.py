@@ -1,4 +1,4 @@
-"""A job goes to a worker that knows its task: what the leader finds for those who have said which they know."""
+"""Task routing: the leader gives a job to a worker that has reported support for its task."""
 
 from collections.abc import Callable
 
@@ -15,7 +15,7 @@ from tests.replica.fakes import Bench, Waiter
 from tests.replica.test_long_polls import jobs, proposed, waiting
 
 ANYTHING: Callable[[str], None] = lambda queue: None  # noqa: E731
-"""Another worker of the queue has not said what it knows."""
+"""A lookup result meaning that another worker of the queue has not reported its tasks."""
 
 
 def knows(*tasks: str, others: Callable[[str], frozenset[str] | None] = ANYTHING) -> Callable[[], SupportedTasks]:
@@ -49,7 +49,7 @@ def test_one_that_has_not_said_what_it_knows_gets_what_is_next(lone: Bench) -> N
 
 
 def test_two_that_know_the_same_do_not_get_the_same_job(led: Bench) -> None:
-    """Nor what an earlier Take, which is under way and takes any job, is going to take."""
+    """They also skip the job that an earlier, uncommitted Take without a task list will claim."""
     found = [submitted(led.submit(task="a")) for _ in range(3)]
     any_job, of_any = led.take("w0")
     takes = [led.take(f"w{n}", knows=knows("a")) for n in (1, 2, 3)]
@@ -60,7 +60,7 @@ def test_two_that_know_the_same_do_not_get_the_same_job(led: Bench) -> None:
 
 
 def test_what_nobody_knows_is_given_to_somebody_once_all_have_said_so(lone: Bench) -> None:
-    """To be given back, and in the end to be dead: or it would wait for ever without a word."""
+    """The worker releases the job, which eventually becomes dead. Otherwise, it would wait forever unnoticed."""
     told = {"default": None, "other": frozenset("b")}
     take, waiter = lone.take("w1", knows=knows("a", others=told.get))
     lone.turn(take)
@@ -78,7 +78,7 @@ def test_what_nobody_knows_is_given_to_somebody_once_all_have_said_so(lone: Benc
 
 @pytest.mark.parametrize("count", [2, 300])
 def test_what_nobody_knows_is_handed_out_once_and_again_when_that_makes_it_dead(lone: Bench, count: int) -> None:
-    """Few jobs are looked at each time; behind many, the leader remembers that there is nothing for now."""
+    """A few jobs are rescanned each time. With many, the leader caches that none is available."""
     settings = check_set_cluster({"unknown_task_for_ms": 60_000})
     lone.turn(lone.command()[0]._replace(op="SetCluster", arguments=settings))
     found = [submitted(lone.submit(task="c")) for _ in range(count)]
@@ -130,7 +130,7 @@ def test_jobs_of_partitions_start_as_these_allow(lone: Bench) -> None:
 
 @pytest.mark.thorough
 def test_a_look_costs_the_same_behind_a_hundred_thousand_jobs_of_another_task(lone: Bench) -> None:
-    """Counted in steps of SQLite's machine, since time says little on a busy one."""
+    """The cost is measured in SQLite VM steps, because timings are unreliable on a busy host."""
     steps = 0
 
     def step() -> None:
@@ -143,7 +143,7 @@ def test_a_look_costs_the_same_behind_a_hundred_thousand_jobs_of_another_task(lo
         steps = 0
         take, waiter = lone.take("w1", knows=knows("a"), wait_s=0)
         lone.queue.connection.set_progress_handler(step, 10)
-        for _ in range(200):  # turns, since the first look goes on from one to the next
+        for _ in range(200):  # the first scan spans several iterations
             lone.turn(take) if waiter.result is None and not steps else lone.turn(DeadlineReached())
             if waiter.result is not None:
                 break
@@ -164,7 +164,7 @@ def test_a_look_costs_the_same_behind_a_hundred_thousand_jobs_of_another_task(lo
     assert jobs(waiter) == [late], "it became ready before the place from where the leader looks on"
 
 
-# What the leader hears of workers
+# The worker registry
 
 
 def test_a_worker_tells_its_tasks_for_this_life_and_this_term() -> None:

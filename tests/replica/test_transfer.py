@@ -1,4 +1,4 @@
-"""A leader that hands over, among fakes: who is told what meanwhile, and when it is over."""
+"""Leadership transfer in the replica: the handling of requests during a transfer, and the RPC that starts one."""
 
 import threading
 
@@ -34,11 +34,11 @@ def of_new_leader(bench: Bench, leader: int = 3, term: int = 0) -> AppendEntries
 
 
 def test_what_comes_meanwhile_is_held_until_it_is_known_who_leads(led: Bench) -> None:
-    """diss. §3.10: the leader takes no commands. Who asks need not look for the next one either."""
+    """The leader accepts no commands (diss. §3.10). Holding them saves clients from searching for the next leader."""
     hand_over(led)
     item, waiter = led.command()
     led.turn(item)
-    led.turn(led.arrives(TimeoutNowReply(3, 1, 2)))  # n3 stands: n1 leads no longer
+    led.turn(led.arrives(TimeoutNowReply(3, 1, 2)))  # n3 starts an election, so n1 steps down
     take, taken = led.take()
     read = Waiter()
     led.turn(take, ReadRequest(read))
@@ -59,13 +59,13 @@ def test_where_nobody_takes_the_lead_over_the_leader_serves_what_it_held(led: Be
 
 
 def test_a_command_under_way_is_answered_by_who_handed_over() -> None:
-    """The next leader has the entry, and commits it: so nothing of it is in doubt."""
+    """The new leader has the entry and commits it, so the outcome is known."""
     five = Bench(5)
     five.become_leader()
     item, waiter = five.command()
     five.turn(item)
     hand_over(five, 3)
-    five.acknowledge(3)  # n1 and n3 of five: no majority yet
+    five.acknowledge(3)  # n1 and n3 are not a majority of five
     five.turn(five.arrives(TimeoutNowReply(3, 1, 2)))
     assert waiter.result is None
     last = five.server.log.last
@@ -138,7 +138,7 @@ def test_a_waiting_take_is_served_after_a_transfer_that_failed(led: Bench) -> No
     assert waiter.result is not None
 
 
-# The method
+# The TransferLeadership RPC
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""A leader that the others hear and cannot call: they tell it, and it hands its lead over."""
+"""Leadership transfer when followers report that they receive heartbeats but cannot connect to the leader."""
 
 import contextlib
 import socket
@@ -23,7 +23,7 @@ CANNOT = PeerStatus(1, cannot_reach_leader=True)
 
 
 def asked_to_stand(bench: Bench, *said: tuple[int, PeerStatus]) -> int:
-    """How many are asked to take the lead over, once these nodes said so in turn."""
+    """Deliver the status reports in order, and return the number of TimeoutNow messages that the leader sends."""
     for node, standing in said:
         bench.network.sent.clear()
         bench.turn(told(bench, node, standing))
@@ -32,7 +32,7 @@ def asked_to_stand(bench: Bench, *said: tuple[int, PeerStatus]) -> int:
 
 
 def test_a_leader_that_nobody_can_call_hands_over(led: Bench) -> None:
-    assert asked_to_stand(led, (2, CANNOT), (3, ROOM)) == 0  # n2 may be the one that gets nowhere
+    assert asked_to_stand(led, (2, CANNOT), (3, ROOM)) == 0  # the problem may be on n2's side
     assert asked_to_stand(led, (2, CANNOT), (3, CANNOT)) == 1
 
 
@@ -59,7 +59,7 @@ def test_a_follower_tells_whether_it_can_call_its_leader() -> None:
 
 @contextlib.contextmanager
 def watched(address: tuple[str, int]) -> Iterator[Any]:
-    """n1 hears n2, which is said to be there."""
+    """Run a `LeaderWatch` for n1, whose leader n2 is registered at `address`, and yield the stub replica."""
     replica = SimpleNamespace(
         server=SimpleNamespace(id=1, leader_id=2), addresses={2: address}, unreachable_leader_id=0
     )
@@ -74,7 +74,7 @@ def watched(address: tuple[str, int]) -> Iterator[Any]:
 def test_a_leader_counts_as_one_that_cannot_be_called_until_it_answers(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("PING_TIMEOUT_S", "UNREACHABLE_AFTER_S", "PING_INTERVAL_S"):
         monkeypatch.setattr(leader_watch, name, 0.1)
-    silent = socket.create_server(("127.0.0.1", 0))  # as behind a firewall: nobody gets an answer
+    silent = socket.create_server(("127.0.0.1", 0))  # never responds, as if behind a firewall
     address = silent.getsockname()
     with watched(address) as replica:
         eventually(lambda: replica.unreachable_leader_id == 2)
@@ -87,7 +87,7 @@ def test_a_leader_counts_as_one_that_cannot_be_called_until_it_answers(monkeypat
 
 
 def test_what_was_so_before_this_node_led_counts_no_more(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A leader that is killed cannot be called; when it leads again the next day, it has its time to answer."""
+    """A killed leader is unreachable. If it is elected again later, it must get the full timeout to respond."""
     for name in ("PING_TIMEOUT_S", "UNREACHABLE_AFTER_S"):
         monkeypatch.setattr(leader_watch, name, 0.1)
     with socket.create_server(("127.0.0.1", 0)) as silent, watched(silent.getsockname()) as replica:

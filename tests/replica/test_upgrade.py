@@ -1,4 +1,4 @@
-"""A rolling upgrade stops nobody: a newer version is used once every member can apply it, and not before."""
+"""Rolling upgrades: the cluster stays available, and uses a new version only once every member supports it."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -26,13 +26,14 @@ def greet(store: Any, arguments: dict[str, Any]) -> dict[str, Any]:
 
 LATER = VERSION + 1
 NEXT = Capabilities(LATER, {**OPERATIONS, "Greet": greet}, {"Greet": LATER})
-"""What the next program can apply: it has learnt an operation."""
+"""The capabilities of a future version, which adds one operation."""
 
 
 @pytest.fixture
 def world(monkeypatch: pytest.MonkeyPatch) -> Iterator[World]:
-    """Three nodes with a leader, and clients who submit without a pause."""
-    monkeypatch.setitem(model.COMMAND_HANDLERS, "Greet", lambda model, arguments: {})  # the rest is not compared
+    """A cluster of three nodes with a leader, and clients that submit continuously."""
+    # the response is not compared with the model
+    monkeypatch.setitem(model.COMMAND_HANDLERS, "Greet", lambda model, arguments: {})
     settings = replace(scenario_settings(3, 0, Settings()), client_concurrency=(1, 1, 1), client_interval_s=0.02)
     made = World(7, settings, REAL_COMPONENTS, make_node_in_memory)
     made.run(3.0)
@@ -55,7 +56,7 @@ def versions(world: World) -> set[int]:
 
 
 def greeted(world: World) -> Result | None:
-    """What the leader answers to a command of the next version."""
+    """Send the leader a command that requires the next version, and return the result."""
     results: list[Result] = []
 
     class Waiting:
