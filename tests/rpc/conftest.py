@@ -1,4 +1,4 @@
-"""What the tests of the wire share: servers that leave nothing behind, and clients that speak raw bytes."""
+"""Fixtures for the RPC tests: servers that are checked for leaked threads, and clients that send raw bytes."""
 
 import re
 import socket
@@ -16,11 +16,11 @@ from glassraft.rpc.faults import Fault
 from glassraft.rpc.server import RpcServer, ServerLimits
 
 PATIENCE_S = 20.0
-"""How long a test waits for what surely comes, on a machine that is busy with other things."""
+"""Seconds to wait for an expected event. The value is generous so that tests pass on a loaded host."""
 
 
 class Gate:
-    """A method that waits until the test opens it, and who asked meanwhile."""
+    """An RPC method that records its callers and blocks until the test sets `opened`."""
 
     def __init__(self) -> None:
         self.entered = threading.Semaphore(0)
@@ -28,7 +28,7 @@ class Gate:
         self.callers: list[Caller] = []
 
     def wait(self) -> str:
-        """Waits for the test."""
+        """Block until the test opens the gate."""
         self.callers.append(CURRENT_CALLER.get())
         self.entered.release()
         assert self.opened.wait(PATIENCE_S)
@@ -36,7 +36,7 @@ class Gate:
 
 
 class Promise:
-    """A method whose answers the test gives, from its own thread."""
+    """An RPC method that returns futures, which the test resolves from its own thread."""
 
     def __init__(self) -> None:
         self.entered = threading.Semaphore(0)
@@ -45,7 +45,7 @@ class Promise:
         self.threads: list[str] = []
 
     def give(self) -> Future[str]:
-        """Is answered by the test."""
+        """Return a future for the test to resolve."""
         answer: Future[str] = Future()
         self.answers.append(answer)
         self.callers.append(CURRENT_CALLER.get())
@@ -56,32 +56,32 @@ class Promise:
 
 
 def echo(value: str) -> str:
-    """Gives a string back."""
+    """Return the string unchanged."""
     return value
 
 
 def echo_struct(value: dict[str, Any]) -> dict[str, Any]:
-    """Gives a struct back."""
+    """Return the struct unchanged."""
     return value
 
 
 def echo_array(value: list[Any]) -> list[Any]:
-    """Gives an array back."""
+    """Return the array unchanged."""
     return value
 
 
 def echo_bytes(value: bytes) -> bytes:
-    """Gives bytes back."""
+    """Return the bytes unchanged."""
     return value
 
 
 def echo_double(value: float) -> float:
-    """Gives a double back."""
+    """Return the double unchanged."""
     return value
 
 
 def echo_boolean(value: bool) -> bool:
-    """Gives a boolean back."""
+    """Return the boolean unchanged."""
     return value
 
 
@@ -91,7 +91,7 @@ def count(number: int, step: int = 1) -> int:
 
 
 def refuse(kind: str) -> str:
-    """Refuses in the way asked for."""
+    """Raise a `Fault`, a `BadArgument` or an unexpected exception, depending on `kind`."""
     if kind == "fault":
         raise Fault.named("not_leader", "n2 is not the leader", {"leader_id": 3, "port": 7403})
     if kind == "argument":
@@ -100,18 +100,18 @@ def refuse(kind: str) -> str:
 
 
 def short_refuse(kind: str) -> Future[str]:
-    """Refuses in the way asked for, and never waits."""
+    """Raise the error that `kind` selects, from a non-blocking method."""
     refuse(kind)
     raise AssertionError
 
 
 def nothing() -> str:
-    """Returns what cannot travel."""
+    """Return None, which the codec cannot encode."""
     return None  # type: ignore[return-value]
 
 
 class Served:
-    """A running server with the methods above."""
+    """A running RPC server with the test methods registered."""
 
     def __init__(self, limits: ServerLimits, **options: Any) -> None:
         self.gate = Gate()
@@ -139,7 +139,7 @@ class Served:
 
 @pytest.fixture
 def serve() -> Iterator[Callable[..., Served]]:
-    """Start servers with given limits; at the end they are stopped, and no thread of theirs is left."""
+    """Return a function that starts a server with the given limits. Teardown checks that no server thread leaks."""
     started: list[Served] = []
 
     def start(options: dict[str, Any] | None = None, **limits: Any) -> Served:
@@ -152,19 +152,19 @@ def serve() -> Iterator[Callable[..., Served]]:
         served.server.stop(grace_s=5.0)
     for thread in threading.enumerate():
         if thread.name.startswith("test-"):
-            thread.join(PATIENCE_S)  # one whose client went by itself may be at its very end
+            thread.join(PATIENCE_S)  # may still be exiting if its client disconnected first
             assert not thread.is_alive(), thread.name
 
 
 @pytest.fixture
 def served(serve: Callable[..., Served]) -> Served:
-    """One server with the usual limits."""
+    """A running server with the default limits."""
     return serve()
 
 
 @pytest.fixture
 def connect() -> Iterator[Callable[[int], Connection]]:
-    """Open our own client's connections; closed at the end."""
+    """Return a function that creates a `Connection` to a local port. Teardown closes the connections."""
     opened: list[Connection] = []
 
     def open_to(port: int) -> Connection:
@@ -177,7 +177,7 @@ def connect() -> Iterator[Callable[[int], Connection]]:
 
 
 class Raw:
-    """A client that sends whatever bytes a test wants, and reads until the server closes."""
+    """A socket client that sends arbitrary bytes and reads raw HTTP responses."""
 
     def __init__(self, port: int) -> None:
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S)
@@ -193,7 +193,7 @@ class Raw:
         return self._incoming.read()
 
     def read_answer(self) -> tuple[bytes, bytes]:
-        """The next answer's head and body."""
+        """Return the header and the body of the next HTTP response."""
         head = b""
         while not head.endswith(b"\r\n\r\n"):
             line = self._incoming.readline()
@@ -210,7 +210,7 @@ class Raw:
 
 @pytest.fixture
 def raw() -> Iterator[Callable[[int], Raw]]:
-    """Open raw connections; closed at the end."""
+    """Return a function that connects a `RawClient` to a local port. Teardown closes the clients."""
     opened: list[Raw] = []
 
     def open_to(port: int) -> Raw:

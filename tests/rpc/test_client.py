@@ -1,4 +1,4 @@
-"""Our own client: it says whether a call may have reached the server, reconnects, and pipelines."""
+"""Tests of `Connection`: timeouts, reconnection, pipelining, and whether a failed call may have been sent."""
 
 import os
 import socket
@@ -26,7 +26,7 @@ Connect = Callable[[int], Connection]
 
 @pytest.fixture
 def listener() -> Iterator[socket.socket]:
-    """A server that does only what the test does."""
+    """A listening socket that accepts connections only when the test does so."""
     with socket.socket() as listening:
         listening.bind(("127.0.0.1", 0))
         listening.listen()
@@ -57,18 +57,18 @@ def test_no_such_host() -> None:
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux makes a line slow for one connection")
 def test_a_server_is_not_silent_while_a_call_is_on_its_way_to_it(served: Any, connect: Connect) -> None:
-    """The system takes all of the call at once, and needs three seconds to send it."""
+    """The kernel buffers the whole request at once, then takes three seconds to send it."""
     connection = connect(served.port)
-    for _ in range(20):  # the system lets the first packets pass
+    for _ in range(20):  # the kernel does not pace the first packets
         connection.call("Count", 1, timeout_s=PATIENCE_S)
     assert connection._socket is not None
-    connection._socket.setsockopt(socket.SOL_SOCKET, 47, 100_000)  # SO_MAX_PACING_RATE, bytes a second
+    connection._socket.setsockopt(socket.SOL_SOCKET, 47, 100_000)  # SO_MAX_PACING_RATE, in bytes per second
     text = "x" * 300_000
     assert connection.call("Echo", text, timeout_s=1.5, max_duration_s=PATIENCE_S) == text
 
 
 def test_a_server_that_does_not_answer(listener: socket.socket, connect: Connect) -> None:
-    """A paused process: its system accepts, and nobody reads."""
+    """This models a paused process: the kernel accepts the connection, but the process never reads."""
     connection = connect(listener.getsockname()[1])
     with pytest.raises(ConnectionFailed, match="no answer in time") as caught:
         connection.call("Ping", timeout_s=0.05)
@@ -120,7 +120,7 @@ def test_an_answer_that_trickles_does_not_outlast_the_timeout(listener: socket.s
 
 
 def answer_once(listener: socket.socket, answer: bytes) -> threading.Thread:
-    """Answer one request with the given bytes, then close."""
+    """Start a thread that responds to one request with the given bytes and then closes the connection."""
 
     def serve() -> None:
         accepted, _ = listener.accept()
@@ -157,7 +157,7 @@ def test_what_is_no_answer(listener: socket.socket, connect: Connect, answer: by
 
 
 def test_an_interrupted_call_leaves_its_answer_to_nobody(served: Any, connect: Connect) -> None:
-    """Ctrl-C in a notebook, for example, after which the program goes on."""
+    """The process can outlive the interrupt, for example after Ctrl-C in a notebook."""
     connection = connect(served.port)
 
     def interrupted() -> bool:
@@ -178,7 +178,7 @@ def test_a_signal_handler_calls_while_its_thread_waits_for_an_answer(served: Any
         served.gate.opened.set()
         return True
 
-    with pytest.raises(ConnectionFailed) as caught:  # whoever searches a leader calls again
+    with pytest.raises(ConnectionFailed) as caught:  # a `LeaderClient` would retry the call
         connection.call("Gate", silence=SilenceCheck(0.05, 0.05, handled))
     assert caught.value.sent
     assert heard == ["handler"]
@@ -186,13 +186,13 @@ def test_a_signal_handler_calls_while_its_thread_waits_for_an_answer(served: Any
 
 
 def test_a_kept_connection_that_the_server_closed_is_opened_again(listener: socket.socket, connect: Connect) -> None:
-    """Seen before the call is sent, so that nothing is in doubt."""
+    """The client notices the close before it sends, so the outcome of the call is never in doubt."""
     connection = connect(listener.getsockname()[1])
     for number in (1, 2):
         server = answer_once(listener, build_response(encode_reply(number)))
         assert connection.call("Ping", timeout_s=PATIENCE_S) == number
         server.join(PATIENCE_S)
-        time.sleep(0.06)  # longer than a connection is taken to be fresh
+        time.sleep(0.06)  # longer than a connection is assumed to be open
 
 
 def test_a_server_that_wants_the_connection_closed(listener: socket.socket, connect: Connect) -> None:
@@ -243,7 +243,7 @@ def test_a_send_never_waits_for_a_connect(served: Any, connect: Connect) -> None
 
 
 def test_a_send_into_the_buffer_does_not_block(listener: socket.socket, connect: Connect) -> None:
-    """A peer that is paused reads nothing; what is bounded still goes out at once."""
+    """A paused peer reads nothing, but a bounded amount of data still fits into the socket buffers."""
     connection = connect(listener.getsockname()[1])
     connection.connect()
     began = time.monotonic()
@@ -302,7 +302,7 @@ def test_macos_has_another_name_for_the_idle_time(monkeypatch: pytest.MonkeyPatc
 
 @pytest.mark.parametrize("has_dont_wait", [True, False])
 def test_a_client_that_does_not_read_holds_up_no_sender(has_dont_wait: bool, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Nor on Windows, where a send cannot be told not to wait."""
+    """This must also hold on Windows, which has no `MSG_DONTWAIT`."""
     if not has_dont_wait:
         monkeypatch.setattr(sockets, "_DONT_WAIT", 0)
     message = bytes(range(250)) * 100_000
@@ -334,5 +334,5 @@ def test_a_process_that_is_forked_off_opens_a_connection_of_its_own(served: Any,
 def test_the_librarys_proxy_speaks_by_it(served: Any, connect: Connect) -> None:
     proxy = xmlrpc.client.ServerProxy(f"http://127.0.0.1:{served.port}", transport=connect(served.port))
     assert proxy.Count(2) == 3
-    assert proxy.Count(str(2**40)) == 2**40 + 1  # what the library cannot write, it reads here
+    assert proxy.Count(str(2**40)) == 2**40 + 1  # xmlrpc.client can read 64-bit integers but not write them
     assert served.server.connection_count == 1

@@ -1,4 +1,4 @@
-"""XML-RPC in bytes: what goes in comes out, the standard library agrees, and the rest is refused."""
+"""Tests of the XML-RPC codec: round trips, compatibility with the standard library, and invalid input."""
 
 import contextlib
 import json
@@ -22,7 +22,7 @@ from glassraft.rpc.codec import (
 )
 from glassraft.rpc.faults import FAULTS, Fault
 
-# What XML 1.0 can carry (its §2.2, Char); a carriage return must be written as a reference.
+# The characters that XML 1.0 allows (§2.2, Char). A carriage return must be written as a reference.
 xml_text = st.text(st.characters(codec="utf-8", exclude_categories=("Cc", "Cs"))) | st.text("\t\n\r <>&;]'\"aé€😀")
 xml_text = xml_text.filter(lambda text: "\ufffe" not in text and "\uffff" not in text)
 int64 = st.integers(-(2**63), 2**63 - 1)
@@ -32,7 +32,7 @@ values = st.recursive(scalars, lambda inner: st.lists(inner, max_size=4) | st.di
 
 
 def same(left: Any, right: Any) -> bool:
-    """Equal, and of equal types all the way down: True is not 1, and 1.0 is not 1."""
+    """Return whether two values are equal and have the same types throughout, so that True and 1.0 differ from 1."""
     return repr(left) == repr(right)
 
 
@@ -55,7 +55,7 @@ def test_the_standard_library_reads_what_we_write(params: list[Any]) -> None:
     assert same(list(read), params)
 
 
-# The standard library writes a carriage return as it is, and parsers turn a bare one into a newline.
+# The standard library does not escape carriage returns, and parsers convert a bare one to a newline.
 stock_text = xml_text.filter(lambda text: "\r" not in text)
 stock_values = st.recursive(
     st.booleans() | st.integers(-(2**31), 2**31 - 1) | doubles | stock_text | st.binary(),
@@ -248,12 +248,12 @@ def test_a_call_without_params() -> None:
 
 
 def test_a_document_type_is_refused_before_it_can_expand() -> None:
-    """The billion laughs would expand to gigabytes; refused, they cost no time."""
+    """A "billion laughs" document would expand to gigabytes, so it must be rejected before expansion."""
     entities = "".join(f'<!ENTITY l{i} "{f"&l{i - 1};" * 10 if i else "lol"}">' for i in range(12))
     call = one_param("<string>&l11;</string>").decode()
     bomb = f"<?xml version='1.0'?><!DOCTYPE x [{entities}]>{call}"
     for encoding, words in (("utf-8", "document type"), ("utf-16", "UTF-16"), ("utf-16-le", "UTF-16")):
-        began = time.thread_time()  # what others do with this machine meanwhile does not count
+        began = time.thread_time()  # CPU time, so that load on the host does not count
         with pytest.raises(MalformedMessage, match=words):
             decode_call(bomb.encode(encoding))
         assert time.thread_time() - began < 1
@@ -295,7 +295,7 @@ def test_a_fault_of_another_server_is_kept() -> None:
     assert caught.value.detail == {}
 
 
-def test_a_call_in_latin_1_that_says_so_is_read(  # as PHP sends it
+def test_a_call_in_latin_1_that_says_so_is_read(  # PHP sends such calls
 ) -> None:
     head = b'<?xml version="1.0" encoding="iso-8859-1"?>'
     call = b"<methodCall><methodName>Echo</methodName><params><param><value>%b</value></param></params></methodCall>"

@@ -1,4 +1,4 @@
-"""The short cuts for what travels most: whatever they read, the parser reads alike; else they stand aside."""
+"""Tests of the codec's fast path: it must either agree with the XML parser or leave the message to the parser."""
 
 import random
 from typing import Any
@@ -45,7 +45,7 @@ replies = (
 
 
 def parsed(body: bytes) -> Any:
-    """What the parser says of a message, without any short cut."""
+    """Decode a message with the XML parser alone. Return the class `MalformedMessage` if the message is invalid."""
     try:
         reader = codec._parse_message(body)
     except MalformedMessage:
@@ -54,7 +54,7 @@ def parsed(body: bytes) -> Any:
 
 
 def damaged(body: bytes, chance: random.Random) -> bytes:
-    """The message with some of its bytes lost, doubled or exchanged for others of it."""
+    """Return the message with a few byte ranges deleted, duplicated or replaced by other parts of the message."""
     data = bytearray(body)
     for _ in range(chance.randint(1, 3)):
         place = chance.randrange(len(data))

@@ -1,4 +1,4 @@
-"""HTTP: our own clients' by the short cut, everybody else's by the library, and what is refused."""
+"""Tests of HTTP request handling: the fast path, the standard library's parser, and rejected requests."""
 
 import gzip
 import random
@@ -15,7 +15,7 @@ CALL = encode_call("Echo", ["said"])
 
 
 def post(*headers: str, body: bytes = CALL, line: str = "POST /RPC2 HTTP/1.1", length: str | None = None) -> bytes:
-    """A request as others write it."""
+    """Build a request as a third-party client would, so that it does not take the fast path."""
     lengths = [f"Content-Length: {len(body) if length is None else length}"] if length != "" else []
     kinds = [] if any(header.startswith("Content-Type") for header in headers) else ["Content-Type: text/xml"]
     return "\r\n".join([line, "Host: x", *kinds, *lengths, *headers, "", ""]).encode("latin-1") + body
@@ -91,7 +91,7 @@ def test_a_client_that_waits_for_leave_gets_it_before_it_sends_the_body(served: 
 
 
 REFUSED = [
-    (400, b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"),  # TLS to a port that does not speak it
+    (400, b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"),  # a TLS handshake on a plaintext port
     (400, b"\x00" * 8),
     (400, b"hello there\r\n\r\n"),
     (400, post("Content-Length: 4")),
@@ -116,7 +116,7 @@ REFUSED = [
 
 @pytest.mark.parametrize(("status", "data"), REFUSED)
 def test_what_is_refused_is_refused_at_once(serve: Any, raw: Any, status: int, data: bytes) -> None:
-    """Without waiting for more bytes: the sender's end stays open, and no body comes."""
+    """The client keeps its side open and sends nothing more, so the server must not wait for a body."""
     client = raw(serve(max_body=1_000_000, header_timeout_s=PATIENCE_S).port)
     began = time.monotonic()
     client.send(data)

@@ -1,4 +1,4 @@
-"""Plain GETs: they are answered beside the calls, in order, and refused like them."""
+"""Tests of GET and HEAD requests, which share a port and its connections with RPC calls."""
 
 import socket
 from typing import Any
@@ -25,7 +25,7 @@ def server(serve: Any) -> RpcServer:
 
 
 def exchange(server: RpcServer, data: bytes) -> bytes:
-    """What comes back until the connection ends."""
+    """Send the data and return everything that the server sends before it closes the connection."""
     with socket.create_connection(("127.0.0.1", server.port), timeout=20) as client:
         client.sendall(data)
         client.shutdown(socket.SHUT_WR)
@@ -59,7 +59,7 @@ def test_a_connection_that_rests_after_short_calls_shows_pages(server: RpcServer
 
 
 def test_head_tells_what_get_would(server: RpcServer) -> None:
-    """`wget --spider` and the checks of containers ask so."""
+    """`wget --spider` and container health checks send HEAD requests."""
     whole, head = (exchange(server, get("/page").replace(b"GET", method)) for method in (b"GET", b"HEAD"))
     assert head.startswith(b"HTTP/1.1 200 ")
     assert head.endswith(b"\r\n\r\n")
@@ -68,7 +68,7 @@ def test_head_tells_what_get_would(server: RpcServer) -> None:
 
 
 def test_a_client_of_http_1_0_keeps_its_connection_where_it_asks_for_that(server: RpcServer, raw: Any) -> None:
-    """`ab -k` does; told nothing, it would wait for the connection's end."""
+    """`ab -k` does this. Without the header in the response, it would wait for the connection to close."""
     client = raw(server.port)
     for _ in range(2):
         client.send(b"GET /page HTTP/1.0\r\nConnection: Keep-Alive\r\n\r\n")

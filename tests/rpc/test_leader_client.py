@@ -1,4 +1,4 @@
-"""Calls to whichever node leads: found, followed, tried again; and what is said when there is none."""
+"""Tests of `LeaderClient`: finding and following the leader, retries, and errors from a leaderless cluster."""
 
 import contextlib
 import os
@@ -25,12 +25,12 @@ Behaviour = Callable[[], str]
 
 
 class Nodes:
-    """Servers whose one method does what the test says, and a log of which was asked."""
+    """RPC servers with a scripted `Act` method, and a record of which servers were called."""
 
     def __init__(self, count: int) -> None:
         self.asked: list[int] = []
         self.says: list[dict[str, Any]] = [{}] * count
-        """What each tells of itself."""
+        """Extra fields for each node's response to Ping."""
         self.behaviours: list[Behaviour] = [self.not_leader(None)] * count
         self.servers: list[RpcServer | None] = []
         for place in range(count):
@@ -59,7 +59,7 @@ class Nodes:
         return refuse
 
     def lead(self, leader: int) -> None:
-        """Everyone knows that this one leads, and it answers."""
+        """Make the given node serve calls, and all other nodes redirect to it."""
         self.behaviours = [self.not_leader(leader)] * len(self.servers)
         self.behaviours[leader] = lambda: f"from {leader}"
 
@@ -83,13 +83,13 @@ def fault(name: str) -> Behaviour:
 def nodes() -> Iterator[Nodes]:
     three = Nodes(3)
     yield three
-    with ThreadPoolExecutor() as together:  # each takes a moment
+    with ThreadPoolExecutor() as together:  # in parallel, because each stop is slow
         list(together.map(three.kill, range(3)))
 
 
 @pytest.fixture
 def calls(nodes: Nodes) -> Iterator[LeaderClient]:
-    """A client with room for an election, whose tries are short."""
+    """A client with short attempts and an overall timeout long enough for an election."""
     client = LeaderClient(nodes.addresses, timeout_s=20.0, try_timeout_s=2.0)
     yield client
     client.close()
@@ -97,7 +97,7 @@ def calls(nodes: Nodes) -> Iterator[LeaderClient]:
 
 @pytest.fixture
 def patient(monkeypatch: pytest.MonkeyPatch) -> None:
-    """No answer is in doubt because it comes late on a busy machine."""
+    """Raise the minimum attempt timeout, so that a late response on a loaded host does not put a call in doubt."""
     monkeypatch.setattr(leader_client, "MIN_ATTEMPT_TIMEOUT_S", 10.0)
 
 
@@ -106,7 +106,7 @@ def hasty(nodes: Nodes, timeout_s: float = 0.3, try_timeout_s: float = 10.0) -> 
 
 
 class SlowLine(socket.socket):
-    """Of a megabyte a second, by the clock of the test."""
+    """A socket that simulates one megabyte per second by advancing the test's clock."""
 
     passed_s = 0.0
 
@@ -137,7 +137,7 @@ def slow_line(monkeypatch: pytest.MonkeyPatch) -> ClientCredentials:
 
 
 def test_a_long_call_and_its_answer_have_their_time_on_a_slow_line(served: Any, slow_line: ClientCredentials) -> None:
-    """A node is silent that says and takes nothing, and not one to which four megabytes are still on their way."""
+    """A node counts as silent only if no data moves, and not while four megabytes are still in transit."""
     with contextlib.closing(
         LeaderClient([("127.0.0.1", served.port)], timeout_s=60.0, try_timeout_s=2.5, access=slow_line)
     ) as calls:
@@ -173,10 +173,10 @@ def test_a_killed_leader_is_left_for_the_next(nodes: Nodes, calls: LeaderClient)
 
 
 def test_a_call_that_looks_for_a_leader_ends_when_its_client_is_closed(nodes: Nodes, calls: LeaderClient) -> None:
-    """Else it would open new connections, and go on for all of its time."""
+    """Otherwise the call would open new connections and continue until its timeout."""
     with ThreadPoolExecutor() as other:
         began = time.monotonic()
-        looking = other.submit(calls.call, "Act", changes=False)  # else one under way would be in doubt
+        looking = other.submit(calls.call, "Act", changes=False)  # an interrupted write would be in doubt
         eventually(lambda: len(nodes.asked) > 3)
         calls.close()
         with pytest.raises(NoQuorum, match="its client was closed; nothing was read"):
@@ -187,7 +187,7 @@ def test_a_call_that_looks_for_a_leader_ends_when_its_client_is_closed(nodes: No
 
 
 def test_an_election_is_waited_out(nodes: Nodes, calls: LeaderClient) -> None:
-    """All know the dead leader only, until one of them is elected."""
+    """The followers redirect to the dead leader until one of them is elected."""
     nodes.lead(0)
     assert calls.call("Act") == "from 0"
     nodes.kill(0)
@@ -267,13 +267,13 @@ def test_a_leader_that_takes_no_more_says_so_itself(nodes: Nodes) -> None:
     nodes.lead(1)
     nodes.behaviours[1] = fault("busy")
     with contextlib.closing(hasty(nodes)) as calls:
-        calls.known_nodes.leader = 1  # there may be no time to ask another one first
+        calls.known_nodes.leader = 1  # the timeout may leave no time for a redirect
         with pytest.raises(NoQuorum, match="because of busy"):
             calls.call("Act")
 
 
 def test_no_cluster_is_told_soon_with_its_addresses(nodes: Nodes) -> None:
-    """Long before the timeout, where no node ever answered: most likely nothing runs."""
+    """If no node has ever responded, the cluster is probably not running, so the client gives up early."""
     for place in range(3):
         nodes.kill(place)
     client = LeaderClient(nodes.addresses, timeout_s=100.0)
@@ -288,7 +288,7 @@ def test_no_cluster_is_told_soon_with_its_addresses(nodes: Nodes) -> None:
 
 
 def test_why_nobody_answers_is_said_where_nodes_are_not_just_down(nodes: Nodes) -> None:
-    """Where their certificates have expired, for example, it is no help to be asked whether the cluster runs."""
+    """Asking whether the cluster is running does not help if, for example, its certificates have expired."""
     nodes.kill(0)
     client = LeaderClient(nodes.addresses, timeout_s=0.3, access=ClientCredentials(uses_tls=True))
     with contextlib.closing(client), pytest.raises(NoCluster) as caught:
@@ -321,7 +321,7 @@ def test_a_cluster_that_answered_before_is_waited_for(nodes: Nodes, calls: Leade
 
 
 def test_a_silent_leader_is_left_for_the_next(nodes: Nodes) -> None:
-    """A paused process: its system still accepts, and nobody answers."""
+    """This models a paused process: the kernel accepts the connection, but the process never responds."""
     with socket.socket() as paused:
         paused.bind(("127.0.0.1", 0))
         paused.listen()
@@ -337,7 +337,7 @@ def test_a_silent_leader_is_left_for_the_next(nodes: Nodes) -> None:
 
 
 def test_a_silent_leader_is_left_once_another_leads(nodes: Nodes, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Long before its own time is over."""
+    """The client switches long before the attempt times out."""
     monkeypatch.setattr(leader_client, "LEADER_CHECK_DELAY_S", 0.05)
     with socket.socket() as paused:
         paused.bind(("127.0.0.1", 0))
@@ -380,7 +380,7 @@ def test_silent_nodes_do_not_count_as_answering(nodes: Nodes) -> None:
 
 
 def test_a_slow_leader_that_still_lives_counts_as_answering(nodes: Nodes) -> None:
-    """Its answer comes after our patience; that it answers at all, a probe shows."""
+    """The leader's response comes after the timeout, but a probe shows that the leader is reachable."""
     released = threading.Event()
     nodes.lead(1)
     nodes.behaviours[1] = lambda: str(released.wait(20))
@@ -444,7 +444,7 @@ def test_a_client_of_old_nodes_learns_of_new_ones(nodes: Nodes) -> None:
 def test_a_client_whose_calls_all_succeed_learns_of_new_nodes_too(
     nodes: Nodes, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Else it would be lost once all three are replaced while one leads."""
+    """Otherwise the client would lose the cluster if all the nodes that it knows were replaced."""
     monkeypatch.setattr(leader_client, "MEMBER_REFRESH_INTERVAL_S", 0.0)
     client = LeaderClient(nodes.addresses[:1], timeout_s=20.0)
     nodes.lead(0)
@@ -462,7 +462,7 @@ def test_a_process_forked_off_while_nodes_are_learned_learns_them_too(nodes: Nod
 
     nodes.behaviours[:2] = [refuse, lambda: "from 1"]
     client = LeaderClient(nodes.addresses[:1], timeout_s=20.0)
-    with client.known_nodes._lock:  # as another thread would
+    with client.known_nodes._lock:  # as if held by another thread
         assert in_a_fork(lambda: str(client.call("Act"))) == "from 1"
     client.close()
 

@@ -1,4 +1,4 @@
-"""The paper's messages on the wire: in the paper's order and spelling, and sound when they arrive."""
+"""Tests of the Raft message codec: round trips, the paper's parameter order, and validation on receipt."""
 
 import json
 from typing import Any
@@ -278,7 +278,7 @@ def test_calls_and_replies_of_the_wrong_kind_are_refused() -> None:
 
 
 def test_many_entries_travel_in_little_time() -> None:
-    """A leader's full batch: not a measurement, a guard against anything worse than in proportion."""
+    """The batch is a leader's largest. This is not a benchmark; it only guards against superlinear running time."""
     entries = tuple(Entry(i, 5, "command", '{"op":"Submit","a":"' + "x" * 200 + '"}') for i in range(18, 10_018))
     message = AppendEntries(3, 1, 5, LogPosition(4, 17), entries, 16, 9)
     method, params = decode_call(encode_call(*encode_request(message, CONTEXT)))

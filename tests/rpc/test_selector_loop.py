@@ -1,4 +1,4 @@
-"""Short calls: read by one thread for all connections, and answered as if each had its own."""
+"""Tests of `SelectorLoop`, which serves the non-blocking calls of all parked connections on one thread."""
 
 import threading
 import time
@@ -22,7 +22,7 @@ def echo(text: str) -> bytes:
 
 
 def ask(served: Any, client: Any, text: str) -> None:
-    """A short call, answered with this text."""
+    """Make a non-blocking call, resolve it with `text` and check the response."""
     client.send(SHORT)
     assert served.promise.entered.acquire(timeout=PATIENCE_S)
     served.promise.answers[-1].set_result(text)
@@ -30,7 +30,7 @@ def ask(served: Any, client: Any, text: str) -> None:
 
 
 def rest(served: Any, client: Any) -> None:
-    """Bring the client's connection to rest: its first short call is its own thread's."""
+    """Park the client's connection by making a first non-blocking call, which the connection's thread serves."""
     resting = served.server.selector_loop.parked_connection_count
     ask(served, client, "first")
     eventually(lambda: served.server.selector_loop.parked_connection_count != resting)
@@ -45,7 +45,7 @@ def test_after_a_short_call_the_reception_reads_the_next(served: Any, raw: Any) 
 
 
 def test_it_goes_on_where_the_system_refuses_to_wait(served: Any, raw: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """As Windows does when one of the connections was closed."""
+    """On Windows, `select` fails if one of the sockets has been closed."""
     client = raw(served.port)
     rest(served, client)
     refused = threading.Event()
@@ -56,7 +56,7 @@ def test_it_goes_on_where_the_system_refuses_to_wait(served: Any, raw: Any, monk
         raise OSError("not a socket")
 
     monkeypatch.setattr(served.server.selector_loop._selector, "select", refuse)
-    ask(served, client, "one")  # the reception waits in the true select, which this ends
+    ask(served, client, "one")  # wakes the loop from the unpatched `select`
     assert refused.wait(PATIENCE_S)
     ask(served, client, "two")
 

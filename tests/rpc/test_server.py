@@ -1,4 +1,4 @@
-"""The server against clients of all kinds: the standard library's, hurried, broken and hostile ones."""
+"""Tests of `RpcServer` with standard library, pipelining, broken and hostile clients."""
 
 import contextlib
 import gc
@@ -32,7 +32,7 @@ Serve = Callable[..., Any]
 
 
 class Clock:
-    """The server's, of which a test can let hours pass."""
+    """A replacement for the server's `time` module that a test can advance."""
 
     sleep = staticmethod(time.sleep)
 
@@ -48,7 +48,7 @@ class Clock:
 
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
-    """To be asked for before a server is."""
+    """Give the server a `FakeClock`. Request this fixture before any fixture that starts a server."""
     made = Clock()
     for reader in ("server", "connection"):
         monkeypatch.setattr(f"glassraft.rpc.{reader}.time", made)
@@ -106,7 +106,7 @@ def test_a_stock_client_sends_integers_past_32_bits_as_doubles_or_strings(served
         assert proxy.Count("-5") == -4
 
 
-# --- Calls against their signatures --------------------------------------------------------
+# --- Signature checks ----------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(
@@ -315,7 +315,7 @@ def test_a_vital_call_is_served_where_clients_have_all_connections(serve: Serve,
     eventually(lambda: served.server.connection_count == 1)
     peer = connect(served.port)
     assert peer.call("Vital", "a", timeout_s=PATIENCE_S) == "a"
-    assert raw(served.port).read_all().startswith(b"HTTP/1.1 503 ")  # the reserve is used up too
+    assert raw(served.port).read_all().startswith(b"HTTP/1.1 503 ")  # the reserve is exhausted too
     assert peer.call("Vital", "b", timeout_s=PATIENCE_S) == "b"
 
 
@@ -323,7 +323,7 @@ def test_a_connection_of_the_reserve_that_says_nothing_is_closed(serve: Serve, c
     served = serve(max_connections=1)
     client = connect(served.port)
     assert client.call("Echo", "a", timeout_s=PATIENCE_S) == "a"
-    served.server.limits = replace(served.server.limits, header_timeout_s=0.2)  # for whoever comes now
+    served.server.limits = replace(served.server.limits, header_timeout_s=0.2)  # applies to new connections
     assert raw(served.port).read_all() == b""
     assert client.call("Echo", "b", timeout_s=PATIENCE_S) == "b"
 
@@ -343,7 +343,7 @@ def test_many_connections_at_once(served: Any, connect: Connect) -> None:
     assert sorted(results) == sorted(str(number) for number in range(16) for _ in range(20))
 
 
-# --- Calls that wait -----------------------------------------------------------------------
+# --- Blocking calls ------------------------------------------------------------------------
 
 
 def test_a_method_sees_that_its_caller_is_gone(served: Any, raw: Any) -> None:
@@ -363,11 +363,11 @@ def test_a_pipelining_caller_counts_as_alive(served: Any, raw: Any) -> None:
     assert served.gate.callers[0].is_connected()
 
 
-# --- Answers that come later, from another thread ------------------------------------------
+# --- Deferred responses, resolved by another thread ----------------------------------------
 
 
 def promise_call(*headers: str) -> bytes:
-    """As our own client sends it, unless there are more headers."""
+    """Build a request for the deferred method. Extra headers keep the request off the fast path."""
     body = encode_call("Promise", [])
     message = build_request("x", body)
     return message.replace(
@@ -380,7 +380,7 @@ LIBRARYS = "A: a header that our own clients do not send"
 
 @pytest.mark.parametrize("headers", [(), (LIBRARYS,)])
 def test_whoever_completes_an_answer_sends_it(served: Any, raw: Any, headers: tuple[str, ...]) -> None:
-    """Where the library reads the request, the connection's own thread waits, and sends it."""
+    """On the fast path the resolving thread sends the response. Otherwise the connection's thread sends it."""
     client = raw(served.port)
     client.send(promise_call(*headers) + ping_call("next"))
     assert served.promise.entered.acquire(timeout=PATIENCE_S)
@@ -403,7 +403,7 @@ def test_a_later_answer_can_be_a_fault(
 
 
 def test_a_later_fault_is_not_kept(served: Any, raw: Any) -> None:
-    """It would keep what the frames hold through which it came, until the garbage collector looks."""
+    """The fault's traceback would keep its frames alive until the garbage collector runs."""
     client = raw(served.port)
     gc.disable()
     try:
@@ -431,12 +431,11 @@ def test_a_later_answer_that_cannot_travel_is_the_servers_fault(served: Any, raw
 
 @pytest.mark.parametrize("waits", [False, True])
 def test_a_later_answer_comes_before_the_connections_end(clock: Clock, served: Any, raw: Any, waits: bool) -> None:
-    """The client wants the connection closed; it is, after the answer that it waits for."""
     client = raw(served.port)
     client.send(promise_call("Connection: close"))
     assert served.promise.entered.acquire(timeout=PATIENCE_S)
     if waits:
-        clock.move(HOUR_S)  # beyond every deadline of a connection that is not in a call
+        clock.move(HOUR_S)  # past every deadline of an idle connection
         served.server.service_actions()
     served.promise.answers[0].set_result("late")
     assert b"<string>late</string>" in client.read_all()
@@ -453,7 +452,7 @@ def test_a_caller_that_leaves_before_its_later_answer(served: Any, raw: Any) -> 
 
 
 def test_a_client_that_does_not_read_a_later_answer_holds_nobody_up(served: Any, raw: Any) -> None:
-    """Who completes it may have much else to do: the connection is cut instead."""
+    """The resolving thread has other work to do, so the server closes the connection instead of blocking."""
     client = raw(served.port)
     client.send(promise_call())
     assert served.promise.entered.acquire(timeout=PATIENCE_S)
@@ -464,15 +463,15 @@ def test_a_client_that_does_not_read_a_later_answer_holds_nobody_up(served: Any,
 
 @pytest.mark.skipif(not hasattr(socket, "TCP_MAXSEG"), reason="this system sets no size of packets")
 def test_a_long_later_answer_reaches_another_machine(served: Any) -> None:
-    """A new connection has room for 80 KB where packets are as short as between machines."""
+    """With the packet size of a real network, a new connection's send buffer holds only about 80 KB."""
     with socket.socket() as client:
-        with contextlib.suppress(OSError):  # not every system takes it before there is a connection
+        with contextlib.suppress(OSError):  # some systems reject this option before connecting
             client.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1_448)
         client.settimeout(PATIENCE_S)
         client.connect(("127.0.0.1", served.port))
         client.sendall(promise_call())
         assert served.promise.entered.acquire(timeout=PATIENCE_S)
-        served.promise.answers[0].set_result("x" * 200_000)  # of a thousand jobs, each with its refusal
+        served.promise.answers[0].set_result("x" * 200_000)  # about the size of 1,000 per-job rejections
         with client.makefile("rb") as answer:
             assert len(answer.read(200_000)) == 200_000
 
@@ -491,7 +490,7 @@ def test_stop_lets_a_later_answer_out(serve: Serve, raw: Any) -> None:
 
 
 def test_a_later_answer_gets_out_where_the_server_stops_while_it_is_promised(serve: Serve, raw: Any) -> None:
-    """The connection's own thread has not come back from the method yet, and reads no further call."""
+    """The connection's thread has not yet returned from the method, and will read no further request."""
     served = serve()
     promise, was_promised = served.promise, threading.Event()
 
@@ -504,7 +503,8 @@ def test_a_later_answer_gets_out_where_the_server_stops_while_it_is_promised(ser
     client = raw(served.port)
     client.send(promise_call())
     assert was_promised.wait(PATIENCE_S)
-    eventually(lambda: promise.callers[0].encode_result is None)  # type: ignore[attr-defined]  # its method has returned
+    # Wait until the method has returned.
+    eventually(lambda: promise.callers[0].encode_result is None)  # type: ignore[attr-defined]
     promise.answers[0].set_result("at last")
     assert b"at last" in client.read_all()
 
@@ -573,7 +573,7 @@ def test_a_port_in_use_is_named() -> None:
 
 @pytest.mark.skipif(sys.platform != "linux", reason="counts descriptors as Linux lists them")
 def test_a_port_in_use_costs_no_descriptor() -> None:
-    """Whoever tries again until the port is free has as many as before."""
+    """A caller that retries until the port is free must not run out of descriptors."""
     first = RpcServer("127.0.0.1", 0)
     gc.collect()
     gc.disable()

@@ -1,4 +1,4 @@
-"""docs/wire.md says what is served: every method with its parameters, and every fault. Its client works."""
+"""Tests that docs/wire.md documents every method and fault correctly, and that its example client works."""
 
 import json
 import re
