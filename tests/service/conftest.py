@@ -1,4 +1,4 @@
-"""A node alone, for the tests of its methods."""
+"""A single-node fixture for the tests of the service methods."""
 
 from collections.abc import Iterator
 
@@ -11,7 +11,7 @@ from tests.support.live_cluster import eventually
 
 @pytest.fixture
 def lone() -> Iterator[Desk]:
-    """A node alone that leads."""
+    """The leader of a one-node cluster, with a running driver and a real clock."""
     desk = Desk(1, RealClock())
     desk.driver.start()
     eventually(lambda: desk.bench.server.role == "leader")

@@ -1,4 +1,4 @@
-"""A node's service with a driver and fakes underneath, called on the thread of its caller."""
+"""A harness that calls a node's service methods directly on the test's thread, without an RPC server."""
 
 import json
 from concurrent.futures import Future
@@ -19,16 +19,16 @@ JOB = '{"task": "nothing"}'
 
 
 class Client(Caller):
-    """Calls a service's methods as the RPC server does."""
+    """A caller that invokes the service's methods as the RPC server does."""
 
     def __init__(self, service: Service) -> None:
         self.methods = service.methods() | {"AppendEntries": service.raft_methods.append_entries}
         self.alive = True
         self.error: Exception | None = None
-        """What becomes of sending an answer that comes later."""
+        """The exception to raise when a deferred response is sent, if any."""
 
     def call(self, method: str, *params: Any) -> Any:
-        """The answer, whether it comes at once or later. Raises the Fault."""
+        """Call a method and return its result, waiting if the result is deferred. Faults are raised."""
         before = CURRENT_CALLER.set(self)
         try:
             value = self.methods[method](*params)
@@ -48,7 +48,7 @@ class Client(Caller):
 
 
 class Desk:
-    """A replica among fakes, its driver and its service."""
+    """A `Service` with its driver and a replica whose dependencies are fakes."""
 
     def __init__(self, size: int, clock: Any = None) -> None:
         self.bench = Bench(size=size, **({} if clock is None else {"clock": clock}))
@@ -62,12 +62,12 @@ class Desk:
         self.call = self.client.call
 
     def answers(self) -> list[tuple[str, str]]:
-        """(method, outcome) of the recorded answers."""
+        """Return the method and the outcome of each response in the event log."""
         self.bench.writer.flush()
         events = [json.loads(line) for line in self.bench.writer.since(0, 10_000)[0]]
         return [(event["method"], event["outcome"]) for event in events if event["event"] == "answer"]
 
 
 def named(fault: str) -> Any:
-    """A fault of this name is raised."""
+    """Return a context manager that expects a `Fault` with the given name."""
     return pytest.raises(Fault, check=lambda error: error.name == fault)

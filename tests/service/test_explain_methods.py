@@ -1,4 +1,4 @@
-"""Why a job waits, as a node answers it: what only the leader knows, and what is no job's id."""
+"""Tests of the Why method, which explains why a job is waiting, and of the worker information that it uses."""
 
 import json
 import time
@@ -20,7 +20,7 @@ def submit(desk: Desk, job: str = JOB) -> str:
 
 
 def why(desk: Desk, job: str) -> list[Any]:
-    """The last condition and the conclusion."""
+    """Call Why and return the text of the last condition, whether that condition holds, and the conclusion."""
     answer = desk.call("Why", job)
     last = answer["conditions"][-1]
     return [last["words"], last.get("holds"), answer["conclusion"]]
@@ -50,7 +50,7 @@ def test_a_follower_sends_to_the_leader() -> None:
 
 
 class Earlier:
-    """Nodes of a release that had no Why."""
+    """A stand-in for a client whose nodes run a release without the Why method."""
 
     timeout_s = 1.0
 
@@ -90,7 +90,7 @@ def test_an_error_of_the_answer_ends_no_turn(lone: Desk, monkeypatch: pytest.Mon
 
 
 def test_who_takes_jobs_of_a_queue(monkeypatch: pytest.MonkeyPatch) -> None:
-    """w1 knows a, w2 has not said; w3 was not heard for a minute; w4 only extends, so that its queues are not known."""
+    """w1 knows task "a", w2 has not reported its tasks, w3 is silent, and w4 has not reported its queues."""
     seen, now = WorkerRegistry(), time.monotonic()
     for worker, at, queues in (
         ("w3", now - SILENT_AFTER_S, ["q"]),

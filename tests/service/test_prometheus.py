@@ -1,4 +1,4 @@
-"""Prometheus's text format: what `promtool check metrics` would say of a page, and of a node's."""
+"""Tests of a node's metrics and health pages. Metrics are validated with the rules of `promtool check metrics`."""
 
 import math
 import re
@@ -26,7 +26,7 @@ Samples = dict[tuple[str, tuple[tuple[str, str], ...]], float]
 
 
 def checked(page: str) -> Samples:
-    """A page's samples, after every check that promtool makes of the format, and of names of counters."""
+    """Parse a metrics page and return its samples, asserting promtool's rules for the format and for counter names."""
     assert page.endswith("\n")
     samples: Samples = {}
     kinds: dict[str, str] = {}
@@ -132,7 +132,8 @@ def test_a_real_cluster_shows_how_it_is(make_cluster: MakeCluster) -> None:
     with JobQueue(cluster.config.path) as queue:
         queue.submit("t", queue='odd "name"')
         queue.set_queue("q", paused=True)
-    eventually(lambda: all('"ready"' in get(port, "/metrics")[2] for port in ports))  # its file is read
+    # wait until each node has read its queue file
+    eventually(lambda: all('"ready"' in get(port, "/metrics")[2] for port in ports))
     pages = [get(port, "/metrics") for port in ports]
     assert {(status, kind) for status, kind, _ in pages} == {(200, "text/plain; version=0.0.4; charset=utf-8")}
     nodes = [checked(page) for _, _, page in pages]
@@ -175,7 +176,7 @@ def test_a_node_without_a_leader_is_well_but_not_ready(make_cluster: MakeCluster
     ("caught_up_at", "said"), [(-math.inf, "it has not yet all that its leader, n2, has committed"), (99.0, "")]
 )
 def test_a_node_is_ready_once_it_has_caught_up(caught_up_at: float, said: str) -> None:
-    """What it knows to be committed may be as far behind as all that it has."""
+    """A node that has applied its own commit index may still be far behind the leader."""
     server = SimpleNamespace(role="follower", leader_id=2, commit_index=7)
     replica = SimpleNamespace(
         stopping=False,
@@ -189,7 +190,7 @@ def test_a_node_is_ready_once_it_has_caught_up(caught_up_at: float, said: str) -
 
 
 def test_a_node_whose_turn_stalls_is_not_well() -> None:
-    """Without a turn of its own: the page would hang with the disk."""
+    """The pages must not wait for the Ready loop, or they would hang whenever the disk does."""
     driver = SimpleNamespace(stalled_for_s=lambda: 12.34)
     pages = NodePages(SimpleNamespace(driver=driver)).routes()  # type: ignore[arg-type]
     told = "no turn was finished for 12.3 s: does its disk stall?\n"
@@ -198,7 +199,7 @@ def test_a_node_whose_turn_stalls_is_not_well() -> None:
 
 
 def test_a_page_that_takes_long_is_served_again_for_nine_times_as_long() -> None:
-    """So that thousands of queues never cost a node more than a tenth of a thread's time."""
+    """This limits rendering to a tenth of one thread's time, even with thousands of queues."""
     now = [100.0]
     made = []
 

@@ -1,4 +1,4 @@
-"""What a node's methods check, ask and answer: on the thread of a caller, with a driver and fakes underneath."""
+"""Tests of the service methods: argument validation, commands, reads and responses, called without an RPC server."""
 
 import json
 import threading
@@ -26,7 +26,7 @@ from tests.support.live_cluster import eventually
 
 @pytest.fixture
 def follower() -> Desk:
-    """A follower of n2, whose time stands still."""
+    """A follower of n2 in a three-node cluster, with a stopped clock."""
     desk = Desk(3)
     desk.bench.turn(desk.bench.arrives(AppendEntries(2, 1, 1, LogPosition(0, 0), (opening(1, 1),), 1, 1)))
     return desk
@@ -34,7 +34,7 @@ def follower() -> Desk:
 
 @pytest.fixture
 def led() -> Desk:
-    """A leader of three whose time stands still; whom nobody answers."""
+    """The leader of a three-node cluster, with a stopped clock and followers that never respond."""
     desk = Desk(3)
     desk.bench.become_leader()
     return desk
@@ -85,7 +85,7 @@ def test_jobs_are_cancelled_retried_and_purged(lone: Desk) -> None:
 def test_what_older_nodes_would_do_otherwise_waits_until_all_are_updated(
     lone: Desk, monkeypatch: pytest.MonkeyPatch, method: str, asked: dict[str, Any]
 ) -> None:
-    """Nodes of ef30842 pass over a filter's batch: they would purge all."""
+    """Nodes of release ef30842 ignore `batch` in a filter, so they would purge all jobs."""
     monkeypatch.setattr(lone.bench.queue.machine._store, "machine_version", V2)
     with named("not_yet"):
         lone.call(method, SESSION, 1, 1, json.dumps(asked))
@@ -245,7 +245,7 @@ def test_each_answer_is_recorded_with_its_outcome(lone: Desk) -> None:
 
 @pytest.mark.parametrize("error", [OSError("gone"), ValueError("a bug")])
 def test_an_answer_that_cannot_be_sent_ends_no_node(lone: Desk, error: Exception) -> None:
-    """It is sent within the turn, on whichever thread drives."""
+    """The response is sent during an iteration of the Ready loop, on whichever thread runs the loop."""
     refusing = Client(lone.service)
     refusing.error = error
     assert refusing.call("Submit", "", 1, 1, JOB)
@@ -254,7 +254,7 @@ def test_an_answer_that_cannot_be_sent_ends_no_node(lone: Desk, error: Exception
 
 
 def test_an_answer_that_cannot_be_made_is_its_callers_error(lone: Desk, monkeypatch: pytest.MonkeyPatch) -> None:
-    """And not the turn's, in which it is made: that would end the node."""
+    """The response is built in the Ready loop, where an uncaught exception would stop the node."""
 
     def breaks(*_: object) -> None:
         raise KeyError("a bug")
@@ -275,7 +275,7 @@ def test_a_peers_reply_that_cannot_be_sent_ends_no_node(follower: Desk) -> None:
     assert append(follower, context=context())["success"] is True
 
 
-# Who cannot serve
+# Nodes that cannot serve a request
 
 
 def test_a_follower_names_the_leader(follower: Desk) -> None:
@@ -327,7 +327,7 @@ def test_what_became_of_a_command_is_told_by_its_fault(follower: Desk, why: str,
 
 
 def test_a_read_without_a_majority_is_told_and_nothing_is_in_doubt(led: Desk) -> None:
-    """Its time stands still, so the test lets it pass while the reader waits."""
+    """The leader's clock is stopped, so the test advances it while the reader waits."""
     faults: list[Fault] = []
 
     def read() -> None:
@@ -358,7 +358,7 @@ def test_after_a_shut_down_everybody_is_told_at_once(lone: Desk) -> None:
 
 
 def complete(lone: Desk, count: int = 1) -> None:
-    """A worker takes so many jobs and ends them."""
+    """Claim and complete `count` jobs, as a worker would."""
     taken = json.loads(lone.call("Take", "", 1, 1, "w1", '["default"]', count, 30_000, 0)["jobs"])
     for job in taken:
         lone.call("Complete", job["id"], job["token"], "7")
@@ -385,7 +385,7 @@ def test_wait_answers_as_soon_as_one_is_done(lone: Desk) -> None:
 
 
 def test_wait_answers_with_no_more_than_fits(lone: Desk, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Results of a thousand jobs could be hundreds of megabytes: the client asks again for the rest."""
+    """The results of 1,000 jobs could take hundreds of megabytes, so the client calls again for the remainder."""
     monkeypatch.setattr(queue_reads, "MAX_PAGE_BYTES", 100)
     jobs = [lone.call("Submit", "", 1, 1, JOB)["job"] for _ in range(10)]
     complete(lone, 10)
@@ -446,7 +446,7 @@ def test_over_a_cut_link_nothing_is_taken(follower: Desk) -> None:
         append(follower, context=context())
     cut = {"cut": "[3]", "ways": "[[1,3,0,100],[3,1,0,100]]"}
     assert follower.call("SetLinks", "[2]", False) == cut
-    with named("wrong_cluster"):  # it is looked at again
+    with named("wrong_cluster"):  # the message passes the link again and is validated
         append(follower, context=context(cluster="other"))
     follower.bench.writer.flush()
     events = map(json.loads, follower.bench.writer.since(0, 10_000)[0])
@@ -462,7 +462,7 @@ def test_over_a_link_that_is_cut_one_way_the_other_way_passes(follower: Desk) ->
     reply, origin = AppendEntriesReply(1, 2, 1, True, 1), MessageMetadata("n1-7", 1, 1)
     calls = follower.service.raft_methods
     _, params = encode_request(AppendEntries(2, 1, 1, LogPosition(1, 1), (), 1, 2), context())
-    answer = calls.append_entries(*params)  # it is taken, and its answer kept back
+    answer = calls.append_entries(*params)  # the request is accepted, but the reply will be dropped
     brought.pop().respond(reply, origin)
     with named("cut_off"):
         answer.result(0)
@@ -498,7 +498,7 @@ def test_a_message_from_nobody_is_refused(follower: Desk, sender: int, why: str)
         append(follower, context=context(sender=sender), sender=sender)
 
 
-# Looking
+# Inspection
 
 
 def test_state_shows_one_moment_and_whether_anything_changed(lone: Desk) -> None:

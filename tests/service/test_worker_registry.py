@@ -1,4 +1,4 @@
-"""The workers that a leader knows, in its memory alone: what Take and Extend tell, and who is to take no more."""
+"""Tests of `WorkerRegistry`, the leader's in-memory list of the workers that have called Take or Extend."""
 
 import json
 import time
