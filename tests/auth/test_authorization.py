@@ -1,4 +1,4 @@
-"""Who may call what: the file of secrets, and what becomes of calls with and without one."""
+"""Tests of authentication and authorisation: the secrets file, and calls with and without credentials."""
 
 import json
 import os
@@ -28,7 +28,7 @@ FILE = {"nodes": {"secret": PEER, "may": ["peer"]}, "apps": {"secret": [APPS, "i
 
 
 def submit() -> str:
-    """Submits."""
+    """Return "done". The tests register this function under several RPC names."""
     return "done"
 
 
@@ -37,7 +37,7 @@ Serve = Callable[..., RpcServer]
 
 @pytest.fixture
 def serve(tmp_path: Path) -> Iterator[Serve]:
-    """A server whose Submit takes a client, and whose Founders takes a peer."""
+    """Return a function that starts a server. Submit requires the client right, and Founders the peer right."""
     servers = []
     (tmp_path / "secrets.json").write_text(json.dumps(FILE))
     (tmp_path / "secrets.json").chmod(0o600)
@@ -61,7 +61,7 @@ def serve(tmp_path: Path) -> Iterator[Serve]:
 
 
 def said(server: RpcServer, method: str = "Submit", name: str = "", secret: str = "") -> str:
-    """What our own client is answered."""
+    """Call a method with the given credentials and return the result, or the fault as a string."""
     access = ClientCredentials(lambda: [encode_basic_token(name, secret)] if name else [])
     connection = Connection("127.0.0.1", server.port, access=access)
     try:
@@ -135,7 +135,7 @@ def test_secrets_change_while_nodes_run(
 def test_nodes_go_on_calling_while_a_new_secret_reaches_one_after_another(
     serve: Serve, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Each calls by its own file; those whom it calls have the file before, or the one behind it."""
+    """A node's secrets file may be one rotation step ahead of or behind that of the node it calls."""
     monkeypatch.setattr(accounts, "RELOAD_INTERVAL_S", 0.0)
     server, file = serve(), tmp_path / "secrets.json"
     files = [file.read_text()]
@@ -155,7 +155,7 @@ def test_nodes_go_on_calling_while_a_new_secret_reaches_one_after_another(
 
 @pytest.fixture
 def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A new file of secrets; a change of it is seen at once."""
+    """The path of a new secrets file. Changes to the file are reloaded immediately."""
     monkeypatch.setattr(accounts, "RELOAD_INTERVAL_S", 0.0)
     create_secrets_file(tmp_path / "secrets.json")
     return tmp_path / "secrets.json"

@@ -1,4 +1,4 @@
-"""A cluster that runs gets secrets and TLS, node by node, and refuses no call meanwhile."""
+"""Tests of secrets and TLS on real clusters, including enabling both in a rolling restart without a failed call."""
 
 import json
 import shutil
@@ -23,16 +23,16 @@ def submit(queue: JobQueue, number: int) -> str:
 
 
 def restart_all(cluster: Cluster, **settings: object) -> None:
-    """Each node in turn, with these settings in config.json."""
+    """Write the settings to config.json and restart the nodes one at a time."""
     path = cluster.config.path
     changed = path.with_suffix(".new")
     changed.write_text(json.dumps(json.loads(path.read_text()) | settings))
-    changed.replace(path)  # a client that begins meanwhile reads the one or the other
+    changed.replace(path)  # atomic, because a client may read the file concurrently
     cluster.config = load(path)
     for id in cluster.config.members():
         committed = max(cluster.state(each)["commit_index"] for each in cluster.config.members())
         cluster.restart(id)
-        eventually(lambda: cluster.state(id)["last_applied"] >= committed)  # noqa: B023 - called at once
+        eventually(lambda: cluster.state(id)["last_applied"] >= committed)  # noqa: B023  # called immediately
 
 
 @pytest.mark.lengthy
@@ -43,9 +43,9 @@ def test_a_running_cluster_gets_secrets_and_tls(make_cluster: MakeCluster) -> No
     create_secrets_file(config.parent / "secrets.json")
     make_certificates(config.parent / "tls", "test", dict.fromkeys((1, 2, 3), "127.0.0.1"))
     cluster.leader()
-    with submitting(config, submit) as first:  # without a secret
+    with submitting(config, submit) as first:  # a client without credentials
         restart_all(cluster, secrets="secrets.json", tls="tls", access="offered")
-    with submitting(config, submit) as second:  # who begins now has one
+    with submitting(config, submit) as second:  # a client started now has credentials
         restart_all(cluster, access="required")
     stranger = JobQueue([("127.0.0.1", cluster.config.node(1).port)], timeout_s=5)
     with stranger, pytest.raises(GlassraftError, match="this cluster speaks TLS"):

@@ -1,4 +1,4 @@
-"""A stock client of another language uses a protected cluster as its library does: Node.js's `xmlrpc`, over TLS."""
+"""Tests that Node.js's `xmlrpc` package can call a cluster that requires TLS and secrets."""
 
 import json
 import shutil

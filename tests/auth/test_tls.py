@@ -1,4 +1,4 @@
-"""Calls by TLS: certificates of one's own authority, both sides, and what is said where they do not fit."""
+"""Tests of TLS: creating a certificate authority and certificates, encrypted calls, and errors on a mismatch."""
 
 import os
 import select
@@ -32,7 +32,7 @@ pytestmark = pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """An authority, and a certificate for n1 at 127.0.0.1."""
+    """A directory with a certificate authority and a certificate for n1 at 127.0.0.1."""
     made = tmp_path_factory.mktemp("tls")
     assert make_certificates(made, "test", {1: "127.0.0.1"}) == [CA_FILE_NAME, "node-1.pem"]
     return made
@@ -40,7 +40,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.mark.parametrize("cluster", ["a" * 100, "任务队列 " * 20, "Zürich", "/", " "])
 def test_any_name_of_a_cluster_makes_an_authority_that_is_believed(cluster: str, tmp_path: Path) -> None:
-    """A certificate has 64 characters for it. None at all, and Python 3.13 believes nothing."""
+    """A common name is limited to 64 characters, and Python 3.13 rejects a certificate whose name is empty."""
     make_certificates(tmp_path, cluster, {1: "127.0.0.1"})
     checked = ["openssl", "verify", "-x509_strict", "-CAfile", tmp_path / CA_FILE_NAME, tmp_path / "node-1.pem"]
     done = subprocess.run(checked, capture_output=True, text=True)
@@ -55,7 +55,7 @@ def test_a_file_is_no_folder_for_certificates(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("missing", ["authority.key", CA_FILE_NAME])
 def test_half_of_an_authority_makes_nothing_and_breaks_nothing(folder: Path, tmp_path: Path, missing: str) -> None:
-    """A node's machine has no authority.key, and its certificate is what it starts with."""
+    """A node's host has no authority.key, and the node needs its existing certificate to start."""
     shutil.copytree(folder, tmp_path / "tls")
     (tmp_path / "tls" / missing).unlink()
     before = {file.name: file.read_bytes() for file in (tmp_path / "tls").iterdir()}
@@ -83,7 +83,7 @@ def test_a_new_certificate_is_by_the_same_authority_and_its_key_is_its_owners_al
 
 
 def echo(value: str) -> str:
-    """Gives it back."""
+    """Return the string unchanged."""
     return value
 
 
@@ -115,7 +115,7 @@ def test_calls_large_and_small_and_many_at_a_time(server: RpcServer, folder: Pat
 
 
 def test_one_thread_sends_while_another_receives(server: RpcServer, folder: Path) -> None:
-    """With the library's SSLSocket this can wait for ever (cpython issue 137583)."""
+    """With the standard library's `SSLSocket`, this can hang forever (CPython issue 137583)."""
     connection = Connection(
         "127.0.0.1", server.port, access=ClientCredentials(uses_tls=True, ca_file=folder / CA_FILE_NAME)
     )
@@ -138,7 +138,7 @@ def test_a_stock_client(server: RpcServer, folder: Path) -> None:
 
 @pytest.mark.skipif(not hasattr(select, "POLLRDHUP"), reason="only Linux tells it from what is still unread")
 def test_a_client_that_takes_its_leave_is_gone(server: RpcServer, folder: Path) -> None:
-    """As those of Go and Java do, by a message that nobody reads while a call is under way."""
+    """Go and Java clients send close_notify, which the server does not read while a call is in progress."""
     callers: SimpleQueue[Caller] = SimpleQueue()
     is_over = threading.Event()
 
@@ -155,7 +155,7 @@ def test_a_client_that_takes_its_leave_is_gone(server: RpcServer, folder: Path) 
         caller = callers.get(timeout=20)
         assert caller.is_connected()
         client.settimeout(0.01)
-        with pytest.raises(TimeoutError):  # it would wait for the server to do the same
+        with pytest.raises(TimeoutError):  # `unwrap` waits for the server's close_notify
             client.unwrap()
     try:
         eventually(lambda: not caller.is_connected(), 20)
@@ -205,7 +205,7 @@ def test_a_node_without_tls_is_spoken_to_only_while_a_cluster_gets_it(folder: Pa
 def test_a_link_local_address_has_a_certificate_without_its_interface(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A host calls the interface as it likes, and no certificate can name one."""
+    """Interface names are local to a host, and a certificate cannot contain one."""
     make_certificates(tmp_path, "test", {1: "fe80::1%eth0"})
     server = RpcServer("127.0.0.1", 0, tls=make_server_context(tmp_path, 1))
     server.start()
