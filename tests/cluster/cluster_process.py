@@ -1,4 +1,4 @@
-"""cluster.py as a process: its lines as they come, the processes it started, and its end."""
+"""Helpers to run cluster.py as a subprocess, read its output and inspect its child processes."""
 
 import contextlib
 import os
@@ -15,11 +15,11 @@ from glassraft.config import Config
 from tests.support.scripts import ROOT
 
 LINE_S = 60.0
-"""How long a line may take on a machine that is busy with other tests."""
+"""Seconds to wait for a line of output. The value is generous so that tests pass on a loaded host."""
 
 
 class Program:
-    """One run of cluster.py. Its output and its errors are read as one stream of lines."""
+    """A cluster.py subprocess whose stdout and stderr are read as one stream of lines."""
 
     def __init__(self, config: Config, *options: str, display: str = "") -> None:
         self.config = config
@@ -39,7 +39,7 @@ class Program:
         self._reader.start()
 
     def line(self, pattern: str, timeout_s: float = LINE_S) -> str:
-        """Wait for a line in which the pattern is found; lines before it are passed over."""
+        """Return the next line that matches the pattern, skipping all lines before it."""
         deadline = time.monotonic() + timeout_s
         while True:
             try:
@@ -51,41 +51,38 @@ class Program:
                 return line
 
     def leader(self) -> int:
-        """Wait until a leader is reported; its id."""
+        """Wait until cluster.py reports a leader and return the leader's ID."""
         return int(self.line(r"leads in term").split()[0][1:])
 
     def signal(self, number: int) -> None:
-        """Send cluster.py a signal."""
         self.process.send_signal(number)
 
     def stop(self) -> None:
-        """Have it stop, and wait until it has."""
+        """Send SIGINT and assert that cluster.py exits with status 0."""
         self.signal(signal.SIGINT)
         assert self.end() == 0
 
     def end(self, timeout_s: float = LINE_S) -> int:
-        """Wait for its end; its exit status."""
+        """Wait for cluster.py to exit and return its exit status."""
         status = self.process.wait(timeout_s)
         self._reader.join(timeout_s)
         return status
 
     def descendants(self) -> list[int]:
-        """All processes that it started, and theirs. Only where /proc tells."""
+        """Return the PIDs of all descendant processes. Requires /proc."""
         return descendants(self.process.pid)
 
     def node(self, id: int) -> int:
-        """A node's process."""
         return self._child(f"node.py --id {id} ")
 
     def worker(self) -> int:
-        """The worker's process."""
         return self._child("jobs.py worker")
 
     def _child(self, command: str) -> int:
         return next(pid for pid in children(self.process.pid) if command in command_of(pid))
 
     def close(self) -> None:
-        """End it, whatever it does."""
+        """Kill cluster.py if it is still running, and close its pipe."""
         if self.process.poll() is None:
             self.process.kill()
         self.end()
@@ -101,22 +98,22 @@ class Program:
 
 
 def children(pid: int) -> list[int]:
-    """The processes that one started itself, as /proc tells."""
+    """Return the PIDs of a process's direct children. Requires /proc."""
     found = []
     for task in Path(f"/proc/{pid}/task").glob("*/children"):
-        with contextlib.suppress(OSError):  # that thread has just ended
+        with contextlib.suppress(OSError):  # the thread may have just exited
             found += [int(word) for word in task.read_text().split()]
     return sorted(found)
 
 
 def descendants(pid: int) -> list[int]:
-    """The processes below one."""
+    """Return the PIDs of all descendants of a process. Requires /proc."""
     below = children(pid)
     return below + [lower for child in below for lower in descendants(child)]
 
 
 def command_of(pid: int) -> str:
-    """How a process was started; "" where it has ended."""
+    """Return the command line of a process, or "" if the process has exited."""
     try:
         return Path(f"/proc/{pid}/cmdline").read_bytes().replace(b"\0", b" ").decode()
     except OSError:
@@ -124,7 +121,7 @@ def command_of(pid: int) -> str:
 
 
 def is_running(pid: int) -> bool:
-    """Whether a process runs; one that has ended and was not collected does not."""
+    """Return whether a process exists and is not a zombie."""
     try:
         os.kill(pid, 0)
         stat = Path(f"/proc/{pid}/stat")
@@ -134,5 +131,5 @@ def is_running(pid: int) -> bool:
 
 
 def pause(pid: int) -> None:
-    """SIGSTOP, where there is one."""
+    """Suspend a process with SIGSTOP. Not available on Windows."""
     os.kill(pid, signal.SIGSTOP)

@@ -1,4 +1,4 @@
-"""cluster.py as a process of its own, ended after the test with all that it started."""
+"""Fixtures that write a config.json and run cluster.py as a subprocess."""
 
 import os
 import signal
@@ -21,7 +21,7 @@ MakeConfig = Callable[..., Config]
 
 @pytest.fixture
 def make_config(ports: Ports, tmp_path: Path) -> MakeConfig:
-    """`make_config(3)`: a config.json for three nodes in the test's own folder."""
+    """Return a function that writes a config.json for `count` nodes in the test's temporary directory."""
 
     def make(count: int = 3, **settings: object) -> Config:
         return write_config(tmp_path, ports.take(count), **settings)
@@ -31,7 +31,7 @@ def make_config(ports: Ports, tmp_path: Path) -> MakeConfig:
 
 @pytest.fixture
 def run_cluster() -> Iterator[MakeProgram]:
-    """`run_cluster(config, "--no-worker")`: cluster.py as a process, headless unless a `display` is given."""
+    """Return a function that starts cluster.py, headless unless `display` is given. Teardown kills its descendants."""
     made: list[Program] = []
 
     def run(config: Config, *options: str, display: str = "") -> Program:

@@ -1,4 +1,4 @@
-"""A running cluster is backed up, and a new one begins with what it had."""
+"""Tests of backing up a running cluster and restoring the backup into a new cluster."""
 
 import json
 import subprocess
@@ -23,13 +23,13 @@ REFUSED = 2
 
 
 def program(*words: object) -> subprocess.CompletedProcess[str]:
-    """A command as people type it."""
+    """Run a Python script from the repository root and capture its output."""
     command = [sys.executable, *map(str, words)]
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120)
 
 
 def restored(make_cluster: MakeCluster, backup: Path) -> Cluster:
-    """A new cluster that began with it, at other addresses."""
+    """Start a new cluster from the backup, on new ports, and wait for a leader."""
     cluster = make_cluster(3, start=False, backup=backup)
     cluster.start()
     cluster.leader()
@@ -37,7 +37,7 @@ def restored(make_cluster: MakeCluster, backup: Path) -> Cluster:
 
 
 def everything(queue: JobQueue) -> dict[str, Any]:
-    """All that users can see of a queue, but for what a restore changes."""
+    """Return all user-visible queue state except the cluster's paused flag, which a restore sets."""
     jobs = [dict(queue.get(job["id"])) for job in queue.list(limit=1_000)["jobs"]]
     names = sorted({job["queue"] for job in jobs})
     cluster = queue.get_cluster()["settings"]
@@ -51,7 +51,7 @@ def everything(queue: JobQueue) -> dict[str, Any]:
 
 
 def fill(queue: JobQueue) -> None:
-    """Something of all that a queue can hold; nothing of it runs, or changes by itself."""
+    """Create every kind of queue state, chosen so that no job runs or expires during the test."""
     first = queue.submit("t", 1, key="k", tags=["a"], partition="ada", queue="q", priority=3)
     queue.submit("t", after=[first], queue="q", on_dead={"task": "sorry"})
     queue.submit("t", delay=100_000, retention=700_000, timeout=5, backoff={"delays": [1, 2]})
@@ -106,7 +106,7 @@ def test_a_new_cluster_has_all_that_the_old_one_had(make_cluster: MakeCluster, t
 
 
 def later(job: dict[str, Any], found: dict[str, Any]) -> dict[str, Any]:
-    """A finished job is kept for longer: the time since the backup does not count."""
+    """Return the job with its restored prune time. Time since the backup does not count towards retention."""
     if "prune_ms" not in job:
         return job
     [now] = [each for each in found["jobs"] if each["id"] == job["id"]]
@@ -129,8 +129,8 @@ def test_a_client_learns_that_its_session_is_over(make_cluster: MakeCluster, tmp
 
 @pytest.mark.thorough
 def test_nodes_go_on_meanwhile(make_cluster: MakeCluster, tmp_path: Path) -> None:
-    """No election, and what was acknowledged before the backup is in it."""
-    cluster = make_cluster(3, heartbeat_ms=100, election_timeout_ms=(1_000, 2_000))  # others use the machine, too
+    """The backup causes no election, and contains every job that was acknowledged before it started."""
+    cluster = make_cluster(3, heartbeat_ms=100, election_timeout_ms=(1_000, 2_000))  # long timeouts for a loaded host
     term = cluster.leader().term
     with JobQueue(cluster.config.path) as queue:
         jobs = [job.id for job in queue.submit_many([("t", ["x" * 5_000])] * 500)]
@@ -162,14 +162,14 @@ def test_a_backup_that_is_killed_leaves_no_file(make_cluster: MakeCluster, tmp_p
         reading.kill()
         reading.wait()
         assert not (tmp_path / "b").exists()
-        queue.backup(tmp_path / "b").check()  # once the node has given up the first
+        queue.backup(tmp_path / "b").check()  # succeeds once the node has abandoned the first backup
 
 
 @pytest.mark.thorough
 def test_machines_agree_on_the_backup(
     make_cluster: MakeCluster, ports: Ports, tmp_path: Path, run_node: RunNode
 ) -> None:
-    """Each restores by itself. One that is killed before it has met all others begins anew."""
+    """Each node restores its own copy. A node that is killed before bootstrap completes starts from scratch."""
     old = make_cluster(1)
     with JobQueue(old.config.path) as queue:
         job = queue.submit("t").id
@@ -180,7 +180,7 @@ def test_machines_agree_on_the_backup(
     configs = {id: write_config(tmp_path / str(id), taken) for id in (1, 2)}
     first = run_node(configs[1], "--new", "--from", str(tmp_path / "one"))
     with closing(Connection(*configs[1].addresses()[1])) as calls:
-        eventually(lambda: calls.connect() is None)  # it has its copy, and waits for the other
+        eventually(lambda: calls.connect() is None)  # n1 has restored its copy and is waiting for n2
     assert list(configs[1].folders.data.glob("*.new"))
     first.close()
     assert not configs[1].raft_file(1).exists()
@@ -199,7 +199,7 @@ def test_machines_agree_on_the_backup(
 def test_a_service_restores_once_and_then_starts_as_ever(
     make_cluster: MakeCluster, ports: Ports, tmp_path: Path, run_node: RunNode
 ) -> None:
-    """Its unit has one command for all starts."""
+    """A service unit uses the same command for every start."""
     backup = tmp_path / "orders.backup"
     with JobQueue(make_cluster(1).config.path) as queue:
         queue.backup(backup)

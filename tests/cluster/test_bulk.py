@@ -1,4 +1,4 @@
-"""Operations on many jobs and batches on three real nodes, whose leader is killed on the way."""
+"""Tests of bulk operations, batches and large commands on a real three-node cluster, including leader failures."""
 
 import json
 import time
@@ -56,11 +56,11 @@ def test_a_batch_keeps_its_counts_over_a_change_of_leader(make_cluster: MakeClus
 
 @pytest.mark.thorough
 def test_a_large_command_reaches_every_node_whatever_it_grows_to(make_cluster: MakeCluster) -> None:
-    """A call with it has 7 MB, and the leader's to its followers, where it is JSON within JSON, 8.7 MB.
+    """The call is 7 MB, but the AppendEntries request is 8.7 MB, because it nests JSON within JSON.
 
-    One that the leader takes and no follower would end all replication.
+    A command that the leader accepted and the followers rejected would block all replication.
     """
-    cluster = make_cluster(3, election_timeout_ms=(2_000, 4_000))  # on a busy machine, it takes a node so long to read
+    cluster = make_cluster(3, election_timeout_ms=(2_000, 4_000))  # parsing is slow on a loaded host
     arguments = ['<r n="7"><v>1</v></r>' * 8_700]
     jobs = json.dumps([{"task": "t", "args": arguments}] * 17)
     calls = LeaderClient(list(cluster.config.addresses().values()))

@@ -1,4 +1,4 @@
-"""cluster.py, headless: it starts, says what happens in one line each, and leaves nothing behind."""
+"""Tests of cluster.py as a process: startup, status and error messages, signals and cleanup."""
 
 import os
 import signal
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="looks for proce
 
 
 def test_five_nodes_elect_a_leader(make_config: MakeConfig, run_cluster: MakeProgram) -> None:
-    """With the timings of config.json as it comes. Votes may be split now and then, and not time and again."""
+    """The test uses the default timings. A few split votes are acceptable, but not a long series of them."""
     config = make_config(5, heartbeat_ms=100, election_timeout_ms=(600, 1200))
     program = run_cluster(config, "--no-worker")
     program.line(r"^n5 serves 127.0.0.1:\d+$")
@@ -41,7 +41,7 @@ def test_a_signal_stops_every_node_cleanly(
     make_config: MakeConfig, run_cluster: MakeProgram, number: signal.Signals
 ) -> None:
     config = make_config(3)
-    usual = signal.signal(number, signal.SIG_DFL)  # under nohup, programs are not to end by SIGHUP
+    usual = signal.signal(number, signal.SIG_DFL)  # under nohup, the child would ignore SIGHUP
     program = run_cluster(config, "--no-worker")
     signal.signal(number, usual)
     program.leader()
@@ -74,14 +74,14 @@ def test_a_second_signal_stops_at_once(make_config: MakeConfig, run_cluster: Mak
 def test_killed_with_9_it_leaves_no_orphan_even_of_a_paused_node(
     make_config: MakeConfig, run_cluster: MakeProgram
 ) -> None:
-    """Nor of the worker, while a job runs."""
+    """The worker must exit too, even while it is running a job."""
     config = make_config(3)
     program = run_cluster(config)
     leader = program.leader()
     with JobQueue(config.path) as queue:
         job = queue.submit("nap", 60)
         eventually(lambda: queue.get(job)["state"] == "running")
-    eventually(lambda: len(program.descendants()) >= 5)  # a job runs before its worker has its other child
+    eventually(lambda: len(program.descendants()) >= 5)  # a job can start before the worker's other child does
     started = program.descendants()
     pause(program.node(leader))
     program.signal(signal.SIGKILL)
@@ -109,7 +109,7 @@ def test_the_worker_runs_jobs_and_comes_back_when_it_is_killed(
 
 
 def last_leader(program: Program) -> int:
-    """Of those that it has told of."""
+    """Return the ID of the last leader that cluster.py reported."""
     return [int(line[1]) for line in program.lines if "leads in term" in line][-1]
 
 
@@ -121,7 +121,7 @@ def test_a_node_killed_from_elsewhere_is_told_and_not_restarted(
     os.kill(program.node(leader), signal.SIGKILL)
     program.line(rf"^n{leader} ended: killed by signal 9 \(SIGKILL\)")
     program.line(rf"not started again by itself.*node\.py --id {leader}")
-    eventually(lambda: last_leader(program) != leader)  # another may have led before that one was killed
+    eventually(lambda: last_leader(program) != leader)  # the output may also name earlier leaders
     assert len(program.descendants()) == 2
 
 
@@ -291,7 +291,7 @@ def test_a_signal_closes_the_window_and_stops_every_node(
 
 @pytest.mark.thorough
 def test_its_worker_runs_tasks_of_ones_own(make_config: MakeConfig, run_cluster: MakeProgram, tmp_path: Path) -> None:
-    """As the README says it."""
+    """This follows the example in the README."""
     file = tmp_path / "greet.py"
     file.write_text("from glassraft import task\n\n@task(queue='mail')\ndef greet(name):\n    return f'hello {name}'\n")
     config = make_config(1)

@@ -1,4 +1,4 @@
-"""What the cluster allows, changed on a real node: by the client and by hand, replicated and kept over a restart."""
+"""Tests of changing the cluster settings of a real node, through the client and the command line."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""What the window's clicks do to real processes."""
+"""Tests of `ProcessControls`, which applies the window's actions to real node processes."""
 
 import sys
 import time
@@ -60,7 +60,7 @@ def test_a_leader_that_is_cut_off_is_followed_by_another_and_steps_down(make_clu
         controls.set_links([(old, other) for other in others], cut=True)
         new = cluster.leader(other_than=old)
         eventually(lambda: cluster.state(old)["role"] != "leader")
-        job = queue.submit("primes", 1, 10)  # two of three are a majority
+        job = queue.submit("primes", 1, 10)  # the other two nodes form a majority
         assert cluster.state(old)["last_log_index"] < cluster.state(new.id)["last_log_index"]
         controls.set_links([(old, other) for other in others], cut=False)
         cluster.caught_up()
@@ -68,7 +68,7 @@ def test_a_leader_that_is_cut_off_is_followed_by_another_and_steps_down(make_clu
 
 
 def ended(cluster: Cluster, since: float) -> list[MessageRecord]:
-    """The messages that were sent since then and have arrived, or are lost."""
+    """Return the messages sent after `since` that have been delivered or lost."""
     fold = Fold()
     for event in read_all(cluster.config.folders.logs, merge_by_time):
         fold.apply(event)
@@ -76,13 +76,13 @@ def ended(cluster: Cluster, since: float) -> list[MessageRecord]:
 
 
 def between(flights: list[MessageRecord], some: Collection[int], others: Collection[int]) -> list[MessageRecord]:
-    """Those from some nodes to others."""
+    """Return the messages that a node in `senders` sent to a node in `receivers`."""
     return [each for each in flights if each.src in some and each.dst in others]
 
 
 @pytest.mark.thorough
 def test_links_are_slow_lossy_or_cut_one_way_as_the_events_show_and_heal(make_cluster: MakeCluster) -> None:
-    """It does not matter which of the two leads whose links to the others these are."""
+    """The faults apply to the links of two nodes, and the test passes whichever of the two is the leader."""
     cluster = make_cluster(5, allow_faults=True, heartbeat_ms=20, election_timeout_ms=(1_000, 1_500))
     leader = cluster.leader().id
     slow, lossy, deaf, another = cluster.followers(leader)
@@ -128,7 +128,7 @@ def test_one_that_is_paused_keeps_no_other_link_cut(make_cluster: MakeCluster) -
         controls.change_node("pause", 2)
         with pytest.raises(GlassraftError, match="n2 did not answer"):
             controls.set_links([(1, 2), (1, 3)], cut=False)
-        cluster.leader()  # n1 and n3 are a majority
+        cluster.leader()  # n1 and n3 form a majority
 
 
 def test_links_are_cut_only_where_that_is_allowed(make_cluster: MakeCluster) -> None:

@@ -1,4 +1,4 @@
-"""A leader whose process has ended is replaced at once; one that may live gets the election timeout."""
+"""Tests of fast elections: followers wait for the full election timeout only if the leader may still be alive."""
 
 import pytest
 
@@ -11,14 +11,14 @@ TIMEOUT_MS = (4_000, 5_000)
 
 
 def led(cluster: Cluster) -> int:
-    """Its leader, once all know it."""
+    """Wait until every node knows the leader, and return the leader's ID."""
     leader = cluster.leader().id
     eventually(lambda: all(cluster.state(id)["leader_id"] == leader for id in cluster.config.members()))
     return leader
 
 
 def waits_s(cluster: Cluster) -> list[float]:
-    """How long those wait before they stand who saw that the leader's process has ended, as they wrote it down."""
+    """Return the election timeouts, in seconds, that nodes logged after detecting that the leader had exited."""
     told = (event for id in cluster.config.members() for event in read_node(cluster.config.folders.logs, id))
     return [event["duration"] for event in told if event["event"] == "timer" and event["why"] == "leader_is_gone"]
 

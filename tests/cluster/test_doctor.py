@@ -1,4 +1,4 @@
-"""`doctor`: what it says of a cluster that is well, and of one whose nodes, links, addresses or workers are not."""
+"""Tests of the `doctor` command on a healthy cluster and on problems with nodes, links, addresses and workers."""
 
 import json
 import shutil
@@ -45,7 +45,10 @@ def doctor(config: Path) -> tuple[int, list[dict[str, str]]]:
 
 
 def finds(cluster: Cluster, *to_do: str) -> list[dict[str, str]]:
-    """All that it finds once this is to be done and nothing else: while nodes vote, more is amiss."""
+    """Run `doctor` until it suggests exactly these remedies, and return all findings.
+
+    Retries are needed because `doctor` reports additional problems during an election.
+    """
 
     def look() -> list[dict[str, str]]:
         status, found = doctor(cluster.config.path)
@@ -79,7 +82,7 @@ def test_a_cluster_that_is_well_and_then_lacks_a_node(make_cluster: MakeCluster)
 
 @pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl is not installed")
 def test_a_node_whose_certificate_is_not_accepted_is_not_to_be_started(make_config: MakeConfig, tmp_path: Path) -> None:
-    """It runs."""
+    """The node is already running, so advice to start it would be wrong."""
     for folder in ("tls", "another"):
         make_certificates(tmp_path / folder, "test", {1: "127.0.0.1"})
     config = make_config(1, tls="tls")
@@ -136,7 +139,7 @@ def test_members_that_config_json_does_not_know(make_config: MakeConfig) -> None
 def test_a_node_that_was_replaced_is_looked_at_where_the_cluster_has_it(
     make_config: MakeConfig, monkeypatch: pytest.MonkeyPatch, old_one_runs: bool
 ) -> None:
-    """n1 is known by another name here, and is where it should be."""
+    """The cluster knows n1 by another host name, but n1 responds at its configured address."""
     config = make_config(3)
     there = {"1": "n1.example:7401", "2": str(config.node(2)), "3": "10.0.0.3:7401"}
     seen = {str(node): state() | {"addresses": there} for node in config.nodes} | {there["3"]: state()}
@@ -161,7 +164,7 @@ def test_a_node_that_was_replaced_is_looked_at_where_the_cluster_has_it(
 
 
 def test_a_node_that_was_removed_is_not_to_be_started(make_config: MakeConfig, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Unless nobody who answers knows a leader, and so who belongs to the cluster."""
+    """The exception is if no responding node knows a leader, because the membership is then uncertain."""
     config = make_config(3)
     newest = state(members=(1, 2))
     seen = {1: newest, 2: None, 3: None}
@@ -174,7 +177,7 @@ def test_a_node_that_was_removed_is_not_to_be_started(make_config: MakeConfig, m
 
 
 def test_a_member_that_knows_no_leader(make_config: MakeConfig) -> None:
-    """One that is no member needs none."""
+    """A node that is not a member does not need a leader."""
     states = {id: state(members=(1, 2)) for id in (1, 2, 3)}
     states[2]["leader_id"] = states[3]["leader_id"] = 0
     told = list(check_membership(make_config(3), states))
@@ -185,7 +188,7 @@ def test_a_member_that_knows_no_leader(make_config: MakeConfig) -> None:
 
 
 def test_a_member_that_the_leader_does_not_hear(make_config: MakeConfig) -> None:
-    """Of n3, which knows no leader, and of n4, which does not answer here either, is told already."""
+    """Other checks already report n3, which knows no leader, and n4, which `doctor` cannot reach either."""
     states = {1: {"leader_id": 1}, 2: {"leader_id": 1}, 3: {"leader_id": 0}}
     nodes = {"1": {"machine": 3}} | {str(id): {"machine": 0} for id in (2, 3, 4, 5)}
     assert list(check_leader_contact(make_config(4), states, nodes)) == [
@@ -196,7 +199,7 @@ def test_a_member_that_the_leader_does_not_hear(make_config: MakeConfig) -> None
 
 
 def test_a_leader_that_nobody_can_call(make_config: MakeConfig) -> None:
-    """Two of three follow it; where one alone does, it may have died with the other."""
+    """A majority must follow the leader. With a single follower, the leader may simply be down."""
     config = make_config(3)
     following = {"leader_id": 3, "term": 2, "commit_index": 5}
     assert list(check_leader_reachable(config, {1: following, 2: following})) == [
@@ -226,7 +229,7 @@ def test_a_queue_that_nobody_takes_of() -> None:
 
 
 def test_a_task_that_no_worker_knows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its jobs die after a day."""
+    """Jobs of such a task are marked dead after a day."""
     monkeypatch.setattr(doctor_command, "LONG_WAIT_S", -1.0)
     with JobQueue.embedded(tmp_path / "queue.db") as queue:
         queue.submit_many([("greet", []), ("part", [])])

@@ -1,4 +1,4 @@
-"""A leader that is asked to stop lets another one lead first (diss. §3.10), on real nodes."""
+"""Tests of leadership transfer (diss. §3.10) on real nodes, at shutdown and at an operator's request."""
 
 import json
 import signal
@@ -12,11 +12,11 @@ from tests.conftest import MakeCluster
 from tests.support.live_cluster import Cluster
 
 CALM = {"heartbeat_ms": 100, "election_timeout_ms": [1500, 3000]}
-"""A hand-over is given up after an election timeout: time enough on a machine that is busy with other tests."""
+"""A transfer is abandoned after one election timeout, so the timeout must be long enough for a loaded host."""
 
 
 def why_candidates_stood(cluster: Cluster, since_term: int) -> list[str]:
-    """By the nodes' logs, for every election after this term."""
+    """Return the logged reason for every candidacy in a term after `since_term`."""
     lines = [line for file in cluster.config.folders.logs.glob("*.jsonl") for line in file.open(encoding="utf-8")]
     events = [json.loads(line) for line in lines if '"candidate"' in line]
     stood = [each for each in events if each["event"] == "role" and each["role"] == "candidate"]

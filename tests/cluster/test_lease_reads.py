@@ -1,4 +1,4 @@
-"""A real cluster with raft.lease_reads on: it elects, serves, reads and hands over."""
+"""Tests of a real cluster with `raft.lease_reads` enabled."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""Real node processes are added and removed while jobs are submitted, and nothing is lost (diss. §4)."""
+"""Tests of membership changes (diss. §4) with real node processes, including changes under load."""
 
 import contextlib
 import json
@@ -25,7 +25,7 @@ MORE_JOBS = 100
 
 
 class Load:
-    """Submits jobs from some threads until it is stopped; the client knows the first three nodes alone."""
+    """Threads that submit jobs continuously. Their clients are configured with the initial nodes only."""
 
     def __init__(self, cluster: Cluster, threads: int = 3) -> None:
         self.acknowledged: list[str] = []
@@ -43,7 +43,7 @@ class Load:
                     self.errors.append(error)
 
     def goes_on(self) -> None:
-        """Wait until MORE_JOBS are acknowledged from now on: the cluster serves."""
+        """Wait until `PROGRESS_JOB_COUNT` more jobs have been acknowledged."""
         seen = len(self.acknowledged)
         eventually(lambda: len(self.acknowledged) >= seen + MORE_JOBS, timeout_s=CHANGE_S)
 
@@ -60,13 +60,13 @@ class Load:
 
 
 def members(cluster: Cluster) -> tuple[list[int], list[int]]:
-    """Voters and learners, as the leader has them."""
+    """Return the voters and the learners according to the leader."""
     state = cluster.state(cluster.leader().id)
     return state["members"], state["learners"]
 
 
 def all_jobs(cluster: Cluster) -> list[str]:
-    """The ids of all jobs that the leader has."""
+    """Return the IDs of all jobs, read from the leader."""
     found: list[str] = []
     after = ""
     with cluster.connection(cluster.leader().id) as connection:
@@ -79,7 +79,7 @@ def all_jobs(cluster: Cluster) -> list[str]:
 
 
 def leave(cluster: Cluster, id: int) -> None:
-    """Stop a server that was removed."""
+    """Stop a removed node and drop it from the test cluster's configuration."""
     cluster.supervisor.stop(id)
     addresses = cluster.config.addresses()
     del addresses[id]
@@ -87,7 +87,7 @@ def leave(cluster: Cluster, id: int) -> None:
 
 
 def grow(cluster: Cluster, ports: Ports, *ids: int) -> None:
-    """Start new servers and wait until they vote."""
+    """Start new nodes and wait until they are voters."""
     for id in ids:
         (port,) = ports.take(1)
         cluster.supervisor.join(NodeAddress(id, "127.0.0.1", port), cluster.leader().id)
@@ -105,7 +105,7 @@ def test_three_grow_to_five_and_shrink_to_three_under_load(make_cluster: MakeClu
         grow(cluster, ports, 4, 5)
         assert members(cluster) == ([1, 2, 3, 4, 5], [])
         first = cluster.leader().id
-        remove_server(calls, first, CHANGE_S)  # the leader itself
+        remove_server(calls, first, CHANGE_S)  # remove the leader itself
         leave(cluster, first)
         second = min(set(members(cluster)[0]) & {1, 2, 3})
         remove_server(calls, second, CHANGE_S)
@@ -181,7 +181,7 @@ def test_members_from_the_command_line_and_after_a_restart(make_config: MakeConf
 
 
 def test_whoever_watches_for_a_leader_learns_who_votes(make_cluster: MakeCluster) -> None:
-    """Its configuration lists two of three voters: with one gone, two are a majority still."""
+    """The watcher's configuration lists only two of the three voters, so it must learn the third from the cluster."""
     cluster = make_cluster(3)
     with contextlib.closing(LeaderClient(list(cluster.config.addresses().values()))) as calls:
         transfer_leadership(calls, 1)
@@ -195,7 +195,7 @@ def test_whoever_watches_for_a_leader_learns_who_votes(make_cluster: MakeCluster
 
 
 def kill_a_follower(cluster: Cluster) -> tuple[int, NodeAddress]:
-    """Who that was, and whom to ask about the cluster."""
+    """Kill a follower and return its ID and the leader's address."""
     leader = cluster.leader().id
     killed = next(id for id in cluster.config.members() if id != leader)
     cluster.kill(killed)
@@ -203,7 +203,7 @@ def kill_a_follower(cluster: Cluster) -> tuple[int, NodeAddress]:
 
 
 def remove_and_let_join(cluster: Cluster, id: int, contact: NodeAddress) -> None:
-    """Returns once it is a member again."""
+    """Remove a node, start it with `--join` and wait until it is a voter again."""
     with contextlib.closing(LeaderClient([(contact.host, contact.port)])) as calls:
         remove_server(calls, id, CHANGE_S)
     back = Hand(cluster.config, "--join", str(contact), id=id)
@@ -215,7 +215,7 @@ def remove_and_let_join(cluster: Cluster, id: int, contact: NodeAddress) -> None
 
 @pytest.mark.thorough
 def test_a_member_that_lost_its_files_is_not_let_in_as_a_new_server(make_cluster: MakeCluster) -> None:
-    """It has forgotten its votes and entries. Once it is removed, it may come back as somebody new."""
+    """The node has forgotten its votes and entries, so it may rejoin only after it has been removed."""
     cluster = make_cluster(3)
     lost, contact = kill_a_follower(cluster)
     for file in cluster.config.folders.data.glob(f"node-{lost}.*"):
@@ -229,14 +229,14 @@ def test_a_member_that_lost_its_files_is_not_let_in_as_a_new_server(make_cluster
 
 @pytest.mark.thorough
 def test_a_removed_member_joins_again_with_the_files_that_it_has(make_cluster: MakeCluster) -> None:
-    """It was down when it was removed: its files list it as a voter still."""
+    """The node was down when it was removed, so its files still list it as a voter."""
     cluster = make_cluster(3)
     remove_and_let_join(cluster, *kill_a_follower(cluster))
 
 
 @pytest.mark.thorough
 def test_a_member_does_not_serve_where_the_others_do_not_call_it(make_cluster: MakeCluster, ports: Ports) -> None:
-    """It would reach them, and might lead where nobody can call it."""
+    """The node could reach its peers and be elected, but they could not reach it."""
     cluster = make_cluster(3)
     moved, contact = kill_a_follower(cluster)
     known, [port] = cluster.config.node(moved), ports.take(1)

@@ -1,4 +1,4 @@
-"""Real node processes: killed, paused and restarted, they lose nothing that was acknowledged."""
+"""Tests that real node processes lose no acknowledged job when they are killed, paused and restarted."""
 
 import json
 import secrets
@@ -16,7 +16,7 @@ JOB = '{"task": "primes", "args": [1, 100]}'
 
 
 class Submitter:
-    """Submits jobs one after another, each until it is acknowledged, under one session."""
+    """A client that submits jobs one at a time in one session, retrying each until it is acknowledged."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
@@ -24,7 +24,7 @@ class Submitter:
         self.number = 0
 
     def submit(self) -> str:
-        """The id of a new job, once it is acknowledged."""
+        """Submit a job and return its ID."""
         self.number += 1
         return eventually(self._try_all, timeout_s=20)
 
@@ -43,7 +43,7 @@ class Submitter:
 
 
 def jobs_of(cluster: Cluster) -> set[str]:
-    """The ids of all jobs, from the leader."""
+    """Return the IDs of up to 500 jobs, read from the leader."""
     with cluster.connection(cluster.leader().id) as connection:
         page = connection.call("List", '{"limit": 500}', False, timeout_s=8)
     return {job["id"] for job in json.loads(page["jobs"])}

@@ -1,4 +1,4 @@
-"""A majority is lost for good: the best survivor goes on as a new cluster, and keeps the old nodes out."""
+"""Tests of `--recover`: after a majority is lost for good, the most up-to-date survivor starts a new cluster."""
 
 from contextlib import closing
 from pathlib import Path
@@ -26,21 +26,21 @@ REFUSED = 2
 
 
 def refusal(run_node: RunNode, config: Config, id: int, lost: str) -> str:
-    """What a node says that does not take over."""
+    """Run `--recover`, assert that it is rejected, and return the error output."""
     status, errors = run_node(config, "--recover", lost, id=id).end_with_errors()
     assert status == REFUSED
     return errors
 
 
 def first_line(node: Hand) -> str:
-    """What it says first."""
+    """Return the first line that the node prints."""
     assert node.process.stdout is not None
     return node.process.stdout.readline()
 
 
 @pytest.mark.thorough
 def test_the_last_survivor_goes_on_and_others_join(make_cluster: MakeCluster, run_node: RunNode) -> None:
-    """In a cluster that asks who calls: its nodes know each other over the change."""
+    """The cluster uses secrets, which must remain valid after the recovery."""
     cluster = make_cluster(3, start=False, secrets="secrets.json")
     config = cluster.config
     create_secrets_file(config.path.parent / "secrets.json")
@@ -63,7 +63,7 @@ def test_the_last_survivor_goes_on_and_others_join(make_cluster: MakeCluster, ru
     survivor.leads()
     with JobQueue(config.path) as queue:
         assert {job["id"] for job in queue.list()["jobs"]} == set(jobs)
-        queue.complete(taken["id"], taken["token"], None)  # its worker goes on, too
+        queue.complete(taken["id"], taken["token"], None)  # the job lease survives the recovery
         [next_one] = queue.take("w", ["default"], 1)
         assert next_one["token"] > last + MIN_INDEX_GAP
         assert queue.submit("t").id > max(jobs)
@@ -77,7 +77,7 @@ def test_the_last_survivor_goes_on_and_others_join(make_cluster: MakeCluster, ru
     joined = run_node(config, "--join", str(config.node(2)), id=1).serves()
     eventually(lambda: joined.state()["members"] == [1, 2])
     survivor.close()
-    run_node(config, id=2).serves()  # as any other node from now on
+    run_node(config, id=2).serves()  # later starts need no --recover
     eventually(lambda: joined.state()["leader_id"])
 
 
@@ -94,12 +94,12 @@ def test_the_survivor_that_knows_more_has_to_go_on(make_cluster: MakeCluster, ru
     cluster.kill(4)
     assert f"n1 at {cluster.config.node(1)} knows more" in refusal(run_node, cluster.config, 2, "3,4")
     cluster.kill(1)
-    assert "n2 at" in refusal(run_node, cluster.config, 1, "3,4")  # which is down, and may know more
+    assert "n2 at" in refusal(run_node, cluster.config, 1, "3,4")  # n2 is down and may be more up to date
     other = run_node(cluster.config, id=2).serves()
     survivor = run_node(cluster.config, "--recover", "3,4", id=1)
     assert "n1 goes on without n3 and n4" in first_line(survivor)
     survivor.leads()
-    assert other.end() == REFUSED  # the other survivor has nothing that is missing here
+    assert other.end() == REFUSED  # the other survivor is retired, since n1 has all its entries
 
 
 def test_who_recovers_a_second_time_is_told_that_it_is_done(ports: Ports, tmp_path: Path) -> None:

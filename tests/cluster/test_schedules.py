@@ -1,4 +1,4 @@
-"""A real cluster whose leaders are killed fires each due time of a schedule once."""
+"""Tests that a real cluster fires each due time of a schedule exactly once, even if leaders are killed."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Sizes are bounded on real nodes: what adds jobs is refused, and what makes room goes on."""
+"""Tests of disk and size limits on real nodes: submissions are rejected, but operations that free space work."""
 
 import contextlib
 import json
@@ -15,14 +15,15 @@ from tests.support.live_cluster import Cluster, eventually
 
 @pytest.mark.thorough
 def test_a_nearly_full_disk_refuses_submissions_and_says_what_to_do(make_cluster: MakeCluster) -> None:
-    """Each node keeps a tebibyte free, which is more than the disk of this test has."""
+    """Each node is configured to keep 1 TiB free, which is more than the test's disk has."""
     cluster = make_cluster(3, disk={"min_free_bytes": 2**40, "min_free_percent": 90})
     accepted: list[str] = []
     with JobQueue(str(cluster.config.path)) as queue:
         with pytest.raises(
             Fault, match=r"no room on n\d, so nothing more is submitted; its disk has .* free"
         ) as caught:
-            accepted.extend(queue.submit("t") for _ in range(100))  # a new leader has yet to hear from the others
+            # accepted until the followers report to the new leader
+            accepted.extend(queue.submit("t") for _ in range(100))
         assert caught.value.name == "full"
         assert len(queue.take("w", count=100)) == len(accepted)
         nodes = eventually(lambda: all_seen(queue))
@@ -36,7 +37,7 @@ def test_a_nearly_full_disk_refuses_submissions_and_says_what_to_do(make_cluster
 
 
 def restart(cluster: Cluster, node: int, least: int) -> None:
-    """Start this node again as one that keeps so many bytes free; the others go on as they are."""
+    """Restart one node with a new `min_free_bytes`. The other nodes keep their current setting."""
     path = cluster.config.path
     value = json.loads(path.read_text(encoding="utf-8"))
     value["disk"] = {"min_free_bytes": least, "min_free_percent": 0}
@@ -50,7 +51,7 @@ def test_one_machine_without_room_holds_up_only_itself(make_cluster: MakeCluster
     short = cluster.followers(cluster.leader().id)[0]
     restart(cluster, short, 2**40)
     with JobQueue(str(cluster.config.path)) as queue:
-        # A new leader spares nobody before the third has said that it has room.
+        # A new leader pauses replication to a follower only after the third node has reported free space.
         eventually(lambda: all(node["machine"] for node in queue.get_cluster()["nodes"].values()))
         warned = eventually(lambda: queue.stats()["troubles"])
         assert warned[0].startswith(f"no room on n{short}, so it gets no more entries while the others go on; its disk")
@@ -64,13 +65,13 @@ def test_one_machine_without_room_holds_up_only_itself(make_cluster: MakeCluster
 
 
 def all_seen(queue: JobQueue) -> dict[str, dict[str, str]] | None:
-    """How the nodes are, once all have told."""
+    """Return the status of each node once all have reported low disk space, or None until then."""
     nodes: dict[str, dict[str, str]] = queue.get_cluster()["nodes"]
     return nodes if all(node["shortage"] and node["machine"] for node in nodes.values()) else None
 
 
 def fill(queue: JobQueue) -> list[str]:
-    """Submits until that is refused, which takes a second; returns the jobs that are in."""
+    """Submit jobs until the queue exceeds `max_bytes`, which takes about a second. Return the accepted jobs."""
     queue.set_cluster(max_bytes=1024**2)
     jobs: list[str] = []
     with pytest.raises(Fault, match=r"holds .* more than max_bytes, 1,048,576 bytes: purge") as caught:

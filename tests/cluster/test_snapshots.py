@@ -1,4 +1,4 @@
-"""Real processes: a node for which the log begins too late comes back by a snapshot, while the others go on."""
+"""Tests that a real node catches up from a snapshot if the leader has compacted the entries that it needs."""
 
 import threading
 
@@ -13,7 +13,7 @@ FEW_KEPT = {"kept_log_entries": 40, "kept_for_snapshot_entries": 400}
 
 
 def files_of(cluster: Cluster, node_id: int) -> set[str]:
-    """The names of a node's queue files, snapshots and what is being received, without SQLite's own beside them."""
+    """Return the names of a node's queue and snapshot files, without its Raft file or SQLite's auxiliary files."""
     names = {path.name for path in cluster.config.folders.data.glob(f"node-{node_id}.*.db")}
     return names - {f"node-{node_id}.raft.db"}
 

@@ -1,4 +1,4 @@
-"""Nodes whose connections are served by the library's own handler, untouched: nothing hides in ours."""
+"""Tests that nodes work with the standard library's request handler, so that nothing depends on Glassraft's own."""
 
 import sys
 from pathlib import Path
@@ -25,7 +25,7 @@ sys.exit(node.main())
 
 @pytest.mark.thorough
 def test_a_cluster_runs_with_the_librarys_own_handler(ports: Ports, tmp_path: Path) -> None:
-    """Set to HTTP/1.1, so that connections stay open: slower, and the same in all else."""
+    """The handler uses HTTP/1.1 so that connections stay open. It is slower but otherwise equivalent."""
     config = write_config(tmp_path, ports.take(3), heartbeat_ms=200, election_timeout_ms=(1000, 2000))
     config.make_folders()
 

@@ -1,4 +1,4 @@
-"""Python's own xmlrpc.client, as any program in any language might call: every method that a node serves."""
+"""Tests that every method can be called with plain `xmlrpc.client`, as it could be from any other language."""
 
 import json
 import secrets
@@ -15,7 +15,7 @@ LEASE_MS = 30_000
 
 
 class Stock:
-    """A ServerProxy to the leader that remembers which methods were called."""
+    """A `ServerProxy` for the leader that records which methods were called."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.leader = cluster.leader()
@@ -36,12 +36,12 @@ class Stock:
         return getattr(self._proxy, method)(*params)
 
     def numbered(self, method: str, *params: Any) -> Any:
-        """A call under the session."""
+        """Call a method with the session ID and the next request number."""
         self.number += 1
         return self.call(method, self.session, self.number, self.number, *params)
 
     def take(self, count: int) -> list[tuple[str, int]]:
-        """(id, token) of so many leased jobs."""
+        """Claim up to `count` jobs and return the ID and the fencing token of each."""
         answer = self.numbered("Take", "w1", '["default"]', count, LEASE_MS, 1000)
         return [(job["id"], job["token"]) for job in json.loads(answer["jobs"])]
 
@@ -137,7 +137,7 @@ def for_watchers(stock: Stock) -> None:
 
 
 def as_an_operator(stock: Stock) -> None:
-    """Changes that are refused, so that they change nothing."""
+    """Call the membership and backup methods. The membership changes are invalid, so they have no effect."""
     for method, params, refused in (
         ("AddServer", (stock.leader.id, "127.0.0.1", 1), "already_member"),
         ("AddServer", (9, stock.address.host, stock.address.port), "bad_argument"),
@@ -153,7 +153,7 @@ def as_an_operator(stock: Stock) -> None:
 
 
 def as_a_peer(stock: Stock) -> None:
-    """Messages of term 0 are stale everywhere, so they change nothing."""
+    """Call the Raft methods with term 0, which is always stale, so that they have no effect."""
     state = stock.call("State", 0)
     sender = stock.leader.id % 3 + 1
     context = {"id": f"n{sender}-1", "clock": 1, "wallMs": 1, "sender": sender, "round": 1}

@@ -1,4 +1,4 @@
-"""Why a job waits, asked of a real cluster by the command."""
+"""Tests of the `why` command against a real cluster."""
 
 import json
 import sys

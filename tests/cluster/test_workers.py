@@ -1,4 +1,4 @@
-"""The leader's list of workers, with real nodes and workers: it is in memory alone, and fills again by itself."""
+"""Tests with real nodes and workers that a new leader rebuilds its in-memory list of workers."""
 
 import logging
 from collections.abc import Iterator
@@ -22,7 +22,7 @@ def cluster(make_cluster: MakeCluster) -> Cluster:
 
 @pytest.fixture
 def queue(cluster: Cluster) -> Iterator[JobQueue]:
-    """With two workers, w1 and w2."""
+    """A `JobQueue` with two running workers, w1 and w2."""
     with JobQueue(cluster.config.path) as queue:
         workers = [Worker(queue, KNOWN, name=name, executor="threads", slots=1) for name in ("w1", "w2")]
         with at_work(*workers):
@@ -30,7 +30,7 @@ def queue(cluster: Cluster) -> Iterator[JobQueue]:
 
 
 def quiet(queue: JobQueue) -> dict[str, bool]:
-    """Of the workers that the leader lists, which ones are quiet."""
+    """Return whether each worker in the leader's list is quiet."""
     return {each["worker"]: each["quiet"] for each in queue.workers.list()}
 
 
@@ -41,7 +41,7 @@ def test_a_new_leader_hears_from_all_workers_within_seconds_and_a_quiet_one_stay
     caplog.set_level(logging.INFO)
     eventually(lambda: quiet(queue) == {"w1": False, "w2": False}, LONG_S)
     queue.workers.quiet("w2")
-    eventually(lambda: "no more jobs are taken" in caplog.text, LONG_S)  # w2 knows, and can tell
+    eventually(lambda: "no more jobs are taken" in caplog.text, LONG_S)  # w2 can now report that it is quiet
     cluster.kill(cluster.leader().id)
     eventually(lambda: quiet(queue) == {"w1": False, "w2": True}, LONG_S)
     assert {each["slots"] for each in queue.workers.list()} == {1}
