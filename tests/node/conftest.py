@@ -1,4 +1,4 @@
-"""One node by hand: `python node.py` as a process, ended after the test."""
+"""Fixtures that run node.py as a subprocess, without a supervisor."""
 
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -14,13 +14,13 @@ RunNode = Callable[..., Hand]
 
 @pytest.fixture
 def config(ports: Ports, tmp_path: Path) -> Config:
-    """A cluster of one, with nothing started."""
+    """The configuration of a one-node cluster that has not been started."""
     return write_config(tmp_path, ports.take(1))
 
 
 @pytest.fixture
 def run_node() -> Iterator[RunNode]:
-    """`run_node(config, "--new")`: a process of node.py. Its standard input stays open until the test ends."""
+    """Return a function that starts node.py. The node's standard input stays open until teardown kills the node."""
     made: list[Hand] = []
 
     def run(config: Config, *options: str, **settings: object) -> Hand:

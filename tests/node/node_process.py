@@ -1,4 +1,4 @@
-"""A node started by hand: its lines, its end, and calls to it."""
+"""A helper that runs node.py as a subprocess, reads its output and calls its RPC methods."""
 
 import json
 import signal
@@ -21,7 +21,7 @@ CALL_S = 20.0
 
 
 class Hand:
-    """One run of `python node.py --id ID`. Close it at the end."""
+    """A `python node.py --id ID` subprocess. The caller must close it."""
 
     def __init__(
         self, config: Config, *options: str, id: int = 1, preexec_fn: Callable[[], None] | None = None
@@ -42,24 +42,24 @@ class Hand:
         self._reads_errors.start()
 
     def serves(self) -> "Hand":
-        """Wait until it says that it serves."""
+        """Wait until the node prints that it is serving."""
         assert self.process.stdout is not None
         line = self.process.stdout.readline()
         assert line.startswith(f"n{self.id} serves"), line or self.end_with_errors()
         return self
 
     def leads(self) -> "Hand":
-        """Wait until it leads."""
+        """Wait until the node is serving and is the leader."""
         self.serves()
         eventually(lambda: self.state()["role"] == "leader")
         return self
 
     def state(self) -> dict[str, Any]:
-        """Its State."""
+        """Return the node's response to the State RPC."""
         return ask_state(self.config, self.id, timeout_s=CALL_S)
 
     def call(self, method: str, *params: Any) -> Any:
-        """Call it on a connection of its own."""
+        """Call an RPC method on a new connection."""
         address = self.config.node(self.id)
         connection = Connection(address.host, address.port)
         try:
@@ -68,11 +68,11 @@ class Hand:
             connection.close()
 
     def submit(self, **job: Any) -> str:
-        """The id of a new job."""
+        """Submit a job and return its ID."""
         return str(self.call("Submit", "", 1, 1, json.dumps({"task": "nothing", **job}))["job"])
 
     def open_socket(self) -> socket.socket:
-        """A bare connection."""
+        """Open a plain TCP connection to the node."""
         address = self.config.node(self.id)
         return socket.create_connection((address.host, address.port), timeout=CALL_S)
 
@@ -80,22 +80,22 @@ class Hand:
         self.process.send_signal(number)
 
     def end(self, timeout_s: float = START_S) -> int:
-        """Wait for its end; its exit status. What it said is in `errors`."""
+        """Wait for the node to exit and return its exit status. Afterwards `errors` holds all of its stderr."""
         status = self.process.wait(timeout_s)
         self._reads_errors.join(timeout_s)
         return status
 
     def end_with_errors(self) -> tuple[int, str]:
-        """Its exit status and all of its error output."""
+        """Wait for the node to exit and return its exit status and its stderr."""
         return self.end(), self.errors
 
     def events(self) -> list[dict[str, Any]]:
-        """What it wrote down."""
+        """Return the events in the node's event log."""
         text = self.config.log_file(self.id).read_text(encoding="ascii")
         return [json.loads(line) for line in text.splitlines()]
 
     def stop(self) -> int:
-        """SIGTERM (on Windows: the end of its standard input), and its exit status."""
+        """Send SIGTERM, or close standard input on Windows, and return the node's exit status."""
         if sys.platform == "win32":
             self.end_of_input()
         else:
@@ -107,7 +107,7 @@ class Hand:
         self.process.stdin.close()
 
     def close(self) -> None:
-        """End it, whatever it does."""
+        """Kill the node if it is still running, and close its pipes."""
         if self.process.poll() is None:
             self.process.kill()
         self.end()

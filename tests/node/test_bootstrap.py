@@ -1,4 +1,4 @@
-"""A new cluster begins with all of its nodes; one that has lost its files is no new node."""
+"""Tests of bootstrap: all initial members must take part, and a node that lost its files cannot return as new."""
 
 import socket
 import sys
@@ -28,12 +28,12 @@ JOBS = 50
 
 
 def found(configs: dict[int, Config], run_node: RunNode) -> dict[int, Hand]:
-    """A new cluster of nodes that were all started by hand."""
+    """Start every node with `--new` and wait until all are serving."""
     nodes = {id: run_node(config, "--new", id=id) for id, config in configs.items()}
     for id, node in nodes.items():
         assert node.process.stdout is not None
         while f"n{id} is new, and waits" in (line := node.process.stdout.readline()):
-            pass  # on a busy machine
+            pass  # printed if another node is slow to start
         assert line.startswith(f"n{id} serves"), line or node.end_with_errors()
     return nodes
 
@@ -47,7 +47,7 @@ def lose_files(config: Config, id: int) -> None:
 def test_every_machine_makes_the_same_cluster_and_the_next_time_another(
     ports: Ports, tmp_path: Path, run_node: RunNode
 ) -> None:
-    """Each machine has its own copy of config.json, and nobody copies an id around."""
+    """Each host has its own copy of config.json, and the operator does not distribute a cluster ID."""
     taken = ports.take(3)
     configs = {id: write_config(tmp_path / str(id), taken) for id in (1, 2, 3)}
     ids = []
@@ -67,7 +67,7 @@ def test_every_machine_makes_the_same_cluster_and_the_next_time_another(
 def test_a_node_that_lost_its_files_does_not_vote_as_a_new_one(
     ports: Ports, tmp_path: Path, run_node: RunNode, first: str
 ) -> None:
-    """n1 and n2 acknowledge jobs while n3 is down; n2 and n3 alone must not lead without them."""
+    """n1 and n2 acknowledge jobs while n3 is down. An emptied n2 and n3 must not elect a leader that lacks them."""
     config = write_config(tmp_path, ports.take(3))
     nodes = found(dict.fromkeys((1, 2, 3), config), run_node)
     nodes[3].close()
@@ -110,7 +110,7 @@ def test_until_all_have_met_a_new_node_serves_nobody(ports: Ports, tmp_path: Pat
 
     fault = eventually(refusal)
     assert fault is not None
-    assert fault.name == "busy"  # a client tries again, and tells this where it gives up
+    assert fault.name == "busy"  # clients retry on busy, and show the message if they give up
     assert fault.message.startswith("n1 is new, and ")
     assert node.stop() == 0 or sys.platform == "win32"
     assert not config.raft_file(1).exists()
@@ -119,7 +119,7 @@ def test_until_all_have_met_a_new_node_serves_nobody(ports: Ports, tmp_path: Pat
 def test_a_node_that_could_not_serve_at_the_first_start_comes_again(
     ports: Ports, tmp_path: Path, run_node: RunNode
 ) -> None:
-    """It was the last that the others waited for, and had met them all."""
+    """The node was the last one that the others were waiting for, and it had already contacted all of them."""
     config = write_config(tmp_path, ports.take(2))
     first = run_node(config, "--new")
     address = config.node(2)
@@ -141,7 +141,7 @@ def test_a_node_that_could_not_serve_at_the_first_start_comes_again(
 def test_a_new_node_that_no_other_machine_would_reach_is_refused(
     config: Config, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """As where /etc/hosts has the machine's own name at 127.0.1.1 alone."""
+    """This happens if /etc/hosts maps the host's own name only to 127.0.1.1."""
     places = {"alpha": ["127.0.1.1"], "bravo": ["127.0.1.1", "192.0.2.2"], "same": ["127.0.0.1"]}
 
     def look_up(host: str, port: int, *_: Any, **__: Any) -> list[Any]:
@@ -154,12 +154,12 @@ def test_a_new_node_that_no_other_machine_would_reach_is_refused(
     reject_loopback_address(config.with_members({1: ("alpha", 7401), 2: ("same", 7402)}), 1)
 
 
-# What another node may answer
+# Responses to the bootstrap handshake
 
 
 @pytest.fixture
 def other(ports: Ports) -> Iterator[RpcServer]:
-    """n2, as the test has it answer."""
+    """An RPC server that plays n2. Tests register its methods."""
     server = RpcServer("127.0.0.1", ports.take(1)[0])
     server.start()
     yield server
@@ -168,7 +168,7 @@ def other(ports: Ports) -> Iterator[RpcServer]:
 
 @pytest.fixture
 def founding(ports: Ports, tmp_path: Path, other: RpcServer) -> Iterator[BootstrapHandshake]:
-    """What n1 knows, which is new."""
+    """The bootstrap handshake of a new node, n1."""
     made = BootstrapHandshake(write_config(tmp_path, [*ports.take(1), other.port]), 1)
     yield made
     made.close()
@@ -176,7 +176,7 @@ def founding(ports: Ports, tmp_path: Path, other: RpcServer) -> Iterator[Bootstr
 
 @pytest.fixture
 def answers(founding: BootstrapHandshake, other: RpcServer) -> Callable[[dict[str, Any]], None]:
-    """`answers(changes)`: n2 answers as a new node does that was started with the same list, but for this."""
+    """Return a function that makes n2 respond like a new node with the same node list, apart from the given fields."""
 
     def answers(changes: dict[str, Any]) -> None:
         answer = {"members": founding.handshake_response()["members"], "seeds": {"2": "its seed"}} | changes
@@ -230,7 +230,7 @@ def test_one_that_has_begun_without_this_node_refuses_it(
 
 
 def test_a_node_of_the_first_release_refuses_it(founding: BootstrapHandshake) -> None:
-    """It has no such method, and it votes as soon as it runs."""
+    """Such a node has no Founders method, and votes as soon as it starts."""
     with pytest.raises(ConfigError, match="n2 belongs to a cluster that has begun already"):
         founding.poll_peers()
 

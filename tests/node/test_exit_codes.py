@@ -1,4 +1,4 @@
-"""Which exit status an error comes to, and what is said of it."""
+"""Tests of the exit status and the error output that node.py produces for each kind of error."""
 
 import sqlite3
 

@@ -1,4 +1,4 @@
-"""What a server that is to join a cluster makes of the answers."""
+"""Tests of `--join`: validating the new node's address and ID, and handling the cluster's responses."""
 
 import threading
 from typing import Any
@@ -19,7 +19,10 @@ CONTACT = ("127.0.0.1", 17901)
 
 
 def told(monkeypatch: pytest.MonkeyPatch, cluster: str, refusal: str = "") -> list[str]:
-    """What a server of the cluster "ours" tells, where the contact belongs to this one."""
+    """Run the join thread for a node of the cluster "ours" and return the lines that it logs.
+
+    The contact node belongs to `cluster`. If `fault_name` is given, AddServer fails with that fault.
+    """
     lines: list[str] = []
 
     def add_server(*_: Any) -> None:
@@ -44,7 +47,7 @@ def test_a_server_that_is_a_member_already_has_nothing_to_tell(monkeypatch: pyte
 
 
 def test_why_a_server_waits_to_be_added_is_told_once(ports: Ports) -> None:
-    """It asks for an hour, and a certificate for another name is none for this one then, either."""
+    """The node retries for an hour, and some errors, such as a certificate for another name, never go away."""
     lines: list[str] = []
     [port] = ports.take(1)
     with pytest.raises(GlassraftError):
@@ -53,7 +56,7 @@ def test_why_a_server_waits_to_be_added_is_told_once(ports: Ports) -> None:
 
 
 def address(config: Config, *words: str) -> NodeAddress:
-    """Where `node.py --id 3 --port 17903` with these words would serve."""
+    """Return the listen address of `node.py --id 3 --port 17903` with these additional arguments."""
     return join.resolve_listen_address(config, parse_arguments(["--id", "3", "--port", "17903", *words]))
 
 
@@ -86,7 +89,7 @@ def test_a_contact_that_cannot_be_is_told_of_once_it_is_asked(config: Config) ->
 def test_a_member_begins_without_a_leader_however_its_address_is_written(
     config: Config, monkeypatch: pytest.MonkeyPatch, host: str
 ) -> None:
-    """After a power cut none may lead before this one is back."""
+    """After a power failure, the cluster may be unable to elect a leader until this node is back."""
     identity = Identity("ours", config.cluster, 3, {3: "LocalHost:17903"})
     node_files.create(config.raft_file(3), config.queue_file(3), identity)
     monkeypatch.setattr(join, "wait_for_stable_members", lambda *_: pytest.fail("it asks for a leader"))
@@ -100,7 +103,7 @@ def test_files_of_another_cluster_must_be_moved_away_first(monkeypatch: pytest.M
 
 @pytest.mark.parametrize("id", [-1, 0, 1_000])
 def test_a_server_joins_under_an_id_that_a_config_may_list(config: Config, id: int) -> None:
-    """Else cluster.py would refuse the whole cluster from then on."""
+    """cluster.py would otherwise reject the whole cluster from then on."""
     with pytest.raises(ConfigError, match=f"--id is {id}; write a whole number from 1 to 999"):
         join.create_files_for_join(config, id, "ours")
     assert not config.raft_file(id).exists()

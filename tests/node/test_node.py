@@ -1,4 +1,4 @@
-"""One node as a process: how it starts, is refused, serves, stops and comes back."""
+"""Tests of node.py as a process: startup, startup errors, serving, shutdown and restart."""
 
 import json
 import re
@@ -31,14 +31,14 @@ REFUSED, PORT_IN_USE, DISK_FAILED = 2, 3, 4
 
 
 def one_line(hand: Hand) -> tuple[int, str]:
-    """The exit status, and the error output, which must be one line."""
+    """Wait for the node to exit, assert that its stderr is a single line, and return the status and that line."""
     status, errors = hand.end_with_errors()
     assert errors.startswith("n1: "), errors
     assert errors.count("\n") == 1, errors
     return status, errors
 
 
-# Alone
+# Single-node operation
 
 
 def test_a_lone_node_works_alone(config: Config, run_node: RunNode) -> None:
@@ -64,7 +64,7 @@ def test_its_files_say_whose_they_are(config: Config, run_node: RunNode) -> None
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 @pytest.mark.thorough
 def test_it_does_not_keep_the_memory_of_large_calls(config: Config, run_node: RunNode) -> None:
-    """Also not for the threads of connections that stay open."""
+    """The connections stay open, so their threads must not retain the memory either."""
     node = run_node(config, "--new").leads()
     address = config.node(1)
     too_large = json.dumps({"task": "t", "args": ["x" * 8 * 1024 * 1024]})
@@ -85,7 +85,7 @@ def test_it_does_not_keep_the_memory_of_large_calls(config: Config, run_node: Ru
 @pytest.mark.thorough
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_its_memory_is_bounded_however_many_send_large_calls(config: Config, run_node: RunNode) -> None:
-    """Eight threads that send 20 MiB each could take a node to 500 MB."""
+    """Without a limit, eight threads that send 20 MiB each could grow a node to 500 MB."""
     node = run_node(config, "--new").leads()
     address = config.node(1)
     too_large = json.dumps({"task": "t", "args": ["x" * 8 * 1024 * 1024]})
@@ -132,13 +132,13 @@ def test_whoever_waits_is_told_that_it_stops(config: Config, run_node: RunNode) 
         assert take.stdout.readline() == wait.stdout.readline() == "calling\n"
         node.signal(signal.SIGTERM)
         assert node.end() == 0
-        # A call that had not quite arrived finds its connection closed; one that had not begun to wait is told, too.
+        # A call still in transit finds its connection closed. A call that had not started waiting gets fault 8 too.
         assert take.stdout.read().strip() in ("fault 8", "broken")
         assert wait.stdout.read().strip() in ("[]", "fault 8", "broken")
 
 
 def open_call(config: Config, *words: str) -> "subprocess.Popen[str]":
-    """A client in a process of its own that says what came of its call."""
+    """Start a client process that makes a long-polling call and prints the outcome."""
     command = [sys.executable, "-c", CALLER, str(config.node(1)), *words]
     return subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
 
@@ -161,14 +161,14 @@ except (OSError, http.client.HTTPException):
 
 
 def test_it_says_what_is_probably_not_meant(ports: Ports, tmp_path: Path, run_node: RunNode) -> None:
-    """As cluster.py does, which many start no node by."""
+    """cluster.py prints the same warning, but many operators start nodes without it."""
     node = run_node(write_config(tmp_path, ports.take(2)), "--new")
     eventually(lambda: "n1: 2 nodes tolerate no more failures than 1" in node.errors)
 
 
 @POSIX
 def test_a_closed_terminal_stops_it_cleanly(config: Config, run_node: RunNode) -> None:
-    """Its shell sends a signal, and the system another."""
+    """Closing a terminal sends SIGHUP twice: once from the shell and once from the kernel."""
     node = run_node(config, "--new", preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL)).leads()
     node.signal(signal.SIGHUP)
     node.signal(signal.SIGHUP)
@@ -187,7 +187,7 @@ def test_a_node_under_nohup_goes_on_without_its_terminal(config: Config, run_nod
 
 @POSIX
 def test_a_second_signal_ends_it_at_once(config: Config, run_node: RunNode) -> None:
-    """Though a client that does not go away keeps the first from being over soon."""
+    """A stalled client prolongs the graceful shutdown that the first signal starts."""
     node = run_node(config, "--new").leads()
     with node.open_socket() as stalled:
         stalled.sendall(b"POST /RPC2 HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\nhalf")
@@ -234,7 +234,7 @@ def test_supervised_it_ends_with_its_input(config: Config, run_node: RunNode) ->
 def test_supervised_it_does_not_outlive_its_parent_even_if_somebody_holds_its_input(
     config: Config, tmp_path: Path
 ) -> None:
-    """Its parent is killed with -9 while a third process has the other end of the pipe."""
+    """The parent is killed with SIGKILL while a third process holds the write end of the node's stdin."""
     parent = (
         "import subprocess, sys, time\n"
         "node = subprocess.Popen(sys.argv[1:], stdin=subprocess.PIPE, stdout=subprocess.PIPE)\n"
@@ -258,14 +258,14 @@ def test_supervised_it_does_not_outlive_its_parent_even_if_somebody_holds_its_in
 
 
 def state_of(pid: int) -> str:
-    """A process's state, as Linux tells."""
+    """Return a process's state from /proc, or "Z" if the process is gone."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
     except OSError:
         return "Z"
 
 
-# Refused
+# Startup errors
 
 
 def test_a_new_node_is_made_only_once(config: Config, run_node: RunNode) -> None:
@@ -300,7 +300,7 @@ def test_files_of_other_members_are_refused(config: Config, run_node: RunNode, p
 
 
 def test_its_address_may_be_written_in_another_way(config: Config, run_node: RunNode) -> None:
-    """People tidy up a config.json, and no other node is meant."""
+    """Operators may respell an address in config.json without meaning a different node."""
     for host in ("localhost", "LocalHost"):
         text = config.path.read_text().replace("127.0.0.1", host).replace("localhost", host)
         config.path.write_text(text)
@@ -316,7 +316,7 @@ def test_damaged_files_are_refused(config: Config, run_node: RunNode) -> None:
 
 
 def test_files_of_a_newer_version_of_the_machine_are_refused(config: Config, run_node: RunNode) -> None:
-    """After an upgrade of all nodes there is no way back to the older program."""
+    """Once all nodes have been upgraded, they cannot be downgraded."""
     run_node(config, "--new").serves().stop()
     with closing(sqlite3.connect(config.queue_file(1))) as queue, queue:
         queue.execute("UPDATE applied SET machine_version = 99")
@@ -388,7 +388,7 @@ def test_a_data_folder_that_cannot_be_is_told(ports: Ports, tmp_path: Path, run_
 @pytest.mark.thorough
 @POSIX
 def test_a_full_disk_stops_the_node_and_nothing_acknowledged_is_lost(config: Config, run_node: RunNode) -> None:
-    """A limit on the size of its files stands for the end of the disk."""
+    """A file size limit simulates the full disk."""
     run_node(config, "--new").serves().stop()
     node = run_node(config, preexec_fn=no_large_files).leads()
     acknowledged = []
@@ -409,7 +409,7 @@ def test_a_full_disk_stops_the_node_and_nothing_acknowledged_is_lost(config: Con
 
 
 def no_large_files() -> None:
-    """In the node's process, before it begins: no file of it may grow beyond this."""
+    """Limit the size of files to 6 MiB. This runs in the node's process before node.py starts."""
     import resource
 
     resource.setrlimit(resource.RLIMIT_FSIZE, (6 << 20, resource.RLIM_INFINITY))
