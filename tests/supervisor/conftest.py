@@ -1,4 +1,4 @@
-"""A supervisor of three stand-in nodes, ended after the test."""
+"""Fixtures that create a supervisor of three fake nodes."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -23,7 +23,7 @@ def ends() -> Ends:
 
 @pytest.fixture
 def make_supervisor(config: Config, ends: Ends, tmp_path: Path) -> Iterator[MakeSupervisor]:
-    """`make_supervisor(script)`: every node runs that script, with its id as argument."""
+    """Return a function that creates a `Supervisor` whose nodes run `script` with their ID as the argument."""
     made: list[Supervisor] = []
 
     def make(script: str = SERVE, worker: str = SERVE, **options: object) -> Supervisor:

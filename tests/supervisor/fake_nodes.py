@@ -1,4 +1,4 @@
-"""Stand-ins for node.py: small scripts that serve, fail, hang or leave children behind."""
+"""Helpers for replacing node.py with small scripts in the supervisor tests."""
 
 import sys
 import textwrap
@@ -18,7 +18,7 @@ MakeSupervisor = Callable[..., Supervisor]
 
 
 class Ends:
-    """Collects what `on_exit` was told."""
+    """An `on_exit` callback that records each `Exit`."""
 
     def __init__(self) -> None:
         self.list: list[Exit] = []

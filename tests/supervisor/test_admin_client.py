@@ -1,4 +1,4 @@
-"""What an operator's program makes of a leader's answers (glassraft/supervisor/admin_client.py)."""
+"""Tests of how `admin_client` handles a leader's responses to membership requests."""
 
 from typing import Any
 
@@ -11,7 +11,7 @@ from glassraft.supervisor import admin_client
 
 
 class Leader:
-    """Stands in for LeaderClient and the leader's connection: one State after the other, the last one for ever."""
+    """A fake `LeaderClient` and connection that returns the given State responses in order, then repeats the last."""
 
     def __init__(self, *states: dict[str, Any]) -> None:
         self.known_nodes = KnownNodes([("127.0.0.1", 1)])
@@ -47,7 +47,7 @@ def test_a_leader_of_an_earlier_release_does_not_say_whether_they_change() -> No
 
 
 class Answers:
-    """Stands in for LeaderClient: raises one after the other, the last one for ever; None is an answer."""
+    """A fake `LeaderClient` that raises the given errors in order, then repeats the last. None means success."""
 
     def __init__(self, *ends: GlassraftError | None) -> None:
         self._ends = list(ends)

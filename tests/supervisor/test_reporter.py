@@ -1,4 +1,4 @@
-"""What cluster.py says of its processes."""
+"""Tests of `Reporter`, which prints cluster.py's messages about its processes."""
 
 import json
 import shlex

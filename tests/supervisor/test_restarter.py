@@ -1,4 +1,4 @@
-"""The worker is started again when it ends by itself, later each time, and not when it was asked to end."""
+"""Tests of `Restarter`, which restarts the worker with exponential backoff unless the worker was asked to stop."""
 
 import pytest
 
@@ -37,7 +37,7 @@ def test_a_worker_waiting_to_come_back_can_be_stopped(make_supervisor: MakeSuper
 def test_a_worker_that_ends_while_all_are_killed_keeps_no_node_alive(
     make_supervisor: MakeSupervisor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Between a look at it and the signal."""
+    """The worker exits between the liveness check and the signal."""
     supervisor = make_supervisor()
     supervisor.start(1)
     supervisor.worker.start()

@@ -1,4 +1,4 @@
-"""Processes are started, paused, killed, stopped and told about, whatever they do; none is left behind."""
+"""Tests of `Supervisor`: starting, pausing, killing and stopping processes, reporting exits, and cleanup."""
 
 import os
 import signal
@@ -280,7 +280,7 @@ def test_actions_from_many_threads_keep_one_process_a_node(make_supervisor: Make
 
 @posix
 def test_children_end_when_their_parent_is_killed(tmp_path: Path) -> None:
-    """Their standard input ends with it: nothing else is needed, on any system."""
+    """The children see EOF on their standard input, which works on every platform."""
     parent = tmp_path / "parent.py"
     node = tmp_path / "node.py"
     node.write_text(SERVE, encoding="utf-8")
@@ -312,13 +312,13 @@ def test_children_end_when_their_parent_is_killed(tmp_path: Path) -> None:
         assert len(pids) == 5
         assert all(is_running(pid) for pid in pids)
         process.kill()
-    # n1 is paused: it cannot read, but the system continues a stopped group that has become an orphan.
+    # n1 is paused and cannot read, but the kernel resumes a stopped process group when it is orphaned.
     eventually(lambda: not any(is_running(pid) for pid in pids))
 
 
 @posix
 def test_an_ignored_hangup_stays_ignored() -> None:
-    """As nohup leaves it, for a program that goes on without its terminal."""
+    """nohup ignores SIGHUP so that a process can outlive its terminal."""
     code = (
         "import signal; from glassraft.supervisor import StopSignals;"
         "signal.signal(signal.SIGHUP, signal.SIG_IGN); StopSignals();"
@@ -329,7 +329,7 @@ def test_an_ignored_hangup_stays_ignored() -> None:
 
 @posix
 def test_ends_are_noticed_where_whoever_started_this_ignored_them(make_supervisor: MakeSupervisor, ends: Ends) -> None:
-    """A program gets it from its parent that SIGCHLD is ignored, and then the system keeps no status of a child."""
+    """A process can inherit an ignored SIGCHLD, and the kernel then discards the exit status of its children."""
     before = signal.signal(signal.SIGCHLD, signal.SIG_IGN)
     try:
         supervisor = make_supervisor()
