@@ -1,1 +1,1 @@
-"""The tests: a folder for each room of glassraft/, and cluster/ for real processes. Run `python -m tests`."""
+"""The tests: a directory for each package of glassraft/, and cluster/ for real processes. Run `python -m tests`."""

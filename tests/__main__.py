@@ -1,12 +1,12 @@
-"""`python -m tests`: the one command that runs the tests, on a machine that has nothing but Python.
+"""`python -m tests`: run the test suite on a host that has only Python installed.
 
-It makes .venv-tests beside the programs (and uses it again while what is needed stays the same),
-installs what the window's tests need where it may, and runs pytest there. Arguments go on to
-pytest: `python -m tests tests/raft -k vote`. Its exit status is pytest's. Only the standard
-library is used, and nothing has to be activated.
+This creates .venv-tests in the repository root, or reuses it if the requirements are unchanged. It installs the
+system packages that the tests need if it has permission, and then runs pytest. Arguments are passed to pytest, as
+in `python -m tests tests/raft -k vote`, and the exit status is pytest's. The script uses only the standard library,
+and the environment need not be activated.
 """
 
-from __future__ import annotations  # so that a Python that is too old gets as far as being told so
+from __future__ import annotations  # Lets an old Python get as far as the version check.
 
 import hashlib
 import importlib.util
@@ -25,20 +25,20 @@ STAMP = VENV / "glassraft-stamp"
 
 PYTHON = VENV / ("Scripts/python.exe" if sys.platform == "win32" else "bin/python")
 MOST_PROCESSES = 4
-"""Real clusters run in the tests: more of them at a time than this get in each other's way."""
+"""Maximum number of pytest processes. The tests run real clusters, and more of them would disturb each other."""
 
 PROGRAMS = {"Xvfb": "xvfb", "xdotool": "xdotool", "import": "imagemagick", "strace": "strace"}
-"""What shows the real window, clicks in it and looks at it, and what records a node's writes: Debian's packages."""
+"""The Debian package of each executable that the GUI tests and the power-loss tests need."""
 
 CANNOT_PREPARE = 2
 
 
 class CannotPrepare(Exception):
-    """The tests cannot be run on this machine as it is: the message says why and what to do."""
+    """The test environment cannot be set up on this host. The message gives the reason and the remedy."""
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Prepare what is missing, run pytest, and return its exit status."""
+    """Set up whatever is missing, run pytest and return its exit status."""
     try:
         check_python()
         prepare_venv()
@@ -46,7 +46,7 @@ def main(arguments: Sequence[str]) -> int:
         print(f"tests: {error}", file=sys.stderr)
         return CANNOT_PREPARE
     prepare_display()
-    processes = min(MOST_PROCESSES, 2 * (os.cpu_count() or 1))  # half of the time a test waits
+    processes = min(MOST_PROCESSES, 2 * (os.cpu_count() or 1))  # Tests spend half of their time waiting.
     command = [str(PYTHON), "-m", "pytest", "-n", str(processes), "--dist", "worksteal", *arguments]
     say("pytest " + " ".join(command[3:]))
     try:
@@ -56,7 +56,7 @@ def main(arguments: Sequence[str]) -> int:
 
 
 def environment() -> dict[str, str]:
-    """The tests start some hundred Pythons: each would compile everything anew where none may write bytecode."""
+    """Return the environment with bytecode caching enabled, since the tests start hundreds of interpreters."""
     variables = dict(os.environ)
     if variables.pop("PYTHONDONTWRITEBYTECODE", ""):
         variables["PYTHONPYCACHEPREFIX"] = str(VENV / "bytecode")
@@ -64,8 +64,8 @@ def environment() -> dict[str, str]:
 
 
 def check_python() -> None:
-    """Refuse a Python that is too old, or that cannot make a virtual environment."""
-    if sys.version_info < (3, 11):  # noqa: UP036 - whoever has an older one is told so here
+    """Raise `SetupError` if this Python is too old or cannot create a virtual environment."""
+    if sys.version_info < (3, 11):  # noqa: UP036  # older versions must get this message
         raise CannotPrepare(f"Python 3.11 or newer is needed; {sys.executable} is {sys.version.split()[0]}")
     if not has_venv() and may_install():
         say("installing python3-venv")
@@ -78,12 +78,12 @@ def check_python() -> None:
 
 
 def has_venv() -> bool:
-    """Whether this Python came with what a virtual environment needs."""
+    """Return True if this Python has the modules that are needed to create a virtual environment."""
     return all(importlib.util.find_spec(name) is not None for name in ("venv", "ensurepip"))
 
 
 def prepare_venv() -> None:
-    """Make the virtual environment, unless one for the same requirements and Python is there."""
+    """Create the virtual environment, unless one exists for the same requirements and the same Python."""
     wanted = stamp()
     if PYTHON.exists() and STAMP.exists() and STAMP.read_text(encoding="utf-8") == wanted:
         return
@@ -99,18 +99,17 @@ def prepare_venv() -> None:
 
 
 def required() -> list[str]:
-    """The names of the packages that the tests need."""
     return re.findall(r"^[\w-]+", REQUIREMENTS.read_text(encoding="utf-8"), re.MULTILINE)
 
 
 def stamp() -> str:
-    """What the environment depends on, as one line: the requirements and the Python under it."""
+    """Return a line that identifies what the virtual environment was built from: the requirements and the Python."""
     requirements = hashlib.sha256(REQUIREMENTS.read_bytes()).hexdigest()
     return f"{requirements} {sys.version_info[:2]} {sys.base_prefix} {VENV}\n"
 
 
 def prepare_display() -> None:
-    """Install what the tests of the window and of power failures need, if this user may; else say what is missing."""
+    """Install the packages for the GUI and power-loss tests if permitted, and report those that remain missing."""
     if importlib.util.find_spec("tkinter") is None:
         say("this Python has no tkinter: the window's tests are left out (Debian: python3-tk)")
         return
@@ -125,17 +124,17 @@ def prepare_display() -> None:
 
 
 def missing_packages() -> list[str]:
-    """Those of the packages whose program is not here."""
+    """Return the Debian packages whose executable is not on the PATH."""
     return [package for program, package in PROGRAMS.items() if shutil.which(program) is None]
 
 
 def may_install() -> bool:
-    """Whether this is root on a system with apt-get."""
+    """Return True if the user is root and the system has apt-get."""
     return sys.platform.startswith("linux") and os.geteuid() == 0 and shutil.which("apt-get") is not None
 
 
 def install(*packages: str) -> None:
-    """Try to install Debian packages. A failure is seen by what is missing afterwards."""
+    """Try to install Debian packages. Failures are ignored, since callers check afterwards what is missing."""
     environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
     for step in (["update"], ["install", "-y", "--no-install-recommends", *packages]):
         subprocess.run(
@@ -149,7 +148,7 @@ def install(*packages: str) -> None:
 
 
 def run(command: Sequence[str], problem: str) -> None:
-    """Run one preparing step quietly. CannotPrepare with its last line of error where it fails."""
+    """Run a setup command quietly. If it fails, raise `SetupError` with `problem` and its last line of output."""
     done = subprocess.run(
         command, cwd=ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", check=False
     )
@@ -159,7 +158,6 @@ def run(command: Sequence[str], problem: str) -> None:
 
 
 def say(text: str) -> None:
-    """One line about what is done."""
     print(f"tests: {text}", flush=True)
 
 

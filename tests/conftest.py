@@ -1,4 +1,4 @@
-"""Fixtures for all rooms: ports, real clusters, and the check that a test leaves nothing behind."""
+"""Fixtures for all tests: ports, real clusters, and a check for leaked threads and processes."""
 
 import os
 import shutil
@@ -17,22 +17,22 @@ from glassraft.tasks import registry
 from tests.support.live_cluster import Cluster, Ports, write_config
 
 LEAK_GRACE_S = 5.0
-"""How long threads and processes that are ending may take to do so."""
+"""Seconds that threads and child processes have to exit after a test."""
 
 MULTIPROCESSING = ("multiprocessing.resource_tracker", "multiprocessing.forkserver")
-"""Python's own servants, which stay until their process ends."""
+"""Helper processes of `multiprocessing`, which run until their parent exits and do not count as leaks."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Here and not in tests/raft, because only this file is read before the arguments are."""
+    """Add the options here rather than in tests/raft, because only this conftest is loaded before argument parsing."""
     parser.addoption("--update-transcripts", action="store_true", help="rewrite the transcripts")
     parser.addoption("--new-seeds", action="store_true", help="let property tests look for examples of their own")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Property tests have the same examples for everyone, so that a failure is the change's, and not luck.
+    """Make property tests deterministic, so that a failure is caused by a change and not by chance.
 
-    `python -m tests.property_search` looks for new ones.
+    `python -m tests.property_search` searches for new examples.
     """
     hypothesis.settings.register_profile("seeded", derandomize=True, deadline=None)
     hypothesis.settings.register_profile("search", deadline=None, print_blob=True)
@@ -41,7 +41,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.fixture(autouse=True)
 def nothing_is_left_behind() -> Iterator[None]:
-    """No thread and no child process that a test started outlives it."""
+    """Fail the test if a thread or a child process that it started outlives it."""
     threads = set(threading.enumerate())
     children = child_processes()
     yield
@@ -53,7 +53,7 @@ def nothing_is_left_behind() -> Iterator[None]:
 
 
 def leftovers(threads: set[threading.Thread], children: dict[int, str]) -> list[str]:
-    """What there is now and was not before, by name."""
+    """Describe each running thread and child process that is not among the given ones."""
     new_threads = [f"thread {thread.name}" for thread in threading.enumerate() if thread not in threads]
     new_children = [
         f"process {pid} ({command})"
@@ -64,14 +64,14 @@ def leftovers(threads: set[threading.Thread], children: dict[int, str]) -> list[
 
 
 def child_processes() -> dict[int, str]:
-    """This process's children and how they were started; only Linux tells that without help."""
+    """Return the command line of each child process, by PID. The result is empty except on Linux."""
     if sys.platform != "linux":
         return {}
     found = {}
     for task in Path("/proc/self/task").iterdir():
         try:
             pids = (task / "children").read_text().split()
-        except OSError:  # the thread has just ended
+        except OSError:  # The thread has just exited.
             continue
         for pid in pids:
             try:
@@ -84,7 +84,7 @@ def child_processes() -> dict[int, str]:
 
 @pytest.fixture(scope="session")
 def ports() -> Iterator[Ports]:
-    """Ports that nobody else has."""
+    """An allocator of ports that no other test process uses."""
     given = Ports()
     yield given
     given.close()
@@ -92,7 +92,7 @@ def ports() -> Iterator[Ports]:
 
 @pytest.fixture(scope="session")
 def display() -> Iterator[str]:
-    """The name of an X display that nobody sees, such as ":7"; it lives as long as the test session."""
+    """The name of a virtual X display, such as ":7", which lasts for the whole test session."""
     if not shutil.which("Xvfb"):
         pytest.skip("Xvfb is missing")
     pytest.importorskip("tkinter", reason="this Python has no tkinter")
@@ -112,10 +112,11 @@ MakeCluster = Callable[..., Cluster]
 
 @pytest.fixture
 def make_cluster(ports: Ports, tmp_path: Path) -> Iterator[MakeCluster]:
-    """`make_cluster(3)`: a running cluster of three in the test's own folder, ended after the test.
+    """A factory for real clusters in the test's directory, which are stopped after the test.
 
-    Further arguments are settings: `heartbeat_ms`, `election_timeout_ms`, or whole sections of
-    config.json. With `start=False` nothing is started yet. `backup` is a file to begin with.
+    `make_cluster(3)` starts three nodes. Keyword arguments are settings: `heartbeat_ms`, `election_timeout_ms`, or
+    whole sections of config.json. With `start=False` the cluster is not started. `backup` is a backup file to
+    restore.
     """
     made: list[Cluster] = []
 
@@ -134,7 +135,7 @@ def make_cluster(ports: Ports, tmp_path: Path) -> Iterator[MakeCluster]:
 
 @pytest.fixture
 def tasks_as_before() -> Iterator[None]:
-    """No task that a test registers stays."""
+    """Restore the task registry after the test."""
     known = dict(registry.TASKS)
     yield
     registry._tasks.clear()
@@ -143,7 +144,7 @@ def tasks_as_before() -> Iterator[None]:
 
 @pytest.fixture(params=["processes", "threads", "an executor"])
 def executor(request: pytest.FixtureRequest) -> Iterator[str | Executor]:
-    """Each kind that a worker's jobs can run in."""
+    """Each kind of executor that a worker can run jobs in."""
     if request.param != "an executor":
         yield request.param
         return

@@ -1,10 +1,11 @@
-"""Years of operating in an hour, on machines of their own: `python -m tests.multi_host_soak --minutes 60`.
+"""A soak test of cluster operations on separate hosts: `python -m tests.multi_host_soak --minutes 60`.
 
-Linux, as root. Each machine is a network namespace with its own address and disk, where the commands of
-docs/operating.md and docs/security.md are typed as they stand there. Clients submit and workers run jobs all the
-while. The cluster begins with the last release and is upgraded; secrets and TLS are brought in; a disk fills up; a
-machine dies for good and is replaced; a backup is made and restored. At the end every acknowledged job must be there
-once, with one effect. Not a test of the suite: it is for who changes how clusters are operated, and before a release.
+It needs Linux and root. Each host is a network namespace with its own address and disk, on which the commands of
+docs/operating.md and docs/security.md are run verbatim. Clients submit jobs and workers run them throughout. The
+cluster starts on the last release and is upgraded, secrets and TLS are enabled, a disk fills up, a host fails
+permanently and is replaced, and a backup is taken and restored. At the end, every acknowledged job must exist once
+and have had its effect once. This is not part of the test suite: run it before a release, and after changing how
+clusters are operated.
 """
 
 import argparse
@@ -46,11 +47,11 @@ SUBMITTERS, REST_S = 3, 0.15
 WORKERS = 2
 
 MOUNTS = {"opt": "/opt/glassraft", "etc": "/etc/glassraft", "var": "/var/lib/glassraft"}
-"""What each machine has of its own, where the docs have it."""
+"""The directories that are private to each host, and their mount points as given in the documentation."""
 
 
 def do(*command: object, **options: object) -> str:
-    """Run it, and return what it prints. Raises where it fails."""
+    """Run a command and return its output. Raise `GlassraftError` if it fails."""
     done = subprocess.run([str(part) for part in command], capture_output=True, text=True, **options)  # type: ignore[call-overload]
     if done.returncode:
         raise GlassraftError(f"{' '.join(map(str, command))}: {done.stderr or done.stdout}")
@@ -58,7 +59,7 @@ def do(*command: object, **options: object) -> str:
 
 
 class Machine:
-    """A network namespace with an address, and a disk on which somebody can run out of room."""
+    """A network namespace with its own address and its own disk of limited size."""
 
     def __init__(self, id: int, folder: Path, stack: contextlib.ExitStack) -> None:
         self.id, self.address, self.name = id, f"{NETWORK}{id}", f"glassraft-m{id}"
@@ -78,25 +79,25 @@ class Machine:
         stack.callback(do, "ip", "netns", "delete", self.name)
         plug = f"gr-m{id}"
         do("ip", "link", "add", plug, "type", "veth", "peer", "name", "eth0", "netns", self.name)
-        stack.callback(do, "ip", "link", "delete", plug)  # with the namespace it would go some time later
+        stack.callback(do, "ip", "link", "delete", plug)  # Deleting the namespace would remove it only later.
         do("ip", "link", "set", plug, "master", BRIDGE, "up")
         for line in (f"addr add {self.address}/24 dev eth0", "link set eth0 up", "link set lo up"):
             do("ip", "-n", self.name, *line.split())
         stack.callback(self.stop)
 
     def command(self, *command: object) -> list[str]:
-        """What runs this command on the machine, in /etc/glassraft."""
+        """Return the command line that runs `command` on this host, in /etc/glassraft."""
         mounts = "".join(f'mount --bind "$0/{part}" {place}\n' for part, place in MOUNTS.items())
         script = f'set -e\n{mounts}cd /etc/glassraft\nexec "$@"'
         inside = ("ip", "netns", "exec", self.name, "unshare", "--mount", "sh", "-c", script)
         return [*inside, str(self.folder), *map(str, command)]
 
     def run(self, *command: object) -> str:
-        """Type a command there."""
+        """Run a command on this host and return its output."""
         return do(*self.command(*command))
 
     def spawn(self, *command: object) -> "subprocess.Popen[bytes]":
-        """Start a server there, by the user nobody."""
+        """Start a process on this host as the user `nobody`."""
         user = ("setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups")
         with (self.folder / "journal").open("ab") as journal:
             return subprocess.Popen(
@@ -104,17 +105,17 @@ class Machine:
             )
 
     def start(self, *command: object) -> None:
-        """As systemd does it."""
+        """Start the host's service, as systemd would."""
         self.service = self.spawn(*command)
 
     def stop(self) -> None:
-        """As systemd does it."""
+        """Stop the host's service with SIGTERM, as systemd would."""
         if self.service is not None:
             self.service.terminate()
             self.service.wait(30)
 
     def is_ready(self, config: Config, port: int = PORT) -> bool:
-        """Whether its node answers and has caught up, as /readyz tells."""
+        """Return True if the host's node responds and has caught up, by the same criteria as /readyz."""
         connection = Connection(self.address, port, access=load_user_credentials(config))
         try:
             state = connection.call("State", timeout_s=2.0)
@@ -126,7 +127,7 @@ class Machine:
 
 
 class Call(NamedTuple):
-    """A submission: when it began and ended, and what was going on."""
+    """An acknowledged submission: its start and end times, and the stage during which it started."""
 
     began: float
     ended: float
@@ -134,7 +135,7 @@ class Call(NamedTuple):
 
 
 class Load:
-    """Clients that submit all the while, and workers."""
+    """Clients that submit jobs continuously, and workers that run them."""
 
     def __init__(self, config: Path, sink: Path) -> None:
         self.promises, self.calls, self.refused = SubmissionLog(), list[Call](), list[str]()
@@ -142,23 +143,23 @@ class Load:
         self._config, self._sink = config, sink
         self._marks, self._lock = count(1), threading.Lock()
         self._round, self._is_over = 0, False
-        """Clients and workers begin anew where it rises: they have another config.json."""
+        """Clients reconnect with the current config.json whenever `_generation` increases."""
         self._threads = [threading.Thread(target=self._submit, daemon=True) for _ in range(SUBMITTERS)]
         self._workers: list[subprocess.Popen[bytes]] = []
 
     def begin(self) -> None:
-        """Submit, and work."""
+        """Start the workers and the clients."""
         self.renew_workers()
         for thread in self._threads:
             thread.start()
 
     def renew(self) -> None:
-        """From now on with the config.json as it is."""
+        """Make the clients and the workers use the current config.json."""
         self._round += 1
         self.renew_workers()
 
     def renew_workers(self) -> None:
-        """One after the other."""
+        """Replace the workers one at a time."""
         old, self._workers = self._workers, []
         for number in range(WORKERS):
             command = [
@@ -177,7 +178,7 @@ class Load:
                 old[number].wait(60)
 
     def end(self) -> None:
-        """Stop submitting; the workers go on."""
+        """Stop the clients and leave the workers running."""
         self._is_over = True
         for thread in self._threads:
             thread.join()
@@ -212,7 +213,7 @@ class Load:
             self.calls.append(Call(began, time.monotonic(), during))
 
     def report(self) -> Iterator[str]:
-        """For each stage: calls, the longest, and the longest time without an answer to anybody."""
+        """Yield a line per stage with the number of jobs, the longest call and the longest gap between responses."""
         stages = dict.fromkeys(call.during for call in self.calls)
         for stage in stages:
             calls = [call for call in self.calls if call.during == stage]
@@ -223,7 +224,7 @@ class Load:
 
 
 class Years:
-    """The stages, one after the other."""
+    """The hosts, the load and the operational stages that the soak test runs through."""
 
     def __init__(self, minutes: float, folder: Path, stack: contextlib.ExitStack) -> None:
         self._pause_s = minutes * 60 / 10
@@ -247,7 +248,7 @@ class Years:
             sink.create_tables()
 
     def stages(self) -> Iterator[tuple[str, Callable[[], None]]]:
-        """In order."""
+        """Yield the name and the function of each stage, in order."""
         yield "the last release", self._install_release
         yield "upgrade", partial(self._restart_all, upgrade=True)
         yield "rolling restart", self._restart_all
@@ -259,7 +260,7 @@ class Years:
         yield "as ever", lambda: None
 
     def play(self) -> None:
-        """All of them, with a rest after each."""
+        """Run all stages, with a pause after each."""
         for name, stage in self.stages():
             self.load.during = name
             began = time.monotonic()
@@ -271,11 +272,11 @@ class Years:
 
     @property
     def here(self) -> Config:
-        """The client's config.json."""
+        """The configuration that the clients use."""
         return load(self._here / "config.json")
 
     def _give_config(self, *ids: int) -> None:
-        """The same file on these machines and on the client's, and what it names: that was made on the first one."""
+        """Write config.json to the given hosts and the client, and copy the secrets and certificates from host 1."""
         made = self.machines[1].folder / "etc"
         for folder in (self._here, *(self.machines[id].folder / "etc" for id in ids)):
             (folder / "config.json").write_text(json.dumps(self.config, indent=2))
@@ -286,7 +287,7 @@ class Years:
             do("chown", "-R", f"{NOBODY}:{NOBODY}", self.machines[id].folder / "etc")
 
     def _type(self, *words: object) -> str:
-        """A command on the first machine."""
+        """Run a `glassraft` command on host 1."""
         return self.machines[1].run("/opt/glassraft/bin/glassraft", *words)
 
     def _install_release(self) -> None:
@@ -301,7 +302,7 @@ class Years:
         return (sys.executable, "-B", "/opt/glassraft/node.py", "--id", id, "--config", "/etc/glassraft/config.json")
 
     def _install(self, id: int) -> None:
-        """docs/operating.md, Install; the wheel is made once."""
+        """Install the current version as in docs/operating.md, "Install". The wheel is built only once."""
         wheels = self._folder / "wheels"
         if not wheels.exists():
             copy = self._folder / "source"
@@ -314,7 +315,7 @@ class Years:
         machine.run("/opt/glassraft/bin/pip", "install", "-q", "--no-index", *wheels.glob("*.whl"))
 
     def _serve(self, id: int, *more: object) -> None:
-        """The unit's own command."""
+        """Start the node with the `ExecStart` command of the systemd unit."""
         unit = (ROOT / "deploy" / "glassraft@.service").read_text()
         [line] = [line for line in unit.splitlines() if line.startswith("ExecStart=")]
         self.machines[id].start(*line.removeprefix("ExecStart=").replace("%i", str(id)).split(), *more)
@@ -332,7 +333,7 @@ class Years:
             self._wait(id)
 
     def _offer_secrets(self) -> None:
-        """docs/security.md, From none to required."""
+        """Enable secrets and TLS without requiring them: the first step of the migration in docs/security.md."""
         self._type("secrets", "secrets.json")
         self._type("certs", "tls", "--config", "config.json")
         self.config |= {"secrets": "secrets.json", "tls": "tls", "access": "offered"}
@@ -358,7 +359,7 @@ class Years:
         self._wait(2)
 
     def _replace(self) -> None:
-        """The leader's machine is gone, with its disk; docs/operating.md: add the new one, then remove the old."""
+        """Kill the leader's host for good. Then add a new node and remove the old one, as in docs/operating.md."""
         dead, new = self.machines[3], self.machines[4]
         self._type("cluster", "lead", 3)
         assert dead.service is not None
@@ -374,7 +375,7 @@ class Years:
         self.members = [1, 2, 4]
 
     def _back_up(self) -> None:
-        """A rehearsal beside the cluster that runs: other ports, another data folder."""
+        """Take a backup and rehearse a restore next to the running cluster, on other ports and in another directory."""
         self._type("backup", "orders.backup", "--config", "config.json")
         with JobQueue(self._here / "config.json") as queue:
             known = sum(queue.stats()["states"].values())
@@ -406,13 +407,13 @@ class Years:
 
 
 def unfinished(queue: JobQueue) -> int:
-    """How many jobs wait or run."""
+    """Return the number of jobs that are waiting or running."""
     states = queue.stats()["states"]
     return sum(states[state] for state in UNFINISHED)
 
 
 def main() -> int:
-    """0 where every promise was kept and no call refused."""
+    """Return 0 if every guarantee held and no submission was rejected."""
     parser = argparse.ArgumentParser(
         prog="python -m tests.multi_host_soak", description="Years of operating in an hour."
     )

@@ -1,8 +1,7 @@
-"""Lets the property tests look for examples that nobody has tried: `python -m tests.property_search [MINUTES]
-[PATH ...]`.
+"""Run the property tests with new random seeds: `python -m tests.property_search [MINUTES] [PATH ...]`.
 
-Each round has new seeds. It ends with the first failure, which pytest shows with the smallest example that it found
-and how to try it again, or when the time is over. Make a plain test of what it finds.
+The search stops when the time is up or at the first failure, for which pytest prints the minimal example and how to
+reproduce it. Turn each failure into an ordinary test.
 """
 
 import sys
@@ -15,7 +14,7 @@ MINUTES = 10.0
 
 
 def main(arguments: Sequence[str]) -> int:
-    """0 where the time was over without a failure."""
+    """Return 0 if the time ran out without a failure, and pytest's exit status otherwise."""
     timed = bool(arguments) and arguments[0].replace(".", "", 1).isdigit()
     minutes = float(arguments[0]) if timed else MINUTES
     deadline = time.monotonic() + 60 * minutes

@@ -1,4 +1,4 @@
-"""The errors that users meet travel between their own processes, as multiprocessing needs it."""
+"""Tests of the public exceptions: their messages, and that they can be pickled, as `multiprocessing` requires."""
 
 import pickle
 

@@ -1,4 +1,4 @@
-"""From events to numbers, on logs small enough to check by hand."""
+"""Tests of computing metrics from events, on logs that are small enough to check by hand."""
 
 import json
 import math

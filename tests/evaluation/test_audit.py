@@ -1,4 +1,4 @@
-"""The audit sees each way in which a promise can be broken, and nothing else."""
+"""Tests that the audit detects each kind of violation, and reports no false ones."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Clients share the work, and a failure reaches whoever waits for them."""
+"""Tests that client threads share the work, and that `join()` raises a thread's exception."""
 
 import threading
 
@@ -13,7 +13,7 @@ def test_each_piece_of_work_is_done_once_by_all_together():
 
     def do(work: int) -> None:
         if work < 4:
-            barrier.wait(10)  # only four at once get past
+            barrier.wait(10)  # Passes only if four threads run concurrently.
         done.append(work)
 
     clients = ClientThreads(4, range(100), do)

@@ -1,4 +1,4 @@
-"""Other queues by the same work: what is measured, on one in memory, and each that is installed once."""
+"""Tests of the competitor benchmark, with an in-memory fake and with each competitor that is installed."""
 
 import queue
 from contextlib import ExitStack
@@ -17,7 +17,7 @@ FLOORS = HostBaseline(percentiles([0.5]), percentiles([1.0]), percentiles([0.25]
 
 
 class InMemory(ReplicatedCompetitor):
-    """Two nodes that share a queue, of which the first fails once it is killed."""
+    """Two fake nodes that share one queue. Node 0 fails all submissions once it has been killed."""
 
     name: ClassVar = "In memory"
     settings: ClassVar = "none"
@@ -92,7 +92,7 @@ def test_a_peer_that_fails_is_told_and_the_others_are_measured(monkeypatch: pyte
     monkeypatch.setattr(workload, "measure_round", lambda peer, amount: figures)
     steps: list[str] = []
     found = cli.measure([Unstartable, InMemory], 2, workload.QUICK_ROUND, lambda steps_=1, note="": steps.append(note))
-    assert steps == ["Unstartable", "In memory"] * 2  # by turns
+    assert steps == ["Unstartable", "In memory"] * 2  # The rounds are interleaved.
     assert found[InMemory].rounds == [figures, figures]
     assert found[Unstartable].failure == "OSError: no room"
 

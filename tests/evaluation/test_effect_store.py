@@ -1,4 +1,4 @@
-"""The outside store does what docs/guide.md asks of it, and the runs around it see what would be wrong."""
+"""Tests of the idempotent effect store (see docs/guide.md), and of the benchmarks that run jobs on workers."""
 
 import sys
 
@@ -26,7 +26,7 @@ def test_an_effect_is_recorded_once_and_an_older_token_refused(sink):
 
 
 def test_an_attempt_that_was_overtaken_is_refused_before_it_had_an_effect(sink, tmp_path):
-    with EffectStore(tmp_path / "sink.db") as other:  # as another worker's process has it open
+    with EffectStore(tmp_path / "sink.db") as other:  # A second connection, as in another worker process.
         other.write("a", 9, 1)
     assert sink.write("a", 5, 1) == WRITE_FENCED
     assert sink.effects() == [("a", 1)]

@@ -1,4 +1,4 @@
-"""The dispatcher lists the commands, reports errors in one line and cleans up after a signal."""
+"""Tests that the evaluation's entry point lists the commands, reports errors in one line and cleans up on a signal."""
 
 import signal
 
@@ -21,7 +21,7 @@ def raise_signal_twice(number, cleared):
 
 @pytest.fixture(autouse=True)
 def usual_signals():
-    """Whatever the tests were started under."""
+    """Reset the stop signals to their default handlers, regardless of how pytest was started."""
     before = {number: signal.signal(number, signal.SIG_DFL) for number in STOP_SIGNALS}
     yield
     for number, handler in before.items():

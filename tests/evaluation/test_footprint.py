@@ -1,4 +1,4 @@
-"""The footprint program, on a short history: it fills, starts and measures a real node."""
+"""Tests of the footprint benchmark, which starts and measures a real node with a generated history."""
 
 import sys
 
@@ -10,7 +10,7 @@ from glassraft.evaluation.__main__ import main
 @pytest.mark.thorough
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells a process's memory in /proc")
 def test_a_short_history_is_measured(capsys: pytest.CaptureFixture[str]) -> None:
-    """Every job of the history has succeeded, as the node itself counts them."""
+    """The node itself must count every job of the history as succeeded."""
     assert main(["footprint", "--jobs", "40"]) == 0
     told = dict(line.rsplit("  ", 1) for line in capsys.readouterr().out.splitlines())
     assert [value.strip() for key, value in told.items() if key.startswith("jobs")] == ["40"]

@@ -1,4 +1,4 @@
-"""What a window costs: how turns are compared, and that a real one is measured."""
+"""Tests of the GUI overhead benchmark: how intervals are compared, and the errors if no window can open."""
 
 import pytest
 
@@ -16,7 +16,7 @@ from glassraft.gui.event_sources.poll_policy import LOW_RATE_FRAME_INTERVAL_S
 
 
 def test_each_turn_with_the_window_is_held_against_the_two_around_it() -> None:
-    """A machine that gets slower meanwhile costs the window nothing."""
+    """A host that slows down during the run must not count as GUI overhead."""
     turns = [
         IntervalSample(1.0, 900, 0),
         IntervalSample(2.0, 800, 0.1),
@@ -28,7 +28,7 @@ def test_each_turn_with_the_window_is_held_against_the_two_around_it() -> None:
 
 
 def test_each_turn_has_one_glance_and_that_not_the_first_after_a_stop() -> None:
-    """Else the median could be a turn in which the window draws nothing, or in which it makes up for the stop."""
+    """Otherwise the median could be an interval in which the GUI draws nothing, or catches up after a pause."""
     assert FULL_PLAN.interval_s == LOW_RATE_FRAME_INTERVAL_S < FULL_PLAN.resume_delay_s
 
 

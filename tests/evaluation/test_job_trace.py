@@ -1,4 +1,4 @@
-"""A job's life is told from the event logs: of a real cluster, and event by event."""
+"""Tests of tracing a job through the event logs, with handwritten events and on a real cluster."""
 
 import json
 
@@ -50,9 +50,8 @@ def test_a_job_of_a_real_cluster_is_followed_to_its_end(capsys):
         assert places == sorted(places)
         assert "answered Submit after" in told
         assert main(["job-trace", "c16j00", "--logs", str(cluster.log_directory)]) == 1
-        assert (
-            main(["job-trace", f"{job[:-1]}5", "--logs", str(cluster.log_directory)]) == 1
-        )  # of the same entry, which had one job
+        # This ID belongs to the same entry, which submitted only one job.
+        assert main(["job-trace", f"{job[:-1]}5", "--logs", str(cluster.log_directory)]) == 1
 
 
 @pytest.mark.parametrize("job", ["nonsense", "a3"])

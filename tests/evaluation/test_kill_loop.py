@@ -1,4 +1,4 @@
-"""What becomes of jobs while nodes are killed, as the whole evaluation tells it."""
+"""Tests of the report section on the durability of jobs while nodes are killed."""
 
 from pathlib import Path
 

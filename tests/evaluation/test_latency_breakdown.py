@@ -1,4 +1,4 @@
-"""The hops of a submission add up to what its client waited."""
+"""Tests that the steps of a submission's latency breakdown add up to the latency that its client saw."""
 
 import pytest
 

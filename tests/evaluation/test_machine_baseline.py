@@ -1,4 +1,4 @@
-"""What the machine's parts cost."""
+"""Tests of the host baseline benchmark, which times an fsync, an SQLite commit and an empty RPC."""
 
 import tempfile
 from pathlib import Path

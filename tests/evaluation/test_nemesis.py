@@ -1,4 +1,4 @@
-"""The nemesis: what it plans, what it sees, and that it finds what is broken."""
+"""Tests of the nemesis: its fault schedules, its checks of client histories, its report and its command."""
 
 from itertools import islice
 from pathlib import Path
@@ -21,7 +21,7 @@ from glassraft.evaluation.nemesis.workload import RequestRecord, Workload
 from glassraft.events.link_faults import CUT, NO_FAULT, LinkFault
 from glassraft.simulation.checks.linearizability import Operation
 
-# The plan
+# Fault schedules
 
 
 @pytest.mark.parametrize(("nodes", "missing"), [(3, 1), (5, 2)])
@@ -54,11 +54,11 @@ def test_a_link_that_several_things_befall_has_the_worst_of_them():
     assert combine_link_faults([LinkFault(100, 5), CUT]) == CUT
 
 
-# A node's machine
+# Clock faults
 
 
 def test_a_clock_that_runs_fast_does_not_jump_when_it_runs_right_again(tmp_path, monkeypatch):
-    """A right second, eleven at double speed and ten right ones: 33 have passed on it."""
+    """One second at normal speed, eleven at double speed and ten at normal speed advance the clock by 33 s."""
     now = 1000.0
     monkeypatch.setattr("time.monotonic", lambda: now)
     monkeypatch.setattr("time.time", lambda: now)
@@ -78,7 +78,7 @@ def test_a_clock_that_runs_fast_does_not_jump_when_it_runs_right_again(tmp_path,
     assert clock.wall_ms() == 1033_000
 
 
-# What clients saw
+# Checks of client histories
 
 
 def op(client, call_at, return_at, kind, argument=None, result=None):
@@ -100,14 +100,14 @@ def test_a_read_of_what_was_overwritten_before_it_began_is_found():
 
 
 def test_a_value_that_goes_and_comes_back_was_written_twice():
-    """Both reads after the second write's answer: 1 may stand before it or after it, and not both."""
+    """The unanswered write of 1 may be ordered before or after the write of 2, but not both."""
     lost, written = op("a", 0, None, "write", 1), op("b", 2, 3, "write", 2, 2)
     reads = [op("c", 1, 1.5, "read", result=1), op("c", 4, 5, "read", result=2), op("c", 6, 7, "read", result=1)]
     assert len(list(checker.check_registers([lost, written, *reads]))) == 1
 
 
 def test_what_was_refused_must_not_show():
-    """A refused write is not in the history, so nobody can have written what is read."""
+    """Rejected writes are left out of the history, so no write explains the value that was read."""
     assert len(list(checker.check_registers([op("b", 4, 5, "read", result=1)]))) == 1
 
 
@@ -116,7 +116,7 @@ def test_a_submission_that_made_two_jobs_is_found():
     assert str(finding) == "after 9.0 s: submission 1 had its effect twice, as job a and as c"
 
 
-# The table
+# The fault table
 
 
 def test_a_client_waits_from_its_first_call_without_an_answer_to_its_next_answer():
@@ -159,7 +159,7 @@ def test_what_cannot_be_played_is_refused(wrong, capsys):
 
 @pytest.fixture
 def no_cluster(monkeypatch):
-    """A run that is over at once, and that found what it is given."""
+    """Replace the run with one that ends immediately. The run reports the findings in the returned list."""
     found = []
 
     def play(run):
@@ -178,7 +178,7 @@ def test_a_broken_promise_ends_with_status_1_and_the_files_are_kept(no_cluster, 
     assert (first, second) == ("after 3.2 s: n2 ended by itself", "jobs: 1 lost: 7")
     folder = Path(how.split()[-1]).parent
     assert "seed 4" in said.err
-    folder.rmdir()  # it is there, and nothing else was made
+    folder.rmdir()  # Fails unless the directory exists and is empty.
 
 
 def test_where_all_is_well_nothing_is_left(no_cluster, capsys):

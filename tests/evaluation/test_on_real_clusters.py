@@ -1,4 +1,4 @@
-"""The programs on real clusters, with as little work as shows that they work."""
+"""Smoke tests of the benchmarks on real clusters, and tests of `LocalCluster`."""
 
 import csv
 import json
@@ -115,7 +115,7 @@ def test_a_cluster_leaves_nothing_behind():
 
 @pytest.mark.thorough
 def test_other_ports_are_tried_where_one_was_taken_meanwhile(monkeypatch):
-    """A cluster begins with all its nodes: the others would wait for the one that cannot serve."""
+    """Bootstrap needs all nodes, so the others would wait forever for the one that cannot bind its port."""
     with socket.create_server(("127.0.0.1", 0)) as somebody:
         tries = iter([[*find_free_ports(1), somebody.getsockname()[1]]])
         monkeypatch.setattr(local_cluster, "find_free_ports", lambda count: next(tries, None) or find_free_ports(count))
@@ -125,7 +125,7 @@ def test_other_ports_are_tried_where_one_was_taken_meanwhile(monkeypatch):
 
 @pytest.mark.thorough
 def test_other_ports_are_tried_where_a_node_met_a_stranger_before_the_port_was_missed(tmp_path):
-    """Two evaluations began together: n1 was refused by the other's node, which had the port of n2."""
+    """Two benchmarks started at once: the other's node took the port of n2 and rejected n1 before n2 had failed."""
     ended = tmp_path / "ended"
     once_n1_has_ended = f"import os\nwhile not os.path.exists({str(ended)!r}): pass\n"
     ends = {1: "exit(2)", 2: f"{once_n1_has_ended}exit({local_cluster.EXIT_PORT_IN_USE})"}

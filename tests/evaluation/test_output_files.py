@@ -1,4 +1,4 @@
-"""What cannot be written is said before anything is measured."""
+"""Tests that unwritable output files are reported before anything is measured."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Elections of real processes: read from what the nodes wrote, and once for real."""
+"""Tests of the benchmark that measures election times of real nodes."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from glassraft.evaluation.benchmarks.simulated_elections import TimeoutRange
 
 
 def test_a_kill_of_who_led_ends_with_the_first_that_leads_before_the_next() -> None:
-    """n1 is killed at 2, n2 leads at 2.5, and n3 at 3. Killed at 4 is n2, which leads no more; at 5 n1, at 6 n2."""
+    """The kills at 2 and 5 count. At 4, n2 is not the leader any more, and no election follows the kill at 6."""
     reigns = [(5.25, 2), (1.0, 1), (3.0, 3), (2.5, 2), (4.5, 1)]
     assert real_elections.compute_downtimes_s([(2.0, 1), (4.0, 2), (5.0, 1), (6.0, 2)], reigns) == [0.5, 0.25]
 
@@ -22,7 +22,7 @@ def test_real_lines_are_simulated_ones() -> None:
 
 @pytest.mark.thorough
 def test_nobody_stands_before_his_timeout_has_run_out() -> None:
-    """A kill that the others saw end would be over in a tenth of a second."""
+    """If the followers noticed the killed leader's exit, the election would take only a tenth of a second."""
     line = TimeoutRange(500, 600)
     found = real_elections.measure([line], 2, lambda steps=1, note="": None)
     assert len(found[line]) == 2

@@ -1,4 +1,4 @@
-"""The one report of all that was measured, with its pictures or without."""
+"""Tests of the combined benchmark report, with and without plots."""
 
 import sys
 from collections.abc import Iterator
@@ -41,9 +41,9 @@ def test_a_report_has_every_run_and_what_is_text_stays_text(tmp_path: Path) -> N
     for text in (markdown, page):
         assert "0.400 ms (p50)" in text
         assert text.count("100 x 64 B") == 3
-        assert "50 x 1 KiB" not in text  # another comparison's
-        assert "4.0 / 2.0 / 8.0" in text  # a commit of 0.8 ms, by the floors
-        assert "messages,100,64,1,3,7,100" in text  # every figure
+        assert "50 x 1 KiB" not in text  # Belongs to another scenario.
+        assert "4.0 / 2.0 / 8.0" in text  # A commit of 0.8 ms, as multiples of the baselines.
+        assert "messages,100,64,1,3,7,100" in text  # The raw CSV data.
     assert "](messages.png)" in markdown
     assert "data:image/png;base64,iVBORw==" in page
     assert "<h2>a &lt; b &amp; c</h2>\n<p>&lt;script&gt;</p>" in page
@@ -136,6 +136,6 @@ def test_comparisons_disturb_links_and_tell_what_came_of_it(
         for line in (tmp_path / "report.md").read_text("utf-8").splitlines()
         if len(cells := line.split("|")) == len(comparison_sections.COLUMNS) + 2
     }
-    assert int(rows["6 x 64 B, 1 node"][7]) == 0  # sent to nobody
+    assert int(rows["6 x 64 B, 1 node"][7]) == 0  # A single node sends no messages.
     assert int(rows["20 x 64 B, 20 % lost"][8]) > 0
-    assert float(rows["6 x 64 B, 20 ms late"][1]) >= 40.0  # there and back
+    assert float(rows["6 x 64 B, 20 ms late"][1]) >= 40.0  # A round trip is delayed twice.

@@ -1,4 +1,4 @@
-"""Results as rows, as lines, and as pictures."""
+"""Tests of formatting benchmark results as CSV, as a text table and as plots."""
 
 import csv
 import math

@@ -1,4 +1,4 @@
-"""The paper's Figure 16 in simulated time: its shape, whatever the disks are like."""
+"""Tests that simulated elections reproduce the shape of the paper's Figure 16, regardless of disk speed."""
 
 import sys
 from pathlib import Path
@@ -25,9 +25,8 @@ def test_without_randomness_votes_are_split_for_ever() -> None:
 
 
 def test_random_timeouts_end_soon_and_shorter_ones_sooner() -> None:
-    assert (
-        median_s(TimeoutRange(150, 155)) > median_s(TimeoutRange(150, 200)) > 0.075
-    )  # half of the shortest timeout at least
+    # The downtime is at least half of the minimum timeout.
+    assert median_s(TimeoutRange(150, 155)) > median_s(TimeoutRange(150, 200)) > 0.075
     assert median_s(TimeoutRange(50, 100)) < median_s(TimeoutRange(150, 300)) < 0.3
 
 

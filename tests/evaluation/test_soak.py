@@ -1,4 +1,4 @@
-"""The same load for long: how it is told, and a moment of it."""
+"""Tests of the soak benchmark: its summary, and a very short real run."""
 
 import re
 import sys

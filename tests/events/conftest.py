@@ -1,4 +1,4 @@
-"""What the tests of events share: a node in plain lists that writes the events of what it does."""
+"""A fake node for the event tests, which keeps its state in plain lists and writes an event for each change."""
 
 import pathlib
 from collections.abc import Callable
@@ -12,7 +12,7 @@ from glassraft.events import EventWriter
 
 @dataclass
 class ModelNode:
-    """A node without Raft: its log is a list of terms, and each method does one thing and says so."""
+    """A node without Raft. Its log is a list of terms, and each method makes one change and writes its events."""
 
     id: int
     path: pathlib.Path | None
@@ -90,7 +90,7 @@ class ModelNode:
         self.write("stop", reason="SIGTERM")
 
     def kill_and_restart(self) -> None:
-        """A new process on the same file; what was not flushed is gone, as with kill -9."""
+        """Start a new process on the same file. Unflushed events are lost, as after `kill -9`."""
         self.pid += 1
         self.commit = self.applied
         self.open()
@@ -149,7 +149,7 @@ class ModelNode:
 
 @pytest.fixture
 def model(tmp_path: pathlib.Path) -> Callable[..., ModelNode]:
-    """Makes a model node that writes into the test's folder: model(1, max_bytes=...)."""
+    """A factory for fake nodes that write to the test's directory: `make_node(1, max_bytes=...)`."""
 
     def make(node: int = 1, **options: Any) -> ModelNode:
         return ModelNode(node, tmp_path / f"node-{node}.jsonl", **options)

@@ -1,4 +1,4 @@
-"""A long run is read in a process of its own: the same events, words and errors come of it."""
+"""Tests that reading a long run in a background process gives the same events, warnings and errors."""
 
 import multiprocessing
 from pathlib import Path
@@ -11,7 +11,7 @@ from glassraft.simulation.scenario import Scenario, run_transcript
 
 @pytest.fixture
 def logs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A run of three nodes that counts as long, with a line that is no event."""
+    """The event files of a three-node run that counts as long, with one invalid line."""
     monkeypatch.setattr(background_reader, "MIN_BACKGROUND_BYTES", 0)
     run_transcript("cluster 3 leader=n1\n" + "propose n1 a b\nheartbeat n1\n" * 60, Scenario(tmp_path))
     with (tmp_path / "node-2.jsonl").open("a") as file:

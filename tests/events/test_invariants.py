@@ -1,4 +1,4 @@
-"""Raft's invariants, checked from events alone: silent on sound runs whatever fails, and not on broken ones."""
+"""Tests of checking Raft's invariants from events alone: correct runs pass despite faults, and broken runs fail."""
 
 import shutil
 from pathlib import Path
@@ -15,13 +15,13 @@ LESSONS = Path(__file__).parents[2] / "lessons" / "classic"
 
 
 def play(name: str, part: int, folder: Path) -> None:
-    """Record this part of a lesson: event files tell of one cluster."""
+    """Record one part of a lesson, since a directory of event files describes a single cluster."""
     text = (LESSONS / f"{name}.txt").read_text("utf-8")
     run_transcript(split_by_cluster(text)[part - 1], Scenario(folder))
 
 
 def broken_in(folder: Path) -> list[str]:
-    """The invariants that the run in the folder broke."""
+    """Return the invariants that the recorded run violated."""
     fold, invariants = Fold(), InvariantChecker()
     for event in read_all(folder):
         fold.apply(event)
@@ -51,7 +51,7 @@ def test_a_broken_rule_shows(name: str, part: int, broken: list[str], tmp_path: 
 
 
 class Told:
-    """Events of three nodes, written by hand."""
+    """Feeds handwritten events of three nodes to an `InvariantChecker`."""
 
     def __init__(self) -> None:
         self.fold, self.invariants = Fold(), InvariantChecker()
@@ -60,7 +60,7 @@ class Told:
             self.tell(node, "state", 0, role="follower", commit_index=0, log=[], members=[1, 2, 3])
 
     def tell(self, node: int, event: str, term: int, **fields: Any) -> str:
-        """What the event shows to be broken, or nothing."""
+        """Apply an event and return the invariants that it violates, separated by commas."""
         seq = self.fold.nodes[node].last_seq + 1 if node in self.fold.nodes else 1
         whole = {"node": node, "event": event, "term": term, "ts": 1.0, "seq": seq, **fields}
         self.fold.apply(whole)
@@ -68,7 +68,7 @@ class Told:
 
 
 def leading() -> Told:
-    """n1 leads term 1, and has three entries, all of them committed."""
+    """Return a harness in which n1 is the leader of term 1 and has three committed entries."""
     told = Told()
     told.tell(1, "role", 1, role="leader", was="candidate", leader_id=1)
     told.tell(1, "append", 1, entries=[[index, 1, "command", "Submit"] for index in (1, 2, 3)])

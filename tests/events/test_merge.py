@@ -1,4 +1,4 @@
-"""Merging many nodes' files: no effect before its cause, whatever the wall clocks say."""
+"""Tests that merging the event files of several nodes preserves causal order, regardless of their wall clocks."""
 
 import pathlib
 import tempfile
@@ -18,7 +18,7 @@ ACTIONS = st.lists(
 def open_writer(folder: pathlib.Path, node: int) -> EventWriter:
     return EventWriter(
         node, folder / f"node-{node}.jsonl", max_bytes=700, keep=50, ring=10, whole_state=dict,
-        now=lambda: 1000.0 * node,  # clocks that disagree by far
+        now=lambda: 1000.0 * node,  # The clocks are far apart.
     )  # fmt: skip
 
 
@@ -62,7 +62,7 @@ def test_no_receipt_comes_before_its_send_and_each_node_keeps_its_order(merged_b
 
 
 def test_by_time_a_node_that_was_cut_off_is_where_it_was():
-    """By Lamport's clock alone all that it did would come first."""
+    """Ordered by Lamport clock alone, all events of the isolated node come first."""
     busy = [{"node": 1, "seq": n, "clock": 100 * n, "ts": float(n), "event": "timer"} for n in range(1, 5)]
     alone = [{"node": 2, "seq": n, "clock": n, "ts": n + 0.5, "event": "timer"} for n in range(1, 5)]
     assert [event["node"] for event in merge([busy, alone])] == [2, 2, 2, 2, 1, 1, 1, 1]

@@ -1,4 +1,4 @@
-"""Real nodes: what they write fits the schema, and folding it gives what they say of themselves."""
+"""Tests that the events of real nodes match the schema, and that replaying them gives the nodes' own state."""
 
 import json
 import secrets
@@ -15,7 +15,7 @@ TIMEOUT_S = 20.0
 
 
 def submit(cluster: LocalCluster, count: int) -> None:
-    """So many jobs in a session of their own, to whoever leads."""
+    """Submit `count` jobs to the current leader in a new session."""
     leader = wait_for_leader(cluster.config, TIMEOUT_S)
     address = cluster.config.node(leader.id)
     connection = Connection(address.host, address.port)
@@ -27,7 +27,7 @@ def submit(cluster: LocalCluster, count: int) -> None:
 
 
 def as_state_says(fold: ReplayedNode) -> dict[str, Any]:
-    """A fold in the words of State, where nobody is 0."""
+    """Return a replayed node in the format of a State reply, in which 0 means no node."""
     whole = fold.whole()
     return {
         **{name: whole[name] for name in COMPARED},
@@ -48,7 +48,7 @@ COMPARED = (
 
 @pytest.fixture(scope="module")
 def run(tmp_path_factory):
-    """A cluster that lost its leader and got it back: its states at a moment, and all its events."""
+    """Kill and restart a cluster's leader. Return its ID, the nodes' states, their events and the merged events."""
     with LocalCluster(3) as cluster:
         submit(cluster, 20)
         killed = cluster.kill_leader()
@@ -88,8 +88,8 @@ def test_each_state_line_is_what_was_folded_so_far(run):
             before = fold.whole()
             fold.apply(event)
             if event["event"] == "state" and fold.last_seq > 1:
-                # A start knows neither what was committed nor, after a kill, all that was applied: both are
-                # learnt again from the log.
+                # A restarted node does not know its commit index or, after a kill, everything that it had applied.
+                # It recovers both from the log.
                 anew = {name: event[name] for name in ("pid", "commit_index", "last_applied")}
                 assert fold.whole() == {**before, **anew}
                 compared += 1
@@ -107,7 +107,7 @@ def test_numbers_rise_by_one_over_the_kill_and_the_kill_can_be_seen(run):
 
 
 def test_no_message_is_received_before_it_is_sent(run):
-    """But for the killed node's: its last turn may have sent what it had no time to write down."""
+    """The killed node is exempt: its last iteration may have sent messages without writing their events."""
     killed, _states, _events, merged = run
     sent: set[str] = set()
     fold = Fold()
@@ -118,7 +118,7 @@ def test_no_message_is_received_before_it_is_sent(run):
         elif event["event"] == "receive":
             assert event["id"] in sent or event["from"] == killed
     assert len(sent) > 100
-    handing_over = {"TimeoutNow", "TimeoutNowReply"}  # as a leader does that is stopped
+    handing_over = {"TimeoutNow", "TimeoutNowReply"}  # A leader that is stopped transfers leadership.
     assert {flight.kind for flight in fold.messages.values()} - handing_over == {
         "RequestVote", "RequestVoteReply", "AppendEntries", "AppendEntriesReply",
     }  # fmt: skip

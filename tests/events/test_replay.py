@@ -1,4 +1,4 @@
-"""The fold: from any whole state on it gives what the node was, at every moment."""
+"""Tests that replaying events from any `state` event reproduces the node's state at every point in time."""
 
 import pathlib
 import tempfile
@@ -109,7 +109,7 @@ def test_each_way_of_a_link_is_told_by_itself_and_older_files_tell_of_cuts_alone
     fold.apply(event("links", cut=[], ways=[[1, 2, 80, 30], [3, 1, 0, 100]]))
     told = {(1, 2): LinkFault(80, 30), (3, 1): CUT}
     assert (fold.cut, fold.ways) == ([], told)
-    fold.apply(event("state"))  # of a version that says nothing of links
+    fold.apply(event("state"))  # Written by a version that does not record links.
     assert fold.ways == told
 
 

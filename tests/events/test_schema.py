@@ -1,4 +1,4 @@
-"""The schema is what the pages say, and it finds what does not fit it."""
+"""Tests that the event schema matches the documentation, and that validation reports events that violate it."""
 
 import shutil
 import subprocess
@@ -66,7 +66,7 @@ def test_a_message_carries_its_kinds_fields():
 
 
 def one_liner(tool: str) -> str:
-    """The command of the logs' README that needs nothing but this tool and the files."""
+    """Return the command from logs/README.md that needs only `tool` and the event files."""
     lines = (ROOT / "logs" / "README.md").read_text(encoding="utf-8").splitlines()
     commands = [line.strip() for line in lines if line.startswith("    ")]
     wanted = {"jq": "| jq ", "python": "python -c "}[tool]

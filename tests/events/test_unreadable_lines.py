@@ -1,4 +1,4 @@
-"""What people do to the files of a run is read where it can be, else said; no verdict is about more than was read."""
+"""Tests of edited or damaged event files: unreadable parts are reported, and the verdict covers only the rest."""
 
 import gzip
 import json
@@ -18,14 +18,14 @@ RUN = "cluster 3 leader=n1\npropose n1 a b\nheartbeat n1\npropose n1 c\n"
 
 @pytest.fixture
 def logs(tmp_path: Path) -> Path:
-    """A run of three nodes on which every invariant holds."""
+    """The event files of a three-node run in which every invariant holds."""
     run_transcript(RUN, Scenario(tmp_path))
     return tmp_path
 
 
 @pytest.fixture
 def check(logs: Path, capsys: pytest.CaptureFixture[str]) -> Check:
-    """What the command says of the run: its status, verdict and errors."""
+    """A function that runs the invariant checker on `logs` and returns its exit status, stdout and stderr."""
 
     def check() -> tuple[int, str, str]:
         status = main([str(logs)])
@@ -40,7 +40,7 @@ def lines_of(file: Path) -> list[bytes]:
 
 
 def of_cluster(lines: list[bytes], cluster_id: str) -> bytes:
-    """The lines, with the id that a node writes into its states."""
+    """Join the lines, adding `cluster_id` to each `state` event as a real node does."""
     return b"".join(line.replace(b'"role"', b'"cluster_id":"%s","role"' % cluster_id.encode(), 1)
                     if b'"event":"state"' in line else line for line in lines)  # fmt: skip
 
@@ -120,7 +120,7 @@ def test_lines_that_are_no_events_are_said(logs: Path, check: Check) -> None:
 
 @pytest.mark.parametrize("is_rotated", [False, True])
 def test_of_two_runs_of_a_node_the_newest_is_read(is_rotated: bool, logs: Path, check: Check) -> None:
-    """The numbers begin anew, as where somebody put the files of two runs together."""
+    """The sequence numbers restart, as they do if a user combines the files of two runs."""
     whole = check()
     file = logs / "node-1.jsonl"
     older = file.read_bytes()
@@ -134,7 +134,7 @@ def test_of_two_runs_of_a_node_the_newest_is_read(is_rotated: bool, logs: Path, 
 
 
 def test_a_cluster_made_anew_in_the_same_folder_owes_the_old_one_nothing(logs: Path, check: Check) -> None:
-    """Its nodes go on in the files that they find, with higher numbers."""
+    """The new nodes append to the existing files and continue their sequence numbers."""
     whole = check()
     for file in logs.iterdir():
         lines = lines_of(file)
@@ -166,7 +166,7 @@ def test_a_file_is_no_folder(logs: Path, capsys: pytest.CaptureFixture[str]) -> 
 
 
 def test_another_node_s_state_among_the_lines_begins_no_run(logs: Path, check: Check) -> None:
-    """As where files were put together: only the lines of others are passed over."""
+    """This happens if files are concatenated. Only the other node's lines are skipped."""
     state = next(line for line in lines_of(logs / "node-2.jsonl") if b'"event":"state"' in line)
     file = logs / "node-1.jsonl"
     file.write_bytes(file.read_bytes() + state)

@@ -1,4 +1,4 @@
-"""The writer: lines, numbers that go on, rotation, torn ends, the ring, and disks that refuse."""
+"""Tests of `EventWriter`: line format, sequence numbers, rotation, torn writes, the ring buffer and disk errors."""
 
 import contextlib
 import errno
@@ -101,7 +101,7 @@ def test_heard_raises_the_clock_and_never_lowers_it(model):
     node.writer.heard(41)
     node.writer.heard(7)
     node.write("leader", leader_id=2)
-    assert node.writer.clock == 43  # 42 is the state line
+    assert node.writer.clock == 43  # The state event has clock 42.
 
 
 @pytest.mark.parametrize(
@@ -140,7 +140,7 @@ def test_lines_longer_than_a_chunk_are_found_from_the_end(model):
 
 
 def last_written(path):
-    """The number of the last event there; 0 while there is no file, as between two."""
+    """Return the highest sequence number in the file, or 0 if the file is missing, as it is during rotation."""
     with contextlib.suppress(FileNotFoundError):
         return max((event["seq"] for event in read_file(path)), default=0)
     return 0
@@ -290,7 +290,7 @@ def test_a_full_disk_is_counted_and_reported_once_and_the_log_begins_again(model
     assert [event["event"] for event in events] == ["state", "append", "state", "append"]
     assert events[2]["last_log_index"] == 8
     assert capsys.readouterr().err.count("No space left on device") == 1
-    assert len(node.writer.since(0, 100)[0]) == node.writer.seq  # the ring has them all
+    assert len(node.writer.since(0, 100)[0]) == node.writer.seq  # The ring buffer has every event.
 
 
 def test_a_folder_that_cannot_be_written_is_one_clear_error(tmp_path):

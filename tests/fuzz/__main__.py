@@ -1,4 +1,4 @@
-"""Looks for input that a parser takes wrongly, for as long as you like: `python -m tests.fuzz [SECONDS]`."""
+"""Fuzz the parsers for a given time: `python -m tests.fuzz [SECONDS]`."""
 
 import random
 import sys
@@ -10,7 +10,7 @@ from tests.fuzz.test_parsers import fault_of
 
 
 def main() -> int:
-    """1 where something was found; it is printed, to become a test."""
+    """Print each input that a parser mishandles, so that it can become a test. Return 1 if there was any."""
     until = time.monotonic() + float(sys.argv[1] if len(sys.argv) > 1 else 60)
     chance, tries, found = random.Random(), 0, 0
     while time.monotonic() < until and found < 10:

@@ -1,4 +1,4 @@
-"""Spoils what is well-formed, in the ways in which bytes and typing go wrong. Seeded."""
+"""Seeded mutation of valid input, which imitates data corruption and typing errors."""
 
 import random
 from collections.abc import Sequence
@@ -12,7 +12,7 @@ TOKENS = (
 
 
 def spoilt(corpus: Sequence[bytes], chance: random.Random) -> bytes:
-    """One of the corpus with one to four mistakes."""
+    """Return a random corpus item with one to four mutations."""
     data = bytearray(chance.choice(corpus))
     for _ in range(chance.choice((1, 1, 1, 2, 2, 3, 4))):
         start = chance.randrange(len(data) + 1)

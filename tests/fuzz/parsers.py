@@ -1,6 +1,6 @@
-"""What this project parses itself: for each parser its corpus, and the refusals that are right.
+"""The fuzz targets: each of Glassraft's own parsers, with its corpus and the exceptions that it may raise.
 
-Anything else that it raises is a fault of ours, and so is one text that takes longer than MOST_S.
+Any other exception is a bug, and so is an input that takes longer than `MAX_PARSE_S` to parse.
 """
 
 from collections.abc import Callable, Sequence
@@ -38,7 +38,7 @@ REPLIES = [
 
 
 class Parser(NamedTuple):
-    """One that is tried."""
+    """A fuzz target."""
 
     run: Callable[[bytes], Any]
     corpus: Sequence[bytes]
@@ -47,7 +47,7 @@ class Parser(NamedTuple):
 
 def _call_of_a_peer(data: bytes) -> None:
     method, params = decode_call(data)
-    slowly = codec._parse_message(data)  # what is read at once, by its shape, is what the XML says
+    slowly = codec._parse_message(data)  # The fast path must agree with the full XML parser.
     assert (method, params) == (slowly.method, slowly.values)
     if method in ("RequestVote", "AppendEntries", "InstallSnapshot", "TimeoutNow"):
         decode_request(method, params, 1)

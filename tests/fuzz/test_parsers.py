@@ -1,4 +1,4 @@
-"""Spoilt input is refused in words, at once, and by nothing but the refusals that a parser documents."""
+"""Tests that parsers handle mutated input quickly and raise only documented exceptions, with printable messages."""
 
 import random
 import time
@@ -15,7 +15,7 @@ TRIES = 1_500
 
 
 def fault_of(parser: Parser, data: bytes) -> str:
-    """What is wrong with how it took this; nothing where it was right."""
+    """Describe how the parser mishandled `data`, or return an empty string if it behaved correctly."""
     began = time.thread_time()
     try:
         parser.run(data)
@@ -32,7 +32,7 @@ def fault_of(parser: Parser, data: bytes) -> str:
 def test_what_is_well_formed_is_taken(name: str) -> None:
     parser = PARSERS[name]
     for data in parser.corpus:
-        with suppress(Fault):  # which is what the reply carries
+        with suppress(Fault):  # One of the valid replies carries a fault.
             parser.run(data)
 
 

@@ -1,4 +1,4 @@
-"""While one node still runs the release ef30842, all must apply each command as it does."""
+"""Tests that the state machine applies commands exactly as release ef30842 does, as a mixed cluster requires."""
 
 import gzip
 import json
@@ -10,7 +10,7 @@ from glassraft.jobqueue.machine.state_machine import StateMachine
 from glassraft.jobqueue.machine.versions import V2
 
 COMMANDS = Path(__file__).with_name("commands.jsonl.gz")
-"""Six hundred at random, each with how the digest of ef30842's own machine began after it."""
+"""600 random commands, each with a prefix of the digest that ef30842's state machine had after applying it."""
 
 
 def test_a_queue_is_the_release_s_after_each_command() -> None:

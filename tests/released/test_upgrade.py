@@ -1,4 +1,4 @@
-"""From the last release to this program while the cluster works: nodes and workers are replaced one by one."""
+"""Tests a rolling upgrade of nodes and workers under load, from the last release to the current version."""
 
 import io
 import subprocess
@@ -23,7 +23,7 @@ TODAY = Path(__file__).resolve().parents[2]
 
 @pytest.fixture
 def release(tmp_path: Path) -> Path:
-    """The last release's checkout."""
+    """A checkout of the last release."""
     archive = subprocess.run(["git", "-C", str(TODAY), "archive", RELEASE], capture_output=True)
     if archive.returncode:
         pytest.skip(f"this checkout does not have the commit {RELEASE}")
@@ -34,7 +34,7 @@ def release(tmp_path: Path) -> Path:
 
 @contextmanager
 def worker(program: Path, config: Config) -> Iterator[None]:
-    """A worker of that program, which knows the sample tasks."""
+    """Run a worker with the sample tasks from the given checkout."""
     command = [sys.executable, str(program / "jobs.py"), "worker", "--config", str(config.path)]
     with subprocess.Popen(command) as process:
         try:
@@ -44,7 +44,7 @@ def worker(program: Path, config: Config) -> Iterator[None]:
 
 
 def submit(queue: JobQueue, number: int) -> str:
-    """Now and then also a large job, which nobody takes."""
+    """Submit a small job. Every fifth call also submits a large job that no worker claims."""
     time.sleep(0.01)
     if number % 5 == 0:
         queue.submit("large", 'say "x" ' * 10_000, queue="large")
@@ -52,7 +52,7 @@ def submit(queue: JobQueue, number: int) -> str:
 
 
 def change_everything(queue: JobQueue, id: int) -> None:
-    """Commands whose answers and rows nodes of two releases must have alike: else one of them stops."""
+    """Run commands whose responses and rows must be identical on both versions, or else a node would stop."""
     queue.set_cluster(max_unfinished=100_000 + id)
     queue.set_queue("other", max_running=id)
     queue.schedules.set("often", "primes", 1, 10, every=3600)
@@ -80,7 +80,7 @@ def test_nodes_and_workers_are_replaced_one_by_one(release: Path, tmp_path: Path
         cluster.start()
         cluster.leader()
         with submitting(config.path, submit) as jobs, JobQueue(config.path) as queue:
-            with worker(release, config), worker(TODAY, config):  # a newer worker than the nodes, too
+            with worker(release, config), worker(TODAY, config):  # One worker is newer than the nodes.
                 eventually(lambda: queue.stats()["states"]["succeeded"] > 20)
                 leader = cluster.leader().id
                 for id in (*cluster.followers(leader), leader):

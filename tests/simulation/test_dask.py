@@ -1,4 +1,4 @@
-"""Seeds on a Dask cluster: a local one where Dask is installed, and a clear error where it is not."""
+"""Tests of running seeds on a Dask cluster, and of the errors for a missing Dask or an invalid address."""
 
 import importlib.util
 import sys
@@ -29,7 +29,7 @@ if __name__ == "__main__":
 @pytest.mark.thorough
 @pytest.mark.skipif(not has_dask, reason="Dask is not installed: pip install 'dask[distributed]'")
 def test_seeds_are_spread_over_a_local_cluster(tmp_path: Path) -> None:
-    """In a process of its own, since Dask leaves threads behind."""
+    """The cluster runs in a subprocess, because Dask leaks threads."""
     out, _ = run_script(ON_A_LOCAL_CLUSTER, tmp_path)
     assert "20 seeds in" in out
     assert "every property held" in out

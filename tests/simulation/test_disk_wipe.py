@@ -1,4 +1,4 @@
-"""A machine whose disk was emptied: its node is refused as a new one, and comes back as another server."""
+"""Tests that a node with a wiped disk cannot bootstrap again, and must rejoin as a new server."""
 
 from glassraft.raft.rules import Rules
 from glassraft.simulation.faults.kinds import EmptyDisk
@@ -17,6 +17,6 @@ def test_an_emptied_node_is_refused_removed_and_joins_as_a_new_server() -> None:
 def test_who_has_begun_refuses_whom_it_has_not_met() -> None:
     is_refused = Rules().newcomer_is_refused
     assert is_refused("12", {"1": "a", "2": "b"}, "2", "c")
-    assert is_refused("", {}, "2", "c")  # it was there already when it was started
+    assert is_refused("", {}, "2", "c")  # The node was bootstrapped before this process started.
     assert not is_refused("12", {"1": "a", "2": "b"}, "2", "b")
-    assert not is_refused("12", {"1": "a"}, "2", "c")  # it waits itself
+    assert not is_refused("12", {"1": "a"}, "2", "c")  # The node is still waiting for bootstrap itself.

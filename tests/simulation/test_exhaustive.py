@@ -1,4 +1,4 @@
-"""The search through all states of a small cluster: it finds what a broken rule does, and nothing without one."""
+"""Tests of the model checker: it finds a violation if a rule is broken, and none otherwise."""
 
 import pytest
 

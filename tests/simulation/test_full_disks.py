@@ -1,4 +1,4 @@
-"""Machines short of disk, simulated: each holds up only itself while the others have room."""
+"""Simulations with full disks: the cluster keeps accepting jobs as long as a majority has free space."""
 
 from glassraft.simulation.faults.kinds import DiskFills
 from glassraft.simulation.faults.plan import FaultPhase
@@ -6,7 +6,7 @@ from glassraft.simulation.run import Result, plan_run, simulate
 
 
 def play(*full: str) -> Result:
-    """A cluster of three in which nothing goes wrong but that these disks are full for 6 s each."""
+    """Simulate three nodes whose only faults are that the disks of `nodes` are full for 6 s each."""
     seed = next(seed for seed in range(100) if plan_run(seed).settings.nodes == 3)
     faults = tuple(DiskFills(float(at), who, 6.0) for at, who in enumerate(full, 1))
     result = simulate(seed, schedule=(FaultPhase(8.0, faults),))

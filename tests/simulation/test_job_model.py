@@ -1,4 +1,4 @@
-"""What clients may be told of a job, and what they may not: histories written by hand."""
+"""Tests of the sequential job model, with handwritten client histories that are linearizable or not."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from glassraft.simulation.checks.linearizability import Operation, Violation, fi
 
 
 class History:
-    """Operations in the order written, each with the next second to itself."""
+    """A builder of histories whose operations start two seconds apart and, by default, do not overlap."""
 
     def __init__(self) -> None:
         self.operations: list[Operation] = []
@@ -19,7 +19,7 @@ class History:
         return self
 
     def lose(self, kind: str, argument: object = None) -> "History":
-        """Called, and never answered."""
+        """Add an operation that never gets a response."""
         self.operations.append(Operation("c2", self.now, None, kind, "job", argument))
         self.now += 2.0
         return self

@@ -1,6 +1,6 @@
-"""Every classic lesson ends in the states that the paper, or the lesson, says, in each of its parts.
+"""Tests that each part of each classic lesson ends in the states that the paper or the lesson describes.
 
-The whole transcripts are compared in tests/raft/test_transcripts.py; tests/learning/ leads somebody through them.
+tests/raft/test_transcripts.py compares the full transcripts, and tests/learning/ tests the guided lessons.
 """
 
 import re
@@ -14,7 +14,7 @@ from glassraft.simulation.scenario import TranscriptBlock, run_transcript, split
 LESSONS = Path(__file__).parents[2] / "lessons"
 
 STATE = re.compile(r"n\d (leader|follower|candidate|down|paused)\b")
-"""How a line of `logs` begins."""
+"""The start of an output line of the `logs` command."""
 
 FIGURE_7 = {
     "n1": "1 1 1 4 4 5 5 6 6 6",
@@ -25,17 +25,17 @@ FIGURE_7 = {
     "n6": "1 1 1 4 4 4 4",
     "n7": "1 1 1 2 2 2 3 3 3 3 3",
 }
-"""The leader of term 8, and the followers (a) to (f), as printed."""
+"""The logs of the leader of term 8 and of followers (a) to (f), as printed in the paper."""
 
 
 def parts_of(number: int) -> list[list[TranscriptBlock]]:
-    """The blocks of each of a lesson's clusters, as they come out now."""
+    """Run a lesson and return the transcript blocks of each of its clusters."""
     [file] = (LESSONS / "classic").glob(f"{number:02}_*.txt")
     return [run_transcript(part) for part in split_by_cluster(file.read_text(encoding="utf-8"))]
 
 
 def logs_in(block: TranscriptBlock) -> dict[str, str]:
-    """The logs that a block shows, as terms, by node."""
+    """Return the logs that a block prints, by node. Each log is a string of terms."""
     return {line[:2]: line.partition(" log ")[2] for line in block.outcome if STATE.match(line)}
 
 
@@ -153,7 +153,7 @@ ENDS: dict[int, list[list[str]]] = {
     22: [["n2 leads term 1"], [], ["BROKEN Election Safety: n1 and n2 are elected in term 1"]],
     23: [["n5 leader    term=2 commit=2   log 1 2"], ["BROKEN Terms: n3 says term 1 after 2"]],
 }
-"""By a lesson's number: what must come of each of its parts."""
+"""Lines that each part of a lesson must print, by lesson number."""
 
 
 @pytest.mark.parametrize(("number", "ends"), ENDS.items(), ids=lambda value: str(value)[:2])

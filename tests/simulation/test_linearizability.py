@@ -1,4 +1,4 @@
-"""The checker of histories against histories known to be good or bad, and against trying all orders."""
+"""Tests of the linearizability checker, against known histories and against a brute-force search."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
@@ -17,7 +17,7 @@ from glassraft.simulation.checks.linearizability import (
 
 
 class Register:
-    """One cell that is read, written and swapped; "toss" leaves 0 or 1 and tells nobody."""
+    """A register with read, write and compare-and-swap. "toss" stores 0 or 1 and returns nothing."""
 
     initial = 0
 
@@ -27,7 +27,7 @@ class Register:
             return [argument]
         if operation.kind == "toss":
             return [0, 1]
-        if operation.kind == "swap":  # swap argument[0] for argument[1]; answers whether it did
+        if operation.kind == "swap":  # Replaces argument[0] with argument[1] and returns whether it did.
             does = state == argument[0]
             after = argument[1] if does else state
             return [after] if not operation.has_response or result == does else []
@@ -136,18 +136,18 @@ def test_keys_are_apart() -> None:
 
 
 def test_many_operations_are_checked_fast() -> None:
-    """Six clients side by side for a thousand rounds: nothing grows with the history's length."""
+    """Six concurrent clients for a thousand rounds. The cost per operation must not grow with the history."""
     history = [
         op(f"c{client}", 10 * turn, 10 * turn + 5, "write", client) for turn in range(1000) for client in range(6)
     ]
     assert find_violation(history, Register()) is None
 
 
-# Against trying everything
+# Comparison with a brute-force search
 
 
 def explained_by_trying_all(history: Sequence[Operation]) -> bool:
-    """Every order of the answered operations and of any of the others that keeps to the times."""
+    """Try every order that respects real time, of all answered operations and any subset of the others."""
     answered = [number for number, operation in enumerate(history) if operation.has_response]
     for count in range(len(answered), len(history) + 1):
         for order in permutations(range(len(history)), count):
@@ -157,7 +157,7 @@ def explained_by_trying_all(history: Sequence[Operation]) -> bool:
 
 
 def keeps_time(history: Sequence[Operation], order: Sequence[int]) -> bool:
-    """Nothing that was answered before another was called comes after it."""
+    """Return True if no operation is ordered after one that was called after it returned."""
     for place, later in enumerate(order):
         for earlier in order[:place]:
             answered_at = history[later].return_at

@@ -1,7 +1,7 @@
-"""Every broken rule is caught by a property checked from outside: the test of the tests.
+"""Mutation tests of the simulator: its external checks must catch every mutant.
 
-`python -m glassraft.simulation --broken all` measures how soon; here each is caught once, and a
-few of them from other seeds, too.
+`python -m glassraft.simulation --broken all` measures how many seeds that takes. These tests catch each mutant
+once, and a few of them again from other seeds.
 """
 
 import os
@@ -28,7 +28,7 @@ FOUND_AT = {
     "retry-forgets-the-key": 12,
     "limit-of-a-partitions-take": 22,
 }
-"""Where the search begins for a rule that takes long to catch: a seed that once did. It only saves time."""
+"""Starting seeds for mutants that are slow to catch. Each seed once caught its mutant; they only save time."""
 
 
 LONG = {
@@ -43,13 +43,13 @@ LONG = {
     "turns-forgotten",
     "votes-twice",
 }
-"""Caught late, or in long runs."""
+"""Mutants that need many seeds or long runs to be caught."""
 
 LONGEST = {"grace-without-end", "rate-of-takes", "retry-forgets-the-key"}
 
 
 def marks(name: str) -> list[pytest.MarkDecorator]:
-    """Of the test that it is caught."""
+    """Return the pytest marks for the test that catches the mutant."""
     if name in LONGEST:
         return [pytest.mark.lengthy]
     return [pytest.mark.thorough] if name in LONG else []
@@ -64,7 +64,7 @@ def test_a_broken_rule_is_caught(name: str) -> None:
 
 @pytest.mark.parametrize("number", range(ROTATING))
 def test_a_broken_rule_is_caught_elsewhere(number: int) -> None:
-    """Not by the luck of known seeds; GLASSRAFT_DAY plays another day's."""
+    """Detection must not depend on the known seeds. Set GLASSRAFT_DAY to choose other mutants and seeds."""
     name = Random(DAY).sample(list(MUTANTS), ROTATING)[number]
     assert run_trial(name, DAY * 1_000, MAX_SEEDS_PER_TRIAL) is not None, f"{name} on day {DAY}"
 

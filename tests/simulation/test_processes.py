@@ -1,4 +1,4 @@
-"""Many processes play seeds; none of them is left behind."""
+"""Tests that the process pool that runs seeds leaves no orphan processes."""
 
 import os
 import signal

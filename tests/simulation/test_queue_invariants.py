@@ -1,7 +1,7 @@
-"""The checks of the queue's promises themselves: a queue as promised passes, and one with a rule broken is seen.
+"""Tests of the simulator's queue checks: a correct queue passes them, and a mutant fails them.
 
-Each story is played on the real machine, command by command, and then on one that lacks the very rule that
-the story is about: it differs from the model (glassraft/simulation/queue_model) then.
+Each script runs command by command on the real state machine, and then on the mutant that breaks the rule which the
+script exercises. The mutant must diverge from the reference model (glassraft/simulation/queue_model).
 """
 
 from collections.abc import Callable
@@ -30,14 +30,14 @@ RETENTION = {"retention_ms": 600_000}
 
 
 class WatchedQueue(QueueDriver):
-    """A queue that the checks watch, as they watch the first node of a cluster."""
+    """A queue that `QueueChecks` observes, as it observes the first node of a simulated cluster."""
 
     def __init__(self, store: type[Store] = Store) -> None:
         super().__init__()
         self.store = store
         self.checks = QueueChecks()
         self.dark_ms = 0
-        """What the clocks went on in a blackout, and the world did not."""
+        """Milliseconds by which the clocks advanced during a blackout while simulated time did not."""
         self.restart()
 
     def restart(self) -> None:
@@ -66,12 +66,12 @@ class WatchedQueue(QueueDriver):
 
 @dataclass(frozen=True)
 class Story:
-    """What is done, and the rule without which it ends otherwise."""
+    """A sequence of queue operations, and the name of the mutant that changes its outcome."""
 
     play: Callable[[WatchedQueue], object]
     rule: str
     seen: tuple[str, ...] = field(default=())
-    """Situations that it passes through."""
+    """Coverage probes that the script must hit."""
 
 
 def retry_with_the_key(queue: WatchedQueue) -> None:
@@ -257,7 +257,7 @@ def test_every_rule_of_the_queue_that_is_broken_has_a_story() -> None:
     assert of_the_queue == {story.rule for story in STORIES}
 
 
-# What only an answer can show, or the tables at the end
+# Violations that only a response or the final tables reveal
 
 
 def test_a_lost_job_is_seen_at_the_end() -> None:
@@ -303,9 +303,8 @@ def test_a_lease_that_ends_soon_after_a_blackout_is_seen() -> None:
     queue.submit()
     queue.take_one(lease_ms=5_000)
     queue.checks.on_blackout(0.0, 0.05)
-    queue.checks.model.lease_gap_ms -= (
-        600_000  # the model's clock is wrong as the machine's is: the blackout alone shows it
-    )
+    # Skew the model's clock like the state machine's, so that only the outage check fails.
+    queue.checks.model.lease_gap_ms -= 600_000
     queue.dark_ms = 600_000
     queue.new_leader(600_000)
     with pytest.raises(PropertyViolation, match="No lease is lost to an outage"):
@@ -324,7 +323,7 @@ def test_a_lease_may_stand_for_as_long_as_more_is_due_than_a_command_sees_to() -
 
 
 def test_a_schedule_that_missed_its_time_cancels_nothing() -> None:
-    """Simulation seed 10, where what is late by a tenth of a second is missed."""
+    """Regression test for simulation seed 10, in which a firing counts as missed after a tenth of a second."""
     queue = WatchedQueue()
     queue.set_schedule(overlap="cancel", catch_up="none")
     queue.pass_time(60_000)
@@ -345,7 +344,7 @@ def test_a_completion_hands_on_once_and_only_with_its_token() -> None:
     assert queue.checks.probe_counts["stale_completions_that_submit"] == 1
 
 
-# Operations on all jobs of a filter
+# Bulk operations on all jobs that match a filter
 
 
 def cancel_those_of_a_queue_that_are_tagged(queue: WatchedQueue) -> None:
@@ -371,7 +370,7 @@ def test_a_filter_that_means_fewer_or_more_is_seen(monkeypatch: pytest.MonkeyPat
 
 
 def test_a_running_job_that_is_told_to_stop_within_a_take_is_no_start() -> None:
-    """The filter's cascade goes on at the beginning of a Take."""
+    """The bulk cancellation continues at the start of the Take command."""
     queue = WatchedQueue()
     for _ in range(2):
         queue.submit(tags=["nightly"])
@@ -383,7 +382,7 @@ def test_a_running_job_that_is_told_to_stop_within_a_take_is_no_start() -> None:
 
 
 def history_of_one_job(*, blackouts: int = 0, bounds: dict[str, int] | None = None) -> ClientHistory:
-    """Of a world in which c1 submitted the job a100, five seconds after its beginning."""
+    """Return the history of a world at second 5, in which client c1 has submitted the job a100."""
     world: Any = SimpleNamespace(
         time=SimpleNamespace(now=5.0),
         coverage=Coverage(),
@@ -396,7 +395,7 @@ def history_of_one_job(*, blackouts: int = 0, bounds: dict[str, int] | None = No
 
 @pytest.mark.parametrize(("blackouts", "is_kept"), [(0, True), (1, False)])
 def test_a_refusal_after_a_blackout_may_be_of_a_second_run(blackouts: int, is_kept: bool) -> None:
-    """The first one purged the job, and its session ran out in the blackout."""
+    """The first try may have purged the job before the session expired in the blackout."""
     history = history_of_one_job(blackouts=blackouts)
     answer = CallOutcome(value={"jobs": [{"job": "a100", "ok": False, "why": "not_found"}]}, was_retried=True)
     history.record_admin_request("steward", 1.0, "Purge", ["a100"], None, answer)
@@ -406,7 +405,7 @@ def test_a_refusal_after_a_blackout_may_be_of_a_second_run(blackouts: int, is_ke
 
 @pytest.mark.parametrize(("bounds", "is_kept"), [({}, True), ({JOB_HISTORY_TUNABLE: 4}, False)])
 def test_an_end_told_again_may_have_left_a_short_history(bounds: dict[str, int], is_kept: bool) -> None:
-    """The job was released, taken twice more and done before its worker asked again."""
+    """The job may have been released, taken twice more and completed before its worker retried."""
     history = history_of_one_job(bounds=bounds)
     answer = CallOutcome(value={"jobs": [{"job": "a100", "ok": False, "why": "stale_token"}]}, was_retried=True)
     history.record_worker_request("w1", 1.0, "Release", "a100", 29, answer)
@@ -415,7 +414,7 @@ def test_an_end_told_again_may_have_left_a_short_history(bounds: dict[str, int],
 
 
 def test_a_retry_refused_for_the_jobs_before_it_says_nothing_of_its_own() -> None:
-    """As where a command brings back one link."""
+    """Earlier items may use up the command's budget, so "busy" reveals nothing about this job."""
     history = history_of_one_job()
     answer = CallOutcome(value={"jobs": [{"job": "a100", "ok": False, "why": "busy"}]})
     history.record_admin_request("steward", 1.0, "Retry", ["a100"], None, answer)
@@ -424,7 +423,7 @@ def test_a_retry_refused_for_the_jobs_before_it_says_nothing_of_its_own() -> Non
 
 
 def test_a_take_that_looks_at_few_rows_may_get_a_later_job_of_the_same_task() -> None:
-    """A job that the worker does not know stands before both of its own."""
+    """A job of a task that the worker does not support precedes both jobs that it could run."""
     with tunables.apply_overrides({"jobqueue.machine.store.MAX_SKIPPED_JOBS": 1}):
         queue = WatchedQueue()
         queue.set_queue(partitions={"ada": {"max_running": 1}})

@@ -1,4 +1,4 @@
-"""What a simulated node writes is what a real one would: it fits the schema, and folds to the node's own state."""
+"""Tests that a simulation's event files match the schema and the nodes' state, and that its transcript is complete."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Each broken rule has a script in which it matters: played with the rule kept, the same lines break nothing."""
+"""Tests of the script for each broken rule: it violates a property, and violates none if the rule is intact."""
 
 import re
 
@@ -23,7 +23,7 @@ from glassraft.simulation.scenario.differential import (
 )
 
 LIVENESS = "newer-terms-ignored"
-"""Nothing wrong is ever done by it: nothing is done at all."""
+"""The mutant that violates only liveness: it never elects a leader, so it breaks no safety property."""
 
 
 def script_of(name: str) -> str:

@@ -1,4 +1,4 @@
-"""Whole runs: the seeds hold, the same seed is the same run, and what a run can do wrong is noticed."""
+"""Tests of whole simulation runs: all properties hold, runs are deterministic, and broken rules are detected."""
 
 import os
 import subprocess
@@ -54,11 +54,12 @@ def test_every_property_holds_on_real_files(seed: int, seen: str) -> None:
 
 
 def test_who_asks_for_votes_may_hear_in_the_same_turn_of_a_voter_s_removal() -> None:
+    """Regression test: the simulator must drop a vote request to a voter that has just been removed."""
     assert simulate(7644005).failure is None
 
 
 def test_a_job_that_is_read_by_many_submissions_at_once_is_checked_quickly() -> None:
-    """The search tried the orders of twelve equal reads, which took it for ever."""
+    """Regression test: the checker tried every order of twelve identical reads and never finished."""
     assert simulate(7666350).failure is None
 
 
@@ -78,7 +79,7 @@ def test_same_seed_same_run() -> None:
 
 
 def record(seed: int, folder: Path, hash_seed: str) -> dict[str, bytes]:
-    """The event files of a seed, written by a process of its own."""
+    """Simulate a seed in a subprocess and return its event files, by name."""
     subprocess.run(
         [sys.executable, "-m", "glassraft.simulation", "--seed", str(seed), "--record", str(folder)],
         check=True,
@@ -123,14 +124,14 @@ def test_recording_changes_nothing(tmp_path: Path) -> None:
 
 
 class NoLogCheckOnVotes(Rules):
-    """Any candidate's log will do."""
+    """Grants votes without checking that the candidate's log is up to date."""
 
     def candidate_log_is_up_to_date(self, last: LogPosition, candidate: LogPosition) -> bool:
         return True
 
 
 class PreviousEntryUnchecked(Rules):
-    """Entries are taken over whatever came before them."""
+    """Accepts entries without checking the term of the previous entry."""
 
     def log_holds_previous_entry(self, log: Log, prev_log: LogPosition) -> bool:
         return prev_log.index <= log.last_index
@@ -179,7 +180,7 @@ def test_a_schedule_without_faults_loses_nothing() -> None:
 
 
 def test_a_run_does_not_end_while_a_job_may_still_be_committed() -> None:
-    """Though its client has given up, and no node has applied it."""
+    """This holds even if the job's client has given up and no node has applied the entry."""
     scenario = Scenario()
     for line in ("cluster 3 leader=n1", "cut n1 | n2 n3", "propose n1 a"):
         scenario.run(line)
@@ -188,8 +189,8 @@ def test_a_run_does_not_end_while_a_job_may_still_be_committed() -> None:
     assert not run._all_jobs_finished(world)
     for line in ("crash n1", "heal"):
         scenario.run(line)
-    assert not run._all_jobs_finished(world)  # n1 may be elected again
-    scenario.run("timeout n2")  # which commits another entry at that index
+    assert not run._all_jobs_finished(world)  # n1 may be elected again.
+    scenario.run("timeout n2")  # n2 commits another entry at that index.
     assert run._all_jobs_finished(world)
     scenario.close()
 
@@ -200,11 +201,13 @@ def test_a_job_that_is_removed_in_the_last_moment_is_removed_everywhere_before_t
 
 
 def test_an_answer_to_a_leader_that_was_seen_to_end_meanwhile_binds_nobody() -> None:
+    """Regression test: the checker counted this reply as contact with a live leader."""
     result = simulate(7100002)
     assert result.failure is None
 
 
 def test_who_hears_a_leader_and_its_end_at_once_is_free() -> None:
+    """Regression test: the checker learned of the leader's exit before the node had processed its last message."""
     result = simulate(5001247)
     assert result.failure is None
 

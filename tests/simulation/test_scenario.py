@@ -1,4 +1,4 @@
-"""Scenarios by hand: each word does what it says, a wrong one is told what is allowed, and nothing is set by hand."""
+"""Tests of the scenario language: transcript files, the effect of each command, and errors for invalid lines."""
 
 from pathlib import Path
 
@@ -26,7 +26,7 @@ DOCS = Path(__file__).parents[2] / "docs" / "correctness.md"
 
 
 def told(*lines: str) -> list[str]:
-    """What comes of the last of these lines."""
+    """Run the lines in a new scenario and return the output of the last one."""
     scenario = Scenario()
     for line in lines:
         scenario.lines.clear()
@@ -35,7 +35,7 @@ def told(*lines: str) -> list[str]:
     return scenario.lines
 
 
-# Files
+# Transcript files
 
 
 def test_a_transcript_is_blocks_of_lines_and_what_came_of_them() -> None:
@@ -63,7 +63,7 @@ def test_a_wrong_line_is_told_by_its_number() -> None:
 
 
 def test_a_scenario_writes_the_event_files_of_real_nodes(tmp_path: Path) -> None:
-    """Folded as the window folds them, they tell the same of each node as the transcript's last lines."""
+    """Replayed as the GUI replays them, the events give the node states that the transcript prints last."""
     text = (RAFT.with_name("classic") / "05_six_followers.txt").read_text(encoding="utf-8")
     last = run_transcript(split_by_cluster(text)[0], Scenario(record=tmp_path))[-1].outcome
     fold = Fold()
@@ -101,7 +101,7 @@ def test_the_options_of_a_cluster_are_in_the_documentation() -> None:
     ] == []
 
 
-# Wrong lines
+# Invalid lines
 
 
 @pytest.mark.parametrize(
@@ -216,7 +216,7 @@ def test_a_cut_may_be_one_way() -> None:
     assert "n1 -> n2 vote refused, voted for another, lost" in lines
 
 
-# Processes that end at a named point
+# Crash points
 
 
 def test_a_process_ends_before_it_saves() -> None:
@@ -252,7 +252,7 @@ BEHIND = [
     "crash n3 before {}",
     "heartbeat n1",
 ]
-"""n3 needs a snapshot."""
+"""A scenario in which n3 needs a snapshot."""
 
 CRASHES = {
     **dict.fromkeys(("save", "sync", "saved", "send", "apply", "answer"), LED),
@@ -294,7 +294,7 @@ def test_what_reaches_a_paused_process_waits() -> None:
     assert "n2 -> n1 ok, match=2" in told("cluster 3 leader=n1", "pause n2", "propose n1 a", "resume n2")
 
 
-# What breaks is told, and the run goes on
+# Property violations are reported, and the run continues
 
 
 def test_a_broken_property_is_told_once_even_in_silence() -> None:
@@ -309,16 +309,16 @@ def test_a_broken_property_is_told_once_even_in_silence() -> None:
 
 
 def test_a_copy_that_did_not_count_may_go_though_its_entry_is_committed_elsewhere() -> None:
-    """Who was cut off hears an old leader, of a term before the one that committed."""
+    """An isolated node receives a message from an old leader, whose term precedes the one that committed the entry."""
     lines = told(
         "cluster 5 leader=n1 empty_entries=off",
         "cut n1 n5 | n2 n3 n4",
-        "propose n1 a",  # 1@1 is on n1 and n5
+        "propose n1 a",  # 1@1 is on n1 and n5.
         "cut n1 | n5 | n2 n3 n4",
         "hold n3 -> n5 AppendEntries",
         "timeout n3",
         "hold n3 -> * AppendEntries",
-        "propose n3 b",  # 1@2 is on n3 alone, and on its way to n5
+        "propose n3 b",  # 1@2 is only on n3, and in flight to n5.
         "crash n3",
         "crash n1",
         "heal",
@@ -326,7 +326,7 @@ def test_a_copy_that_did_not_count_may_go_though_its_entry_is_committed_elsewher
         "restart n1",
         "timeout n1",
         "timeout n1",
-        "propose n1 c",  # with it a is committed, in term 3
+        "propose n1 c",  # This also commits a, in term 3.
         "heal",
         "release n3 -> n5 AppendEntries",
     )
@@ -334,7 +334,7 @@ def test_a_copy_that_did_not_count_may_go_though_its_entry_is_committed_elsewher
     assert [line for line in lines if line.startswith("BROKEN")] == []
 
 
-# The help
+# Help text and recordings
 
 
 def test_every_word_is_in_the_documentation() -> None:
@@ -384,7 +384,7 @@ def test_each_cluster_of_a_file_comes_to_the_same_alone() -> None:
     ]
 
 
-# Messages one by one, as in the playground
+# Control of individual messages, as in the playground
 
 
 def test_one_of_several_messages_alike_is_let_go_doubled_or_lost() -> None:
@@ -433,13 +433,13 @@ def test_a_cluster_begins_as_its_nodes_were_given() -> None:
 
 
 def test_who_is_given_no_members_has_the_clusters() -> None:
-    """A leader of nobody steps down at once."""
+    """Without members, a leader would step down immediately."""
     given = ["given n1 leader term=1 log=1", "given n2 follower", "given n3 follower"]
     lines = told("cluster 3", *given, "begin", "heartbeat n1", "logs")
     assert [line.split()[1] for line in lines] == ["leader", "follower", "follower"]
 
 
-# Those who look after jobs, queues and disks
+# Administration of jobs, queues and disks
 
 
 ONE = ("cluster 1 leader=n1", "propose n1 a")
@@ -458,7 +458,7 @@ def test_a_worker_gives_its_job_back() -> None:
 
 
 def test_a_worker_who_got_nothing_asks_again() -> None:
-    """Nothing was logged, so the nodes know no session of his."""
+    """An empty Take is not logged, so the nodes have no session for the worker."""
     first = ("take w1 n1", "wait 1", "take w1 n1", "propose n1 a")
     assert told("cluster 1 leader=n1", *first, "take w1 n1", "jobs") == ["n1 holds a running"]
 

@@ -1,4 +1,4 @@
-"""A failing seed is cut down to what it needs, and told in words."""
+"""Tests of shrinking a failing seed to a minimal case, and of the transcript of that case."""
 
 import pytest
 
@@ -20,7 +20,7 @@ def faults_in(case: SimulationCase) -> int:
 
 
 def test_a_failure_that_needs_no_fault_is_left_with_none() -> None:
-    case = case_of("applies-before-commit", first=1)  # in the clusters of seed 0 it takes a fault
+    case = case_of("applies-before-commit", first=1)  # The clusters of seed 0 fail only with a fault.
     shrunk = shrink(case, max_runs=60)
     assert shrunk is not None
     assert faults_in(shrunk.case) == 0

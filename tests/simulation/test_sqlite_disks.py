@@ -1,4 +1,4 @@
-"""The simulated machines' real files: what crashes leave of them."""
+"""Tests of what the SQLite files of a simulated node contain after a crash."""
 
 from pathlib import Path
 from random import Random
@@ -10,14 +10,14 @@ from glassraft.storage.identity import Identity
 
 
 class Worst(Random):
-    """As little is left as may be."""
+    """A `Random` that always picks the minimum, so that a crash loses as much data as possible."""
 
     def randint(self, a: int, b: int) -> int:
         return a
 
 
 def no_cut(name: str) -> None:
-    """Nothing ends the process here."""
+    """A crash-point hook that never crashes the process."""
 
 
 def test_what_was_synced_outlives_every_later_power_failure(tmp_path: Path) -> None:

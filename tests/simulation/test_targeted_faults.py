@@ -1,4 +1,4 @@
-"""Coups come to their end, and under the real rules nothing breaks by them."""
+"""Tests that every fault script runs to completion, and violates no property if the rules are intact."""
 
 from collections import Counter
 
@@ -21,7 +21,7 @@ AIMED = {
     for fault in storm.faults
     if isinstance(fault, BeginCoup)
 }
-"""By each story, the broken rule that it is aimed at."""
+"""The mutant that each fault script targets, by script name."""
 
 
 def test_each_story_is_aimed_at_a_broken_rule() -> None:
@@ -48,7 +48,7 @@ def test_the_transcript_tells_who_hears_whom_and_what_was_held_back() -> None:
 
 
 def test_one_is_under_way_at_a_time() -> None:
-    """The second begins when the first is over."""
+    """A targeted fault does not start while another is in progress."""
     rule = AIMED["late_append"]
     coups = tuple(BeginCoup(2.0 + number / 100, "late_append") for number in range(10))
     result = simulate(1, settings_for(rule, 1), schedule=(FaultPhase(6.0, coups),))

@@ -1,4 +1,4 @@
-"""Runs in which workers know different tasks: a job that waits beside one that knows its task is seen."""
+"""Simulations in which workers support different tasks: no job may starve while a worker could run it."""
 
 from itertools import islice
 from unittest.mock import patch
@@ -15,7 +15,7 @@ CAUGHT = ("No job starves beside a worker that knows its task", "Every job is fi
 
 @pytest.mark.thorough
 def test_workers_that_know_different_tasks_finish_all_jobs() -> None:
-    """Also where the leader looks at few rows at a time, and remembers how far."""
+    """The limits are lowered so that the leader scans few rows at a time and saves its cursor."""
     left = 0
     with patch.object(matching, "MAX_ROWS_PER_TASK_SCAN", 3), patch.object(matching, "MIN_ROWS_TO_SAVE_CURSOR", 1):
         for seed in SPECIALISTS[:12]:
@@ -26,7 +26,7 @@ def test_workers_that_know_different_tasks_finish_all_jobs() -> None:
 
 
 def test_a_leader_that_forgets_jobs_is_seen() -> None:
-    """It looks on from its place, and not at what became ready before."""
+    """The mutated leader resumes at its cursor and ignores jobs that became ready before that position."""
     with (
         patch.object(matching, "MAX_ROWS_PER_TASK_SCAN", 3),
         patch.object(matching, "MIN_ROWS_TO_SAVE_CURSOR", 1),

@@ -1,4 +1,4 @@
-"""Small bounds: none is forgotten, everybody who knows one has it changed, and afterwards all is as usual."""
+"""Tests of tunables: the table is complete, overrides reach every importing module, and they are undone afterwards."""
 
 import ast
 import inspect
@@ -24,13 +24,13 @@ REPLICATED = tuple(f"glassraft.{package}." for package in ("raft", "replica", "j
 
 
 def modules() -> list[tuple[ModuleType, ast.Module]]:
-    """Those that a simulated node runs, and their source."""
+    """Return each loaded module of the packages that a simulated node runs, with its syntax tree."""
     found = [module for name, module in sorted(sys.modules.items()) if name.startswith(REPLICATED)]
     return [(module, ast.parse(inspect.getsource(module))) for module in found if module.__file__]
 
 
 def defined(source: ast.Module) -> Iterator[tuple[str, ast.expr]]:
-    """What a module gives a name to at its top."""
+    """Yield the name and the expression of each top-level assignment."""
     for node in source.body:
         if isinstance(node, ast.Assign | ast.AnnAssign) and node.value is not None:
             for target in node.targets if isinstance(node, ast.Assign) else [node.target]:
@@ -39,14 +39,14 @@ def defined(source: ast.Module) -> Iterator[tuple[str, ast.expr]]:
 
 
 def numbers(module: ModuleType, source: ast.Module) -> Iterator[str]:
-    """The numbers that a module defines, by their paths."""
+    """Yield the dotted path of each numeric constant that the module defines."""
     for name, _ in defined(source):
         if name.isupper() and type(getattr(module, name)) in (int, float):
             yield f"{module.__name__.removeprefix('glassraft.')}.{name}"
 
 
 def test_each_number_of_a_simulated_node_is_a_bound_or_said_to_be_none() -> None:
-    """Other tests of this process may have loaded more than a simulated node needs: the user's side."""
+    """A subprocess lists the simulator's modules, because other tests may have imported more into this process."""
     program = "import sys, glassraft.simulation.run; print(*sys.modules)"
     run = subprocess.run([sys.executable, "-c", program], check=True, capture_output=True, text=True, cwd=ROOT)
     loaded = set(run.stdout.split())
@@ -58,7 +58,7 @@ def test_each_number_of_a_simulated_node_is_a_bound_or_said_to_be_none() -> None
 
 
 def test_bounds_are_read_when_they_are_needed() -> None:
-    """Of a default, or of another constant made of one, nobody would see the drawn value."""
+    """A default argument or a derived constant is evaluated on import, and would ignore an override."""
     names = {bound.name for bound in TUNABLES.values()}
     for module, source in modules():
         early: list[ast.expr | None] = [value for _, value in defined(source)]
@@ -115,7 +115,7 @@ def test_small_bounds_are_drawn_for_some_runs_and_each_of_them_for_some() -> Non
 
 @pytest.mark.parametrize("path", TUNABLES)
 def test_each_bound_is_what_it_says(path: str) -> None:
-    """Its small values are smaller, or for a period at least others, and the function is there to be watched."""
+    """Small values have the type of the normal value but differ from it, and exactly one predicate is set."""
     bound = TUNABLES[path]
     usual = getattr(sys.modules[bound.module], bound.name)
     assert all(type(value) is type(usual) and value != usual for value in bound.small_values)

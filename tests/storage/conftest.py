@@ -1,4 +1,4 @@
-"""A node's two files in the test's own folder."""
+"""Fixtures that put a node's Raft file and queue file in a temporary directory."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -15,7 +15,7 @@ from tests.storage.samples import IDENTITY
 
 
 class Place:
-    """Where one node keeps its files. What was opened through it is closed after the test."""
+    """A node's data directory. Files that are opened through this class are closed after the test."""
 
     def __init__(self, folder: Path) -> None:
         self.raft = folder / "node-1.raft.db"
@@ -37,25 +37,25 @@ class Place:
 
     def close(self) -> None:
         for opened in self._opened:
-            with suppress(sqlite3.ProgrammingError):  # the test has closed it
+            with suppress(sqlite3.ProgrammingError):  # The test has already closed the file.
                 opened.close()
 
 
 @pytest.fixture(autouse=True)
 def short_wal(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Opening a file writes its write-ahead log to full length, 16 MiB: not in every test."""
+    """Skip preallocating the 16 MiB write-ahead log, unless the test requests `full_length_wal`."""
     if "full_length_wal" not in request.fixturenames:
         monkeypatch.setattr(RaftStore, "_preallocate_wal", lambda store: None)
 
 
 @pytest.fixture
 def full_length_wal() -> None:
-    """For a test that wants it as it is."""
+    """Keep the preallocation of the write-ahead log enabled for the requesting test."""
 
 
 @pytest.fixture
 def place(tmp_path: Path) -> Iterator[Place]:
-    """An empty folder for a node's files."""
+    """An empty data directory."""
     made = Place(tmp_path)
     yield made
     made.close()
@@ -63,6 +63,6 @@ def place(tmp_path: Path) -> Iterator[Place]:
 
 @pytest.fixture
 def made(place: Place) -> Place:
-    """The same with a new node's files in it."""
+    """A data directory that contains the files of a new node."""
     place.create()
     return place

@@ -1,11 +1,10 @@
-"""A process that installs snapshots for ever, step by step; to be killed by test_kill.py.
+"""A process that installs snapshots in an endless loop, so that test_kill.py can kill it.
 
-    python -m tests.storage.install_loop FOLDER SEED [STEP]
+    python -m tests.storage.install_loop DIRECTORY SEED [STEP]
 
-With a STEP it kills itself right after that step of its second installation.
-Each line is "begins INDEX" before an installation and "has INDEX" after it. Beside it a second connection
-has the queue's file open, as a user with sqlite3 has. What it installs are snapshots of a second node in
-the same folder, of which there is the queue alone.
+If STEP is given, the process kills itself right after that step of its second installation. It prints "begins
+INDEX" before each installation and "has INDEX" after it. A second connection keeps the queue file open, as a user's
+sqlite3 shell would. The snapshots come from a second node in the same directory, which has only a queue file.
 """
 
 import os
@@ -28,7 +27,7 @@ STEPS = ("written", "checked", "placed", "committing", "installed", "opened", "r
 
 
 class Killer:
-    """Kills this process, as by kill -9, at one step of the second installation."""
+    """Sends SIGKILL to this process at a given step of the second installation."""
 
     def __init__(self, step: str) -> None:
         self._step = step
@@ -42,7 +41,7 @@ class Killer:
 
 
 def main(folder: Path, seed: str, step: str) -> None:
-    """Until somebody kills this process."""
+    """Install snapshots until the process is killed."""
     killer = Killer(step)
     random = Random(seed)
     source = QueueStore(folder / "node-2.queue.db", but(node_id=2))

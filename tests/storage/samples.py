@@ -1,4 +1,4 @@
-"""What the storage's tests write: an identity, and entries whose commands the queue's machine can apply."""
+"""Sample data for the storage tests: a node identity and entries that the state machine can apply."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -13,32 +13,31 @@ START_MS = 1_700_000_000_000
 
 
 def but(**changes: object) -> Identity:
-    """The identity with something else in it."""
+    """Return `IDENTITY` with the given fields replaced."""
     return replace(IDENTITY, **changes)  # type: ignore[arg-type]
 
 
 def submission(index: int, term: int = 1, text: str = "x") -> Entry:
-    """An entry that submits one job."""
+    """Return an entry that submits one job."""
     arguments = commands.check_submit([{"task": "nothing", "args": [index, text]}])
     return Entry(index, term, "command", commands.encode_command("Submit", arguments, START_MS + index))
 
 
 def submissions(first: int, last: int, term: int = 1, text: str = "x") -> list[Entry]:
-    """Entries first..last, both included."""
+    """Return Submit entries for the indexes from `first` to `last`, inclusive."""
     return [submission(index, term, text) for index in range(first, last + 1)]
 
 
 def take(index: int, count: int = 1, term: int = 1) -> Entry:
-    """An entry that leases jobs."""
+    """Return an entry that leases `count` jobs."""
     arguments = commands.check_take("w1", ["default"], count, 30_000)
     return Entry(index, term, "command", commands.encode_command("Take", arguments, START_MS + index))
 
 
 def save(store: RaftStore, entries: Sequence[Entry], truncate_from: int | None = None) -> None:
-    """Save entries alone."""
+    """Save entries without changing the term or the vote."""
     store.save(None, truncate_from, entries)
 
 
 def end(store: RaftStore) -> LogPosition:
-    """Where the stored log ends."""
     return store.load_log().last

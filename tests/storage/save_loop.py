@@ -1,9 +1,9 @@
-"""A process that saves for ever and says after each save that it has returned; to be killed by test_kill.py.
+"""A process that saves log entries in an endless loop, so that test_kill.py can kill it.
 
-    python -m tests.storage.save_loop FOLDER SEED
+    python -m tests.storage.save_loop DIRECTORY SEED
 
-Each line is `term voted_for last_index`, what the file must hold from then on. It truncates now
-and then, and applies what is old enough to be committed, as a node does.
+After each save it prints `term voted_for last_index`, which the file must contain from then on. Like a node, it
+occasionally truncates the log, and it applies the entries that are old enough to be committed.
 """
 
 import sys
@@ -15,11 +15,11 @@ from glassraft.storage import node_files
 from tests.storage.samples import IDENTITY, submission
 
 COMMITTED_BEHIND = 20
-"""Entries so far from the log's end are never truncated."""
+"""Entries at least this far from the end of the log count as committed and are never truncated."""
 
 
 def main(folder: Path, seed: str) -> None:
-    """Until somebody kills this process."""
+    """Save entries until the process is killed."""
     random = Random(seed)
     files = node_files.open_files(folder / "node-1.raft.db", IDENTITY)
     last = files.log.last

@@ -1,4 +1,4 @@
-"""A backup's file: whole or not there, and refused where it is not what was written."""
+"""Tests of backup files: they are written atomically, and damaged ones are rejected."""
 
 import hashlib
 import sqlite3
@@ -17,7 +17,7 @@ PIECE = 1_000
 
 
 def queue_file(path: Path, change: str = "SELECT 1") -> bytes:
-    """An empty queue's file."""
+    """Create an empty queue file, run the SQL statement `change` on it and return its bytes."""
     with closing(sqlite3.connect(path, isolation_level=None)) as connection:
         schema.create(connection)
         connection.execute(change)
@@ -53,7 +53,7 @@ def test_anybody_opens_it_with_sqlite(backup: Backup) -> None:
 
 @pytest.mark.skipif(sys.platform == "win32", reason="imitates it")
 def test_it_is_read_from_a_windows_share(backup: Backup, monkeypatch: pytest.MonkeyPatch) -> None:
-    r"""Of \\host\orders, Python writes file://host/orders, and SQLite takes no host."""
+    r"""Python converts \\host\orders to file://host/orders, but SQLite rejects a URI with a host."""
     monkeypatch.setattr(Path, "as_uri", lambda path: f"file:/{path}")
     with backup_file.open_database(backup.path) as connection:
         assert backup_file.read_applied_state(connection, backup.path).index == 0
@@ -79,7 +79,7 @@ def test_it_is_there_whole_or_not_at_all(backup: Backup, tmp_path: Path, is_ther
 @pytest.mark.skipif(sys.platform == "win32", reason="links are not for everybody there")
 @pytest.mark.parametrize("is_there", [False, True])
 def test_a_link_stays_one(backup: Backup, tmp_path: Path, is_there: bool) -> None:
-    """The disk for backups may be another than that on which its name is."""
+    """The link may point to another disk."""
     disk, link = tmp_path / "disk", tmp_path / "latest"
     disk.mkdir()
     if is_there:

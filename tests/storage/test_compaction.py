@@ -1,4 +1,4 @@
-"""The raft file's log is cut, and a snapshot takes its place: in one transaction, and found so at a start."""
+"""Tests of log compaction and snapshot installation in the Raft file: both are atomic and survive a restart."""
 
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -48,7 +48,7 @@ def test_a_log_compacted_to_its_end_knows_where_it_ended(made: Place) -> None:
 
 
 def test_large_entries_that_go_are_not_written_over(made: Place) -> None:
-    """With zeros, as some builds of SQLite do unless they are told: it takes longer than to write them."""
+    """By default some builds of SQLite zero deleted data, which takes longer than writing the entries did."""
     store = made.open_raft()
     for index in range(1, 31):
         save(store, [Entry(index, 1, "command", "x" * 1_000_000)])
@@ -72,7 +72,7 @@ steps = st.lists(st.tuples(st.integers(0, 3), st.integers(0, 4), st.integers(0, 
 @settings(max_examples=60, deadline=None)
 @given(steps=steps)
 def test_compacting_and_appending_is_what_it_is_for_a_list(steps: list[tuple[int, int, int]]) -> None:
-    """Each step appends so many entries, then compacts so many; the term rises by so much."""
+    """Each step gives the number of entries to append, the number to compact and the term increment."""
     with TemporaryDirectory() as folder:
         path = Path(folder) / "node-1.raft.db"
         RaftStore.create(path, IDENTITY, "node-1.queue.db")

@@ -1,4 +1,4 @@
-"""Killed at any moment: what save() returned for is there, whole, and the queue fits the log."""
+"""Tests that kill a writing process: every completed save survives, and the queue stays consistent with the log."""
 
 import signal
 import subprocess
@@ -21,7 +21,7 @@ SAVES = 60
 
 
 def lines_until_killed(program: str, folder: Path, seed: str, kill_after: int) -> list[str]:
-    """What the program said before it was killed: once it has said so many lines, wherever it is then."""
+    """Run a module, kill it once it has printed `kill_after` lines, and return all the lines that it printed."""
     command = [sys.executable, "-m", f"tests.storage.{program}", str(folder), seed]
     with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout is not None
@@ -34,7 +34,7 @@ def lines_until_killed(program: str, folder: Path, seed: str, kill_after: int) -
 
 
 def saves_until_killed(folder: Path, seed: str, kill_after: int) -> list[tuple[int, int, int]]:
-    """(term, vote, last index) of each save that returned before the process was killed."""
+    """Return (term, vote, last index) for each save that completed before the process was killed."""
     saves = [tuple(map(int, line.split())) for line in lines_until_killed("save_loop", folder, seed, kill_after)]
     return [(term, vote, last) for term, vote, last in saves]
 
@@ -48,7 +48,7 @@ def test_what_was_saved_is_there_after_a_kill(made: Place, tmp_path: Path, seed:
         files = made.open()
         hard_state, log = files.raft.hard_state, files.log
         if (hard_state.term, hard_state.voted_for or 0, log.last_index) != (term, vote, last):
-            # The next save was on disk and not said yet.
+            # The next save reached the disk, but the process had not printed it yet.
             assert hard_state.term >= term
             assert log.last.term == hard_state.term
         else:
@@ -62,7 +62,7 @@ def test_what_was_saved_is_there_after_a_kill(made: Place, tmp_path: Path, seed:
 
 
 def check_whole(entries: list, end: LogPosition) -> None:  # type: ignore[type-arg]
-    """Indexes without a gap, terms that never fall, up to the log's end."""
+    """Assert that indexes are contiguous, that terms never decrease and that the last entry is at `end`."""
     assert [entry.index for entry in entries] == list(range(1, len(entries) + 1))
     assert all(before.term <= after.term for before, after in pairwise(entries))
     last = entries[-1] if entries else None
@@ -70,7 +70,7 @@ def check_whole(entries: list, end: LogPosition) -> None:  # type: ignore[type-a
 
 
 def check_installed(files: NodeFiles, folder: Path, expected: int) -> None:
-    """The node has the snapshot that ends at this index, all of it and nothing else."""
+    """Assert that the node has exactly the snapshot that ends at index `expected`, and no leftover files."""
     assert files.log.base.index == expected
     assert files.queue.machine.applied_index == expected, "the queue is what the raft file says"
     assert files.queue.connection.execute("PRAGMA integrity_check").fetchone() == ("ok",)
@@ -83,7 +83,7 @@ def check_installed(files: NodeFiles, folder: Path, expected: int) -> None:
 @pytest.mark.skipif(sys.platform == "win32", reason="there is no SIGKILL")
 @pytest.mark.parametrize("step", STEPS)
 def test_an_installation_is_done_or_not_done_wherever_it_is_killed(made: Place, tmp_path: Path, step: str) -> None:
-    """With a second connection open on the old file."""
+    """A second connection keeps the old queue file open."""
     QueueStore.create(tmp_path / "node-2.queue.db", but(node_id=2))
     command = [sys.executable, "-m", "tests.storage.install_loop", str(tmp_path), "seed", step]
     killed = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=False)
@@ -96,7 +96,7 @@ def test_an_installation_is_done_or_not_done_wherever_it_is_killed(made: Place, 
 
 @pytest.mark.parametrize("seed", ["a", "b"])
 def test_an_installation_is_done_or_not_done_after_a_kill(made: Place, tmp_path: Path, seed: str) -> None:
-    """At any moment, not only between two steps."""
+    """The kill may come at any time, not only between two steps."""
     QueueStore.create(tmp_path / "node-2.queue.db", but(node_id=2))
     random = Random(seed)
     before = 0

@@ -1,4 +1,4 @@
-"""The configurations in a node's files: kept with their entries, gone with them, and back after a restart."""
+"""Tests of stored configurations: they are saved and truncated with their log entries, and survive a restart."""
 
 import pytest
 
@@ -16,7 +16,7 @@ OTHER = but(members={1: "127.0.0.1:7401"})
 
 
 def change(index: int, term: int = 1) -> Entry:
-    """n4 becomes a learner."""
+    """Return a configuration entry that adds n4 as a learner."""
     return Entry(index, term, "configuration", encode_configuration(FOUR, WITH_FOURTH, 17))
 
 

@@ -1,4 +1,4 @@
-"""The queue's file: behind the log, never torn; a power failure makes it older, and the log goes on from there."""
+"""Tests of the queue file. It may lag behind the log, as after a power failure, but is never half-written."""
 
 import sqlite3
 import threading
@@ -23,7 +23,7 @@ BATCH = 7
 
 
 def applied_to_the_end(place: Place, entries: list[Entry], batch: int = BATCH) -> str:
-    """The digest once everything in the log is applied, from wherever the queue is."""
+    """Apply the entries that the queue has not applied yet, and return its digest."""
     store = QueueStore(place.queue, IDENTITY)
     try:
         rest = entries[store.machine.applied_index :]
@@ -37,7 +37,7 @@ def applied_to_the_end(place: Place, entries: list[Entry], batch: int = BATCH) -
 
 
 def busy_log(length: int) -> list[Entry]:
-    """Submissions and Takes, mixed."""
+    """Return a mix of Submit and Take entries."""
     return [take(index, 2) if index % 5 == 0 else submission(index) for index in range(1, length + 1)]
 
 
@@ -65,13 +65,13 @@ def test_close_commits_what_was_applied(made: Place) -> None:
 
 
 def apply_and_commit(store: QueueStore, entries: Sequence[Entry]) -> None:
-    """Some rows reach the tables at once, others wait for the commit."""
+    """Apply and commit entries. Either step may fail, since some rows are buffered until the commit."""
     store.apply(entries)
     store.commit()
 
 
 def test_a_command_that_fails_in_the_middle_leaves_nothing_of_it(made: Place) -> None:
-    """Not even when the node closes its files on its way out: half a command would differ for ever."""
+    """Closing the files must not commit it either: a half-applied command would make the replica diverge for good."""
     entries = busy_log(40)
     files = made.open()
     save(files.raft, entries)
@@ -87,7 +87,7 @@ def test_a_command_that_fails_in_the_middle_leaves_nothing_of_it(made: Place) ->
             return sqlite3.SQLITE_DENY
         return sqlite3.SQLITE_OK
 
-    # The table's rows are written after the jobs' own: what fails is the middle of a command.
+    # History rows are written after job rows, so the failure comes in the middle of a command.
     store.connection.set_authorizer(fail_in_the_middle)
     store.connection.execute("SELECT 1").fetchone()
     new_statements = [Entry(21, 1, "command", entries[20].command)]
@@ -138,7 +138,7 @@ def test_a_full_disk_while_applying_is_told_and_harmless(made: Place) -> None:
 def test_rows_that_wait_and_cannot_be_written_take_their_commands_with_them(
     made: Place, error: str, goes_on: bool
 ) -> None:
-    """A question to the machine writes them, and its error may be told to nobody but who asked."""
+    """A query also flushes the buffered rows, and then only the caller of that query sees the error."""
     files = made.open()
     entries = submissions(1, 65, text="x" * 2000)
     save(files.raft, entries)
@@ -179,7 +179,7 @@ def test_a_disk_that_does_not_take_the_last_commit_does_not_keep_the_node_from_c
     assert made.open().queue.machine.applied_index == 0
 
 
-# Power failure: the queue's commits are not synced, so any tail of its -wal may be gone
+# Power failure: the queue's commits are not synced, so any suffix of its WAL may be lost
 
 
 def wal_of(path: Path) -> Path:
@@ -188,7 +188,7 @@ def wal_of(path: Path) -> Path:
 
 @pytest.fixture
 def before_the_failure(made: Place, tmp_path: Path) -> tuple[Path, bytes, bytes, list[Entry], str]:
-    """A queue's file and its -wal as they were while its node ran, the log, and the digest at its end."""
+    """The queue file's path, its bytes and those of its WAL while open, the log, and the final digest."""
     entries = busy_log(60)
     store = QueueStore(made.queue, IDENTITY)
     for first in range(0, 60, BATCH):
@@ -240,7 +240,7 @@ def test_a_queue_without_its_wal_goes_on_from_the_log(
 def test_a_wal_whose_pages_did_not_all_reach_the_disk_is_cut_there(
     before_the_failure: tuple[Path, bytes, bytes, list[Entry], str], made: Place
 ) -> None:
-    """Without a sync, a disk may write later pages and not earlier ones."""
+    """Without a sync, a disk may write later pages but not earlier ones."""
     path, file, wal, entries, digest = before_the_failure
     random = Random(11)
     for _ in range(10):
@@ -310,7 +310,7 @@ def test_the_file_can_be_read_with_plain_sqlite_while_it_is_written(made: Place)
 
 
 def test_what_is_removed_is_free_within_the_file(place: Place) -> None:
-    """Files never get smaller, and a node that was full must know that it no longer is."""
+    """Files never shrink, so a node whose disk was full must count the free pages inside the file."""
     with closing(sqlite3.connect(place.queue)) as connection:
         connection.execute("CREATE TABLE large (text)")
         connection.executemany("INSERT INTO large VALUES (?)", [("x" * 10_000,)] * 100)

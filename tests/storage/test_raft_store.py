@@ -1,4 +1,4 @@
-"""The raft file: one transaction a save, durable when it returns; a bounded tail; terms that follow truncation."""
+"""Tests of the Raft file: atomic and durable saves, the bounded in-memory tail, and truncation."""
 
 import sqlite3
 from collections.abc import Sequence
@@ -23,7 +23,7 @@ from tests.storage.samples import IDENTITY, save, submissions
 
 
 def test_what_a_killed_process_wrote_is_synced_before_it_counts(made: Place, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The server promises what it finds without another save."""
+    """A killed process may have left unsynced writes, and the server relies on them without saving them again."""
     synced: list[Path] = []
     monkeypatch.setattr(fsync, "sync_file", synced.append)
     monkeypatch.setattr(fsync, "sync_directory", synced.append)
@@ -32,7 +32,7 @@ def test_what_a_killed_process_wrote_is_synced_before_it_counts(made: Place, mon
 
 
 class FailingConnection:
-    """A connection that fails where a statement begins with one of these words."""
+    """A connection wrapper that raises `error` for statements that start with `fails_at`."""
 
     def __init__(self, connection: sqlite3.Connection, fails_at: str, error: BaseException) -> None:
         self._connection = connection
@@ -160,7 +160,7 @@ def test_a_full_disk_is_told_and_nothing_of_the_save_is_there(made: Place) -> No
     assert again.read(1, 100) == submissions(1, 10)
 
 
-# The write-ahead log at full length
+# The preallocated write-ahead log
 
 
 @pytest.mark.usefixtures("full_length_wal")
@@ -178,7 +178,7 @@ def test_saves_write_over_a_wal_of_full_length(made: Place) -> None:
 
 @pytest.mark.usefixtures("full_length_wal")
 def test_what_the_wal_held_before_does_not_come_back(made: Place, tmp_path: Path) -> None:
-    """The file as a power failure leaves it: new saves at the -wal's beginning, old bytes behind them."""
+    """The copy imitates a power failure: new saves at the start of the WAL, followed by stale bytes."""
     store = made.open_raft()
     save(store, submissions(1, 3))
     store.save(HardState(4, 1), 2, submissions(2, 5, term=4))
@@ -211,7 +211,7 @@ def test_a_wal_that_finds_no_room_is_done_without(made: Place) -> None:
     assert store.load_log().last_index == 5
 
 
-# The tail
+# The in-memory tail of the log
 
 
 def test_the_tail_in_memory_is_bounded_by_entries_and_older_ones_are_read(made: Place) -> None:
@@ -247,7 +247,7 @@ def test_an_entry_larger_than_the_tail_is_read_from_the_disk(made: Place) -> Non
 
 
 def test_reading_back_takes_bounded_memory(made: Place) -> None:
-    """A follower far behind, and large commands: what one batch cannot carry is not read for it."""
+    """If a follower is far behind and commands are large, the store reads no more than one batch can carry."""
     store = made.open_raft()
     command = "x" * (READ_BATCH_BYTES // 4)
     save(store, [Entry(index, 1, "command", command) for index in range(1, 41)])
@@ -262,7 +262,7 @@ def test_the_log_of_an_empty_file(made: Place) -> None:
     assert (log.last, log.first_index, log.terms) == (EMPTY_LOG, 1, [])
 
 
-# Truncation: what is stored against a plain list
+# Truncation, compared with a plain list
 
 terms_written = st.lists(st.integers(0, 2), max_size=6)
 steps = st.lists(st.tuples(st.integers(0, 12), terms_written), min_size=1, max_size=12)
@@ -271,7 +271,7 @@ steps = st.lists(st.tuples(st.integers(0, 12), terms_written), min_size=1, max_s
 @settings(max_examples=60, deadline=None)
 @given(steps=steps)
 def test_truncating_and_appending_is_what_it_is_for_a_list(steps: list[tuple[int, list[int]]]) -> None:
-    """Each step cuts so many entries off the end and appends entries whose terms rise by so much each."""
+    """Each step gives the number of entries to truncate and the term increment of each entry to append."""
     with TemporaryDirectory() as folder:
         path = Path(folder) / "node-1.raft.db"
         RaftStore.create(path, IDENTITY, "node-1.queue.db")
@@ -297,7 +297,7 @@ def test_truncating_and_appending_is_what_it_is_for_a_list(steps: list[tuple[int
 
 
 def check_log(store: RaftStore, entries: list[Entry]) -> None:
-    """The loaded log says of every index what the list says."""
+    """Assert that the loaded log matches `entries` at every index."""
     log = store.load_log()
     assert log.last_index == len(entries)
     assert log.last == (LogPosition(entries[-1].term, len(entries)) if entries else EMPTY_LOG)

@@ -1,4 +1,4 @@
-"""Files that must not be used are refused, each with what is wrong and what to do."""
+"""Tests that unusable node files are rejected with an error that names the problem and the remedy."""
 
 import errno
 import itertools
@@ -32,7 +32,7 @@ from tests.storage.samples import IDENTITY, but, save, submissions
 
 
 def change(path: Path, *statements: str) -> None:
-    """Do something to a closed file behind the store's back."""
+    """Run SQL statements directly on a closed file, bypassing the store."""
     with closing(sqlite3.connect(path)) as connection:
         for statement in statements:
             connection.execute(statement)
@@ -40,7 +40,7 @@ def change(path: Path, *statements: str) -> None:
 
 
 def filled(place: Place, entries: int = 300) -> None:
-    """A node's files with something in them, all of it in the files themselves and none in a -wal."""
+    """Create a node's files with applied entries, and checkpoint both so that their WALs are empty."""
     place.create()
     files = place.open()
     written = submissions(1, entries)
@@ -181,7 +181,7 @@ def test_an_unknown_error_of_sqlite_is_not_called_damage(made: Place) -> None:
 
 
 def test_an_old_sqlite_is_refused_by_name(made: Place, monkeypatch: pytest.MonkeyPatch) -> None:
-    """That of RHEL 9 says of a sound file: malformed database schema."""
+    """The SQLite of RHEL 9 would report "malformed database schema" for a valid file."""
     monkeypatch.setattr(sqlite3, "sqlite_version_info", (3, 34, 1))
     monkeypatch.setattr(sqlite3, "sqlite_version", "3.34.1")
     made.raft.with_name("other").mkdir()
@@ -229,7 +229,7 @@ def test_a_new_node_does_not_write_over_an_old_ones_files(made: Place) -> None:
 
 @pytest.mark.parametrize("files_done", [0, 1])
 def test_a_node_half_made_can_be_made_again(place: Place, monkeypatch: pytest.MonkeyPatch, files_done: int) -> None:
-    """Killed while it made its files: none has its name before it is whole."""
+    """A file gets its final name only once it is complete, so a node may be killed while it creates its files."""
     stamp = sqlite_files.write_header
     calls = itertools.count()
 
@@ -250,7 +250,6 @@ def test_a_node_half_made_can_be_made_again(place: Place, monkeypatch: pytest.Mo
 
 @pytest.mark.parametrize("leftover", ["raft", "queue"])
 def test_what_an_older_life_left_behind_does_not_come_back(place: Place, leftover: str) -> None:
-    """A -wal beside a file that was removed must not be read into a new one."""
     place.create()
     files = place.open()
     written = submissions(1, 50)
@@ -301,7 +300,7 @@ def test_a_queue_ahead_of_its_log_is_refused(place: Place) -> None:
 
 
 def test_a_queue_beside_its_log_is_refused(place: Place) -> None:
-    """The log was cut and written anew by another leader, and an old queue was put beside it."""
+    """Another leader overwrote part of the log, and the queue file dates from before that."""
     filled(place, 10)
     store = place.open_raft()
     save(store, submissions(5, 20, term=2), truncate_from=5)
@@ -351,7 +350,7 @@ def test_a_file_in_use_by_another_process_is_refused(made: Place) -> None:
 
 
 def test_a_folder_that_cannot_be_made_is_told(tmp_path: Path) -> None:
-    """Root may write anywhere, but not below what is a file."""
+    """The path lies below a regular file, because permissions would not stop root."""
     (tmp_path / "data").write_text("not a folder")
     raft, queue = tmp_path / "data" / "node-1.raft.db", tmp_path / "data" / "node-1.queue.db"
     with pytest.raises(DiskFailed, match=r"data: .*: choose another data folder"):
@@ -368,7 +367,7 @@ def test_a_path_that_is_a_folder_is_told(place: Place, open_it: Callable[[Place]
 
 
 def test_a_refused_file_is_left_closed(made: Place) -> None:
-    """So that it can be moved away or opened rightly afterwards, on Windows too."""
+    """An open file could not be reopened correctly or, on Windows, moved away."""
     for _ in range(3):
         with pytest.raises(WrongFile):
             made.open(but(node_id=2))

@@ -1,4 +1,4 @@
-"""A snapshot's file: made while the queue goes on, checked, and put in its place."""
+"""Tests of snapshot files: creating one while the queue is being written, verifying it and installing it."""
 
 import hashlib
 import shutil
@@ -22,7 +22,7 @@ VOTERS = Configuration((1, 2, 3))
 
 
 def filled(place: Place, count: int = 20) -> NodeFiles:
-    """A node with so many entries in its log, all applied."""
+    """Open the node's files, then save, apply and commit `count` entries."""
     files = place.open()
     files.raft.save(None, None, submissions(1, count))
     files.queue.apply(submissions(1, count))
@@ -37,7 +37,7 @@ def snapshot_of(place: Place, target: Path) -> SnapshotMeta:
 
 def test_a_snapshot_is_what_was_committed_while_the_writer_goes_on(made: Place, tmp_path: Path) -> None:
     files = filled(made)
-    files.queue.apply(submissions(21, 25))  # not committed
+    files.queue.apply(submissions(21, 25))  # Not committed.
     snapshot = snapshot_file.create(made.queue, tmp_path / "s.db")
     files.queue.apply(submissions(26, 30))
     assert snapshot.last == LogPosition(1, 20)

@@ -1,4 +1,4 @@
-"""What a disk may have after a power failure: every way that is possible, and no other."""
+"""Tests that the disk model yields every state that is possible after a power loss, and no other."""
 
 from collections.abc import Sequence
 from random import Random
@@ -23,7 +23,7 @@ TRIES = 300
 
 
 def ways(files: dict[str, bytes], *steps: Change | Sync) -> set[tuple[tuple[str, bytes], ...]]:
-    """All folders that may be left after these steps, each as its names with their contents."""
+    """Return the directory states that a power loss may leave after `steps`, each as (name, content) pairs."""
     disk = Disk(files)
     for moment, step in enumerate(steps):
         if isinstance(step, Sync):
@@ -34,12 +34,12 @@ def ways(files: dict[str, bytes], *steps: Change | Sync) -> set[tuple[tuple[str,
 
 
 def contents(files: dict[str, bytes], *steps: Change | Sync) -> set[bytes]:
-    """The same for the one file that is there."""
+    """Return the possible contents of the directory's only file after a power loss."""
     return {content for ((_, content),) in ways(files, *steps)}
 
 
 def sectors(text: str) -> bytes:
-    """A letter for each sector."""
+    """Return one 512-byte sector for each letter of `text`."""
     return b"".join(letter.encode() * 512 for letter in text)
 
 
@@ -75,7 +75,7 @@ def test_a_file_is_cut_off_or_not() -> None:
 
 
 def names(files: Sequence[str], *steps: Change | Sync) -> set[str]:
-    """The names in each of the folders that may be left."""
+    """Return the possible directory listings after a power loss, each as a space-separated string."""
     return {" ".join(name for name, _ in way) for way in ways(dict.fromkeys(files, b""), *steps)}
 
 

@@ -1,4 +1,4 @@
-"""A cluster is recorded, and its power fails: nodes keep their promises, and a sync that is missing is noticed."""
+"""Power-loss tests on recorded clusters: nodes keep their guarantees, and a missing sync is detected."""
 
 import shutil
 import subprocess
@@ -19,7 +19,7 @@ from glassraft.storage import queue_store, raft_store
 
 
 def may_trace() -> bool:
-    """Some containers have strace and forbid what it does."""
+    """Return True if strace works. Some containers have it installed but forbid tracing."""
     strace = shutil.which("strace")
     return strace is not None and not subprocess.run([strace, "true"], capture_output=True).returncode
 
@@ -29,7 +29,7 @@ pytestmark = pytest.mark.skipif(not may_trace(), reason="needs strace, and the r
 
 @pytest.fixture(scope="module")
 def folder() -> Iterator[Path]:
-    """In memory, where there is such a place."""
+    """A working directory, on an in-memory file system if there is one."""
     made = sqlite_disks.create_run_directory()
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(raft_store, "CHECKPOINT_PAGES", guarantee_log.CHECKPOINT_PAGES)
@@ -40,7 +40,7 @@ def folder() -> Iterator[Path]:
 
 @pytest.fixture(scope="module")
 def cluster(folder: Path) -> Recordings:
-    """A second of a cluster's life."""
+    """Recordings of a short run of a simulated cluster."""
     return trials.record_cluster(folder / "cluster", 1, 0.6)
 
 
@@ -51,7 +51,7 @@ def test_nodes_go_on_as_promised_wherever_the_power_fails(cluster: Recordings, f
 
 
 def without_syncs(recording: Recording, ending: str) -> Recording:
-    """As if the files whose first name ends so were never synced; "": the folder's names."""
+    """Drop the syncs of the files that were created with the suffix `ending`, or of the directory if it is empty."""
     lost = {
         step.operation.file
         for step in recording.steps
@@ -78,7 +78,7 @@ def test_a_missing_sync_is_noticed(cluster: Recordings, folder: Path, ending: st
 
 @pytest.mark.lengthy
 def test_what_a_node_finds_after_a_kill_is_there_after_a_power_failure(cluster: Recordings, folder: Path) -> None:
-    """A killed process may have written what it had not synced, and the next one goes by it."""
+    """A killed process may leave unsynced writes, and the next process relies on them."""
     lives = trials.record_restarts(folder / "lives", cluster, Random(1))
     again = {name: life for name, life in lives.items() if name.startswith("starts again")}
     assert len(again) > 2
@@ -98,6 +98,6 @@ def test_jobs_that_a_real_node_acknowledged_are_there_and_a_missing_sync_loses_t
 
 @pytest.mark.lengthy
 def test_the_command_records_a_run_and_tries_it(capsys: pytest.CaptureFixture[str]) -> None:
-    """Starts after a power failure, a cluster that goes on alone and one that is restored among them."""
+    """The run includes restarts after a power loss, forced recovery and a restore from a backup."""
     assert main(["power-loss", "--runs", "1", "--seconds", "0.1", "--ways", "0.05"]) == 0
     assert "power failures: each node went on as promised" in capsys.readouterr().out

@@ -1,4 +1,4 @@
-"""What strace writes becomes changes, syncs and promises."""
+"""Tests of parsing strace output into file changes, syncs and guarantees."""
 
 import os
 from pathlib import Path
@@ -24,12 +24,12 @@ OLD = INITIAL_FILE_NUMBER
 
 
 def quoted(text: str) -> str:
-    """As strace -xx writes it."""
+    """Quote a string as `strace -xx` does."""
     return '"' + "".join(f"\\x{byte:02x}" for byte in text.encode()) + '"'
 
 
 def steps(*lines: str) -> list[object]:
-    """What these lines say of the folder /run/n1, in which there is a file `old`."""
+    """Return the operations that the lines perform on the directory /run/n1, which initially has a file `old`."""
     found = parse_trace(lines, Path("/run"), {"n1": Disk({"old": b"as it was"})})
     assert set(found) == {"n1"}
     return [step.operation for step in found["n1"].steps]
@@ -71,7 +71,7 @@ def test_a_file_keeps_its_number_under_another_name() -> None:
 
 
 def test_a_sync_counts_from_when_it_began() -> None:
-    """Line 1: another thread writes meanwhile, in line 2."""
+    """The sync starts in line 1, and another thread writes in line 2 before it finishes."""
     assert steps(
         opened("old", 3),
         "7 fdatasync(3 <unfinished ...>",
