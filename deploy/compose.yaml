@@ -1,4 +1,4 @@
-# Three nodes on one machine, in containers that find each other by name. In this folder:
+# Three nodes on one host, in containers that reach each other by hostname. Run in this directory:
 #     python ../jobs.py secrets secrets.json
 #     export GLASSRAFT_SECRETS="$(cat secrets.json)"
 #     docker compose up -d
