@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 
 @dataclass(frozen=True, slots=True)
 class Condition:
-    """A condition in an explanation: its wording, whether it holds, the values compared and the paper's section."""
+    """One condition checked to answer a "why" question: its wording, result, compared values and Raft paper section."""
 
     words: str
     holds: bool | None
@@ -21,7 +21,7 @@ class Condition:
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """An explanation: the question, the conditions checked in order, and a one-sentence conclusion."""
+    """The answer to a "why" question: the question, the conditions checked in order, and a one-sentence conclusion."""
 
     question: str
     conditions: tuple[Condition, ...]

@@ -1,6 +1,6 @@
 """Explanations of a cluster's behaviour: why something has not happened, and what can still happen.
 
-They are derived only from replayed events, so they work for live, recorded and simulated runs. Each function
+They are derived only from replayed events, so they work for running, recorded and simulated clusters. Each function
 accepts a `ClusterState`, such as `ClusterState.of(fold, running={1, 2, 3})`. The `why_` functions return an
 `Answer`: a question, its conditions in order and a conclusion. Read the modules in this order:
 
@@ -10,9 +10,9 @@ accepts a `ClusterState`, such as `ClusterState.of(fold, running={1, 2, 3})`. Th
     votes.py            why a node granted or denied a vote, or rejected entries
     elections.py        why a node is not the leader, and which nodes could win an election
     reads.py            why a read is waiting
-    links.py            why one node cannot reach another
+    connectivity.py     why one node cannot reach another
     node_knowledge.py   what a node knows about its peers, and how majorities overlap
-    reachability.py     a search of the states that the messages in flight can lead to
+    state_search.py     a search of the states that the messages in flight can lead to
     entry_loss.py       whether an entry can still be lost
     counterexample.py   scenarios that lose or commit an entry
 """

@@ -13,9 +13,10 @@ from glassraft.events.link_faults import NO_FAULT
 
 @dataclass(frozen=True, slots=True)
 class ClusterState:
-    """The replayed nodes and messages, together with what events cannot show: which nodes are running.
+    """A view of the cluster at one time: nodes and messages reconstructed from events, and which nodes are running.
 
-    The data is not copied from the `Fold`, so use this object before you replay more events.
+    Events cannot show the latter. The data is not copied from the `Fold`, so use this object before you replay more
+    events.
     """
 
     nodes: Mapping[int, ReplayedNode]
@@ -26,9 +27,9 @@ class ClusterState:
     now: float = 0.0
     """The current time in seconds, on the same clock as the events' timestamps."""
     paused: Collection[int] = frozenset()
-    """IDs of paused or unreachable nodes, which keep their state. A node neither here nor in `running` is down."""
+    """IDs of paused or unreachable nodes, which keep their state. Nodes neither paused nor running are down."""
     held: Sequence[str] | None = None
-    """IDs of the messages that may still arrive. If None, all messages neither received nor lost are assumed to."""
+    """IDs of the messages that may still arrive. None means every message that is not yet received or lost."""
 
     @classmethod
     def of(
@@ -39,7 +40,7 @@ class ClusterState:
         paused: Collection[int] = (),
         held: Sequence[str] | None = None,
     ) -> "ClusterState":
-        """Create a `ClusterState` from the nodes and messages of a `Fold`."""
+        """Create a `ClusterState` from the nodes and messages that `fold` has reconstructed from events."""
         return cls(fold.nodes, fold.messages, frozenset(running), now, frozenset(paused), held)
 
     def node(self, id: int) -> ReplayedNode:
@@ -60,16 +61,16 @@ class ClusterState:
         return max(leaders, key=lambda node: node.term, default=None)
 
     def reaches(self, one: int, other: int) -> bool:
-        """Return whether both nodes are running and the link between them is not cut in either direction."""
+        """Return whether both nodes are running and no injected fault blocks their messages in either direction."""
         is_cut = self.is_cut(one, other) or self.is_cut(other, one)
         return one in self.running and other in self.running and not is_cut
 
     def is_cut(self, src: int, dst: int) -> bool:
-        """Return whether either node has deliberately cut the link in the direction from `src` to `dst`."""
+        """Return whether an injected network fault on either node blocks all messages from `src` to `dst`."""
         return any(self.node(id).ways.get((src, dst), NO_FAULT).is_cut for id in (src, dst))
 
     def heard_by(self, id: int) -> list[int]:
-        """Return the voters in the node's configuration that it can reach, including itself."""
+        """Return the voting members that the given node can exchange messages with, including that node."""
         return [voter for voter in self.node(id).members if voter == id or self.reaches(id, voter)]
 
 

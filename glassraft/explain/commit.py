@@ -72,9 +72,7 @@ def is_committed(cluster: ClusterState, index: int, term: int) -> bool:
 
 
 def is_obscured_by_compaction(cluster: ClusterState, index: int, term: int) -> bool:
-    """Return whether the entry committed at `index` was compacted (§7) and cannot be identified as this one or
-    another.
-    """
+    """Return whether log compaction (§7) makes it impossible to tell if this entry is the one committed at `index`."""
     informed = [node for node in cluster.nodes.values() if node.commit_index >= index]
     could_match = (node.first_log_index > index and not 0 < node.base_term < term for node in informed)
     return bool(informed) and all(could_match) and not is_committed(cluster, index, term)
@@ -91,7 +89,7 @@ def find_nodes_with_entry(cluster: ClusterState, index: int, term: int) -> list[
 
 
 def find_acknowledging_voters(leader: ReplayedNode, index: int) -> list[int]:
-    """Return the voters that the leader knows to have its entry at `index`."""
+    """Return the voters that have acknowledged the leader's entry at `index`, according to its matchIndex."""
     return [
         voter
         for voter in leader.members
@@ -136,7 +134,6 @@ def _build_commit_conditions(cluster: ClusterState, leader: ReplayedNode, index:
 
 
 def _describe_commit_blocker(cluster: ClusterState, leader: ReplayedNode, index: int, term: int) -> str:
-    """Return a sentence that describes what the leader needs before it can commit the entry."""
     wanted = index
     if is_majority(_find_voters_with_entry(cluster, leader, index), leader.members) and term != leader.term:
         first = next((run[0] for run in leader.log if run[2] == leader.term), None)
@@ -175,7 +172,7 @@ def _describe_missing_acks(cluster: ClusterState, leader: ReplayedNode, voters: 
 
 
 def _missing_ack_template(cluster: ClusterState, leader: ReplayedNode, voter: int, index: int) -> str:
-    """Return why the voter has not acknowledged the entry, as a format string with `{who}`, `{does}` and `{s}`."""
+    """Return why a voter has not acknowledged an entry, as a template: `{who}` for names, `{does}`, `{s}` for verbs."""
     if voter not in cluster.running:
         return "{who} {does} not run"
     if not cluster.reaches(leader.id, voter):
@@ -224,7 +221,6 @@ def _explain_committed_entry(cluster: ClusterState, index: int, term: int) -> An
 
 
 def _why_unaware_of_commit(cluster: ClusterState, index: int, term: int, id: int) -> Answer:
-    """Explain why the node does not know that a committed entry is committed."""
     node, leader = cluster.node(id), cluster.leader
     question = f"Why does n{id} not know that entry {index} is committed?"
     is_running = Condition("it runs", id in cluster.running, f"n{id}")

@@ -1,4 +1,4 @@
-"""Generation of scenario scripts that lose or commit a given log entry without breaking any rule of Raft.
+"""Generation of simulator scripts in which a given log entry is lost, or is committed, without violating Raft.
 
 The scripts use the commands of simulation/scenario. They start from the given cluster state, assume that all
 messages are held until they are released (`hold * -> *`), and leave that setting unchanged.
@@ -14,17 +14,17 @@ from glassraft.explain.node_names import format_node_list
 from glassraft.explain.reachability import AppendStep, DeliveryStep, ModelServer, SearchPath
 
 MAX_PROPOSALS: Final = 20
-"""Maximum number of entries that a script proposes. Overwriting an earlier entry also removes the target entry."""
+"""Cap on the entries that a script proposes. It suffices, since overwriting an earlier entry removes all later ones."""
 
 
 def build_loss_scenario(moment: ClusterState, index: int, term: int) -> tuple[str, ...]:
-    """Return scenario lines that commit a different entry at `index`, or an empty tuple if none are found."""
+    """Return simulator commands that commit a different entry at `index`, or an empty tuple if none are found."""
     path, _ = find_path_to_loss(moment, index, term)
     return () if path is None else ScenarioBuilder(moment).build(path, index)
 
 
 def build_commit_scenario(moment: ClusterState, index: int, term: int) -> tuple[str, ...]:
-    """Return scenario lines that commit the entry, or an empty tuple if no server that has it can be elected."""
+    """Return simulator commands that commit the entry, or an empty tuple if no server that has it can be elected."""
     path = find_path_to_commit(moment, index, term)
     return () if path is None else ScenarioBuilder(moment).build(path, index)
 
@@ -37,7 +37,7 @@ class HeldMessage(NamedTuple):
 
 
 class ScenarioBuilder:
-    """A builder of scenario lines that tracks their effects: the current leaders, and the held messages in order."""
+    """Writes a script of simulator commands, and tracks the leaders and undelivered messages that result."""
 
     def __init__(self, cluster: ClusterState) -> None:
         self._lines: list[str] = []
@@ -47,9 +47,7 @@ class ScenarioBuilder:
         self._held_messages = [HeldMessage(each.src, each.dst, each.kind, each.id) for each in cluster.under_way]
 
     def build(self, path: SearchPath, index: int) -> tuple[str, ...]:
-        """Return lines that follow `path`, elect its winner, commit an entry at `index` and replicate it to all
-        nodes.
-        """
+        """Return commands that follow `path`, elect its winner, and commit and fully replicate an entry at `index`."""
         winner, voters = path.election
         group = {winner, *voters}
         self._make_nodes_available(
@@ -79,7 +77,7 @@ class ScenarioBuilder:
         return tuple(self._lines)
 
     def _make_nodes_available(self, ids: Collection[int]) -> None:
-        """Add lines that heal all links and restart or resume the given nodes."""
+        """Add simulator commands that remove all network faults and restart or resume the given nodes."""
         if any(node.ways for node in self._cluster.nodes.values()):
             self._lines.append("heal")
         paused = set(ids) & set(self._cluster.paused)
@@ -99,7 +97,6 @@ class ScenarioBuilder:
                 self._deliver(step.message, is_delivered_again)
 
     def _deliver(self, record: MessageRecord, is_delivered_again: bool) -> None:
-        """Add lines that deliver a message and, for a RequestVote, its reply."""
         message = HeldMessage(record.src, record.dst, record.kind, record.id)
         if is_delivered_again:
             self._add_message_command("duplicate", message)
@@ -118,15 +115,13 @@ class ScenarioBuilder:
         self._held_messages.remove(message)
 
     def _add_message_command(self, command: str, message: HeldMessage) -> None:
-        """Add a command for one held message, with its position if several have the same sender, receiver and kind."""
+        """Add a simulator command for one undelivered message, numbered if others share its endpoints and kind."""
         similar = [each for each in self._held_messages if each[:3] == message[:3]]
         position = f" {similar.index(message) + 1}" if len(similar) > 1 else ""
         self._lines.append(f"{command} n{message.src} -> n{message.dst} {message.kind}{position}")
 
     def _elect(self, candidate: ModelServer, voters: Sequence[ModelServer]) -> int:
-        """Add election timeouts until `candidate` reaches a term in which all `voters` can vote for it. Return
-        that term.
-        """
+        """Add election timeouts until all `voters` can vote for `candidate`, and return the term that it wins."""
         id, term = candidate.id, candidate.term
         if id in self._leaders:
             if all(voter.term <= term for voter in voters):
@@ -150,7 +145,7 @@ class ScenarioBuilder:
             term = max(term, *(voter.term for voter in denying))
 
     def _clear_leader_stickiness(self, ids: Collection[int]) -> bool:
-        """Add lines that make voters forget their leader, so that they can vote (diss. §4.2.3).
+        """Add simulator commands that make nodes forget their leader, so that they can vote (diss. §4.2.3).
 
         Return False if the cluster's settings make this unnecessary, or if `ids` is empty.
         """
@@ -165,7 +160,7 @@ class ScenarioBuilder:
         return True
 
     def _restart(self, ids: Collection[int]) -> None:
-        """Add lines that crash and restart the nodes, which makes them followers with no known leader."""
+        """Add simulator commands that crash and restart the nodes, which makes them followers without a leader."""
         if ids:
             self._lines += [_format_command("crash", ids), _format_command("restart", ids)]
             self._leaders -= set(ids)

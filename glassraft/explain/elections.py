@@ -15,11 +15,11 @@ class ElectionChance:
 
     node: int
     now: tuple[int, ...]
-    """The reachable voters that would elect the node, including itself. Empty if they are not a majority."""
+    """The reachable voters that would elect the node right now, including itself. Empty if not a majority."""
     later: tuple[int, ...]
     """The voters that would elect the node once all nodes are up and connected. Empty if they are not a majority."""
     term: int
-    """The first term after the node's own in which a majority of voters both would and could vote for it."""
+    """The earliest term that the node could win, given the voters' logs, terms and the votes already cast."""
 
 
 def compute_election_chances(moment: ClusterState) -> tuple[ElectionChance, ...]:
@@ -120,7 +120,7 @@ def _find_voters_for(cluster: ClusterState, candidate: int, term: int) -> list[i
 
 
 def find_electors(cluster: ClusterState, leader: int) -> tuple[int, ...]:
-    """Return the voters that the leader counted or, if its election was not seen, those that record a vote for it."""
+    """Return the nodes that elected the leader. If that election was not recorded, use each node's votedFor."""
     node = cluster.node(leader)
     return tuple(sorted(node.elected_by or _find_voters_for(cluster, leader, node.term)))
 
@@ -186,7 +186,6 @@ def _describe_lost_election(cluster: ClusterState, node: ReplayedNode) -> str:
 
 
 def _can_win(cluster: ClusterState, space: StateSpace, id: int) -> bool:
-    """Return whether a majority has voted, or can still vote, for the candidate in its current term."""
     node, server = cluster.node(id), space.servers[id]
     free = [
         voter

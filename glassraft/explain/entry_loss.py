@@ -1,7 +1,7 @@
-"""Analysis of whether a log entry can still be lost, and which voters would cause that (§5.4).
+"""Analysis of whether a log entry can still be lost, and through which election (§5.4).
 
 An entry can be lost if a server that lacks it can be elected, because that leader overwrites it. Comparing the
-current logs is not enough: messages in flight may change them first (reachability.py). The analysis assumes that
+current logs is not enough: messages in flight may change them first (state_search.py). The analysis assumes that
 timeouts, pre-votes and leader stickiness do not protect an entry, that crashed servers may restart with their
 persistent state, and that no disk is lost.
 """
@@ -30,9 +30,9 @@ class EntryLossRisk:
     verdict: Verdict
     conclusion: str
     winner: int | None = None
-    """A node that lacks the entry and could be elected, if there is one."""
+    """A node that could become leader without the entry, and so overwrite it. None if no such node was found."""
     voters: tuple[int, ...] = ()
-    """The voters that would elect `winner`, including the winner itself."""
+    """The majority that would elect `winner`, the node that lacks the entry. It includes that node."""
 
 
 def assess_entry_loss(moment: ClusterState, index: int, term: int) -> EntryLossRisk:
@@ -56,12 +56,12 @@ def assess_entry_loss(moment: ClusterState, index: int, term: int) -> EntryLossR
 
 
 def find_path_to_loss(cluster: ClusterState, index: int, term: int) -> tuple[SearchPath | None, bool]:
-    """Return a path on which a server without the entry becomes leader, and whether the search was complete."""
+    """Find steps after which a server without the entry can lead. Also return whether the search was exhaustive."""
     return _find_election_path(cluster, lambda node_term: node_term != term, index)
 
 
 def find_path_to_commit(cluster: ClusterState, index: int, term: int) -> SearchPath | None:
-    """Return a path on which a server with the entry becomes or remains the leader, or None if none is found."""
+    """Find steps after which a server with the entry can become or remain the leader, or return None."""
     path, _ = _find_election_path(cluster, lambda node_term: node_term == term, index)
     return path
 

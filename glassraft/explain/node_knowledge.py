@@ -12,9 +12,9 @@ class PeerKnowledge(NamedTuple):
     """The state of a peer according to its last message to a node. The peer may have changed since then."""
 
     as_of: float
-    """Time at which the peer sent the message, by the peer's clock."""
+    """Time at which the peer sent its last message, by the peer's clock."""
     term: int
-    """The peer's term when it sent the message."""
+    """The peer's term when it sent its last message."""
     last_index: int
     """The highest index that the peer's log is known to reach, or 0 if its messages did not reveal one."""
 
@@ -36,13 +36,13 @@ def get_peer_knowledge(moment: ClusterState, id: int) -> dict[int, PeerKnowledge
 
 
 def _get_sender_term(message: MessageRecord) -> int:
-    """Return the sender's current term. A pre-vote request carries the following term (diss. §9.6)."""
+    """Return the sender's current term, which is one less than the message's for a pre-vote request (diss. §9.6)."""
     is_ahead = message.kind == "RequestVote" and message.fields.get("pre_vote")
     return message.term - 1 if is_ahead else message.term
 
 
 def _get_sender_last_index(message: MessageRecord) -> int:
-    """Return the index up to which a message shows that its sender has log entries, or 0."""
+    """Return the highest log index that a message proves its sender to have, or 0 if it proves none."""
     match message.kind:
         case "RequestVote":
             return int(message.fields["last"][1])
@@ -58,15 +58,14 @@ class MajorityOverlap(NamedTuple):
     """The voters that store an entry and those that elected the leader. Any two majorities share a voter."""
 
     entry: tuple[int, int]
-    """The entry's index and term."""
+    """The index and term of the log entry in question."""
     holders: tuple[int, ...]
     """The voters that have the entry in their logs, or had it until it was compacted (§7)."""
     electors: tuple[int, ...]
-    """The voters that elected the leader."""
 
     @property
     def both(self) -> tuple[int, ...]:
-        """The voters that both store the entry and elected the leader. They ensure that the leader has the entry."""
+        """The voters that both store the entry and elected the leader, which is why the leader has the entry too."""
         return tuple(sorted(set(self.holders) & set(self.electors)))
 
 

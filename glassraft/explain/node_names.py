@@ -8,7 +8,7 @@ __all__ = ["Answer", "Condition", "build_answer", "format_node_list", "format_no
 
 
 def format_nodes(ids: Iterable[int]) -> str:
-    """Format node IDs for a row of values, as in "n1 n2 n3", with a placeholder if there are none."""
+    """Format node IDs separated by spaces, as in "n1 n2 n3", or return a placeholder if there are none."""
     return " ".join(f"n{id}" for id in sorted(ids)) or "nobody"
 
 

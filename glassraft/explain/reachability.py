@@ -15,7 +15,7 @@ from glassraft.events.replay import TermRun
 from glassraft.explain.cluster_state import ClusterState, is_majority, majority_size
 
 MAX_SEARCH_STATES: Final = 4_000
-"""Number of states after which a search gives up. Visiting them takes about a quarter of a second."""
+"""Number of cluster states after which a search gives up. Visiting them takes about a quarter of a second."""
 
 NO_VOTES: Final[frozenset[int]] = frozenset()
 
@@ -25,7 +25,7 @@ Position = tuple[int, int]
 
 
 class ModelLog(NamedTuple):
-    """A log reduced to the terms of its entries, as runs. `base` is the position before the first entry."""
+    """A Raft log reduced to (first index, last index, term) ranges. `base` is the (term, index) that precedes them."""
 
     base: Position
     runs: tuple[TermRun, ...]
@@ -37,7 +37,7 @@ class ModelLog(NamedTuple):
 
     @property
     def last(self) -> Position:
-        """The position of the last entry, or `base` if the log is empty."""
+        """The (term, index) of the last entry, or of the last compacted entry if the log is empty."""
         return (self.runs[-1][2], self.runs[-1][1]) if self.runs else self.base
 
     def term_at(self, index: int) -> int:
@@ -45,9 +45,7 @@ class ModelLog(NamedTuple):
         return next((term for first, last, term in self.runs if first <= index <= last), 0)
 
     def matches_prev_entry(self, prev: Position) -> bool:
-        """Return whether `prev` passes the consistency check (§5.3). Compacted entries were committed, so they do
-        (§7).
-        """
+        """Return whether `prev` passes the AppendEntries consistency check (§5.3). A compacted entry does (§7)."""
         term, index = prev
         return index < self.base[1] or prev == self.base or self.term_at(index) == term != 0
 
@@ -79,7 +77,7 @@ class ModelLog(NamedTuple):
 
 
 class ModelServer(NamedTuple):
-    """The state of one server in the search. A server whose process has exited is modelled as a follower."""
+    """A server's Raft state, simplified for the search of possible futures. A crashed server counts as a follower."""
 
     id: int
     term: int
@@ -101,13 +99,13 @@ ServersById = dict[int, ModelServer]
 
 
 class DeliveryStep(NamedTuple):
-    """A search step that delivers a message in flight. Delivering a RequestVote also delivers its reply."""
+    """A step in the search of possible futures that delivers a message and, for a RequestVote, also its reply."""
 
     message: MessageRecord
 
 
 class AppendStep(NamedTuple):
-    """A search step in which a leader appends an entry of its own term."""
+    """A step in the search of possible futures in which a leader appends an entry of its own term."""
 
     leader: int
 
@@ -120,7 +118,7 @@ Election = tuple[int, tuple[int, ...]]
 
 
 class SearchPath(NamedTuple):
-    """A search result: the steps taken, the resulting servers, and an election that is then possible."""
+    """A possible future of the cluster: the steps to it, the resulting servers, and an election that it allows."""
 
     steps: tuple[SearchStep, ...]
     servers: ServersById
@@ -128,7 +126,7 @@ class SearchPath(NamedTuple):
 
 
 class StateSpace:
-    """The states that are reachable from a `ClusterState`, and the voting rules that apply in them."""
+    """A search of the states that a cluster can reach by delivering its messages in flight."""
 
     def __init__(self, cluster: ClusterState) -> None:
         self.messages = cluster.under_way
@@ -137,7 +135,7 @@ class StateSpace:
         self._base_voters: dict[int, tuple[int, ...]] = {}
         self._commit_indexes: dict[int, int] = {}
         self.hit_state_limit = False
-        """Whether the last search reached `MAX_SEARCH_STATES` before it had explored every state."""
+        """Whether the last search gave up at `MAX_SEARCH_STATES`, leaving some states unexplored."""
         for id, node in sorted(cluster.nodes.items()):
             role = node.role if id in cluster.running or id in cluster.paused else "follower"
             votes = frozenset({*node.votes_granted, id}) if role == "candidate" else NO_VOTES
@@ -161,9 +159,7 @@ class StateSpace:
         return server.id in self.voters(server) or server.id in committed
 
     def find_supporters(self, servers: ServersById, candidate: ModelServer) -> list[int]:
-        """Return the voters that have a configuration and whose logs are no more up to date than the candidate's
-        (§5.4.1).
-        """
+        """Return the initialised voters whose logs allow them to vote for the candidate (§5.4.1)."""
         return [
             id
             for id in self.voters(candidate)
@@ -187,7 +183,7 @@ class StateSpace:
         return candidate.id, (first, *sorted(others))
 
     def search(self, goal: Callable[[ServersById], Election | None]) -> SearchPath | None:
-        """Return the shortest path to a state in which `goal` returns an election, or None if none is found."""
+        """Return the fewest steps to a cluster state for which `goal` finds a winning candidate, or None."""
         self.hit_state_limit = False
         seen = {tuple(self.servers.values())}
         frontier: deque[tuple[tuple[SearchStep, ...], ServersById]] = deque([((), self.servers)])
@@ -208,7 +204,7 @@ class StateSpace:
         return None
 
     def _successors(self, servers: ServersById) -> Iterator[tuple[SearchStep, ServersById]]:
-        """Yield each step that changes a log or adds a vote, with the servers that it changes."""
+        """Yield each possible next step that changes a log or adds a vote, together with the changed servers."""
         for message in self.messages:
             if message.src in servers and message.dst in servers:
                 changed = _DELIVERY_HANDLERS.get(message.kind, _ignore_message)(self, servers, message)
@@ -221,7 +217,7 @@ class StateSpace:
                 yield AppendStep(server.id), {server.id: server._replace(log=log)}
 
     def deliver_append_entries(self, servers: ServersById, message: MessageRecord) -> ServersById:
-        """Return the servers changed by an AppendEntries: none if its term is stale or `prev` differs (§5.1, §5.3)."""
+        """Deliver an AppendEntries, and return the changed servers: none if it is rejected (§5.1, §5.3)."""
         receiver = servers[message.dst]
         term, index = message.fields["prev"]
         if not message.entries or message.term < receiver.term or not receiver.log.matches_prev_entry((term, index)):

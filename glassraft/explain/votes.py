@@ -12,12 +12,12 @@ from glassraft.explain.node_names import Answer, Condition, build_answer
 
 
 class RequestCheck(NamedTuple):
-    """A check that a node applies to a request: its wording for users, and its section of the paper."""
+    """A condition that a node checks before accepting a Raft RPC: its wording for users, and its paper section."""
 
     description: str
     section: str
     format_values: Callable[[MessageRecord | None, MessageRecord], str]
-    """A function that formats the compared values, given the request (None if unknown) and the reply."""
+    """A function that formats the values that the node compared, from the request (None if unknown) and the reply."""
 
 
 def _format_terms(request: MessageRecord | None, reply: MessageRecord) -> str:
@@ -80,7 +80,7 @@ APPEND_ENTRIES_CHECKS: Final[Mapping[str, RequestCheck]] = {
     "term_is_stale": STALE_TERM_CHECK,
     "log_holds_previous_entry": RequestCheck("it has the entry before them", "§5.3", _format_log_conflict),
 }
-"""The checks on AppendEntries, in order. As in the tables above, each key is a rule name from the `why` event field."""
+"""The conditions for accepting AppendEntries, in order, by the rule name that a rejection event reports."""
 
 
 def why_rejected(moment: ClusterState, message: str) -> Answer:
@@ -142,7 +142,7 @@ def _explain_reply(request: MessageRecord | None, reply: MessageRecord) -> Answe
 
 
 def _describe_consequence(request: MessageRecord | None, reply: MessageRecord) -> str:
-    """Return a sentence that describes the consequence of a rejection."""
+    """Return a sentence that explains what follows from a denied vote or a rejected AppendEntries."""
     voter, requester = f"n{reply.src}", f"n{reply.dst}"
     match reply.why:
         case "term_is_stale":
@@ -200,7 +200,7 @@ def describe_missing_vote(cluster: ClusterState, candidate: int, voter: int, pre
 
 
 def _has_messages_before(cluster: ClusterState, timestamp: float) -> bool:
-    """Return whether the retained messages go back to before `timestamp`."""
+    """Return whether the oldest message that is still recorded was sent before `timestamp`."""
     first = next(iter(cluster.messages.values()), None)
     return first is not None and first.sent_ts < timestamp
 
@@ -233,7 +233,7 @@ DENIAL_REASONS: Final[Mapping[str, str]] = {
 
 
 def find_reply(cluster: ClusterState, request: MessageRecord) -> MessageRecord | None:
-    """Return the reply to `request`, or None if it is not among the retained messages."""
+    """Return the reply to `request`, or None if it is not among the recently recorded messages."""
     wanted = (request.dst, request.src, f"{request.kind}Reply")
     is_later = False
     for message in cluster.messages.values():
@@ -253,7 +253,7 @@ def _find_request(cluster: ClusterState, reply: MessageRecord) -> MessageRecord 
 
 
 def _is_reply_to(request: MessageRecord, reply: MessageRecord) -> bool:
-    """Return whether `reply` can be the reply to `request`: by round number, or by timing for votes."""
+    """Return whether `reply` belongs to `request`, judging by their round numbers or, for votes, their timing."""
     if "round" in request.fields:
         return bool(reply.fields.get("round") == request.fields["round"])
     is_pre_vote = bool(request.fields.get("pre_vote"))

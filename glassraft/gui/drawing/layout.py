@@ -19,7 +19,7 @@ HEADER_HEIGHT = 56
 MAX_LOG_COLUMNS = 36
 
 LOG_ROW_HEIGHT, COMPACT_LOG_ROW_HEIGHT = 27.0, 21.0
-"""Height of a node's row in a lesson's log grid. Windows lower than `COMPACT_HEIGHT` use the compact value."""
+"""Height in pixels of a node's row in a lesson's log grid: normally, and in a window of little height."""
 
 COMPACT_HEIGHT = 740.0
 
@@ -101,7 +101,7 @@ PANEL_NAMES = ("header", "cluster", "logs", "tabs", "time")
 
 
 def layout_panels(width: float, height: float, nodes: int) -> dict[str, Box]:
-    """Return the box of each of the five panels, by name, for the given window size and number of nodes."""
+    """Return the rectangle of each of the window's five panels, by name, for this window size and node count."""
     width, height = max(width, MIN_WINDOW_SIZE[0]), max(height, MIN_WINDOW_SIZE[1])
     right, bottom = width - WINDOW_MARGIN, height - WINDOW_MARGIN
     time_top = bottom - min(72 + 27 * max(nodes, 2), max(150, round(height * 0.24)))
@@ -119,9 +119,9 @@ def layout_panels(width: float, height: float, nodes: int) -> dict[str, Box]:
 
 
 def layout_lesson_panels(width: float, height: float, nodes: int, *, max_time_height: float = 112.0) -> dict[str, Box]:
-    """Return the panel boxes of a lesson window, which enlarges the tabs panel to fit the lesson's text.
+    """Return the rectangle of each panel in a lesson window, which has more space for text than the main window.
 
-    The logs panel shrinks, and the time panel is at most `max_time_height` pixels high.
+    The tabs panel grows, the logs panel shrinks, and the time panel is at most `max_time_height` pixels high.
     """
     boxes = layout_panels(width, height, nodes)
     top, bottom = boxes["time"].y0, boxes["time"].y1
@@ -147,7 +147,7 @@ class RingLayout:
 
     @property
     def timer_radius(self) -> float:
-        """Radius of the election timer's arc and of the leader's outer ring."""
+        """Radius of the arc that shows a node's election timer, and of the outer ring drawn around the leader."""
         return self.node_radius + max(6.0, self.node_radius * 0.18)
 
     @property
@@ -157,12 +157,12 @@ class RingLayout:
 
     @property
     def is_compact(self) -> bool:
-        """Whether the nodes are too small for the regular fonts."""
+        """Whether the circles that represent the nodes are too small for the regular fonts."""
         return self.node_radius < 34
 
 
 def layout_ring(width: float, height: float, ids: tuple[int, ...]) -> RingLayout:
-    """Arrange the given nodes on a ring that fits a cluster panel of the given size."""
+    """Position the given nodes in a circle that fits a panel of the given size."""
     count = max(len(ids), 1)
     top, bottom = 40.0, height - 44.0  # Leave space for the title and the legend.
     directions = [(-math.cos(2 * math.pi * i / count), math.sin(2 * math.pi * i / count)) for i in range(count)]
@@ -199,7 +199,6 @@ class LogGrid:
 
     @property
     def column_pitch(self) -> float:
-        """Horizontal distance from one column to the next."""
         return self.cell_size + 2
 
     def column_x(self, column: int) -> float:
@@ -223,7 +222,7 @@ def layout_log_grid(width: float, height: float, rows: int) -> LogGrid:
 
 @dataclass(frozen=True, slots=True)
 class TimelineLayout:
-    """Geometry of the timeline: one horizontal lane per row, above a time axis."""
+    """Geometry of the timeline: a horizontal lane for each node and for the clients, above a time axis."""
 
     left: float
     right: float

@@ -13,14 +13,14 @@ from glassraft.gui.drawing.shapes import Arc, Circle, Line, Point, Polygon, Rect
 
 Outline = Sequence[Sequence[Point]]
 FilledOutline = tuple[str, Outline]
-"""A colour and the outline to fill with it."""
+"""A pair of a fill colour and the closed contours of the area to fill."""
 
 HATCH_SPACING_PX: Final = 7.0
 HATCH_LINE_WIDTH: Final = 1.7
 
 
 def to_outlines(shape: Shape) -> Iterator[FilledOutline]:
-    """Return the filled outlines that make up a shape, from back to front. `Text` has none."""
+    """Convert a shape to (colour, contours) pairs to be filled, from back to front. A `Text` shape yields none."""
     convert = _CONVERTERS_BY_SHAPE.get(type(shape))
     return iter(()) if convert is None else convert(shape)
 
@@ -107,7 +107,6 @@ def _dashed_ring_contours(shape: Circle) -> Outline:
 
 
 def _hatch_contours(centre: Point, r: float) -> Iterator[Sequence[Point]]:
-    """Yield the contours of the diagonal lines that hatch a disc."""
     lines = int(r / HATCH_SPACING_PX + 0.5)
     for i in range(-lines, lines):
         offset = (i + 0.5) * HATCH_SPACING_PX

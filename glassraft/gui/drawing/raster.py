@@ -24,7 +24,7 @@ class Raster:
         self._pixels: list[bytearray] = [bytearray(width * 4) for _ in range(height)]
 
     def blend_pixel(self, x: int, y: int, colour: Colour, coverage: float) -> None:
-        """Blend a colour into one pixel, of which it covers the fraction `coverage` (0 to 1)."""
+        """Mix a colour into one pixel. `coverage` is the fraction of the pixel that the shape covers, from 0 to 1."""
         if coverage <= 0.004 or not (0 <= x < self.width and 0 <= y < self.height):
             return
         row, offset = self._pixels[y], x * 4
@@ -111,7 +111,6 @@ def _paint_disc(raster: Raster, centre: float, r: float, colour: Colour) -> None
 
 
 def _paint_hatching(raster: Raster, centre: float, r: float, colour: Colour) -> None:
-    """Hatch a disc with diagonal lines that are seven pixels apart."""
     for y in range(raster.height):
         for x in range(raster.width):
             dx, dy = x + 0.5 - centre, y + 0.5 - centre
@@ -122,7 +121,7 @@ def _paint_hatching(raster: Raster, centre: float, r: float, colour: Colour) -> 
 
 
 CoverageByAngle = Callable[[float], float]
-"""A function that maps an angle (radians clockwise from 12 o'clock) to a ring's coverage there, from 0 to 1."""
+"""A function that returns the opacity (0 to 1) of a ring at an angle, in radians clockwise from 12 o'clock."""
 
 
 def _dash_coverage(r: float, dash: tuple[float, float] | None) -> CoverageByAngle | None:
@@ -153,7 +152,7 @@ def _paint_ring(
 
 @cache
 def _ring_pixels(size: int, centre: float, r: float, half: float) -> tuple[tuple[int, int, float, float], ...]:
-    """Return (x, y, coverage, angle) for every pixel that a ring touches."""
+    """Return the x, y, covered fraction and angle of every pixel that a circular ring overlaps."""
     pixels = []
     outer, inner = r + half + 1, max(0.0, r - half - 1)
     for y in range(size):
@@ -188,7 +187,7 @@ def render_arc(r: float, width: float, fraction: float, colour: str, background:
 def render_polygon(
     corners: Sequence[Point], fill: str, outline: str, width: float, background: str
 ) -> tuple[bytes, int, int]:
-    """Render a polygon with an inset outline. Return the PNG and the x and y of the polygon's origin in it."""
+    """Render a polygon as a PNG, with the outline inside its edge. Also return the x and y of its origin there."""
     left, top = math.floor(min(x for x, _ in corners)) - 1, math.floor(min(y for _, y in corners)) - 1
     right, bottom = math.ceil(max(x for x, _ in corners)) + 1, math.ceil(max(y for _, y in corners)) + 1
     raster = Raster(right - left, bottom - top, background)
@@ -214,7 +213,7 @@ def inset_polygon(corners: Sequence[Point], width: float) -> list[Point]:
 
 
 _SCAN_LINES_PER_PIXEL = 5
-"""Number of scan lines per pixel row. Coverage along each scan line is computed exactly."""
+"""Vertical samples per pixel row for anti-aliasing. Horizontal coverage is computed exactly."""
 
 
 def fill_contours(raster: Raster, contours: Sequence[Sequence[Point]], colour: Colour) -> None:
@@ -244,7 +243,7 @@ def fill_contours(raster: Raster, contours: Sequence[Sequence[Point]], colour: C
 def _accumulate_scan_line(
     edges: Sequence[tuple[float, float, float, float]], y: float, width: int, changes: dict[int, float]
 ) -> None:
-    """Add one scan line's changes in coverage to `changes`, keyed by the pixel at which each takes effect."""
+    """Add to `changes`, by pixel column, how the filled fraction rises or falls where the line `y` crosses `edges`."""
     crossings = sorted(
         (x0 + (y - y0) * (x1 - x0) / (y1 - y0), 1 if y0 < y1 else -1)
         for x0, y0, x1, y1 in edges

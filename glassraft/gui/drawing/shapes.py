@@ -1,4 +1,4 @@
-"""Immutable shapes and the display lists that hold them, in logical pixels relative to their panel.
+"""Immutable descriptions of the shapes to draw, with coordinates in logical pixels relative to their panel.
 
 The canvas keeps one item per shape key, so a shape that moves or changes between frames must keep its key. A
 shape's `background` is the colour behind it, with which its anti-aliased edges are blended.
@@ -17,7 +17,7 @@ Point = tuple[float, float]
 
 
 class Layer:
-    """The z-order of shapes, from back to front."""
+    """The levels at which shapes are stacked on the canvas, from back to front."""
 
     BACKGROUND, LINKS, MASKS, NODES, TEXT, MESSAGES, MESSAGE_TEXT, CAPTION_MASKS, TOP = range(9)
 
@@ -84,7 +84,7 @@ class Rect:
 
 @dataclass(frozen=True, slots=True)
 class Polygon:
-    """A polygon whose corners are relative to (x, y), so that moving it does not change them."""
+    """A polygon whose corners are offsets from (x, y), so that it can be moved by changing only `x` and `y`."""
 
     key: str
     x: float
@@ -99,7 +99,7 @@ class Polygon:
 
 @dataclass(frozen=True, slots=True)
 class Text:
-    """A single line of text. `anchor` is a compass point or "center".
+    """A single line of text. `anchor` selects the side that is placed at (x, y): "w", "e", "n", "s" or "center".
 
     Text wider than `max_width` is truncated with "…", and is shown in full when the pointer hovers over it.
     """
@@ -119,21 +119,21 @@ Shape = Circle | Arc | Line | Rect | Polygon | Text
 
 
 class HitArea(NamedTuple):
-    """A region that responds to the pointer, and the target that it represents, such as `("node", 3)`."""
+    """A region of a panel that can be clicked or hovered, and the item that it shows, such as `("node", 3)`."""
 
     target: tuple[str | int, ...]
     region: Box | Segment | Annulus
 
 
 class DisplayList(NamedTuple):
-    """The shapes and hit areas of one frame of a panel. Within a layer, later shapes cover earlier ones."""
+    """The shapes to draw for a panel, and its clickable areas. At equal z-order, later shapes cover earlier ones."""
 
     shapes: tuple[Shape, ...]
     hit_areas: tuple[HitArea, ...] = ()
 
 
 def move_display_list(display_list: DisplayList, key_prefix: str, x: float, y: float) -> DisplayList:
-    """Move a display list by (x, y) and prefix its shape keys, so that it can be nested in another list."""
+    """Shift a drawing by (x, y) and prefix the IDs of its shapes, so that it can be embedded in another drawing."""
     return DisplayList(
         tuple(_move_shape(shape, f"{key_prefix} {shape.key}", x, y) for shape in display_list.shapes),
         tuple(HitArea(area.target, _move_region(area.region, x, y)) for area in display_list.hit_areas),

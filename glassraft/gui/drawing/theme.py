@@ -76,13 +76,13 @@ class Theme:
     button_text: str
     success: str
     alarm: str
-    """The colour reserved for violated invariants."""
+    """The colour that is used only to report a violation of one of Raft's safety invariants."""
     term_colours: tuple[str, ...] = TERM_COLOURS
     zoom: float = 1.0
     """Scale factor for everything in a window."""
 
     def toggle_dark_mode(self) -> "Theme":
-        """Return the dark theme if this theme is the light one, and otherwise the light theme, at the same zoom."""
+        """Return the dark theme if the current theme is light, and otherwise the light theme. The zoom is kept."""
         return replace(DARK if self.name == LIGHT.name else LIGHT, zoom=self.zoom)
 
     def term_colour(self, term: int) -> str:
@@ -90,16 +90,16 @@ class Theme:
         return self.term_colours[(term - 1) % len(self.term_colours)] if term > 0 else self.faint
 
     def term_tint(self, term: int, opacity: float) -> str:
-        """Blend a term's colour with the panel colour. `opacity` runs from 0 (panel) to 1 (term)."""
+        """Return a paler shade of a Raft term's colour. `opacity` runs from 0 (panel background) to 1 (full colour)."""
         return blend(self.term_colour(term), self.panel, opacity)
 
     def text_on_term(self, term: int) -> str:
-        """Return a text colour that is legible on a term's solid colour."""
+        """Return a text colour that is legible on a background filled with the given Raft term's colour."""
         colour = self.term_colour(term)
         return blend(colour, "#000000", 0.32) if colour in _PALE_TERM_COLOURS else "#FFFFFF"
 
     def text_on_tint(self, term: int) -> str:
-        """Return a term's colour, darkened or lightened to be legible as text on that term's tint."""
+        """Return a text colour that is legible on a paler shade of the given Raft term's colour."""
         return blend(self.term_colour(term), self.ink, 0.72)
 
 
@@ -144,10 +144,8 @@ DARK = Theme(
 )
 
 GREY = replace(LIGHT, name="grey", success="#3D3D3D", alarm="#000000", term_colours=TERM_GREYS)
-"""A greyscale theme for printed handouts."""
 
 PROJECTOR_ZOOM: Final = 1.5
-"""Zoom factor for presenting on a projector."""
 
 THEMES: Mapping[str, Theme] = {theme.name: theme for theme in (LIGHT, DARK, GREY)}
 

@@ -1,4 +1,4 @@
-"""Software rendering of display lists to a PNG image. It needs an installed TrueType font, but no display."""
+"""Software rendering of the window's shapes to a PNG image. It needs an installed TrueType font, but no display."""
 
 from collections.abc import Sequence
 from typing import Final

@@ -23,11 +23,11 @@ from glassraft.gui.state.playback import Playback
 from glassraft.gui.state.view_state import Tab, ViewState
 
 TIME_TOLERANCE_S: Final = 0.001
-"""Tolerance for a requested time, in seconds, because the window displays times rounded to milliseconds."""
+"""Seconds by which a screenshot's time may lie outside the recording, since users see rounded times."""
 
 
 DrawPanels = Callable[[MeasureText], Sequence[tuple[Box, DisplayList]]]
-"""A function that draws all panels with the given text measurement, and returns each with its box."""
+"""A callback that is given a function for text widths, and returns the rectangle and shapes of each panel."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ def write_image(file: Path, title: str, size: tuple[int, int], theme: Theme, dra
 
 
 def _load_playback(source: RecordedSource, at_s: float | None, *, real_timing: bool) -> Playback:
-    """Load a whole recorded run and return a playback at `at_s` seconds from its start, or at its end if None."""
+    """Load a recorded run and return it positioned `at_s` seconds after its start, or at its end if that is None."""
     history = EventHistory()
     model, events = Model(source.ids, history), source.events()
     while not model.load_events(events, budget_s=math.inf):

@@ -1,4 +1,4 @@
-"""Rendering of display lists as an SVG document. It needs neither a display nor an installed font.
+"""Rendering of the window's shapes as an SVG document. It needs neither a display nor an installed font.
 
 Text is written as `<text>` elements. Widths are estimated from a table and enforced with `textLength`, so nothing
 overlaps whichever font the viewer uses.
@@ -35,7 +35,6 @@ _SANS_CHARACTER_WIDTHS: Final = {
     character: width for width, characters in _CHARACTERS_BY_WIDTH.items() for character in characters
 }
 _WEIGHT_WIDTH_FACTOR: Final = 1.07
-"""Factor by which the medium and semibold font weights are wider than the regular weight."""
 
 _MONO_CHARACTER_WIDTH: Final = 0.6
 _INVALID_XML_CHARACTERS: Final = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")

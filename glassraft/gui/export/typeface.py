@@ -46,7 +46,6 @@ FONT_FILES: Final[Mapping[tuple[str, bool], Sequence[str]]] = {
 """Candidate font files for each (family, is_bold), in order of preference. The first one found is used."""
 
 CURVE_SEGMENTS: Final = 4
-"""Number of line segments that approximate one quadratic Bézier curve."""
 
 
 class Typeface:
@@ -108,7 +107,6 @@ class Typeface:
             yield from self._read_cmap_format_4(subtables[4])
 
     def _read_cmap_format_4(self, table: int) -> Iterator[tuple[int, int]]:
-        """Yield (code point, glyph ID) from the format 4 cmap subtable at the given file offset."""
         size = self._unpack(">H", table + 6)[0]
         for i in range(0, size, 2):
             last = self._unpack(">H", table + 14 + i)[0]
@@ -190,7 +188,7 @@ class Typeface:
 
 
 class UnreadableFontError(GlassraftError):
-    """Raised if a file is not a TrueType font that `Typeface` can parse."""
+    """Raised if a file is not a valid or supported TrueType font."""
 
 
 def _flatten_contour(points: Sequence[tuple[float, float, bool]]) -> list[Point]:

@@ -1,6 +1,6 @@
-"""Summaries of frequent events: commits, applied entries, and the entries that a follower catches up on.
+"""Summaries of frequent events for display: committed entries, applied entries and a follower's catching up.
 
-A burst of such events is reported in one sentence, which is updated with each event and has the time of the
+A series of such events is reported in one sentence, which is updated with each event and has the time of the
 latest. After an interval, a new sentence starts. The interval grows while the cluster stays busy.
 """
 
@@ -16,7 +16,7 @@ MIN_BURST_INTERVAL_S = 1.0
 MAX_BURST_INTERVAL_S = 8.0
 
 MAX_COMMIT_DELAY_S = 0.3
-"""Seconds for which a commit's report is delayed, so that it can appear together with the applied entries."""
+"""Maximum seconds that the text about a Raft commit waits, so that it appears together with that about applying."""
 
 
 class EventTime(NamedTuple):
@@ -27,7 +27,7 @@ class EventTime(NamedTuple):
 
 
 class BurstUpdate(NamedTuple):
-    """The latest text of a burst's sentence. Updates with the same `burst` replace each other."""
+    """A new version of a sentence that summarises many events. It replaces the version with the same `summary_id`."""
 
     burst: tuple[str, int, int]
     time: EventTime
@@ -36,7 +36,6 @@ class BurstUpdate(NamedTuple):
     text: str
     rule: str
     last_index: int
-    """Index of the last log entry that the sentence mentions."""
 
 
 class _DeferredCommit(NamedTuple):
@@ -47,7 +46,7 @@ class _DeferredCommit(NamedTuple):
 
 
 class CommitSummariser:
-    """Summariser of the entries that a leader commits and applies, in one sentence for each activity.
+    """Condenses a leader's activity into two sentences: one for the entries committed, one for those applied.
 
     The two sentences are updated together, so that no entry appears to be applied before it is committed.
     """
@@ -62,11 +61,11 @@ class CommitSummariser:
         self._last_job_id: int | str = ""
 
     def end_burst(self) -> None:
-        """End the current burst, so that the next event starts a new sentence."""
+        """Close the current summary of committed entries, so that the next event starts a new sentence."""
         self._is_burst_open = False
 
     def on_commit(self, event: Event, node: ReplayedNode, time: EventTime) -> list[BurstUpdate]:
-        """Report the first commit of a burst immediately, and defer later ones until their entries are applied."""
+        """Handle an advance of the commit index: report it now if it starts a summary, else once it is applied."""
         if event.get("holders") is None:
             return []
         updates = self._start_burst_if_due(event, node, time)
@@ -75,7 +74,7 @@ class CommitSummariser:
         return updates + (self.flush() if is_first else [])
 
     def on_apply(self, event: Event, node: ReplayedNode, time: EventTime) -> list[BurstUpdate]:
-        """Report applied entries, preceded by the deferred commit that covers them."""
+        """Report the entries that the leader applied, preceded by their commit if that has not been reported yet."""
         updates, covering = self._start_burst_if_due(event, node, time, interval_factor=2), None
         while self._deferred_commits and self._last_committed < event["last"]:
             covering = self._deferred_commits.popleft()
@@ -97,7 +96,7 @@ class CommitSummariser:
         return updates
 
     def flush_overdue(self, now: float) -> list[BurstUpdate]:
-        """Report the deferred commits if the oldest has waited longer than `MAX_COMMIT_DELAY_S`."""
+        """Report all unreported commits if the oldest has waited longer than `MAX_COMMIT_REPORT_DELAY_S`."""
         return (
             self.flush()
             if self._deferred_commits and now - self._deferred_commits[0].time.ts > MAX_COMMIT_DELAY_S
@@ -105,7 +104,7 @@ class CommitSummariser:
         )
 
     def flush(self) -> list[BurstUpdate]:
-        """Report all deferred commits in one update."""
+        """Report, in one sentence, all Raft commits whose report was postponed until their entries were applied."""
         if not self._deferred_commits:
             return []
         for commit in self._deferred_commits:
@@ -116,7 +115,7 @@ class CommitSummariser:
     def _start_burst_if_due(
         self, event: Event, node: ReplayedNode, time: EventTime, *, interval_factor: int = 1
     ) -> list[BurstUpdate]:
-        """Start a new burst if the leader or term changed or the interval elapsed, and flush the old one's commits."""
+        """Start a new summary if the leader or term changed or the old one expired. Return its remaining updates."""
         leader, elapsed_s = (node.id, event["term"]), time.ts - self._burst_start
         if (
             self._is_burst_open
@@ -152,24 +151,24 @@ class CommitSummariser:
 
 @dataclass(slots=True)
 class _CatchUpProgress:
-    """The catch-up progress of a node that may have missed entries. `is_confirmed` means that it did."""
+    """The progress of a follower that may have missed entries. `is_confirmed` is true once it is known to lag."""
 
     burst_number: int
     is_confirmed: bool
     first_index: int = 0
     target_index: int | None = None
-    """The leader's commit index when the node last received entries. The next batch should reach this index."""
+    """The index that the next AppendEntries must reach for the node to count as caught up: the earlier commit index."""
 
 
 class CatchUpSummariser:
-    """Summariser of the entries that a returning follower receives until it has all committed entries."""
+    """Condenses into one sentence the entries that a lagging follower receives until it has caught up."""
 
     def __init__(self) -> None:
         self._lagging_nodes: dict[int, _CatchUpProgress] = {}
         self._burst_count = 0
 
     def track_node(self, node: int, *, confirmed: bool = False) -> None:
-        """Start tracking a node that was unavailable. Pass `confirmed` if it is known to lack entries."""
+        """Start following the catch-up of a node that was unavailable. Pass `confirmed` if it is known to lag."""
         if node not in self._lagging_nodes:
             self._burst_count += 1
             self._lagging_nodes[node] = _CatchUpProgress(self._burst_count, confirmed)

@@ -1,6 +1,6 @@
 """Descriptions of individual events. Each starts with a verb, because it is shown after the node's name.
 
-Routine events (heartbeats, timers and successful replies) are omitted. bursts.py summarises frequent events.
+Routine events (heartbeats, timers and successful replies) are omitted. event_summaries.py summarises frequent events.
 """
 
 from collections.abc import Callable, Mapping
@@ -13,17 +13,17 @@ from glassraft.gui.narration.link_text import LinkChangeDescriber
 REPEAT_WINDOW_S = 10.0
 
 PLAUSIBLE_WAIT_RANGE_S = (0.01, 3600.0)
-"""Range of plausible election waits, in seconds. Outside it, the timer's start was missed and no wait is shown."""
+"""Plausible seconds that a follower waits before an election. Other values mean a missed event and are not shown."""
 
 MAX_FIRST_START_SEQ = 3
-"""Highest sequence number that a node's first start event can have. A later start event is a restart."""
+"""Highest event sequence number at which a "start" event counts as a node's first start rather than a restart."""
 
 Description = tuple[str, str]
-"""An event's description, and the name of the Raft rule behind it or ""."""
+"""A pair of the text that describes an event and the name of the Raft rule that caused it ("" if none)."""
 
 
 class EventDescriber:
-    """Generator of event descriptions that suppresses recent repetitions.
+    """Turns a node's events into English phrases, and omits those that repeat a recent one.
 
     Pass events in order, and before they are applied to the node's state.
     """
@@ -32,8 +32,7 @@ class EventDescriber:
         self._last_seen_by_key: dict[tuple[object, ...], float] = {}
         self._link_describer = LinkChangeDescriber()
         self._last_old_term_report = (0, 0)
-        """The leader's term and the index of the last entry from an older term that was reported to be on a majority.
-        """
+        """The (leader's term, index) of the last report of an older term's entry on a majority, to avoid repeats."""
 
     def describe(self, event: Event, node: ReplayedNode) -> Description | None:
         """Return the description of a node's event, or None if the event is not worth reporting."""
@@ -41,7 +40,7 @@ class EventDescriber:
         return describer(self, event, node) if describer else None
 
     def on_receive(self, event: Event) -> None:
-        """Record a received message. A reply shows that its sender is reachable, so the next loss is reported again."""
+        """Note that a peer replied and is thus reachable, so that the next message lost to it is described again."""
         if event["kind"].endswith("Reply"):
             self._last_seen_by_key.pop(("lost", event["node"], event["from"]), None)
 
@@ -57,7 +56,7 @@ class EventDescriber:
         return (text, "") if text else None
 
     def _describe_term_change(self, event: Event, node: ReplayedNode) -> Description | None:
-        """Describe only the first follower that sees a new term. Leaders and candidates report it as a role change."""
+        """Describe a new term, but only for the first follower to see it. Other roles get a role-change description."""
         if event.get("why") != "term_is_newer" or node.role != "follower":
             return None
         if self._is_recent_repeat(event, "newer term", event["term"]):
@@ -258,7 +257,7 @@ class EventDescriber:
         return f"answers {event['method']} with “no quorum”: a majority does not reply", "no_quorum"
 
     def _is_recent_repeat(self, event: Event, *key: object) -> bool:
-        """Return whether `key` occurred within the last `REPEAT_WINDOW_S` seconds, and record this occurrence."""
+        """Record an event, and return whether one with the same `key` occurred within `REPEAT_SUPPRESSION_S`."""
         is_repeat: bool = 0 <= event["ts"] - self._last_seen_by_key.get(key, float("-inf")) < REPEAT_WINDOW_S
         if not is_repeat and len(self._last_seen_by_key) > 500:
             self._last_seen_by_key.clear()
@@ -267,13 +266,12 @@ class EventDescriber:
 
 
 def majority_match_index(event: Event, node: ReplayedNode) -> int:
-    """Return the highest log index stored on a majority, taking the given `progress` event into account."""
+    """Return the highest log index stored on a majority, including the follower's matchIndex given in `event`."""
     indexes = sorted(_match_indexes(event, node).values(), reverse=True)
     return indexes[len(indexes) // 2] if indexes else 0
 
 
 def _match_indexes(event: Event, node: ReplayedNode) -> Mapping[int, int]:
-    """Return the leader's matchIndex for each voter, taking the given `progress` event into account."""
     match = {**node.match_index, event["peer"]: event["match"], node.id: node.last_index}
     return {id: match.get(id, 0) for id in node.members}
 

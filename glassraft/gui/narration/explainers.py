@@ -1,4 +1,4 @@
-"""Selection of the `glassraft.explain` query that is answered when a sentence in the event list is clicked."""
+"""Choice of the "why" question to answer when the user clicks an event in the window's list of events."""
 
 from collections.abc import Callable, Mapping
 
@@ -26,7 +26,7 @@ def make_explainer(event: Event, node: ReplayedNode) -> Explainer | None:
 
 
 def make_entry_explainer(id: int, index: int, term: int = 0) -> Explainer:
-    """Return a function that explains whether a node's entry is committed. `term` defaults to that in its log."""
+    """Return a function that explains whether a log entry is committed. By default, the node's log gives `term`."""
 
     def explain(state: ClusterState) -> Answer:
         entry_term = term or state.node(id).term_at(index)
@@ -94,4 +94,3 @@ _EXPLAINER_FACTORIES: Mapping[str, Callable[[Event, ReplayedNode], Explainer]] =
     "progress": _majority_entry_explainer,
     "answer": _no_quorum_explainer,
 }
-"""The function that creates an explainer for each type of event. Other types have no explanation."""

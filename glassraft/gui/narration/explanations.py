@@ -1,6 +1,6 @@
-"""The content of the cards that explain a clicked entry, node, job or message at the displayed time.
+"""The content of the popups that explain a clicked log entry, node, job or message at the displayed time.
 
-The answers come from `glassraft.explain`, and scene/explanation_card.py draws the cards.
+The answers come from `glassraft.explain`, and scene/explanation_card.py draws the popups.
 """
 
 from collections.abc import Callable, Sequence
@@ -31,17 +31,17 @@ CardButton = tuple[str, Callable[[], None]]
 
 
 class ExplanationCard(NamedTuple):
-    """The content of an explanation card: an answer, an additional note and follow-up buttons."""
+    """The content of a popup that answers a "why" question: the answer, an extra note and follow-up buttons."""
 
     answer: Answer
     note: str = ""
     buttons: Sequence[CardButton] = ()
     majorities: MajorityOverlap | None = None
-    """The majorities to highlight in the panels while the card is open."""
+    """The nodes to highlight while the popup is open: those that store the entry, and those that elected the leader."""
 
 
 def build_cluster_state(model: Model, held: Sequence[str] | None = None) -> ClusterState:
-    """Build a `ClusterState` from the model. `held` lists the IDs of messages that can still arrive, if known."""
+    """Convert the window's data to the input of `glassraft.explain`. `held` lists undelivered messages, if known."""
     states = {id: model.node_state(id) for id in model.ids}
     running = [id for id, state in states.items() if state in ("running", "outside")]
     paused = [id for id, state in states.items() if state in ("paused", "unreachable")]
@@ -81,7 +81,7 @@ def _describe_majority_overlap(state: ClusterState, overlap: MajorityOverlap) ->
 
 
 def explain_node(state: ClusterState, id: int, show: Callable[[ExplanationCard], None]) -> ExplanationCard:
-    """Explain why a node is not the leader and which nodes could be elected. `show` opens a follow-up card."""
+    """Explain why a node is not the leader and which nodes could be elected. `show` opens a follow-up popup."""
     return ExplanationCard(
         why_not_leader(state, id),
         _describe_electable_nodes(state),
@@ -98,7 +98,7 @@ def _describe_electable_nodes(state: ClusterState) -> str:
 
 
 def explain_job(model: Model, id: str) -> ExplanationCard:
-    """Explain a job's state. Events do not reveal what is blocking a job, so the card cannot report that."""
+    """Explain a job's state, but not what blocks the job, because the nodes' events do not include that."""
     job = model.metrics.jobs.get(id)
     if job is None:  # Newer jobs have displaced it since it was drawn.
         return ExplanationCard(Answer(f"Why does job {id} wait?", (), "It is none of the newest jobs any more."))

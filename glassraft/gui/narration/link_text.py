@@ -1,4 +1,4 @@
-"""Text for injected link faults (delay, loss and cuts): link labels, a summary and descriptions of changes."""
+"""Text about injected network faults (delay, loss and cuts): short labels, a summary and descriptions of changes."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
@@ -7,16 +7,16 @@ from glassraft.events.link_faults import NO_FAULT, LinkFault
 from glassraft.gui.narration import phrases
 
 FaultsByDirection = Mapping[tuple[int, int], LinkFault]
-"""The fault on each link direction, by (sender ID, receiver ID)."""
+"""The injected network fault for each (sender ID, receiver ID)."""
 
 
 def format_fault_label(fault: LinkFault) -> str:
-    """Format a link fault's delay and loss as a short label, such as "80 ms", "30 %" or both."""
+    """Format a network fault's delay and loss as a short label, such as "80 ms", "30 %" or both."""
     return " ".join([f"{fault.delay_ms} ms"] * (fault.delay_ms > 0) + [f"{fault.loss} %"] * (fault.loss > 0))
 
 
 def summarise_faults(links: Iterable[tuple[LinkFault, LinkFault]]) -> str:
-    """Count the faulty links by kind, as in "6 cut, 1 slow". Each link is given as the faults of its two directions."""
+    """Count faulty network links by kind, as in "6 cut, 1 slow". Each link is a pair of faults, one per direction."""
     counts: Counter[str] = Counter()
     for faults in links:
         cut = sum(fault.is_cut for fault in faults)
@@ -29,13 +29,13 @@ def summarise_faults(links: Iterable[tuple[LinkFault, LinkFault]]) -> str:
 
 
 class LinkChangeDescriber:
-    """Generator of descriptions of link changes. Both ends report a change, but it is described only once."""
+    """Describes changes to injected network faults. Both affected nodes report a change, but it is described once."""
 
     def __init__(self) -> None:
         self._described_faults: dict[tuple[int, int], LinkFault] = {}
 
     def describe(self, id: int, before: FaultsByDirection, after: FaultsByDirection) -> str:
-        """Describe how the links of node `id` changed, or return "" if the change was already described."""
+        """Describe how the network faults around node `id` changed, or return "" if that was already described."""
         current = {direction: after.get(direction, NO_FAULT) for direction in {*before, *after}}
         peers = {
             next(peer for peer in direction if peer != id)
@@ -73,7 +73,7 @@ def _conjugate_verb(verb: str, fault: LinkFault) -> str:
 
 
 def _describe_delay_and_loss(fault: LinkFault, prefix: str = "") -> str:
-    """Describe a fault's delay and loss after `prefix`, or return "" if the link direction is healthy or cut."""
+    """Describe a network fault's delay and loss after `prefix`. Return "" for no fault and for a complete cut."""
     if fault == NO_FAULT or fault.is_cut:
         return ""
     parts = [f"{fault.delay_ms} ms late"] * (fault.delay_ms > 0) + [f"{fault.loss} % lost"] * (fault.loss > 0)

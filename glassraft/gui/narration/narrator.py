@@ -1,7 +1,7 @@
-"""Conversion of events to the sentences of the event list, each with its section of the Raft paper.
+"""Conversion of cluster events to the sentences that the window lists, each citing a section of the Raft paper.
 
-A sentence has the time of the event that it describes. A sentence that summarises a burst of events is replaced
-by a new version as more events arrive.
+A sentence has the time of the event that it describes. A sentence that summarises a series of events is replaced by
+a new version as more events arrive.
 """
 
 from collections import deque
@@ -19,15 +19,15 @@ from glassraft.gui.state.event_history import START_POSITION, HistoryPosition
 MILESTONE_EVENTS = frozenset(("start", "stop", "role", "install", "truncate", "links", "remark"))
 
 UPDATE_SEARCH_DEPTH = 100
-"""Number of recent sentences that are searched for the previous version of an updated sentence."""
+"""Number of recent sentences that are searched for the old version when a sentence is replaced by a new one."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sentence:
-    """One item of the event list: its wall-clock time in seconds, node, term, text and section of the paper."""
+    """A displayed sentence about an event, with its wall-clock time in seconds, node, term and Raft paper section."""
 
     serial: int
-    """The sentence's serial number, which an updated version of the sentence keeps."""
+    """The ID of the sentence. A new version that replaces the sentence has the same ID."""
     ts: float
     node: int
     term: int
@@ -36,11 +36,11 @@ class Sentence:
     is_milestone: bool = False
     """Whether the sentence reports a major event, such as an election or a node that starts or stops."""
     violated_invariant: str = ""
-    """The name of the invariant whose violation the sentence reports, or ""."""
+    """The name of the violated safety invariant if the sentence reports a violation, and otherwise ""."""
     position: HistoryPosition = START_POSITION
     """The position of the described event in the event history."""
     rule: str = ""
-    """The name of the Raft rule behind the described event, as it appears in events, or ""."""
+    """The name of the Raft rule that caused the described event, such as "term_is_newer", or "" if none."""
     explain: Explainer | None = field(default=None, compare=False)
     """A function that explains why the described event happened, or None if it cannot be explained."""
 
@@ -59,7 +59,7 @@ def insert_sentence(sentences: deque[Sentence], sentence: Sentence) -> None:
 
 
 class Narrator:
-    """Generator of the event list's sentences. Pass every event in order, before it is applied to the `Fold`."""
+    """Turns cluster events into sentences for display. Pass every event in order, before it updates the node states."""
 
     def __init__(self) -> None:
         self._last_serial = 0
@@ -69,7 +69,7 @@ class Narrator:
             CatchUpSummariser(),
         )
         self._burst_serials: dict[tuple[str, int], tuple[int, int]] = {}
-        """The burst number and serial number of each sentence that can still be updated, by (topic, node ID)."""
+        """The summary number and sentence ID of each summary that can still be updated, by (topic, node ID)."""
         self._last_vote_request: tuple[int, int, Sentence] | None = None
         """The node ID, term and sentence of the most recently described vote request."""
 
@@ -110,19 +110,19 @@ class Narrator:
         return [*self._to_sentences(updates), sentence]
 
     def on_node_returned(self, node: int) -> None:
-        """Record that a node was unavailable, so that its catching up is reported."""
+        """Record that a node is available again, so that a sentence reports how its log catches up."""
         self._catch_up_summariser.track_node(node)
 
     def end_burst(self) -> None:
-        """End the current burst of commits, so that later events start new sentences instead of updating old ones."""
+        """Close the current summary of committed entries, so that later events start new sentences."""
         self._commit_summariser.end_burst()
 
     def flush_overdue(self, now: float) -> list[Sentence]:
-        """Return the sentences for deferred commits that have waited too long for their entries to be applied."""
+        """Return sentences for the unreported Raft commits if their entries are taking too long to be applied."""
         return self._to_sentences(self._commit_summariser.flush_overdue(now))
 
     def flush(self) -> list[Sentence]:
-        """Return the sentences for all deferred commits."""
+        """Return sentences for all Raft commits whose report was postponed until their entries were applied."""
         return self._to_sentences(self._commit_summariser.flush())
 
     def create_sentence(
@@ -138,7 +138,7 @@ class Narrator:
         explain: Explainer | None = None,
         serial: int = 0,
     ) -> Sentence:
-        """Create a sentence that cites the section of `rule`. Pass `serial` to update an existing sentence."""
+        """Create a sentence that cites the Raft paper's section for `rule`. Pass `serial` to replace an earlier one."""
         if not serial:
             self._last_serial = serial = self._last_serial + 1
         section = phrases.SECTIONS_BY_RULE.get(rule, "")
@@ -152,7 +152,7 @@ class Narrator:
         return replace(sentence, section=INVARIANTS[name].section, violated_invariant=name)
 
     def _to_sentences(self, updates: Iterable[BurstUpdate]) -> list[Sentence]:
-        """Convert burst updates to sentences. Updates of the same burst reuse its serial number."""
+        """Convert summaries of events to sentences. A new version of a summary keeps the earlier sentence's ID."""
         sentences = []
         for (topic, node_id, burst), time, node, term, text, rule, entry in updates:
             last_burst, serial = self._burst_serials.get((topic, node_id), (burst, 0))
@@ -171,7 +171,7 @@ class Narrator:
         return sentences
 
     def _update_vote_request_sentence(self, event: Event, position: HistoryPosition) -> list[Sentence]:
-        """Move a candidate's vote request sentence to its latest request, since one sentence covers all of them."""
+        """Attach the sentence "asks for votes" to a candidate's latest RequestVote, since it stands for all of them."""
         if event["event"] != "send" or event["kind"] != "RequestVote" or self._last_vote_request is None:
             return []
         node, term, sentence = self._last_vote_request

@@ -1,4 +1,4 @@
-"""Phrases that the narration shares: node states, lists of nodes, job transitions and sections of the paper."""
+"""Shared wording for event descriptions: node states, lists of nodes, job state changes and Raft paper sections."""
 
 from collections import Counter
 from collections.abc import Collection, Mapping
@@ -17,7 +17,7 @@ NODE_STATE_LABELS: Mapping[str, str] = {
     "unreachable": "unreachable",
     "outside": "no member",
 }
-"""The display label for each state in which a node is not a running member of the cluster."""
+"""The display label for each node state other than "running", such as "paused" or "unreachable"."""
 
 SECTIONS_BY_RULE: Mapping[str, str] = {
     "term_is_stale": "§5.1",
@@ -48,7 +48,7 @@ SECTIONS_BY_RULE: Mapping[str, str] = {
     "snapshot_is_doubted": "§7",
     "highest_compactable": "§7",
 }
-"""The section of the Raft paper or dissertation for each rule, by the rule's name in an event's `why` field."""
+"""The section of the Raft paper or dissertation that states each rule, by the name that events use for the rule."""
 
 VOTE_DENIAL_TEMPLATES: Mapping[str, str] = {
     "term_is_stale": "refuses n{candidate} its vote: that is for an older term than {term}",
@@ -91,11 +91,11 @@ _TRANSITION_PHRASES: Mapping[tuple[str, str], tuple[str, str]] = {
     ("running", "dead"): ("failed for good", "failed for good"),
     ("scheduled", "ready"): ("is due", "due"),
 }
-"""Two phrases for each job state transition: one that follows a job's ID, and one that follows a count."""
+"""The wording of each change of job state, in two forms: for a single job and for a number of jobs."""
 
 
 def describe_job_transitions(transitions: JobTransitions) -> str:
-    """Describe a single job's state transition by its ID, or else count the four most common transitions."""
+    """Describe how a single job changed state or, for several jobs, count the four most common state changes."""
     counts, job = transitions
     labels = {
         transition: _TRANSITION_PHRASES.get(

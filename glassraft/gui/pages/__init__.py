@@ -1,4 +1,4 @@
-"""The pages of the course window. Each draws itself as a display list and handles clicks, without tkinter.
+"""The pages of the window for the Raft course. Each produces shapes to draw and handles clicks, without tkinter.
 
-Reading order: context.py, home.py, list_page.py, teaching_plan.py, comparison.py.
+Reading order: page_context.py, home.py, list_page.py, teaching_plan.py, rule_comparison.py.
 """

@@ -1,4 +1,4 @@
-"""The page that runs one scenario side by side: with a broken Raft rule on the left, and intact on the right."""
+"""The page that runs one simulation twice: with a Raft rule broken on the left, and with correct Raft on the right."""
 
 import re
 from collections.abc import Callable, Iterator, Sequence
@@ -27,11 +27,10 @@ from glassraft.learning.comparison import RuleComparison
 PAGE_MARGIN: Final = 16.0
 PANEL_GAP: Final = 11.0
 COMMENTARY_HEIGHT, COMPACT_COMMENTARY_HEIGHT = 150.0, 128.0
-"""Height of the commentary panel. Pages lower than `COMPACT_HEIGHT` use the compact value."""
+"""Height in pixels of the explanatory text below the clusters: normally, and on a page of little height."""
 
 COMPACT_HEIGHT: Final = 700.0
 MIN_HEIGHT_FOR_LOGS: Final = 560.0
-"""Minimum page height at which the log grids are shown."""
 NODE_NAME_PATTERN: Final = re.compile(r"\bn(\d+)\b")
 
 
@@ -41,14 +40,14 @@ class ComparisonPage:
     def __init__(
         self, rule: BrokenRuleLesson, comparison: RuleComparison, navigator: Navigator, *, animate: bool = True
     ) -> None:
-        """If `animate` is false, each step jumps directly to its final state."""
+        """Create the page. If `animate` is false, each step jumps directly to its final state."""
         self._is_animated = animate
         self._rule, self._comparison, self._navigator = rule, comparison, navigator
         self._sides = [PlaygroundState(comparison.broken), PlaygroundState(comparison.intact)]
         self._views = [ViewState(), ViewState()]
 
     def activate(self, target: Target) -> None:
-        """Step forwards, step back or navigate to another page."""
+        """Handle a click or key press: step the scenario forwards or back, or open another page."""
         match target:
             case ("on",) | ("key", " " | "\r"):
                 self.step_forward()
@@ -95,7 +94,7 @@ class ComparisonPage:
         return draw_page_header(context, breadcrumb, ((("rules",), translate(ui_strings.ALL_RULES_BUTTON)),))
 
     def body(self, context: PageContext) -> tuple[DisplayList, float]:
-        """Draw both clusters with their logs, above the commentary. Return the display list and its height."""
+        """Draw both clusters and their logs above the explanatory text. Return the drawing and its height."""
         width = (context.width - 2 * PAGE_MARGIN - PANEL_GAP) / 2
         nodes = len(self._sides[0].model.ids)
         commentary_height, row = (
@@ -141,7 +140,7 @@ class ComparisonPage:
 
     @property
     def _visible_violations(self) -> Sequence[str]:
-        """The violations to display once the animation has finished.
+        """The safety violations caused by the broken rule, or an empty list while the animation is playing.
 
         If the scenario ends without a safety violation, the list describes the broken rule's consequence instead.
         """
@@ -155,7 +154,6 @@ class ComparisonPage:
     def _draw_violation_rings(
         self, context: PageContext, side: PlaygroundState, x: float, width: float, height: float
     ) -> Iterator[Shape]:
-        """Circle the nodes that the first violation names."""
         layout = layout_ring(width, height, side.model.ids)
         named = {int(id) for text in self._visible_violations[:1] for id in NODE_NAME_PATTERN.findall(text)}
         for id in sorted(named & layout.centres.keys()):
@@ -164,7 +162,7 @@ class ComparisonPage:
             yield Circle(f"parts {id}", centre[0] + x, centre[1], r, "", context.theme.alarm, 3, layer=Layer.MASKS)
 
     def _draw_commentary(self, context: PageContext, box: Box) -> DisplayList:
-        """Draw the commentary: the first violation, the next step's text or the correct rule, and the buttons."""
+        """Draw the text panel: any safety violation, the next step (or finally the correct rule), and the buttons."""
         theme, x, max_width = context.theme, box.x0 + 18, box.width - 250
         plain, strong = ("lesson", "lesson strong") if context.height >= COMPACT_HEIGHT else ("body", "strong")
         comparison, violations, translate = self._comparison, self._visible_violations, context.translate

@@ -1,4 +1,4 @@
-"""`PageContext`, the input for drawing a page, and the header, panels and paragraphs that pages share."""
+"""The input for drawing a page of the Raft course, and the header, panels and paragraphs that all pages use."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
@@ -58,7 +58,7 @@ def draw_page_header(context: PageContext, title: str, buttons: Sequence[tuple[T
 def draw_panel_frame(
     context: PageContext, key: str, box: Box, *, is_marked: bool = False, is_hovered: bool = False
 ) -> Rect:
-    """Draw a panel's background and border. The border is dark if the panel is marked or hovered."""
+    """Draw a panel's background and border. The border is dark if `is_marked` or `is_hovered` is true."""
     theme = context.theme
     outline = theme.ink if is_marked or is_hovered else theme.border
     return Rect(key, *box, theme.panel, outline, 1.4 if is_marked else 1, 6, theme.window, Layer.BACKGROUND)
@@ -85,4 +85,3 @@ def paragraph_height(context: PageContext, text: str, max_width: float, font: st
 
 
 LINE_HEIGHTS: Final = {"lesson": 21.0, "lesson strong": 21.0, "body": 18.0, "label": 18.0, "strong": 18.0, "mono": 17.0}
-"""Line height in logical pixels, by font name."""

@@ -1,4 +1,4 @@
-"""The course's home page: lessons by chapter, broken rules, the quiz, the games and tools for teachers."""
+"""The Raft course's home page: lessons by chapter, demos of broken Raft rules, a quiz, games and teaching aids."""
 
 import math
 from collections.abc import Collection, Iterator, Sequence
@@ -26,30 +26,29 @@ from glassraft.learning.progress import LearnerProgress
 CARD_SIZE: Final = (268.0, 104.0)
 CARD_GAP: Final = 12.0
 MIN_SIDEBAR_WIDTH: Final = 345.0
-"""Minimum width of the sidebar next to the chapters."""
 
 MIN_DETAILED_RULES_WIDTH: Final = 350.0
-"""Minimum width of the broken-rules list at which each row also names the violated property."""
+"""Width in pixels that the list of broken Raft rules needs in order to also show the property that each violates."""
 
 MAX_RULES_SHOWN: Final = 5
 RULE_ROW_HEIGHT: Final = 33.0
 
 MOTION_PREFERENCE_KEY: Final = "motion"
-"""The key under which `Progress` stores whether the user has turned animations off."""
+"""The key in the user's saved course progress that records whether animations are turned off."""
 
 SEEN_RULES_KEY: Final = "figure 2"
-"""The key under which `Progress` stores the rules from Figure 2 that the user has seen applied."""
+"""The key in the user's saved course progress that lists the Raft rules (Figure 2) seen in action so far."""
 
 
 class Navigator(Protocol):
     """The interface through which a page opens other pages and windows."""
 
     def navigate(self, target: Target) -> None:
-        """Open the page or window, or perform the action, that a clicked target represents."""
+        """Open the page or window that the user clicked on, or run the clicked action."""
 
 
 class StaticPage:
-    """Base class for pages that have no animation and pass every click to the navigator."""
+    """Base class for pages that have no animation and whose clicks are all handled by the enclosing window."""
 
     _navigator: Navigator
 
@@ -73,7 +72,7 @@ class HomePage(StaticPage):
         live: Collection[int] = (),
         languages: Sequence[str] = (),
     ) -> None:
-        """`live` lists the lessons that can also run on real processes. `languages` excludes the current one."""
+        """Create the page. `live` lists lessons that can run on real processes, `languages` the other languages."""
         self._chapters, self._rules, self._progress = chapters, rules, progress
         self._live_lessons, self._languages, self._navigator = live, languages, navigator
 
@@ -84,7 +83,7 @@ class HomePage(StaticPage):
         return draw_page_header(context, context.translate(ui_strings.LEARN_HEADING), buttons)
 
     def body(self, context: PageContext) -> tuple[DisplayList, float]:
-        """Draw the chapters on the left and the sidebar on the right. Return the display list and its height."""
+        """Draw the chapters on the left and the sidebar on the right. Return the drawing and its height."""
         theme, translate, max_width = context.theme, context.translate, context.width - 2 * PAGE_MARGIN
         shapes: list[Shape] = [
             Text("title", PAGE_MARGIN, 26, translate(ui_strings.HOME_TITLE), theme.ink, "title"),
@@ -107,7 +106,7 @@ class HomePage(StaticPage):
     def _draw_chapter(
         self, context: PageContext, chapter: Chapter, bounds: Box, columns: int
     ) -> tuple[DisplayList, float]:
-        """Draw a chapter's title, progress and lesson cards. Return the display list and the next chapter's y."""
+        """Draw a chapter's title, progress and lesson cards. Return the drawing and the y of the next chapter."""
         theme, translate, key = context.theme, context.translate, f"chapter {chapter.title}"
         done = sum(self._is_lesson_done(lesson) for lesson in chapter.lessons)
         minutes = sum(lesson.estimated_minutes for lesson in chapter.lessons if not self._is_lesson_done(lesson))
@@ -149,7 +148,6 @@ class HomePage(StaticPage):
         return self._progress.is_done(f"lesson {lesson.number}")
 
     def _draw_lesson_card(self, context: PageContext, lesson: Lesson, box: Box) -> Iterator[Shape]:
-        """Draw a lesson's card: a thumbnail of its cluster, its title, its section of the paper and its progress."""
         theme, key = context.theme, f"lesson {lesson.number}"
         in_progress = self._progress.saved_step(key) and not self._is_lesson_done(lesson)
         yield draw_panel_frame(
@@ -312,7 +310,7 @@ class HomePage(StaticPage):
 def _draw_sidebar_panel(
     context: PageContext, bounds: Box, title: str, status: str, description: str, buttons: Sequence[tuple[Target, str]]
 ) -> tuple[DisplayList, float]:
-    """Draw a sidebar panel with a title, a description and buttons. Return the display list and its bottom y."""
+    """Draw a sidebar panel with a title, a description and buttons. Return the drawing and the y of its bottom."""
     theme, x, max_width = context.theme, bounds.x0 + 18, bounds.width - 36
     y = bounds.y0 + 44 + paragraph_height(context, description, max_width, "label")
     texts = [context.translate(name) for _, name in buttons]

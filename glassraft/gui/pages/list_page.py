@@ -1,4 +1,4 @@
-"""A page of clickable rows, used for the list of broken rules and for the sections of the Raft paper."""
+"""A page of clickable rows, which lists either the demos of broken Raft rules or the sections of the Raft paper."""
 
 from collections.abc import Sequence
 from typing import Final, NamedTuple
@@ -15,7 +15,7 @@ MAX_CONTENT_WIDTH: Final = 1100.0
 
 
 class ListRow(NamedTuple):
-    """A row of a list page: the target that a click opens, and the text of its three columns."""
+    """A row of a list page: what a click on the row opens, and the text of its three columns."""
 
     target: Target
     title: str

@@ -30,12 +30,12 @@ TIME_COLUMN_WIDTH: Final = 110.0
 
 
 class PlanSegment(NamedTuple):
-    """A segment of the teaching plan: its time, lesson (0 for none), question, likely answer and response."""
+    """One activity in a teacher's plan for a class: minutes, lesson (0 for none), question, likely answer and reply."""
 
     minutes: str
     lesson: int
     lesson_part: str
-    """The part of the lesson to show, such as "first part", or "" for the whole lesson."""
+    """The portion of the lesson that the teacher should show, such as "first part", or "" for the whole lesson."""
     question: str
     likely_answer: str
     reply: str
@@ -71,7 +71,7 @@ def read_plan(file: Path) -> Sequence[PlanSegment]:
 
 
 class TeachingPlanPage(StaticPage):
-    """A page that shows the teaching plan, with one panel per segment of the class."""
+    """A page that shows teachers a plan for a class on Raft, with one panel per activity."""
 
     def __init__(self, segments: Sequence[PlanSegment], navigator: Navigator) -> None:
         self._segments, self._navigator = segments, navigator

@@ -1,8 +1,9 @@
-"""The panels of the main window. Each has a `draw` function from a `RenderContext` to a `DisplayList`.
+"""The panels of the main window. Each has a `draw` function that turns the cluster's state into shapes.
 
-Nothing here uses tkinter, so scenes can be tested and exported without a display. Start with context.py, then
-read the five panels: header.py, cluster.py, logs.py, tabs.py and timeline.py (history_tree.py in a playground).
-The other modules draw parts of those panels and popups; glyphs.py and buttons.py are shared.
+Nothing here uses tkinter, so panels can be tested and exported without a display. Start with render_context.py,
+then read the five panels: header.py, cluster_panel.py, log_panel.py, tabs.py and timeline.py (history_tree.py in a
+playground, the interactive simulator). The other modules draw tabs, popups and details of those panels; glyphs.py
+and buttons.py are shared.
 """
 
 from collections.abc import Callable, Mapping
@@ -13,7 +14,6 @@ from glassraft.gui.scene.context import RenderContext
 
 
 def _draw_time_panel(context: RenderContext) -> DisplayList:
-    """Draw the timeline or, in a playground, the tree of runs."""
     return (
         timeline.draw(context)
         if context.playground_step is None
@@ -28,11 +28,10 @@ PANEL_RENDERERS: Mapping[str, Callable[[RenderContext], DisplayList]] = {
     "tabs": tabs.draw,
     "time": _draw_time_panel,
 }
-"""The function that draws each panel, by its name in `layout.PANEL_NAMES`."""
 
 
 def draw_panel(name: str, context: RenderContext) -> DisplayList:
-    """Draw the named panel with its background and border. The header has neither."""
+    """Draw the named panel of the window, and add a background and border unless it is the header."""
     content, theme = PANEL_RENDERERS[name](context), context.theme
     if name == "header":
         return content

@@ -18,13 +18,12 @@ from glassraft.gui.scene.playback_controls import LAG_THRESHOLD_S
 
 NODE_FILL_OPACITY = 0.17
 LINK_HIT_TOLERANCE = 7.0
-"""Maximum distance in pixels at which the pointer selects a link."""
 
 SHORT_HINT = "click anything, or press ?"
 MAJORITIES_HINT = "ringed: voted for the leader; bold: has the entry, too"
 
 TIMER_ARC_RESOLUTION = 1 / 120
-"""Resolution of the election timer's arc as a fraction of a circle: three degrees, its movement per frame."""
+"""Step in which the arc of an election timer shrinks: 1/120 of a circle, about its movement per frame."""
 
 
 def draw(context: RenderContext) -> DisplayList:
@@ -72,12 +71,12 @@ def _draw_title_row(context: RenderContext) -> Iterator[Shape]:
 
 
 def _has_hover_hint(context: RenderContext) -> bool:
-    """Return whether the pointer is over a message, a timer or a link, each of which has its own hint."""
+    """Return whether the pointer is over a message, a timer or a network link, each of which has its own hint."""
     return context.view.hovered is not None and context.view.hovered[0] in ("message", "timer", "link")
 
 
 def _hint_text(context: RenderContext) -> str:
-    """Return the hint for the panel's title row: what a click does, or what the rings around voters mean."""
+    """Return the help text at the top of the cluster panel: what a click does, or why some nodes are circled."""
     if context.title:
         return ""
     if context.majorities is not None and context.majorities.electors:
@@ -111,7 +110,7 @@ def _draw_node(context: RenderContext, layout: RingLayout, id: int, x: float, y:
 
 
 def _draw_voter_ring(context: RenderContext, layout: RingLayout, id: int, x: float, y: float) -> Iterator[Shape]:
-    """While an entry is explained, circle a node that voted for the leader, in bold if it also has the entry."""
+    """Circle a node that voted for the leader, in bold if it also stores the log entry that the user asked about."""
     if context.majorities is None or id not in context.majorities.electors:
         return
     has_both, r = id in context.majorities.both, layout.timer_radius + 5
@@ -290,7 +289,7 @@ def _draw_legend_glyph(
 
 
 def _message_sampling_note(context: RenderContext) -> str:
-    """Return a note on how the displayed messages differ from the real ones: sampled, slowed, late or held."""
+    """Return a label that warns that the animated messages are sampled, slowed down, late or awaiting delivery."""
     if context.playground_step is not None and context.has_held_messages:
         observer = context.view.perspective_node
         count = sum(observer in (None, message.sender) for message in context.playground_step.held_messages)

@@ -1,4 +1,4 @@
-"""`RenderContext`, the input of every function that draws a panel."""
+"""The input of every function that draws a panel: the cluster's state, the user's selections and the theme."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class WindowFeatures:
-    """The actions that a window offers, whether its cluster is live, and the label shown in its header."""
+    """The actions that a window offers, its header label, and whether it shows a running cluster or a recording."""
 
     can_submit: bool = False
     can_fault_links: bool = False
@@ -28,12 +28,12 @@ class WindowFeatures:
     is_live: bool = True
     label: str = ""
     can_open_playground: bool = False
-    """Whether a playground can be started from the displayed cluster state."""
+    """Whether the user can continue from the displayed cluster state in the interactive simulator."""
 
 
 @dataclass(frozen=True, slots=True)
 class RenderContext:
-    """Everything needed to draw one panel: the model, the view state, the theme and the panel's size.
+    """Everything needed to draw one panel: the cluster's state, the user's selections, the theme and the size.
 
     `model` is the cluster at the point in time that `playback` selects, or at present if `playback` is None.
     `animation_time` is the clock for animations, in seconds.
@@ -49,26 +49,25 @@ class RenderContext:
     features: WindowFeatures = field(default_factory=WindowFeatures)
     playback: Playback | None = None
     playground_step: "HistoryStep | None" = None
-    """The displayed step of a playground, or None outside a playground."""
+    """The user action whose result the interactive simulator is displaying, or None in other windows."""
     title: str = ""
-    """The cluster's title when two clusters are compared side by side. A titled cluster is not interactive."""
+    """A heading for the cluster, set only if two clusters are compared side by side. Neither is then clickable."""
     lesson_runner: "LessonRunner | None" = None
-    """The runner of the current lesson, or None outside a lesson."""
     perspective: "Mapping[int, PeerKnowledge | None] | None" = None
-    """The observer's knowledge of each other node, if the cluster is shown from one node's perspective."""
+    """The chosen node's knowledge of each peer, if the user views the cluster from one node's perspective."""
     majorities: "MajorityOverlap | None" = None
-    """The nodes that store the entry being explained, and the nodes that elected the leader."""
+    """The nodes to highlight after a click on a log entry: those that store it, and those that elected the leader."""
     is_low_rate: bool = False
-    """Whether the window polls its cluster at a low rate, in which case messages are not shown."""
+    """Whether the window polls the nodes only rarely, to save CPU time. Messages are then not shown."""
 
     @property
     def has_held_messages(self) -> bool:
-        """Whether messages are held until the user delivers them, as in a playground that is not being replayed."""
+        """Whether messages wait for the user to deliver them, as in the interactive simulator except during replay."""
         return self.playground_step is not None and self.shows_latest
 
     @property
     def latest_model(self) -> Model:
-        """The model of the latest known cluster state, even while an earlier time is displayed."""
+        """The most recent known state of the cluster, even while the user has rewound to an earlier time."""
         return self.model if self.playback is None else self.playback.present
 
     @property
@@ -78,7 +77,7 @@ class RenderContext:
 
     @property
     def sentences(self) -> Sequence[Sentence]:
-        """The sentences of the event list up to the displayed point in time."""
+        """The descriptions of the cluster's events up to the displayed point in time."""
         return self.model.sentences if self.playback is None else self.playback.sentences()
 
     @property
@@ -95,7 +94,7 @@ class RenderContext:
         return self.view.commit_indexes.get(id, self.model.node(id).commit_index)
 
     def is_leader(self, id: int) -> bool:
-        """Return whether a node is the leader or, in another node's perspective, is believed by that node to be."""
+        """Return whether to draw a node as the leader. In one node's perspective, that node's belief decides."""
         if self.perspective is not None and id in self.perspective and self.view.perspective_node is not None:
             return self.model.node(self.view.perspective_node).leader_id == id
         return self.model.node(id).role == "leader" and self.model.is_running(id)
@@ -105,7 +104,6 @@ class RenderContext:
         return self.commit_index(id) < max(self.view.commit_indexes.values(), default=self.model.commit_index)
 
     def truncate_text(self, text: str, font: str, width: float) -> str:
-        """Return the text, truncated with "…" if it is wider than `width`."""
         return truncate_text(text, font, width, self.measure)
 
     def format_last_heard(self, id: int) -> str:

@@ -15,11 +15,10 @@ from glassraft.gui.scene.context import RenderContext
 ROW_HEIGHT = 32.0
 CONTENT_TOP = 41.0
 LINE_HEIGHT = 17.0
-"""Vertical distance between the lines of a wrapped sentence."""
 
 
 class EventRow(NamedTuple):
-    """A sentence of the event list, wrapped into lines that start at the x coordinate `left`."""
+    """The description of one event, wrapped into lines for display. The lines start at the x coordinate `left`."""
 
     sentence: Sentence
     font: str
@@ -32,7 +31,7 @@ class EventRow(NamedTuple):
 
 
 def draw(context: RenderContext) -> DisplayList:
-    """Draw the event list with the newest sentence at the bottom. Clicking a sentence opens its explanation."""
+    """Draw the list of cluster events, with the newest at the bottom. Clicking an event opens its explanation."""
     shapes: list[Shape] = []
     areas: list[HitArea] = []
     if not context.sentences:
@@ -56,12 +55,12 @@ def visible_rows(context: RenderContext) -> list[EventRow]:
 
 
 def max_scroll(context: RenderContext) -> int:
-    """Return the number of sentences by which the event list can be scrolled back."""
+    """Return the number of events by which the list can be scrolled back."""
     return len(context.sentences) - len(_fit_rows(context, iter(context.sentences)))
 
 
 def _fit_rows(context: RenderContext, sentences: Iterator[Sentence]) -> list[EventRow]:
-    """Lay out sentences until the panel is full. The first is always included, truncated if necessary."""
+    """Lay out event descriptions until the panel is full. The first is always included, truncated if necessary."""
     rows: list[EventRow] = []
     available = context.height - CONTENT_TOP - 2
     for sentence in sentences:
@@ -77,7 +76,7 @@ def _fit_rows(context: RenderContext, sentences: Iterator[Sentence]) -> list[Eve
 
 
 def _layout_row(context: RenderContext, sentence: Sentence) -> EventRow:
-    """Wrap a sentence into a row. A remark belongs to no node, so it starts in the column of node names."""
+    """Wrap an event's description into lines. If the event has no node, the text starts further left."""
     left = 15 + max(56.0, context.measure(context.format_time(sentence.ts), "mono") + 10)
     left += 41 if sentence.node else 0
     font = "strong" if sentence.violated_invariant or not sentence.node else "body"

@@ -1,4 +1,4 @@
-"""The popup card for an explanation: the question, each condition with its values, and the conclusion."""
+"""The popup that answers a "why" question: the question, each condition with its values, and the conclusion."""
 
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
@@ -27,10 +27,8 @@ MIN_CARD_WIDTH = 430.0
 PADDING = 16.0
 ROW_HEIGHT = 24.0
 LINE_HEIGHT = 18.0
-"""Vertical distance between the lines of the conclusion."""
 
 CONDITION_INDENT = 36.0
-"""The x coordinate at which a condition's text starts, to the right of its tick or cross."""
 
 BUTTON_HEIGHT = 30.0
 
@@ -43,7 +41,7 @@ def card_size(answer: "Answer", note: str, buttons: Sequence[str], measure: Meas
 
 
 def draw(context: RenderContext, answer: "Answer", note: str = "", buttons: Sequence[str] = ()) -> DisplayList:
-    """Draw the explanation card, with `note` below the conclusion. Button i has the target `("answer", i)`."""
+    """Draw the popup that answers a "why" question, with `note` last. A click on button i reports `("answer", i)`."""
     theme, width = context.theme, _card_width(answer, context.measure)
     shapes: list[Shape] = [
         Text("question", PADDING, 22, answer.question, theme.ink, "panel", max_width=width - 110),
@@ -87,7 +85,7 @@ def _wrap_conclusion(answer: "Answer", note: str, measure: MeasureText) -> list[
 
 
 def _draw_condition(context: RenderContext, i: int, condition: "Condition", y: float, width: float) -> Iterator[Shape]:
-    """Draw a condition with a tick if it holds, a cross if it does not, or a dot if it is unknown or skipped."""
+    """Draw one condition of an explanation: a tick if it holds, a cross if not, a dot if unknown or not evaluated."""
     theme, key = context.theme, f"condition {i}"
     match condition.holds:
         case True:

@@ -31,7 +31,6 @@ TICK = _stroke_outline(((-0.62, 0.05), (-0.18, 0.48), (0.62, -0.42)), 0.17)
 
 
 def _cross_outline(half_width: float) -> tuple[Point, ...]:
-    """Return the corners of a diagonal cross whose arms are `2 * half_width` thick."""
     arm: list[Point] = [(half_width, half_width), (0.7, half_width), (0.7, -half_width), (half_width, -half_width)]
     corners = []
     for quarter in range(4):
@@ -47,7 +46,7 @@ BLOCKED_ARROW: tuple[Point, ...] = (
     (-1, -0.14), (-0.25, -0.14), (-0.25, -0.6), (0.45, 0), (0.45, -0.8), (0.75, -0.8),
     (0.75, 0.8), (0.45, 0.8), (0.45, 0), (-0.25, 0.6), (-0.25, 0.14), (-1, 0.14),
 )  # fmt: skip
-"""Corners of an arrow that points right and ends at a bar. It marks a link that is cut in one direction."""
+"""Corners of the symbol for a network link that is cut in one direction: a right arrow that ends at a bar."""
 
 
 def rotate(corners: tuple[Point, ...], angle: float) -> tuple[Point, ...]:
@@ -105,7 +104,7 @@ def draw_snapshot_chunk(key: str, x: float, y: float, colour: str, ink: str, pro
 
 
 def draw_timeout_now(key: str, x: float, y: float, colour: str, ink: str) -> tuple[Shape, ...]:
-    """Draw a TimeoutNow request as a filled disc with a crown, because it offers leadership."""
+    """Draw a TimeoutNow request as a filled disc with a crown, since the request transfers leadership."""
     return (
         Circle(key, x, y, 11, fill=colour, layer=Layer.MESSAGES),
         draw_crown(f"{key} mark", x, y, 6, ink, Layer.MESSAGE_TEXT),
@@ -126,7 +125,6 @@ def draw_heartbeat(key: str, x: float, y: float, colour: str) -> tuple[Shape, ..
 
 
 def draw_heartbeat_reply(key: str, x: float, y: float, colour: str, background: str) -> tuple[Shape, ...]:
-    """Draw a heartbeat reply as a small ring."""
     return (Circle(key, x, y, 5.5, background, colour, 2, layer=Layer.MESSAGES),)
 
 

@@ -1,4 +1,4 @@
-"""The header: leader, term, commit index, throughput, the status of the invariants and the action buttons."""
+"""The bar at the top of the window: leader, term, commit index, throughput, safety status and action buttons."""
 
 from collections.abc import Iterator, Sequence
 
@@ -17,17 +17,16 @@ CENTRE_Y = 29.0
 BUTTON_PADDING = 12.0
 MORE_LABEL = "More ▾"
 BADGE_GAP = 16.0
-"""Gap to the right of the invariants badge."""
 
 NO_QUORUM_LABEL = "no quorum:"
 COMMIT_LATENCY_LABEL = "commit p50"
 
 WIDEST_VALUES = {"leader": "none", "commit": "100,000", "jobs": "1,000/s", COMMIT_LATENCY_LABEL: "10.0 ms"}
-"""Sample values that reserve each statistic's width in a live cluster, so that click targets do not shift."""
+"""Wide sample values that reserve space for the header's statistics, so that updates do not move the buttons."""
 
 
 def draw(context: RenderContext) -> DisplayList:
-    """Draw the header, and store each node's commit index in the view so that the other panels agree with it."""
+    """Draw the window's top bar, and save each node's commit index so that the other panels show the same value."""
     context.view.commit_indexes = {id: node.commit_index for id, node in context.model.fold.nodes.items()}
     theme, right = context.theme, context.width - 25
     shapes: list[Shape] = [Text("brand", 20, CENTRE_Y - 1, "Glassraft", theme.ink, "brand")]
@@ -94,7 +93,7 @@ def _button_width(context: RenderContext, text: str) -> float:
 
 
 def _min_controls_width(context: RenderContext, buttons: Sequence[tuple[str, str]], badge_width: float) -> float:
-    """Return the width needed for the invariants badge, the first button and, if there are others, "More"."""
+    """Return the width needed for the safety status, the first button and, if there are more, the "More" menu."""
     text = [text for _, text in buttons[:1]] + [MORE_LABEL] * (len(buttons) > 1)
     return badge_width + sum(_button_width(context, each) + 8 for each in text)
 
@@ -140,18 +139,17 @@ def header_statistics(context: RenderContext) -> Iterator[tuple[str, str]]:
 
 
 def _invariants_label(context: RenderContext) -> str:
-    """Return a label that reports that all invariants hold, or names the first violated one."""
     broken = context.violated_invariants
     return f"{broken[0]} is broken" if broken else f"{len(INVARIANTS)} invariants hold"
 
 
 def _invariants_badge_width(context: RenderContext) -> float:
-    """Return the width of the invariants badge and the gap after it, or 0 if no node is known yet."""
+    """Return the width of the safety status label, including the gap after it, or 0 if no node is known yet."""
     return context.measure(_invariants_label(context), "strong") + 44 + BADGE_GAP if context.model.fold.nodes else 0.0
 
 
 def _draw_invariants_badge(context: RenderContext, box: Box) -> DisplayList:
-    """Draw the invariants badge: green while all invariants hold, and red after a violation."""
+    """Draw the safety status label: green while all of Raft's invariants hold, and red after a violation."""
     theme, text = context.theme, _invariants_label(context)
     colour = theme.alarm if context.violated_invariants else theme.success
     fill = blend(colour, theme.window, 0.22 if context.view.hovered == ("invariants",) else 0.13)

@@ -1,4 +1,4 @@
-"""Drawing of a playground's messages, each of which is held on its link until the user delivers it."""
+"""Drawing of the messages that wait between nodes until the user of the interactive simulator delivers them."""
 
 import math
 from collections import Counter
@@ -18,14 +18,14 @@ if TYPE_CHECKING:
     from glassraft.playground.history_tree import HeldMessage
 
 CANDIDATE_POSITIONS = (0.44, 0.3, 0.58, 0.72, 0.17, 0.37, 0.51, 0.65, 0.24, 0.81)
-"""Candidate positions for a held message, as fractions of its path, in order of preference."""
+"""Preferred places to draw an undelivered message, as fractions of the way from sender to receiver."""
 
 MIN_MESSAGE_DISTANCE = 27.0
 HIT_RADIUS = 13.0
 
 
 def position_messages(context: RenderContext, ring: RingLayout) -> "Iterator[tuple[int, HeldMessage, float, float]]":
-    """Yield (index, message, x, y) for each held message. A message keeps its position unless it gets hidden."""
+    """Yield (index, message, x, y) for each undelivered message. A message moves only if a label would cover it."""
     waiting = context.playground_step.held_messages if context.playground_step else ()
     copies: Counter[str] = Counter()
     keys = []
@@ -54,7 +54,7 @@ def position_messages(context: RenderContext, ring: RingLayout) -> "Iterator[tup
 def _choose_position(
     path: messages.MessagePath, occupied: list[tuple[float, float]], obstacles: Sequence[Box]
 ) -> float:
-    """Return the first candidate fraction of a path that is clear of other messages, or else the least crowded."""
+    """Choose where on a path to draw a message: the first place clear of other messages, else the least crowded."""
     points = [messages.point_on_path(path, fraction) for fraction in CANDIDATE_POSITIONS]
     distances = [
         0.0 if any(box.contains(*point) for box in obstacles) else _distance_to_nearest(point, occupied)
@@ -72,7 +72,7 @@ def _distance_to_nearest(point: tuple[float, float], occupied: list[tuple[float,
 
 
 def draw(context: RenderContext, ring: RingLayout) -> DisplayList:
-    """Draw the held messages, each with a hit area. A message that was set aside or is hovered has a dashed ring."""
+    """Draw the clickable undelivered messages. A dashed ring marks one that is hovered or that the user set aside."""
     shapes: list[Shape] = []
     areas: list[HitArea] = []
     for index, message, x, y in position_messages(context, ring):
@@ -91,7 +91,7 @@ def draw(context: RenderContext, ring: RingLayout) -> DisplayList:
 
 
 def hover_hint(context: RenderContext, kind: str, index: int) -> str:
-    """Return the hint for a hovered timer (`index` is the node's ID) or held message (`index` is its position)."""
+    """Return the help text for the timer of node `index`, or for undelivered message `index`, depending on `kind`."""
     if kind == "timer":
         return f"click: {describe_timeout(context.model, index)}"
     assert context.playground_step is not None
@@ -123,11 +123,10 @@ def format_arguments(model: Model, message: "HeldMessage") -> str:
 
 _LOG_POSITION_NAMES = {"last": ("lastLogTerm", "lastLogIndex"), "prev": ("prevLogTerm", "prevLogIndex")}
 _ARGUMENT_NAMES = {"count": "entries", "commit": "leaderCommit", "granted": "voteGranted", "success": "success"}
-"""The Raft paper's name for each RPC argument, by its field name in events."""
 
 
 def describe_message(model: Model, message: "HeldMessage") -> str:
-    """Summarise a held message, as in "AppendEntries n1 → n3: entry 3, after 2 of term 2"."""
+    """Summarise an undelivered message, as in "AppendEntries n1 → n3: entry 3, after 2 of term 2"."""
     flight = model.fold.messages.get(message.id)
     fields = {} if flight is None else flight.fields
     term = 0 if flight is None else flight.term

@@ -1,7 +1,7 @@
-"""The Runs panel of a playground: a tree in which acting on an earlier step starts a new branch.
+"""The interactive simulator's history, drawn as a tree: acting on an earlier step starts a new branch.
 
-Each run is a row of steps from left to right, with labels for new leaders, crashes and restarts. The path to the
-displayed step is dark, and that step has a marker.
+Each branch (a "run" in the window) is a row of steps from left to right, with labels for new leaders, crashes and
+restarts. The path to the displayed step is dark, and that step has a marker.
 """
 
 import math
@@ -20,25 +20,21 @@ if TYPE_CHECKING:
 
 LEFT_MARGIN, RIGHT_MARGIN, CONTENT_TOP = 36.0, 36.0, 40.0
 MAX_ROW_HEIGHT: Final = 46.0
-"""Vertical distance between runs if the panel is high enough."""
 
 MIN_ROW_HEIGHT: Final = 26.0
-"""Minimum vertical distance between runs. If not all runs fit, those around the displayed one are drawn."""
+"""Minimum pixels between the history's branches. If not all fit, those near the displayed branch are drawn."""
 
 MAX_STEP_WIDTH: Final = 58.0
 MIN_NAME_WIDTH: Final = 90.0
 MAX_NAME_WIDTH: Final = 260.0
-"""Maximum width reserved for the names of runs, to the right of the longest run."""
 
 CURVE_SEGMENTS: Final = 12
-"""Number of line segments in the curve that connects a run to its parent."""
 
 STEP_HIT_RADIUS: Final = 9.0
-"""Maximum horizontal distance in pixels at which the pointer selects a step."""
 
 
 class StepLabel(NamedTuple):
-    """The label of a notable step. `term` is the term of the leader elected in that step, or 0."""
+    """The label of a simulation step, such as "n2 leads". `term` is that of a leader elected in the step, or 0."""
 
     text: str
     term: int = 0
@@ -72,11 +68,10 @@ def draw(context: RenderContext, current_step: "HistoryStep") -> DisplayList:
 
 
 BUTTONS: Final = ((",", "◀"), (".", "▶"), (" ", "Next message"), ("f", "All messages"), ("g", "Lose them"))
-"""The shortcut key and label of each button above the tree of runs."""
 
 
 def _draw_title_row(context: RenderContext, current_step: "HistoryStep", count: str) -> DisplayList:
-    """Draw the title, the buttons, and either a hint or the progress towards the lesson's goal."""
+    """Draw the top row of the history panel: title, buttons, and a hint or the progress of the lesson's exercise."""
     theme = context.theme
     shapes: list[Shape] = [Text("title", 20, 22, "Runs", theme.ink, "panel")]
     areas, x = [], 70.0
@@ -106,11 +101,10 @@ COMMAND_LABELS: Final = {
     "pause": "paused",
     "cut": "cut off",
 }
-"""The label for a step that affects a node, by scenario command."""
 
 
 def label_step(step: "HistoryStep") -> StepLabel | None:
-    """Return a label if the step elects a leader, stops or restarts a node, or cuts links; otherwise None."""
+    """Return a label if a simulation step elects a leader, stops or restarts a node, or cuts the network; else None."""
     for event in reversed(step.events):
         if event["event"] == "role" and event["role"] == "leader":
             return StepLabel(f"n{event['node']} leads", event["term"])
@@ -125,7 +119,7 @@ def label_step(step: "HistoryStep") -> StepLabel | None:
 
 
 def _describe_cut_links(links: Sequence[str]) -> str:
-    """Summarise a step's cut links, as in "n1 n2 cut off" if they separate those two nodes from the rest."""
+    """Summarise the network links that were cut, as in "n1 n2 cut off" if two nodes are separated from the rest."""
     if len(links) == 1:
         return f"{links[0]} cut" if "|" in links[0] or "->" in links[0] else f"{links[0]} cut off"
     ends = [link.replace("->", "|").partition("|") for link in links]
@@ -135,7 +129,7 @@ def _describe_cut_links(links: Sequence[str]) -> str:
 
 
 class _RunRow:
-    """One run of a playground, drawn as a row of steps."""
+    """One branch of the interactive simulator's history, drawn as a row with a dot for each user action."""
 
     def __init__(
         self, context: RenderContext, steps: "Sequence[HistoryStep]", y: float, step_px: float, on_path: set[int]
@@ -143,13 +137,13 @@ class _RunRow:
         self._context, self._steps, self._y, self._step_width = context, steps, round(y), step_px
         self._start_depth = len(steps[0].path) - 1
         self._steps_on_path = sum(step.serial in on_path for step in steps)
-        """Number of this run's steps that are on the path to the displayed step."""
+        """Number of steps in this branch that precede the displayed step or are that step."""
 
     def _step_x(self, i: int) -> float:
         return round(LEFT_MARGIN + (self._start_depth + i) * self._step_width)
 
     def draw_line(self, parent_y: float | None) -> Iterator[Shape]:
-        """Draw the run's line, starting at its parent run. The part that leads to the displayed step is dark."""
+        """Draw the line of a history branch from its parent branch, dark where it leads to the displayed step."""
         theme, y, key = self._context.theme, self._y, f"run {self._steps[0].serial}"
         last = len(self._steps) - 1
         if self._start_depth:
@@ -169,7 +163,7 @@ class _RunRow:
             yield Line(f"{key} done", ((self._step_x(0), y), (self._step_x(self._steps_on_path - 1), y)), theme.ink, 3)
 
     def draw_steps(self, current_step: "HistoryStep") -> Iterator[Shape]:
-        """Draw a dot per step, a larger mark for notable steps, the labels that fit, and the run's name."""
+        """Draw a dot per step of the branch, larger marks for elections and faults, and the labels that fit."""
         context, theme, y = self._context, self._context.theme, self._y
         free_x = 6.0
         current_index = next((i for i, step in enumerate(self._steps) if step is current_step), None)

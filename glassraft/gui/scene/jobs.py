@@ -11,7 +11,7 @@ from glassraft.gui.state.metrics import FINISHED_STATES, RecentJob, format_durat
 ALWAYS_SHOWN_STATES = ("ready", "running", "scheduled", "succeeded", "dead")
 OPTIONAL_STATES = ("waiting", "cancelled")
 MIN_COLUMN_WIDTH = 76
-"""Minimum width of a column of counts. The rates are omitted if they would make the columns narrower."""
+"""Minimum width of a job count's column. The job rates are omitted if they would make the columns narrower."""
 
 ROW_HEIGHT = 22.0
 CONTENT_TOP = 41.0
@@ -77,7 +77,6 @@ def _max_visible_rows(context: RenderContext) -> int:
 
 
 def max_scroll(context: RenderContext) -> int:
-    """Return the number of rows by which the job list can be scrolled down."""
     return max(0, len(context.model.metrics.jobs) - _max_visible_rows(context))
 
 

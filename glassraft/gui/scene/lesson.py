@@ -1,4 +1,4 @@
-"""The Lesson tab: the current step's text, its multiple-choice answers and the navigation buttons."""
+"""The Lesson tab: the text of the current lesson step, its multiple-choice answers and the navigation buttons."""
 
 import math
 from collections.abc import Iterator
@@ -17,13 +17,12 @@ if TYPE_CHECKING:
 CONTENT_TOP: Final = 56.0
 PADDING: Final = 16.0
 FOOTER_HEIGHT: Final = 44.0
-"""Distance from the top of the navigation buttons to the bottom of the panel."""
 
 MAX_PROGRESS_DOTS: Final = 24
 
 
 class TextStyle(NamedTuple):
-    """The fonts, line height and height of an answer row for one size of lesson text."""
+    """One size of lesson text: its fonts, its line height and the height of a multiple-choice answer."""
 
     regular_font: str
     bold_font: str
@@ -32,7 +31,7 @@ class TextStyle(NamedTuple):
 
 
 TEXT_STYLES: Final = (TextStyle("lesson", "lesson strong", 20.0, 28.0), TextStyle("body", "strong", 16.0, 23.0))
-"""The sizes of lesson text, largest first. The first that fits the panel is used."""
+"""The font sizes for a lesson's text, largest first. The first size at which the text fits is used."""
 
 
 def draw(context: RenderContext) -> DisplayList:
@@ -54,7 +53,7 @@ def draw(context: RenderContext) -> DisplayList:
 
 
 def _draw_body(context: RenderContext, runner: "LessonRunner", style: TextStyle) -> tuple[DisplayList, float]:
-    """Draw the step's text, choices and outcome. Return the display list and the y coordinate of its bottom."""
+    """Draw a lesson step's text, answer choices and explanation. Return the drawing and the y of its bottom."""
     max_width, ink = context.width - 2 * PADDING, context.theme.ink
     shapes: list[Shape] = []
     areas: list[HitArea] = []
@@ -82,7 +81,7 @@ def _draw_body(context: RenderContext, runner: "LessonRunner", style: TextStyle)
 
 
 def _is_answer_revealed(context: RenderContext, runner: "LessonRunner") -> bool:
-    """Return whether the step has run and its animation has finished, so that its answer can be revealed."""
+    """Return whether the correct answer may be shown: the lesson step has run and its animation has finished."""
     return runner.has_step_run and (context.playback is None or not context.playback.is_playing)
 
 
@@ -130,7 +129,6 @@ def _draw_choice(context: RenderContext, runner: "LessonRunner", i: int, box: Bo
 
 
 def _draw_progress_dots(context: RenderContext, runner: "LessonRunner") -> Iterator[Shape]:
-    """Draw one dot per lesson step, filled up to the current step."""
     if runner.step_count > MAX_PROGRESS_DOTS:
         return
     theme, y = context.theme, context.height - FOOTER_HEIGHT + 14
@@ -140,7 +138,7 @@ def _draw_progress_dots(context: RenderContext, runner: "LessonRunner") -> Itera
 
 
 def _draw_navigation_buttons(context: RenderContext, runner: "LessonRunner") -> DisplayList:
-    """Draw the back and continue buttons, whose positions do not depend on their current labels."""
+    """Draw the back and continue buttons, at fixed positions so that they do not move when a label changes."""
     theme, y, translate = context.theme, context.height - FOOTER_HEIGHT, runner.translate
     next_label = (
         ui_strings.RETURN_TO_LESSON_BUTTON

@@ -1,4 +1,4 @@
-"""Drawing of the links between nodes, their injected faults, and the lasso that partitions the network."""
+"""Drawing of the network links between nodes, their faults, and the loop that the user drags to cut nodes off."""
 
 import math
 from collections.abc import Iterator, Sequence
@@ -13,17 +13,16 @@ from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.context import RenderContext
 
 ONE_WAY_MARKER_OFFSET = 0.13
-"""Offset of a one-directional fault's marker towards the receiver, as a fraction of the link's length."""
+"""Shift of a one-way fault's symbol towards the receiver, as a fraction of the line between the two nodes."""
 
 MARKER_SHIFTS = (0.0, 0.06, -0.06, 0.12, -0.12, 0.18, -0.18)
-"""Shifts to try when a caption would hide a fault marker, as fractions of the link's length."""
+"""Shifts to try if a node's caption would cover a fault's symbol, as fractions of the line between the nodes."""
 
 SUMMARY_X, SUMMARY_Y = 15.0, 45.0
-"""Position of the line of text that summarises the active link faults."""
 
 
 def draw_link(context: RenderContext, layout: RingLayout, link: tuple[int, int]) -> Iterator[Shape]:
-    """Draw a link with its faults: a cross if cut, a blocked arrow if cut one way, or its delay and loss."""
+    """Draw the line between two nodes, with a cross if cut, a blocked arrow if cut one way, or its delay and loss."""
     theme, key, model = context.theme, f"link {link[0]} {link[1]}", context.model
     (x0, y0), (x1, y1) = (layout.centres[id] for id in link)
     points = ((round(x0), round(y0)), (round(x1), round(y1)))
@@ -47,13 +46,13 @@ def draw_link(context: RenderContext, layout: RingLayout, link: tuple[int, int])
 
 
 def marker_positions(context: RenderContext, layout: RingLayout) -> list[tuple[float, float]]:
-    """Return the position of the marker on each faulty link."""
+    """Return the point at which each faulty network link has its fault symbol."""
     faulty = (link for link in combinations(layout.centres, 2) if context.model.has_link_fault(*link))
     return [_find_marker_position(layout, link, 0.0) for link in faulty]
 
 
 def _find_marker_position(layout: RingLayout, link: tuple[int, int], offset: float) -> tuple[float, float]:
-    """Return a point near the middle of a link for its fault marker, avoiding the nodes' captions."""
+    """Return a point for a fault symbol near the middle of the line between two nodes, clear of node captions."""
     (x0, y0), (x1, y1) = (layout.centres[id] for id in link)
     ids = tuple(layout.centres)
     is_diameter = 2 * (ids.index(link[1]) - ids.index(link[0])) == len(ids)
@@ -73,7 +72,7 @@ def _find_marker_position(layout: RingLayout, link: tuple[int, int], offset: flo
 def _draw_fault_marker(
     context: RenderContext, key: str, fault: LinkFault, x: float, y: float, colour: str, direction: float | None
 ) -> Iterator[Shape]:
-    """Draw the marker for a link fault. `direction` is the affected direction's angle, or None for both."""
+    """Draw the symbol for a network fault. `direction` is the angle of the faulty direction, or None for both."""
     x, y, background = round(x), round(y), context.theme.panel
     if fault.is_cut:
         yield Circle(f"{key} ring", x, y, 10, background, colour, 1.5, layer=Layer.TOP)
@@ -88,7 +87,7 @@ def _draw_fault_marker(
 
 
 def draw_fault_summary(context: RenderContext) -> tuple[Sequence[Shape], Sequence[HitArea]]:
-    """Draw the summary of the active link faults and, if faults can be changed, the "Heal all" button."""
+    """Draw a summary of the injected network faults and, if the user may change them, the "Heal all" button."""
     theme, model = context.theme, context.model
     text = summarise_faults((model.link_fault(a, b), model.link_fault(b, a)) for a, b in combinations(model.ids, 2))
     if not text:
@@ -119,12 +118,11 @@ def draw_fault_summary(context: RenderContext) -> tuple[Sequence[Shape], Sequenc
 
 
 def _max_summary_width(context: RenderContext, left: float) -> float:
-    """Return the width available for the fault summary, from `left` to the top node's crown."""
     return context.width / 2 - 22 - left
 
 
 def draw_lasso(context: RenderContext, layout: RingLayout) -> Iterator[Shape]:
-    """Draw the lasso that the user is dragging, and circle the nodes inside it."""
+    """Draw the loop that the user is dragging to partition the network, and circle the nodes inside the loop."""
     line, ink = context.view.lasso, context.theme.ink
     if len(line) > 1:
         yield Line("drawn", (*line, line[0]), ink, 1.5, (4, 3), layer=Layer.TOP)
@@ -134,13 +132,13 @@ def draw_lasso(context: RenderContext, layout: RingLayout) -> Iterator[Shape]:
 
 
 def nodes_in_lasso(context: RenderContext) -> Sequence[int]:
-    """Return the IDs of the nodes inside the lasso that the user is dragging."""
+    """Return the IDs of the nodes inside the loop that the user is dragging to partition the network."""
     centres = layout_ring(context.width, context.height, context.model.ids).centres
     return [id for id, point in centres.items() if polygon_contains(context.view.lasso, *point)]
 
 
 def hover_hint(context: RenderContext) -> str:
-    """Return the hint for the lasso being dragged or the link under the pointer, or "" if there is neither."""
+    """Return the help text for a drag around nodes or for the network link under the pointer, or "" if neither."""
     if len(context.view.lasso) > 1:
         within = nodes_in_lasso(context)
         return f"let go: {phrases.format_nodes(within)} parted from the others" if within else "draw around nodes"

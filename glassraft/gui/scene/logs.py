@@ -18,10 +18,10 @@ from glassraft.gui.scene.context import RenderContext
 HOVER_HINTS = ("hover an entry to read its command", "hover to read an entry")
 
 FADED_OPACITY = 0.42
-"""Opacity of the entries of a node that is down, and of entries that a node knows a peer to have."""
+"""Opacity of the log entries of a node that is down, and of a peer's known entries in one node's perspective."""
 
 UNKNOWN_OPACITY = 0.15
-"""Opacity of the entries that are unknown to the node whose perspective is shown."""
+"""Opacity of a peer's log entry that the observing node does not know about, in that node's perspective."""
 
 
 def draw(context: RenderContext) -> DisplayList:
@@ -58,7 +58,6 @@ def _first_visible_index(context: RenderContext, last: int, columns: int) -> int
 
 
 def max_scroll(context: RenderContext) -> int:
-    """Return the number of entries by which the log grid can be scrolled back."""
     return context.view.log_viewport.first_index - 1
 
 
@@ -115,7 +114,7 @@ def _draw_log_row(context: RenderContext, cells: LogGrid, row: int, id: int, fir
 
 
 def _draw_compacted_prefix(context: RenderContext, cells: LogGrid, key: str, y: float, columns: int) -> Iterator[Shape]:
-    """Draw a bar across the first `columns` columns of a row, whose entries have been compacted."""
+    """Draw a bar in place of a node's compacted log entries, across the first `columns` columns of its row."""
     if columns <= 0:
         return
     theme, middle = context.theme, y + cells.cell_size / 2

@@ -1,4 +1,4 @@
-"""Drawing of messages in flight, slowed down to be visible. state/message_animation.py selects and times them."""
+"""Drawing of the messages that travel between nodes, slowed down to be visible."""
 
 import math
 from collections.abc import Iterator, Sequence
@@ -11,11 +11,11 @@ from glassraft.gui.scene.context import RenderContext
 from glassraft.gui.state.message_animation import LOSS_EFFECT_DURATION_S, LOSS_PROGRESS, MessageAnimation
 
 LANE_OFFSET = 8.0
-"""Offset of a message to the right of its link, which keeps the two directions apart."""
+"""Pixels by which messages travel to the right of the line between two nodes, to separate the directions."""
 
 UNDELIVERED_POSITION = 0.97
 SHIFT_STEP, MAX_SHIFT_STEPS = 0.04, 15
-"""While playback is paused, a hidden message is shifted in steps of this fraction of its path, up to a limit."""
+"""Step size (a fraction of its path) and step limit for moving a message out from under a label while paused."""
 
 WIDEST_CAPTION = "candidate · 1 of 5 votes"
 """A sample of the widest caption below a node, used to estimate the area that captions cover."""
@@ -49,14 +49,14 @@ def _draw_messages(context: RenderContext, ring: RingLayout) -> Iterator[Shape]:
 
 
 def find_obstacles(context: RenderContext, ring: RingLayout) -> Sequence[Box]:
-    """Return the boxes in which a node's caption or a link's fault marker would hide a message."""
+    """Return the rectangles in which a node's caption or a network fault's symbol would cover a message."""
     half, drop = context.measure(WIDEST_CAPTION, "label") / 2 + 19, ring.caption_offset
     captions = [Box(x - half, y + drop - 19, x + half, y + drop + 19) for x, y in ring.centres.values()]
     return [*captions, *(Box(x - 24, y - 20, x + 24, y + 20) for x, y in links.marker_positions(context, ring))]
 
 
 def _nearest_visible_position(obstacles: Sequence[Box], path: "MessagePath", fraction: float) -> float:
-    """Return the fraction of the path nearest to `fraction` at which no obstacle hides a message."""
+    """Return the position on a message's path, nearest to `fraction`, at which no label covers the message."""
     if not obstacles:
         return fraction
     candidates = (
@@ -82,7 +82,7 @@ MessagePath = tuple[float, float, float, float]
 
 
 def message_path(ring: RingLayout, sender: int, receiver: int) -> MessagePath | None:
-    """Return a message's path from the sender's rim to the receiver's, or None unless both are distinct nodes."""
+    """Return the line along which a message is drawn, or None if sender and receiver are the same or not shown."""
     if sender not in ring.centres or receiver not in ring.centres or sender == receiver:
         return None
     (x0, y0), (x1, y1) = ring.centres[sender], ring.centres[receiver]

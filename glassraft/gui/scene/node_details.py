@@ -1,4 +1,4 @@
-"""The Node tab: one node's status and the state variables from Figure 2 that its events report."""
+"""The Node tab: one node's status and its Raft state variables (Figure 2), as far as its events report them."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""Drawing of the other nodes from one node's perspective, which rests on the last message from each of them."""
+"""Drawing of the cluster as one node sees it: each peer is shown as of the last message received from that peer."""
 
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
@@ -13,7 +13,6 @@ if TYPE_CHECKING:
 
 FILL_OPACITY = 0.08
 OUTLINE_OPACITY = 0.5
-"""Opacity of the outline of a node that is known only from its messages."""
 
 MAX_SHOWN_AGE_S = 100.0
 
@@ -21,7 +20,7 @@ MAX_SHOWN_AGE_S = 100.0
 def draw_peer(
     context: RenderContext, layout: RingLayout, id: int, known: "PeerKnowledge | None", x: float, y: float
 ) -> Iterator[Shape]:
-    """Draw a peer in the term of its last message, or with "?" if no message has been received from it."""
+    """Draw a peer with the Raft term of its last message, or with "?" if no message has been received from it."""
     theme, r, key = context.theme, layout.node_radius, f"n{id}"
     outline, fill = theme.dead_outline, theme.panel
     if known is not None:

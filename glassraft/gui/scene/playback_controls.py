@@ -14,7 +14,7 @@ BUTTON_SPACING: Final = 33.0
 PAUSE_BUTTON_RADIUS: Final = 12.0
 
 LAG_THRESHOLD_S: Final = 1.5
-"""Seconds that the display may lag behind a live cluster before the lag is reported."""
+"""Seconds by which the display may fall behind a running cluster before it shows how far behind it is."""
 
 LOW_RATE_NOTICE: Final = "the nodes need this machine: a glance every 2 seconds, until you move the pointer"
 
@@ -28,7 +28,7 @@ BUTTONS: Final = (
     (".", _FORWARD_ICON, None),
     ("]", _FORWARD_ICON, 7.5),
 )
-"""The shortcut key, icon and x offset of the icon's bar (or None) for each playback button."""
+"""For each playback button: its shortcut key, its icon, and the x offset of the bar in a skip icon (or None)."""
 
 
 def draw(context: RenderContext) -> DisplayList:
@@ -105,7 +105,7 @@ def _time_label_and_colour(context: RenderContext) -> tuple[str, str]:
 
 
 def _draw_status_text(context: RenderContext, areas: list[HitArea]) -> Iterator[Shape]:
-    """Draw the hovered button's hint, the time range or the playback speed, whose hit area is added to `areas`."""
+    """Draw the text at the right: a hovered button's help, the time range, or the speed (clickable, via `areas`)."""
     right, theme = context.width - 24, context.theme
     hovered = [BINDINGS_BY_NAME[key] for key, _, _ in BUTTONS if context.view.hovered == ("key", key)]
     if hovered:

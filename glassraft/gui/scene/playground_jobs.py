@@ -1,4 +1,4 @@
-"""The Jobs tab of a playground: the jobs submitted up to the displayed step, and the responses to them."""
+"""The Jobs tab of the interactive simulator: the jobs submitted so far, and the responses to them."""
 
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
@@ -13,7 +13,7 @@ ROW_HEIGHT = 22.0
 
 
 class Submission(NamedTuple):
-    """A job submitted in a playground, the node that received it, and a description of the response."""
+    """A job submitted in the interactive simulator, the node that received it, and a description of the response."""
 
     job: str
     node: str
@@ -21,7 +21,7 @@ class Submission(NamedTuple):
 
 
 def find_submissions(last_step: "HistoryStep") -> list[Submission]:
-    """Return the jobs submitted on the path to a playground step, oldest first."""
+    """Return the jobs that the user submitted in the simulation up to the given step, oldest first."""
     submissions: list[Submission] = []
     for step in last_step.path:
         for line in step.line.splitlines():
@@ -45,7 +45,7 @@ def _update_outcome(submission: Submission, output: str) -> Submission:
 
 
 def draw_submissions(context: RenderContext, top: float) -> Iterator[Shape]:
-    """Draw as many of the newest submissions as fit below `top`."""
+    """Draw as many of the most recently submitted jobs as fit below `top`."""
     if context.playground_step is None:
         return
     rows = find_submissions(context.playground_step)[::-1][: max(1, int((context.height - top) / ROW_HEIGHT))]

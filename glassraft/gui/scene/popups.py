@@ -1,4 +1,4 @@
-"""Popups that list the keyboard shortcuts or the invariants, or show an excerpt of source code."""
+"""Popups that list the keyboard shortcuts or Raft's safety invariants, or show an excerpt of source code."""
 
 import math
 from collections.abc import Collection, Sequence
@@ -12,7 +12,6 @@ MIN_COLUMN_WIDTH = 400.0
 MAX_ROWS_PER_COLUMN = 16
 
 DESCRIPTION_INDENT = 96.0
-"""Offset of the descriptions from the left edge of a column, which leaves space for the keys."""
 
 
 SOURCE_LINE_HEIGHT: Final = 17.0
@@ -24,7 +23,7 @@ def source_popup_size(title: str, lines: Sequence[str], measure: MeasureText) ->
 
 
 def draw_source_popup(context: RenderContext, title: str, lines: Sequence[str]) -> DisplayList:
-    """Draw lines of source code below a title. Comments and the first lines of docstrings are muted."""
+    """Draw lines of source code below a title. Comments and the first lines of docstrings are greyed."""
     shapes: list[Shape] = [Text("title", 22, 24, title, context.theme.ink, "panel")]
     for row, line in enumerate(lines):
         ink = context.theme.muted if line.lstrip().startswith(('"""', "#")) else context.theme.ink
@@ -44,7 +43,7 @@ def _column_width(rows: Sequence[tuple[str, str]], measure: MeasureText) -> floa
 def draw_list_popup(
     context: RenderContext, title: str, rows: Sequence[tuple[str, str]], alarms: Collection[str] = ()
 ) -> DisplayList:
-    """Draw (key, description) rows in columns. Descriptions that are in `alarms` use the alarm colour."""
+    """Draw (key cap, description) rows in columns. Descriptions listed in `alarms` are highlighted as violations."""
     shapes: list[Shape] = [Text("title", 22, 26, title, context.theme.ink, "panel")]
     column_length = math.ceil(len(rows) / math.ceil(len(rows) / MAX_ROWS_PER_COLUMN))
     for row, (key, description) in enumerate(rows):

@@ -15,11 +15,11 @@ from glassraft.gui.scene.context import RenderContext
 CONTENT_TOP: Final = 44.0
 MAX_ROW_HEIGHT, MIN_ROW_HEIGHT = 24.0, 17.0
 HIGHLIGHT_DURATION_S: Final = 1.5
-"""Seconds for which a rule stays highlighted after it was applied."""
+"""Seconds for which a Raft rule stays highlighted in the list after a node has applied it."""
 
 
 class RaftRule(NamedTuple):
-    """One rule from Figure 2: the role that follows it, its description and its name in events."""
+    """One rule from Figure 2 of the Raft paper: the role that follows it, its wording and its name in events."""
 
     role: str
     description: str
@@ -65,7 +65,6 @@ def draw(context: RenderContext) -> DisplayList:
 
 
 def max_scroll(context: RenderContext) -> int:
-    """Return the number of rows by which the list of rules can be scrolled down."""
     return len(RULES) - _max_visible_rows(context)
 
 

@@ -1,4 +1,4 @@
-"""The Script tab of a playground: the commands that led to the displayed step, and those that followed it."""
+"""The Script tab of the interactive simulator: the commands that ran before and after the displayed state."""
 
 from typing import TYPE_CHECKING
 
@@ -14,7 +14,7 @@ CONTENT_TOP = 46.0
 
 
 def draw(context: RenderContext) -> DisplayList:
-    """Draw one clickable row per step. Later steps are faint, and a skipped step shows the reason."""
+    """Draw one clickable row per simulator command. Later commands are faint, and a skipped one shows the reason."""
     current, theme = context.playground_step, context.theme
     if current is None:
         return DisplayList(())
@@ -37,7 +37,6 @@ def draw(context: RenderContext) -> DisplayList:
 
 
 def max_scroll(context: RenderContext) -> int:
-    """Return the number of rows by which the script can be scrolled back."""
     return (
         0
         if context.playground_step is None
@@ -50,7 +49,7 @@ def _max_visible_rows(context: RenderContext) -> int:
 
 
 def _visible_steps(current: "HistoryStep", max_rows: int, scroll: int) -> "list[HistoryStep]":
-    """Return up to `max_rows` steps, with `current` two thirds of the way down before scrolling back by `scroll`."""
+    """Return up to `max_rows` script steps. `current` is two thirds of the way down unless `scroll` moves the list."""
     steps = [*current.path, *_following_steps(current)]
     index = steps.index(current) - scroll
     first = max(0, min(index - 2 * max_rows // 3, len(steps) - max_rows))

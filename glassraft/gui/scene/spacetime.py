@@ -24,7 +24,6 @@ from glassraft.gui.state.view_state import MIN_MESSAGES_SPAN_S, Target
 CONTENT_TOP: Final = 44.0
 LEFT_MARGIN: Final = 46.0
 FOOTER_HEIGHT: Final = 36.0
-"""Height reserved below the diagram for the time axis and the status line."""
 
 MAX_EVENTS: Final = 3000
 MAX_ARROWS: Final = 250
@@ -33,14 +32,14 @@ MAX_DETAILED_ARROWS: Final = 90
 
 TARGET_MESSAGE_COUNT: Final = 40
 AUTO_ZOOM_WINDOW_S: Final = 30.0
-"""Seconds of history in which messages are counted to choose the initial zoom level."""
+"""Length in seconds of the recent period whose messages determine the diagram's initial zoom level."""
 
 LOOKAHEAD_FRACTION: Final = 0.25
 TICK_SPACING_PX: Final = 80
 DIMMED_OPACITY: Final = 0.3
 ARROW_HIT_TOLERANCE: Final = 4.0
 SCROLL_STEPS_PER_SPAN: Final = 4
-"""Number of jumps in which a live diagram scrolls by its own width. It is still between jumps."""
+"""Number of jumps in which the diagram of a running cluster scrolls by its own width. It does not glide."""
 
 LOST_ARROW_FRACTION: Final = 0.6
 MAX_LOST_ARROW_WIDTH: Final = 40.0
@@ -97,7 +96,7 @@ def draw(context: RenderContext) -> DisplayList:
 
 
 def message_outcome_time(context: RenderContext, message: str) -> float:
-    """Return when a visible message's outcome became known: when its reply arrived, if it had one."""
+    """Return the time at which the reply to a displayed message arrived or, without a reply, the message itself."""
     viewport = _compute_viewport(context)
     by_id = build_arrows(_events_between(context, viewport.start, viewport.end + (viewport.end - viewport.start)))
     request = by_id.get(message)
@@ -130,7 +129,7 @@ def _compute_viewport(context: RenderContext) -> Viewport:
 
 
 def _auto_zoom_span(context: RenderContext, now: float) -> float:
-    """Return a time span in seconds that shows about `TARGET_MESSAGE_COUNT` messages.
+    """Return a time span in seconds that shows about `AUTO_ZOOM_MESSAGE_COUNT` messages.
 
     The span is saved in the view once that many messages have been sent, or at once if the run is recorded.
     """
@@ -148,7 +147,7 @@ def _is_event_of_type(item: event_history.HistoryItem, name: str) -> bool:
 
 
 def _events_between(context: RenderContext, start: float, end: float) -> list[TimedItem]:
-    """Return the events between `start` and `end`. Outside a playground, only the last `MAX_EVENTS` are returned."""
+    """Return the events from `start` to `end`: at most `MAX_DRAWN_EVENTS`, except in the interactive simulator."""
     if context.playground_step is not None:
         events = (event for step in context.playground_step.path for event in step.events)
         return [TimedItem(each["ts"], each) for each in events if start <= each["ts"] <= end]
@@ -156,7 +155,7 @@ def _events_between(context: RenderContext, start: float, end: float) -> list[Ti
 
 
 def _draw_node_lines(context: RenderContext, viewport: Viewport) -> Iterator[Shape]:
-    """Draw each node's line for the periods in which it ran, thicker while it was the leader."""
+    """Draw a horizontal line per node for the periods in which it was running, thicker while it was the leader."""
     theme, latest = context.theme, min(context.latest_model.now, viewport.end)
     for id in viewport.rows:
         y, lane = viewport.node_y(id), context.latest_model.timelines.get(id) or RoleTimeline()

@@ -16,15 +16,14 @@ TAB_RENDERERS: Mapping[str, Callable[[RenderContext], DisplayList]] = {
     "rules": rules.draw,
     "script": script.draw,
 }
-"""The function that draws each tab's content, by tab name."""
 
 DIVIDER_Y = 38.5
 MAX_TAB_GAP = 20.0
 MIN_TAB_GAP = 10.0
-"""Minimum gap between tab labels. Below it, the longest label is shortened."""
+"""Minimum gap in pixels between tab labels. If there is less space, the longest label is shortened."""
 
 SCROLLED_BACK_HINTS = ("scrolled back: End returns", "End ↓")
-"""Hints for a list that is scrolled back, longest first. The first that fits is shown."""
+"""Texts that say how to return to the end of a scrolled list, longest first. The first that fits is shown."""
 
 
 def draw(context: RenderContext) -> DisplayList:
@@ -56,6 +55,6 @@ def draw(context: RenderContext) -> DisplayList:
 
 
 def _layout_tabs(context: RenderContext, tabs: Sequence[tuple[str, str]]) -> tuple[Sequence[float], float]:
-    """Return the tab widths and the gap between tabs. The widths assume bold text, so selection moves nothing."""
+    """Return the tab widths and the gap between tabs. Widths allow for bold text, so that selecting moves no tab."""
     widths = [context.measure(label, "panel") for _, label in tabs]
     return widths, min(MAX_TAB_GAP, (context.width - 30 - sum(widths)) / max(1, len(widths) - 1))

@@ -1,7 +1,7 @@
-"""The Time panel: one lane per node, coloured by term and in full colour while the node is the leader.
+"""The timeline: one horizontal bar per node, coloured by term, and pale except while the node is the leader.
 
-A further lane shows client latency. The timeline always extends to the latest event, and a playhead marks the
-time that the other panels display.
+A further lane shows client latency. The timeline always extends to the latest event, and a playhead marks the time
+that the other panels display.
 """
 
 import math
@@ -17,7 +17,7 @@ from glassraft.gui.state.role_timeline import Marker, RoleSpan, RoleTimeline
 
 LIVE_SPAN_S = 30.0
 PRESENT_POSITION = 0.96
-"""Position of the present as a fraction of the timeline's width, once a live timeline has started to scroll."""
+"""Position of the current time while the timeline of a running cluster scrolls, as a fraction of its width."""
 
 NON_LEADER_OPACITY = 0.28
 TICK_SPACING_PX = 120
@@ -25,7 +25,6 @@ TICK_INTERVALS_S = (
     0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30,
     60, 120, 300, 600, 1800, 3600, 7200, 21600, 86400,
 )  # fmt: skip
-"""The allowed intervals between the ticks of a time axis, in seconds."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,12 +75,12 @@ def _compute_time_scale(context: RenderContext) -> TimeScale:
 
 
 def _has_client_lane(context: RenderContext) -> bool:
-    """Return whether the timeline has a lane for client requests. A scenario has none."""
+    """Return whether the timeline needs a row for client latencies. A scripted simulation has no such row."""
     return context.features.is_live or bool(context.latest_model.client_latency)
 
 
 def visible_time_range(context: RenderContext) -> tuple[float, float]:
-    """Return the timeline's start and end times: 30 seconds of a live run, or the whole of a recorded run."""
+    """Return the timeline's start and end times: 30 seconds of a running cluster, or the whole of a recording."""
     now, zero = context.latest_model.now, context.latest_model.start_time
     if not context.features.is_live:
         return min(now - 1.0, now if zero is None else zero), now
@@ -175,7 +174,7 @@ def _draw_time_axis(context: RenderContext, scale: TimeScale) -> Iterator[Shape]
 
 
 def _draw_playhead(context: RenderContext, scale: TimeScale) -> Iterator[Shape]:
-    """Draw the playhead at the displayed time and, if that is in the past, a dashed line at the present."""
+    """Draw a vertical line at the displayed time and, if the user has rewound, a dashed line at the present."""
     layout, ink = scale.layout, context.theme.ink
     x = round(scale.time_to_x(context.model.now))
     bottom = layout.top + layout.rows * layout.row_pitch + 2
@@ -187,7 +186,7 @@ def _draw_playhead(context: RenderContext, scale: TimeScale) -> Iterator[Shape]:
 
 
 def axis_ticks(start: float, end: float, zero: float, max_ticks: float) -> Iterator[tuple[float, str]]:
-    """Yield (time, label) for about `max_ticks` or fewer round times. Labels count the seconds since `zero`."""
+    """Yield the time and label of each tick on a time axis, about `max_ticks` at most. Labels count from `zero`."""
     step = round_tick_interval((end - start) / max(2.0, max_ticks))
     decimals = max(0, math.ceil(-math.log10(step)))
     for tick in range(max(0, math.ceil((start - zero) / step)), math.floor((end - zero) / step) + 1):
