@@ -19,7 +19,6 @@ MIN_BACKGROUND_BYTES: Final = 20_000_000
 """Minimum size of the logs for using a child process. Smaller logs are read faster than a process starts."""
 
 EVENT_BATCH_SIZE: Final = 1024
-"""Number of events that the child process sends per message."""
 
 
 class _EndOfStream(NamedTuple):
@@ -30,7 +29,7 @@ class _EndOfStream(NamedTuple):
 
 
 def read_in_background(directory: Path, merge_streams: MergeFunction, skipped: list[str]) -> Iterator[Event]:
-    """Yield the same events as `read_all`, but parse large logs ahead of the caller in a child process."""
+    """Yield the merged events of all nodes. For large logs, a child process parses them ahead of the caller."""
     size = sum(path.stat().st_size for files in find_event_files(directory).values() for _age, path in files)
     if size < MIN_BACKGROUND_BYTES:
         yield from read_all(directory, merge_streams, skipped)
@@ -58,7 +57,6 @@ def _receive_batch(receiver: Connection) -> "list[Event] | _EndOfStream":
 
 
 def _send_batches(directory: Path, merge_streams: MergeFunction, sender: Connection) -> None:
-    """Read all events in the child process and send them to the parent in batches."""
     skipped: list[str] = []
     with contextlib.suppress(BrokenPipeError, KeyboardInterrupt):  # The parent has stopped reading.
         try:

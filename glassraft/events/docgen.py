@@ -15,7 +15,6 @@ END_MARKER = "<!-- end of what is made -->"
 
 
 def render_tables() -> str:
-    """Return the generated part of docs/events.md as Markdown."""
     parts = ["## Fields of every event", _format_field_table(COMMON_FIELDS), "## Events"]
     for event in EVENT_TYPES.values():
         parts += [f"### {event.name}", event.help, _format_field_table(event.fields)]

@@ -15,7 +15,7 @@ from glassraft.errors import StorageError
 
 _CHUNK_BYTES = 64 * 1024
 MOVED_CHECK_INTERVAL_BYTES = 64 * 1024
-"""Number of bytes written between checks that the open file has not been removed or renamed."""
+"""Number of bytes written between checks of whether the open event file has been deleted or renamed."""
 
 _FILE_NAME_PATTERN = re.compile(r"node-(\d+)(?:\.(\d+))?\.jsonl(?:\.gz)?")
 
@@ -93,7 +93,7 @@ class EventFile:
             return True
 
     def rotate(self) -> None:
-        """Rename this file and the older ones to the next age, drop the oldest, and open a new file."""
+        """Rotate the event files: shift this file and the older ones up by one number, drop the oldest, and reopen."""
         self.close()
         if self._max_rotated_files == 0:
             self.path.unlink(missing_ok=True)
@@ -118,7 +118,7 @@ class EventFile:
         self._next_check_size = self.size + MOVED_CHECK_INTERVAL_BYTES
 
     def _truncate_torn_tail(self) -> EventCounters | None:
-        """Truncate what a crash or power loss left after the last complete event, and return that event's counters."""
+        """Remove what a crash left after the last complete event, and return that event's seq and Lamport clock."""
         descriptor = self._descriptor
         assert descriptor is not None
         end, last = _find_last_complete_event(self.path)
@@ -129,13 +129,13 @@ class EventFile:
 
 
 def _find_last_rotated_event(path: Path) -> EventCounters | None:
-    """Return the counters of the last event in the most recently rotated file, or None if there is none."""
+    """Return the sequence number and Lamport clock of the last event in the newest rotated file, or None."""
     before = rotated_path(path, 1)
     return _find_last_complete_event(before)[1] if before.exists() else None
 
 
 def _find_last_complete_event(path: Path) -> tuple[int, EventCounters | None]:
-    """Return the end offset and counters of the file's last complete event, or (0, None) if there is none."""
+    """Return the last complete event's end offset and its (sequence number, Lamport clock), or (0, None)."""
     for end, line in read_lines_backwards(path):
         try:
             event = json.loads(line)

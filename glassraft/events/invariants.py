@@ -35,11 +35,11 @@ INVARIANTS: Final[Mapping[str, Invariant]] = {
 """The checked invariants by name. Those from Figure 3 use the paper's names."""
 
 MAX_RETAINED_TERMS: Final = 1_000
-"""Maximum number of terms for which the checker retains leaders and indexes."""
+"""Maximum number of Raft terms for which the invariant checker remembers the leader and the log index range."""
 
 
 class Violation(NamedTuple):
-    """A violated invariant: its name, and the evidence as a phrase that follows the node's name."""
+    """A violated invariant: its name, and a phrase that says what the node did wrong, printed after the node's name."""
 
     invariant: str
     text: str
@@ -50,14 +50,13 @@ _V = TypeVar("_V")
 
 @dataclass(slots=True)
 class InvariantChecker:
-    """A checker of Raft's invariants. Pass each event of the merged stream to `take` after replaying it."""
+    """Checks Raft's invariants on a cluster's events. Replay each event in causal order, then pass it to `take`."""
 
     broken: list[str] = field(default_factory=list)
     """Names of the violated invariants, in the order of detection."""
     unchecked: int = 0
-    """Number of events left unchecked because they lie between a gap in a node's events and its next `state` event."""
+    """Number of events that could not be checked because earlier events of their node are missing."""
     _highest_sent_terms: dict[int, int] = field(default_factory=dict)
-    """The highest term that each node has sent in a message, by node ID."""
     _last_votes: dict[int, tuple[int, int]] = field(default_factory=dict)
     """The (term, candidate) of each node's last vote, by node ID."""
     _leader_by_term: dict[int, int] = field(default_factory=dict)
@@ -66,7 +65,6 @@ class InvariantChecker:
     _last_committed_by_term: dict[int, tuple[int, int]] = field(default_factory=dict)
     """For each term, the (index, term) of the last entry that was committed during it."""
     _leaders_at_election: dict[int, ReplayedNode] = field(default_factory=dict)
-    """The state of each recent leader at its election, by term."""
     _last_seq_by_node: dict[int, int] = field(default_factory=dict)
     _nodes_with_gaps: set[int] = field(default_factory=set)
     """The nodes whose state is unknown because some of their events are missing."""
@@ -75,7 +73,7 @@ class InvariantChecker:
     """For each term, the highest applied index among the entries created in it."""
 
     def take(self, event: Event, node: ReplayedNode) -> Sequence[Violation]:
-        """Check an event against its node's replayed state. Report each invariant only on its first violation."""
+        """Check one event, given its node's state after it. Return the violations of invariants not violated before."""
         name, seq, last_seq = event["event"], event["seq"], self._last_seq_by_node.get(node.id, 0)
         if seq < last_seq:
             self._reset()  # The cluster was recreated.
@@ -99,7 +97,7 @@ class InvariantChecker:
         return new
 
     def go_on_at(self, node: int, seq: int) -> None:
-        """Set the sequence number of the node's next event, so that deliberately skipped events are not a gap."""
+        """Resume checking a node at sequence number `seq`, so that events skipped on purpose are not a gap."""
         self._last_seq_by_node[node] = seq
 
     def _reset(self) -> None:
@@ -229,7 +227,7 @@ class InvariantChecker:
 
 
 def _lacks_entry(leader: ReplayedNode, index: int, term: int) -> bool:
-    """Return whether the leader's log lacks the entry. A compacted index counts as present."""
+    """Return whether the leader's log lacks the entry with this index and term. A compacted entry counts as present."""
     return index >= leader.first_log_index and leader.term_at(index) != term
 
 

@@ -1,4 +1,4 @@
-"""Faults injected into a link between two nodes: message delay and message loss.
+"""Faults injected into the network link between two nodes: message delay and message loss.
 
 Nodes apply the faults (replica/link_faults.py) and record them in their events, and the window shows them.
 """
@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 
 class LinkFault(NamedTuple):
-    """The delay and message loss injected into one direction of a link."""
+    """The delay and message loss injected into one direction of the network link between two nodes."""
 
     delay_ms: int = 0
     loss: int = 0

@@ -14,7 +14,7 @@ from glassraft.events.reader import Event, NodeFiles, list_node_ids
 
 
 def merge(iterables: Iterable[Iterable[Event]]) -> Iterator[Event]:
-    """Lazily merge one ordered event stream per node into a single stream, sorted by (clock, node, seq)."""
+    """Lazily merge the nodes' ordered event streams into one, sorted by Lamport clock, node ID and sequence number."""
     return heapq.merge(*iterables, key=_lamport_order_key)
 
 

@@ -86,14 +86,14 @@ class _LinePosition(NamedTuple):
 
 
 class NodeFiles:
-    """The open event files of one node, and the start of their newest run. Opening may raise `OSError`."""
+    """Reads one node's event files, skipping events of earlier clusters in them. Opening may raise `OSError`."""
 
     def __init__(self, directory: Path, node: int) -> None:
         self.node = node
         self.cluster_id = ""
-        """Cluster ID of the newest run, or "" if no event records one."""
+        """ID of the cluster that wrote the newest events, or "" if no event records one."""
         self.last_ts = 0.0
-        """Timestamp of the newest run's last `state` event, which approximates the end of the run."""
+        """Timestamp of the node's last full-state event, which approximates when the node stopped writing."""
         self._files: list[tuple[Path, BinaryFile]] = []
         self._open(directory)
         self._run_start = self._find_newest_run()
@@ -103,7 +103,7 @@ class NodeFiles:
             file.close()
 
     def read_events(self, skipped: list[str]) -> Iterator[Event]:
-        """Yield the events of the newest run in order, and append descriptions of skipped data to `skipped`."""
+        """Yield the node's events from its latest run in order, and add descriptions of skipped data to `skipped`."""
         last, missing, missing_after, older = 0, 0, 0, 0
         for position, (path, file) in enumerate(self._files):
             for line, event in self._read_file_events(path, file, skipped):
@@ -136,7 +136,7 @@ class NodeFiles:
                 self._files.insert(0, (path, file))
 
     def _find_newest_run(self) -> _LinePosition:
-        """Return the position of the last `state` event that changes the cluster ID or reuses a sequence number."""
+        """Return where the latest run starts: the last `state` event with a new cluster ID or a reused `seq`."""
         start, last = _LinePosition(0, 0), 0
         for position, (_path, file) in enumerate(self._files):
             for first, lines in _read_line_batches(file, []):
@@ -177,7 +177,7 @@ def _open_file(path: Path) -> BinaryFile:
 
 
 def _read_line_batches(file: BinaryFile, errors: list[str]) -> Iterator[tuple[int, list[bytes]]]:
-    """Yield (first line number, lines) in batches. Stop at corrupt gzip data, and record it in `errors`."""
+    """Yield a file's lines as (first line number, lines) batches. Stop at corrupt gzip data, noting it in `errors`."""
     file.seek(0)
     first, lines = 1, []
     try:

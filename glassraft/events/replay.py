@@ -15,10 +15,10 @@ from glassraft.events.reader import Event
 from glassraft.events.types import COMMON_FIELDS
 
 MAX_RECENT_ENTRIES = 4096
-"""Number of entries at the end of each log whose kind and operation name are retained."""
+"""Number of entries at the end of each node's Raft log for which replay remembers the kind and operation name."""
 
 MAX_RECENT_MESSAGES = 8192
-"""Maximum number of messages that a `Fold` retains. The oldest are dropped first."""
+"""Maximum number of messages between nodes that are remembered during replay. The oldest are dropped first."""
 
 
 TermRun = tuple[int, int, int]
@@ -47,7 +47,7 @@ class ReplayedNode:
     log: list[list[int]] = field(default_factory=list)
     """The log, run-length encoded by term as [first index, last index, term], so that long logs stay small."""
     recent: dict[int, tuple[str, str]] = field(default_factory=dict)
-    """The (kind, operation name) of recent entries by index, for those seen in an `append` event."""
+    """The kind and the queue operation name of recently appended log entries, by log index."""
     next_index: dict[int, int] = field(default_factory=dict)
     match_index: dict[int, int] = field(default_factory=dict)
     votes_granted: list[int] = field(default_factory=list)
@@ -58,22 +58,22 @@ class ReplayedNode:
     members: list[int] = field(default_factory=list)
     learners: list[int] = field(default_factory=list)
     configurations: list[list[Any]] = field(default_factory=list)
-    """The configurations in the log, as [index, voters, learners]. Only the latest if no others were recorded."""
+    """The cluster memberships in the log, as [index, voters, learners]. Some recordings supply only the latest."""
     settings: Mapping[str, float] = field(default_factory=dict)
     """The node's Raft settings, named as in raft/settings.py. Empty if no event has recorded them."""
     elected_by: list[int] = field(default_factory=list)
-    """The voters that elected this node as leader. Empty if the election was not among the events."""
+    """The voters that elected this node as leader. Empty if the replayed events do not include the election."""
     heard: dict[int, "MessageRecord"] = field(default_factory=dict)
     """The last message received from each peer, by the peer's ID."""
     timer_kind: str = ""
     timer_started: float = 0.0
-    """Wall-clock time at which the node's timer started, in seconds."""
+    """Wall-clock time in seconds at which the node's election or heartbeat timer started."""
     timer_started_mono: float = 0.0
     timer_duration: float = 0.0
     cut: list[int] = field(default_factory=list)
-    """The peers to which this node's links were deliberately cut."""
+    """The IDs of the peers from which fault injection has disconnected this node."""
     ways: dict[tuple[int, int], LinkFault] = field(default_factory=dict)
-    """The faults injected into this node's links, including cuts, by (sender, receiver)."""
+    """The delay and loss injected into this node's network links, including cut links, by (sender, receiver)."""
     pid: int = 0
     stop_reason: str = ""
     last_ts: float = 0.0
@@ -95,7 +95,7 @@ class ReplayedNode:
         return self.log[position][2] if position >= 0 and index <= self.log[position][1] else 0
 
     def part(self, first: int, last: int) -> tuple[TermRun, ...]:
-        """Return the log entries from `first` to `last` inclusive, as (first index, last index, term) runs."""
+        """Return the log from index `first` to `last` inclusive, grouped as (first index, last index, term)."""
         if self.log and first >= self.log[-1][0]:
             return ((first, last, self.log[-1][2]),)
         position = max(0, bisect_right(self.log, first, key=_run_first_index) - 1)
@@ -107,7 +107,7 @@ class ReplayedNode:
         return tuple(runs)
 
     def whole(self) -> dict[str, object]:
-        """Return the state as `term` and the fields of a `state` event, for comparison with a recorded one."""
+        """Return the node's full state in the format of a `state` event, for comparison with a logged one."""
         return {
             "term": self.term,
             "role": self.role,
@@ -166,7 +166,7 @@ class ReplayedNode:
             self._on_links(event)
 
     def _infer_received_messages(self, term: int) -> None:
-        """Add placeholders to `heard` for earlier messages that the known leader and match indexes imply."""
+        """Infer from the known leader and match indexes which peers' messages arrived before the replay began."""
         known_indexes = {peer: index for peer, index in self.match_index.items() if index}
         if self.leader_id not in (None, self.id):
             known_indexes[self.leader_id] = self.last_index if self.last_term == term else self.commit_index
@@ -257,7 +257,6 @@ class ReplayedNode:
             del self.recent[removed]
 
     def _prune_entries_outside_log(self) -> None:
-        """Remove from `recent` the entries that are outside the log's index range."""
         first, last = self.first_log_index, self.last_index
         self.recent = {index: entry for index, entry in self.recent.items() if first <= index <= last}
 
@@ -305,7 +304,7 @@ class ReplayedNode:
 
 
 def parse_link_faults(event: Event) -> dict[tuple[int, int], LinkFault]:
-    """Return the link faults in an event, by (sender, receiver). Older versions record only cuts."""
+    """Return the network faults that an event lists, by (sender, receiver). Events of older versions list only cuts."""
     if "ways" in event:
         return {(src, dst): LinkFault(delay_ms, loss) for src, dst, delay_ms, loss in event["ways"]}
     id = event["node"]
@@ -321,7 +320,6 @@ _COPIED_STATE_FIELDS = (
     "first_log_index",
     "base_term",
 )
-"""The fields that are copied unchanged from a `state` event to a `ReplayedNode`."""
 
 _EVENT_HANDLERS: Mapping[str, Callable[[ReplayedNode, Event], None]] = {
     "start": ReplayedNode._on_start,
@@ -373,9 +371,9 @@ class MessageRecord:
     lost: str | None = None
     fields: dict[str, Any] = field(default_factory=dict)
     why: str = ""
-    """For a reply, the name of the rule that decided it."""
+    """For a reply, the name of the Raft rule that made the sender grant or reject the request."""
     entries: tuple[TermRun, ...] = ()
-    """For an AppendEntries request, its entries as (first index, last index, term) runs."""
+    """For an AppendEntries request, its log entries, grouped by term as (first index, last index, term)."""
     voter: "VoterState | None" = None
     """For a RequestVoteReply, the voter's state when it replied."""
 
@@ -400,14 +398,14 @@ class Fold:
         self.messages: dict[str, MessageRecord] = {}
 
     def apply(self, event: Event) -> None:
-        """Update `nodes` and `messages` with the next event. Event types that are unknown are ignored.
+        """Update the node states and message records with the next event. Unknown event types are ignored.
 
         Args:
             event: The next event, as yielded by `read_all` or `read_node`.
 
         Raises:
-            KeyError: The event lacks a field that is needed to replay it. A malformed value may raise
-                `TypeError`, `ValueError` or `IndexError` instead.
+            KeyError: The event lacks a field that is needed to replay it. A malformed value may raise `TypeError`,
+                `ValueError` or `IndexError` instead.
         """
         node = self.nodes.get(event["node"])
         if node is None:
@@ -463,7 +461,7 @@ class Fold:
             message.lost = event.get("why", "")
 
     def _mark_inbound_messages_lost(self, node: int, reason: str) -> None:
-        """Mark the messages in flight to `node` as lost, because its next incarnation will not receive them."""
+        """Mark the messages in flight to `node` as lost, because the node will not receive them after its restart."""
         for message in self.messages.values():
             if message.dst == node and message.under_way:
                 message.lost = reason

@@ -19,7 +19,7 @@ class Field:
 
 @dataclass(frozen=True, slots=True)
 class EventType:
-    """The schema of one event type. `fields` lists those that follow the common fields, in the order written."""
+    """The schema of one event type. `fields` lists its own fields in written order, omitting the common ones."""
 
     name: str
     fields: Mapping[str, Field]
@@ -28,7 +28,7 @@ class EventType:
 
 @dataclass(frozen=True, slots=True)
 class ValueType:
-    """A type of event field: its description, and a predicate that checks a parsed JSON value."""
+    """A data type that event fields can have: its description, and a predicate that checks a parsed JSON value."""
 
     help: str
     accepts: Callable[[object], bool]

@@ -15,7 +15,7 @@ from glassraft.util.diagnostics import log_warning
 from glassraft.util.json_encoder import make_encoder
 
 DISK_RETRY_S = 1.0
-"""Seconds to wait after a failed write before retrying. Until then, events are counted but not written."""
+"""Seconds to wait before retrying a failed write to the event file. Until then, events are counted and dropped."""
 
 _BufferedEvent = tuple[int, int, float, float, str, int, str, dict[str, object] | str]
 """An event not yet serialized: (seq, Lamport clock, wall clock, monotonic clock, name, term, why, fields)."""
@@ -77,7 +77,6 @@ class EventWriter:
 
     @property
     def seq(self) -> int:
-        """The sequence number of the last event written."""
         return self._seq
 
     def heard(self, clock: int) -> None:
@@ -107,7 +106,7 @@ class EventWriter:
             self._buffer_event(event, term, "", fields)
 
     def flush(self) -> None:
-        """Write the buffered events and make them visible to `since`. Rotate the file if it is too large."""
+        """Write the buffered events to the file and the in-memory ring buffer. Rotate the file if it is too large."""
         with self._io_lock:
             if self._seq - self._last_state_seq >= len(self._ring) // 2:
                 self._write_state()
@@ -121,11 +120,11 @@ class EventWriter:
                 self._append_lines(self._file, self._drain_buffer())
 
     def write_state(self) -> None:
-        """Write a `state` event, for example to show that a node was alive at the end of a recorded scenario."""
+        """Log the node's full state as an event, for example to show that it was alive at the end of a recording."""
         self._write_state()
 
     def since(self, seq: int, limit: int) -> tuple[list[str], int]:
-        """Return up to `limit` flushed lines after sequence number `seq`, and the `seq` for the next call.
+        """Return up to `limit` flushed events after sequence number `seq` as JSON lines, and the next call's `seq`.
 
         If `seq` is older than the ring buffer or beyond the end of this log, the result starts at the latest
         `state` event instead. That event is never more than half a ring buffer old.
@@ -181,7 +180,7 @@ class EventWriter:
             self._buffer_state_event(fields)
 
     def _drain_buffer(self) -> list[str]:
-        """Empty the buffer and return its events as lines, which become visible to `since`."""
+        """Move the buffered events to the in-memory ring buffer, and return them as JSON lines."""
         with self._lock:
             lines = [self._serialize_to_ring(event) for event in self._buffer]
             self._buffer.clear()
@@ -189,7 +188,7 @@ class EventWriter:
         return lines
 
     def _drain_buffer_with_state(self) -> tuple[list[str], str]:
-        """Empty the buffer, and return its lines and a new `state` line that directly follows them."""
+        """Empty the buffer. Return its events as JSON lines, and a line with the node's full state just after them."""
         fields = dict(self._get_full_state())
         with self._lock:
             self._buffer_state_event(fields)
@@ -212,7 +211,7 @@ class EventWriter:
         self._append_lines(file, [state])
 
     def _retry_write_if_due(self, file: EventFile) -> None:
-        """Drop the buffered events. If a retry is due, resume with a `state` event, because the file has a gap."""
+        """After a disk error, drop the buffered events. If a retry is due, end the gap with a full `state` event."""
         if self._retry_at is None or self._mono() < self._retry_at:
             self.dropped += len(self._drain_buffer())
             return

@@ -1,9 +1,9 @@
-"""The graphical interface, which draws the events of a live, recorded or simulated cluster.
+"""The graphical interface, which draws the events of a running, recorded or simulated cluster.
 
 Read the subpackages in this order:
 
-1. `event_sources` polls live nodes or reads recorded event files.
-2. `state` replays the events into a `Model` and keeps their history for playback.
+1. `event_sources` polls running nodes or reads recorded event files.
+2. `state` replays the events into a `ClusterModel` and keeps their history for playback.
 3. `narration` describes and explains events in words.
 4. `drawing` defines shapes, colours and layout.
 5. `scene` turns the model into a display list for each panel; `pages` does so for the course pages.
@@ -11,8 +11,8 @@ Read the subpackages in this order:
 7. `controllers` turns keys and clicks into actions on a cluster.
 8. `windows` connects these parts. It is the only subpackage that imports tkinter.
 
-`lesson_catalog.py` lists the playable scenarios, and `subwindows.py` opens further windows. The entry point is
-the top-level `visualizer.py`.
+`lesson_catalog.py` lists the playable scenarios, and `window_launchers.py` opens further windows. The entry point
+is the top-level `visualizer.py`.
 """
 
 from collections.abc import Iterator

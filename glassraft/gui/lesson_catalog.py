@@ -1,4 +1,4 @@
-"""The catalogue of playable scenario scripts: the lessons, and the paper's rules by section.
+"""The catalogue of scenario scripts that the GUI can play: lessons, and demonstrations of the Raft paper's rules.
 
 This module reads only the titles. The simulator plays the scripts (`visualizer.py --play`).
 """
@@ -16,18 +16,16 @@ from glassraft.util import text_input
 PAPER_DIR: Final = "lessons/paper"
 CLASSIC_DIR: Final = "lessons/classic"
 USER_LESSONS_DIR: Final = "lessons/own"
-"""Directory for the lessons that users add."""
 
 LESSONS_CHAPTER: Final = "Lessons"
 PAPER_CHAPTER: Final = "The paper, by section"
 BROKEN_RULES_CHAPTER: Final = "What a broken rule does"
 
 LESSON_NUMBER_PATTERN: Final = re.compile(r"Lesson (\d+)[,:] ")
-"""Pattern for the lesson number at the start of a script's title."""
 
 
 class Lesson(NamedTuple):
-    """One cluster of a scenario file, titled by the preceding comment. `part` is its 1-based position."""
+    """A scenario listed in the catalogue. A file may hold several; `part` is this one's position, counted from 1."""
 
     title: str
     file: Path
@@ -46,7 +44,6 @@ class WindowLaunchers(NamedTuple):
     """Callbacks that open another window and block until the user closes it."""
 
     open_course: Callable[[Theme], None] | None = None
-    """Callback that opens the course window with the given theme."""
     open_playground: Callable[[Sequence[str], int, Theme], None] | None = None
     """Callback that opens a playground, given its script lines, the number of steps to undo and a theme."""
 
@@ -55,7 +52,7 @@ NO_LAUNCHERS: Final = WindowLaunchers()
 
 
 def read_chapters(root: Path) -> Mapping[str, Sequence[Lesson]]:
-    """Return all playable scenarios by chapter title. The result is empty outside a source checkout."""
+    """Return the playable scenarios by chapter title, or nothing if the source tree's lessons directory is absent."""
     paper_lessons = _read_directory(root / PAPER_DIR)
     lessons = [each for directory in (CLASSIC_DIR, USER_LESSONS_DIR) for each in _read_directory(root / directory)]
     found = {
@@ -80,7 +77,7 @@ def _is_from_dissertation(lesson: Lesson) -> bool:
 
 
 def read_lessons(file: Path) -> Sequence[Lesson]:
-    """Return a `Lesson` for each cluster in a scenario file. Raises `BadArgument` if the file is unreadable."""
+    """Return a catalogue entry for each scenario in a file. Raises `BadArgument` if the file is unreadable."""
     found: list[Lesson] = []
     file_title, title = "", ""
     for line in text_input.read_text(file).splitlines():

@@ -21,7 +21,7 @@ VISUALIZER_SCRIPT: Final = "visualizer.py"
 
 
 def make_launchers(config: Path) -> WindowLaunchers:
-    """Return the callbacks that open other windows. A packed run has no lessons, so it offers no course."""
+    """Return the callbacks that open the playground window and, if lesson files are present, the course window."""
     has_lessons = (SCRIPTS_DIR / CLASSIC_DIR).is_dir()
     return WindowLaunchers(partial(open_course, config) if has_lessons else None, partial(open_playground, config))
 
@@ -32,7 +32,7 @@ def open_course(config: Path, theme: Theme = LIGHT) -> None:
 
 
 def open_playground(config: Path, lines: Sequence[str], back: int = 0, theme: Theme = LIGHT) -> None:
-    """Open a playground that has executed `lines` and undone the last `back` steps.
+    """Open a playground window that has run the scenario commands `lines` and undone the last `back` steps.
 
     Blocks until the window is closed. Raises `GlassraftError` if it cannot be opened.
     """
@@ -43,7 +43,7 @@ def open_playground(config: Path, lines: Sequence[str], back: int = 0, theme: Th
 
 
 def spawn_window(config: Path, program: str, arguments: Sequence[str], theme: Theme) -> None:
-    """Start a window that outlives the current one. Raises `GlassraftError` if it needs an invalid `config`."""
+    """Open a window in an independent process. Raises `GlassraftError` if it would use a `config` that is invalid."""
     if not arguments:  # Without arguments, the window attaches to the configured cluster.
         load(config)
     subprocess.Popen(_build_command(config, theme, arguments, program))

@@ -33,7 +33,7 @@ AMBIGUOUS_ANSWER_MESSAGE: Final = (
 
 
 class StepResult(NamedTuple):
-    """An executed lesson step, its transcript lines and the index of its correct answer."""
+    """An executed lesson step, the simulator output that it produced and the index of its correct answer."""
 
     step: LessonStep
     transcript: Sequence[str]
@@ -55,7 +55,7 @@ def run_remaining_steps(runner: PlaygroundLessonRunner) -> Iterator[StepResult]:
 
 
 def _unambiguous_choice(choices: Sequence[AnswerChoice], correct: int | None) -> int | None:
-    """Return `correct`, or None if another choice has the same expected line, which makes the answer ambiguous."""
+    """Return the index `correct`, or None if another answer choice expects the same output and so is correct too."""
     lines = [choice.expected_line for choice in choices]
     return correct if correct is not None and lines.count(lines[correct]) == 1 else None
 
@@ -86,7 +86,7 @@ def _print_step_result(result: StepResult) -> None:
 
 
 def _run_as_transcript(file: Path) -> None:
-    """Run a lesson file as a transcript, so that a failing command raises ScenarioError with its line number.
+    """Run a lesson file as a plain scenario script, so that a failing command raises ScenarioError with its line.
 
     The lesson runner does not track line numbers, and it skips setup commands that fail.
     """

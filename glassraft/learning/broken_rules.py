@@ -1,4 +1,4 @@
-"""Loading of the lessons in lessons/rules, each of which shows the shortest counterexample for a broken rule.
+"""Loading of the lessons that each disable one Raft rule and show the shortest run that then goes wrong.
 
 A file's header states the consequence of breaking the rule, the rule and its section, the violated property, and
 the length of the counterexample.
@@ -17,23 +17,22 @@ RULES_DIR: Final = "rules"
 
 TITLE_PATTERN: Final = re.compile(r"If (.+?), (?!and not |not |too, )(.+)\.")
 HEADER_PATTERN: Final = re.compile(r"(.+?): (.+) Breaks: (.+)\. Shortest: (\d+ \w+), (.+)\.")
-"""Pattern for the header lines below the title of a rule lesson, joined into one line."""
+"""Pattern for a lesson's header: paper section, Raft rule, violated property and counterexample length."""
 
 
 class BrokenRuleLesson(NamedTuple):
-    """A lesson about one broken Raft rule: the fields of its header, and its counterexample."""
+    """A lesson about a deliberately broken Raft rule: the rule, the consequence and a counterexample to play."""
 
     name: str
     """Name of the broken rule, as used in the scenario option `broken=NAME`."""
     title: str
-    """Description of the mistake that the faulty server makes."""
+    """The lesson's title, which describes the mistake that a server makes by breaking the rule."""
     consequence: str
-    """Description of what goes wrong when the rule is broken."""
     section: str
     statement: str
     """The correct Raft rule, stated in plain language."""
     violated_property: str
-    """Name of the property that the counterexample violates."""
+    """Name of the Raft property that the counterexample violates, such as Election Safety."""
     length: str
     """Length of the shortest counterexample, such as "2 moves"."""
     minimality_note: str
@@ -47,7 +46,7 @@ class BrokenRuleLesson(NamedTuple):
 
 
 def read_rule_lessons(lessons_dir: Path) -> Sequence[BrokenRuleLesson]:
-    """Read all rule lessons: proved ones first, then by length. Raise LessonError if a file is malformed."""
+    """Read the broken-rule lessons, proved minimal ones first, then by length. Raise LessonError if malformed."""
     return sorted(map(_read_rule_lesson, (lessons_dir / RULES_DIR).glob("*.txt")), key=_rule_sort_key)
 
 

@@ -1,4 +1,4 @@
-"""Side-by-side execution of a lesson on two clusters, one with a broken rule and one with the rule intact."""
+"""Side-by-side execution of a lesson on two simulated clusters, of which one breaks a Raft rule and one obeys it."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -10,17 +10,17 @@ from glassraft.simulation.scenario.differential import VIOLATION_PREFIX, without
 
 
 class PositionPair(NamedTuple):
-    """The history steps of the broken and the intact playground after one lesson step."""
+    """The history positions of the rule-breaking cluster and of the correct cluster after one lesson step."""
 
     broken: history_tree.HistoryStep
     intact: history_tree.HistoryStep
 
 
 class RuleComparison:
-    """A pair of playgrounds, with and without a broken rule, that execute the same commands in lockstep."""
+    """Two simulated clusters that execute the same commands in lockstep. One breaks a Raft rule, and one obeys it."""
 
     def __init__(self, part: LessonPart) -> None:
-        """Create both playgrounds from a part with a broken rule. Raise ScenarioError if its setup fails."""
+        """Create both clusters from the setup commands of a lesson `part`. Raise ScenarioError if the setup fails."""
         self.steps = part.steps
         self.broken = Playground(part.setup_lines)
         self.intact = Playground(map(without_broken_rule, part.setup_lines))
@@ -35,7 +35,7 @@ class RuleComparison:
 
     @property
     def violations(self) -> Sequence[str]:
-        """Descriptions of the property violations so far in the run with the broken rule."""
+        """Descriptions of the Raft properties that the rule-breaking cluster has violated so far."""
         return [
             line.removeprefix(VIOLATION_PREFIX)
             for step in self.broken.current.path
@@ -45,7 +45,7 @@ class RuleComparison:
 
     @property
     def last_differing_lines(self) -> tuple[str, str]:
-        """The latest transcript line unique to the broken run and that unique to the intact run, or "" for none."""
+        """For the rule-breaking and the correct cluster, the last output line that the other one lacks, or ""."""
         broken, intact = _transcript_up_to(self.broken.current), _transcript_up_to(self.intact.current)
         unique_lines = (
             [line for line in one if line not in other] for one, other in ((broken, intact), (intact, broken))
@@ -54,7 +54,7 @@ class RuleComparison:
         return first, second
 
     def advance(self) -> None:
-        """Run the next step in both playgrounds, skipping commands that are impossible in one of them."""
+        """Run the next lesson step on both clusters, skipping commands that are impossible on one of them."""
         step = self.next_step
         if step is None:
             return
@@ -67,7 +67,6 @@ class RuleComparison:
         self._sync_playgrounds()
 
     def go_back(self) -> None:
-        """Move both playgrounds back by one lesson step."""
         self.step_index = max(0, self.step_index - 1)
         self._sync_playgrounds()
 
@@ -77,11 +76,11 @@ class RuleComparison:
         self.intact.go_to(position.intact)
 
     def close(self) -> None:
-        """Close both playgrounds in reverse order of creation, because each restores the tunables that it found."""
+        """Close both clusters, newest first, because each restores the global settings that it changed."""
         self.intact.close()
         self.broken.close()
 
 
 def _transcript_up_to(current: history_tree.HistoryStep) -> list[str]:
-    """Return the transcript lines from the root to `current`, without the reports of property violations."""
+    """Return the simulator output of all steps up to `current`, without the reports of property violations."""
     return [line for step in current.path for line in step.transcript if not line.startswith(VIOLATION_PREFIX)]

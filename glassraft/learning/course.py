@@ -18,16 +18,14 @@ from glassraft.util import text_input
 
 CONTENTS_FILE: Final = "contents.txt"
 QUIZ_DIR: Final = "quiz"
-"""Name of the subdirectory that contains the quiz questions."""
 
 LIVE_LESSONS_DIR: Final = "live"
 """Name of the subdirectory of lessons that run on real processes. File names start with the lesson number."""
 
 PAPER_SCENARIOS_DIR: Final = "paper"
-"""Name of the subdirectory that contains scenarios for the rules and figures of the Raft paper."""
 
 CHALLENGE_LESSON: Final = "22_beat_it"
-"""File stem of the challenge lesson. With a part number appended, it is the key of that part's best score."""
+"""File stem of the lesson in which the learner tries to defeat Raft. It also prefixes the keys of saved scores."""
 
 MAX_QUIZ_POINTS: Final = 60
 """Score for answering every quiz question correctly."""
@@ -41,7 +39,7 @@ TITLE_PATTERN: Final = re.compile(r"Lesson (\d+)(?:, ([^:]+))?: (.+)")
 
 @dataclass(frozen=True, slots=True)
 class Lesson:
-    """A lesson: its number, title, section of the Raft paper and parts."""
+    """A lesson: its number, title, section of the Raft paper, and parts that each run on their own cluster."""
 
     number: int
     title: str
@@ -50,15 +48,12 @@ class Lesson:
 
     @property
     def estimated_minutes(self) -> int:
-        """Estimated duration of the lesson in minutes."""
         seconds = sum(step.estimated_duration_s for part in self.parts for step in part.steps)
         return max(1, round(seconds / 60))
 
 
 @dataclass(frozen=True, slots=True)
 class Chapter:
-    """A titled group of related lessons."""
-
     title: str
     lessons: Sequence[Lesson]
 
@@ -106,12 +101,12 @@ def read_lesson(file: Path) -> Lesson:
 
 
 def read_quiz(lessons_dir: Path) -> Sequence[LessonPart]:
-    """Read the quiz, with one lesson part per question. Raise LessonError if a file is unreadable or malformed."""
+    """Read the quiz, with one `LessonPart` per question. Raise LessonError if a file is unreadable or malformed."""
     return [part for file in sorted((lessons_dir / QUIZ_DIR).glob("*.txt")) for part in read_lesson_parts(file)]
 
 
 def read_lesson_parts(file: Path) -> list[LessonPart]:
-    """Read one lesson part per cluster from a file. Raise LessonError if it is unreadable or malformed."""
+    """Read a lesson file, split at each `cluster` command. Raise LessonError if it is unreadable or malformed."""
     try:
         scripts = split_by_cluster(text_input.read_text(file))
         return [

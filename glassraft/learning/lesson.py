@@ -29,7 +29,7 @@ class LessonError(GlassraftError):
 
 
 class AnswerChoice(NamedTuple):
-    """An answer choice, and the transcript line that makes it correct. A choice without one is the fallback."""
+    """A multiple-choice answer, correct if the step prints its expected line or, without one, if no other matches."""
 
     text: str
     expected_line: str = ""
@@ -51,7 +51,6 @@ class LessonStep:
 
     @property
     def estimated_duration_s(self) -> float:
-        """Estimated seconds that a learner needs for this step."""
         texts = [self.text, self.explanation, *(choice.text for choice in self.choices)]
         word_count = sum(len(each.split()) for each in texts)
         return (
@@ -71,7 +70,7 @@ class LessonPart:
 
 
 def parse_lesson_part(lines: Iterable[str]) -> LessonPart:
-    """Parse the script lines of one cluster, without output, as a lesson part. Raise LessonError if malformed."""
+    """Parse the script of a lesson section that runs on one cluster. Raise LessonError if it is malformed."""
     comments: list[str] = []
     commands: list[str] = []
     sections: list[tuple[list[str], list[str]]] = []
@@ -102,7 +101,7 @@ def _parse_step(comments: Sequence[str], commands: Sequence[str]) -> LessonStep:
 
 
 def find_correct_choice(choices: Sequence[AnswerChoice], transcript: Iterable[str]) -> int | None:
-    """Return the index of the choice that a step's transcript shows to be correct, or None if there is none."""
+    """Return the index of the answer choice that a step's output shows to be correct, or None if there is none."""
     lines = [_normalise_whitespace(line) for line in transcript]
     positions = {
         index: lines.index(each.expected_line) for index, each in enumerate(choices) if each.expected_line in lines
@@ -113,5 +112,5 @@ def find_correct_choice(choices: Sequence[AnswerChoice], transcript: Iterable[st
 
 
 def _normalise_whitespace(line: str) -> str:
-    """Collapse runs of whitespace, so that column widths do not affect the comparison of transcript lines."""
+    """Collapse runs of whitespace, so that column widths do not affect the comparison of output lines."""
     return re.sub(r"\s+", " ", line).strip()

@@ -1,7 +1,7 @@
-"""The commands of live lessons, which act on real node processes in a temporary directory.
+"""The script commands of lessons that run on real node processes in a temporary directory.
 
-Elections are random, so commands identify nodes by role instead of by ID. The command `NAME` is implemented by
-the method `_do_NAME`, which returns the transcript lines that answer choices refer to.
+Elections are random, so commands identify nodes by role instead of by ID. The command `NAME` is implemented by the
+method `_do_NAME`, which returns the transcript lines that answer choices refer to.
 """
 
 import threading
@@ -27,7 +27,7 @@ LIVE_CLUSTER_SETTINGS: Final = {
     "timings": {"heartbeat_ms": 200, "election_timeout_ms": [1500, 3000]},
     "raft": {"quick_elections": False, "fewer_messages": False},
 }
-"""Node settings for live lessons: fault injection is allowed, and timers are slow enough to watch."""
+"""Settings for a lesson's real node processes: fault injection is allowed, and timers are slow enough to watch."""
 
 CLUSTER_SIZES: Final = ("3", "4", "5", "6", "7")
 
@@ -35,20 +35,19 @@ ELECTION_WAIT_S: Final = 7.0
 """Seconds to wait for an election, which allows for one or two split votes."""
 
 CLIENT_TIMEOUT_S: Final = 3.0
-"""Seconds that a client in a live lesson waits for a response."""
 
 NO_WAIT_FLAG: Final = "at-once"
 
 LOAD_MARGIN_S: Final = 1.0
 MAX_SHORT_DELAY_S: Final = 0.5
-"""Longest client delay that does not indicate an election. It is below the minimum election timeout."""
+"""Seconds of client delay above which a lesson reports a wait for an election. Less than any election timeout."""
 
 JOB_LEASE_S: Final = 2.0
 MAX_JOB_ATTEMPTS: Final = 3
 
 
 class LiveLessonCluster:
-    """A local cluster of real processes, with clients and workers, that executes live lesson commands."""
+    """Executes a lesson's script commands on a local cluster of real processes, acting as clients and workers too."""
 
     def __init__(self, setup_lines: Sequence[str]) -> None:
         """Start the cluster and run the setup commands, the first of which must be like "cluster 5".
@@ -73,7 +72,7 @@ class LiveLessonCluster:
         self._exit_stack.close()
 
     def run_command(self, line: str) -> Sequence[str]:
-        """Execute a command and return its transcript lines. Raise GlassraftError if it is unknown or fails."""
+        """Execute a lesson command and return its output lines. Raise GlassraftError if it is unknown or fails."""
         command, *args = line.split()
         handler: Callable[..., Sequence[str]] | None = getattr(self, f"_do_{command}", None)
         if handler is None:
@@ -117,7 +116,6 @@ class LiveLessonCluster:
         return self._report_leader_change()
 
     def _do_transfer(self) -> Sequence[str]:
-        """Transfer leadership to another node and report the result."""
         self.cluster.transfer_leadership(CLIENT_TIMEOUT_S)
         return self._report_leader_change()
 
@@ -135,7 +133,7 @@ class LiveLessonCluster:
         return None
 
     def _report_leader_change(self, other_than: int = 0) -> Sequence[str]:
-        """Wait for any election in progress, and return a transcript line that says whether the leader changed."""
+        """Wait for any election in progress, and return an output line that says whether the leader changed."""
         before, deadline = self._leader, time.monotonic() + ELECTION_WAIT_S
         while time.monotonic() < deadline:
             found = self._find_leader(0.2, other_than)
@@ -149,7 +147,7 @@ class LiveLessonCluster:
     # Clients and workers
 
     def _do_submit(self, task: str, target: str = "") -> Sequence[str]:
-        """Submit a job to the cluster or, if `target` is "old", only to the old leader, without following redirects."""
+        """Submit a job to the cluster or, if `target` is "old", only to the previous leader, ignoring redirects."""
         job = {"task": task, "lease": JOB_LEASE_S, "max_attempts": MAX_JOB_ATTEMPTS, "backoff": {"delays": [0]}}
         try:
             if target == "old":

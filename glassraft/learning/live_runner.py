@@ -15,7 +15,7 @@ from glassraft.util.diagnostics import log_exception
 
 
 class LiveLessonRunner(LessonRunner):
-    """Runs a single-part lesson on a cluster of real processes that has already been set up."""
+    """Runs a lesson step by step on a cluster of real processes that has already been set up."""
 
     def __init__(self, part: LessonPart, cluster: LiveLessonCluster, translate: Translator = ENGLISH) -> None:
         super().__init__([part], translate)
@@ -36,7 +36,7 @@ class LiveLessonRunner(LessonRunner):
             self._move_to_next_step()
 
     def go_back(self) -> None:
-        """Show the previous text, unless a step is running."""
+        """Show the previous lesson step's text again, unless a step is running."""
         if not self.is_step_running:
             super().go_back()
 

@@ -15,26 +15,25 @@ from glassraft.simulation.scenario import ScenarioError
 
 
 class StepPositions(NamedTuple):
-    """The playground's history steps before and after one lesson step."""
+    """The positions in the playground's undo history before and after one lesson step."""
 
     before: HistoryStep
     after: HistoryStep
 
 
 class PlaygroundLessonRunner(LessonRunner):
-    """Runs a lesson on simulated clusters, with one playground for each part."""
+    """Runs a lesson on simulated clusters, with a separate playground for each cluster that the lesson sets up."""
 
     def __init__(self, parts: Sequence[LessonPart], translate: Translator = ENGLISH) -> None:
-        """Set up the first part of the lesson. Raise ScenarioError if its setup fails."""
+        """Set up the lesson's first simulated cluster. Raise ScenarioError if its setup fails."""
         super().__init__(parts, translate)
         self._playgrounds: dict[int, Playground] = {}
         self._positions: dict[int, StepPositions] = {}
-        """Playground positions by the index of the lesson step."""
         self._enter_step()
 
     @property
     def playground(self) -> Playground:
-        """The playground of the current lesson part."""
+        """The playground, or simulated cluster, on which the current lesson step runs."""
         return self._playgrounds[self.current_record.part_index]
 
     @property
@@ -66,11 +65,10 @@ class PlaygroundLessonRunner(LessonRunner):
             self.advance()
 
     def return_to_lesson(self) -> None:
-        """Move the playground to the lesson's current position. The learner's own actions remain as a branch."""
+        """Move the playground back to where the lesson is. The learner's own actions remain as a history branch."""
         self.playground.go_to(self._lesson_position)
 
     def close(self) -> None:
-        """Shut down the playgrounds of all lesson parts."""
         for playground in self._playgrounds.values():
             playground.close()
 
@@ -89,7 +87,7 @@ class PlaygroundLessonRunner(LessonRunner):
             raise
 
     def _enter_step(self) -> None:
-        """Prepare the current step: create its part's playground if needed, and start where the previous step ended."""
+        """Prepare the current lesson step: create its cluster if needed, or start where the previous step ended."""
         if self.is_finished:
             return
         part = self.current_record.part_index
@@ -102,7 +100,7 @@ class PlaygroundLessonRunner(LessonRunner):
         self.return_to_lesson()
 
     def _execute_step(self) -> None:
-        """Run the commands of the current lesson step as a single playground step."""
+        """Run the commands of the current lesson step so that a single undo in the playground reverts them all."""
         self.return_to_lesson()
         self.playground.run_step("\n".join(self.step.lines))
         current = self.playground.current

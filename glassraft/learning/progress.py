@@ -48,7 +48,6 @@ class LearnerProgress:
         return step if isinstance(step, int) and step > 0 else 0
 
     def is_done(self, name: str) -> bool:
-        """Return True if the learner has completed the lesson called `name`."""
         return bool(self._records.get(name, {}).get(DONE_KEY))
 
     def best_score(self, name: str) -> float | None:
@@ -61,12 +60,12 @@ class LearnerProgress:
         return str(self._records.get(name, {}).get("chosen", ""))
 
     def seen_items(self, name: str) -> Collection[str]:
-        """Return the items that are recorded under `name` as seen by the learner."""
+        """Return what the learner has seen so far in the category `name`, such as the names of Raft rules."""
         seen = self._records.get(name, {}).get("seen")
         return [each for each in seen if isinstance(each, str)] if isinstance(seen, list) else []
 
     def update(self, name: str, **fields: Any) -> None:
-        """Save `fields` under `name`, merging them with any changes that other windows have written."""
+        """Save `fields` in the progress record `name`, keeping any changes that other windows have written."""
         self.reload()
         self._records[name] = {**self._records.get(name, {}), **fields}
         with suppress(OSError):

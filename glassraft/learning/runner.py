@@ -1,6 +1,6 @@
 """The base class of lesson runners, which tracks the current step, the learner's answers and the score.
 
-The subclasses in playground_runner.py and live_runner.py execute the steps.
+The subclasses in playground_runner.py and real_cluster_runner.py execute the steps.
 """
 
 from collections.abc import Sequence
@@ -12,7 +12,7 @@ from glassraft.learning.translations import ENGLISH, Translator
 
 @dataclass(slots=True)
 class StepRecord:
-    """A lesson step with the index of its part, the learner's answer and the step's result."""
+    """A lesson step together with the learner's answer to it and the output that it produced."""
 
     part_index: int
     step: LessonStep
@@ -20,17 +20,16 @@ class StepRecord:
     scored_choice: int | None = None
     """The answer that the learner chose before the step first ran. Only this answer counts for the score."""
     transcript: Sequence[str] | None = None
-    """Transcript lines that the step produced, or None if it has not run yet."""
+    """Output lines that the step's commands produced, or None if the step has not run yet."""
 
 
 class LessonRunner:
-    """A learner's position and answers in one pass through a lesson."""
+    """Tracks a learner's current step, answers and score while the learner works through a lesson."""
 
     is_step_running = False
-    """Whether a step is currently executing in the background."""
 
     def __init__(self, parts: Sequence[LessonPart], translate: Translator = ENGLISH) -> None:
-        """Start at the first step. Raise LessonError if a part has no step with commands."""
+        """Start at the first step. Raise LessonError if a section of the lesson has no step with commands."""
         for part in parts:
             if not any(step.lines for step in part.steps):
                 raise LessonError(f"{part.title}: no step follows its scene; a line such as # Who leads? begins one")
@@ -48,27 +47,24 @@ class LessonRunner:
 
     @property
     def current_record(self) -> StepRecord:
-        """The record of the current step, or of the last step if the lesson is finished."""
+        """The answer and output of the current step, or of the last step if the lesson is finished."""
         return self.records[min(self.step_index, self.step_count - 1)]
 
     @property
     def title(self) -> str:
-        """The title of the current lesson part."""
+        """The title of the lesson section that contains the current step."""
         return self.parts[self.current_record.part_index].title
 
     @property
     def step(self) -> LessonStep:
-        """The current lesson step."""
         return self.current_record.step
 
     @property
     def step_count(self) -> int:
-        """The number of steps in all parts of the lesson."""
         return len(self.records)
 
     @property
     def is_finished(self) -> bool:
-        """Whether the learner has moved past the last step."""
         return self.step_index == self.step_count
 
     @property
@@ -78,7 +74,6 @@ class LessonRunner:
 
     @property
     def seconds_left(self) -> float:
-        """Estimated seconds needed for the current step and all later steps."""
         return sum(record.step.estimated_duration_s for record in self.records[self.step_index :])
 
     @property

@@ -1,4 +1,6 @@
-"""Translation of lessons and their user interface. A file in lessons/languages contains pairs of lines:
+"""Translation of the lessons and their user interface into other languages.
+
+A file in lessons/languages contains pairs of lines:
 
     The leader dies
     = Die Leitung fällt aus
@@ -35,13 +37,12 @@ from glassraft.util.paths import SCRIPTS_DIR
 LANGUAGES_DIR: Final = "languages"
 TRANSLATION_PREFIX: Final = "= "
 LANGUAGE_NAME_TEXT: Final = "English"
-"""The text whose translation is the name of the language in that language."""
+"""The English text that each language file translates to its own language's name, such as "Deutsch"."""
 
 PLACEHOLDER_PATTERN: Final = re.compile(r"\{[^{}]*\}|[{}]")
 """Pattern for a placeholder in braces, or for an unmatched brace, which would also break formatting."""
 
 LANGUAGE_PREFERENCE_KEY: Final = "language"
-"""Key under which the learner's choice of language is saved in the progress file."""
 
 
 class Translator:
@@ -61,7 +62,6 @@ class Translator:
         return translated.format(**values) if values else translated
 
     def translate_part(self, part: LessonPart) -> LessonPart:
-        """Return a copy of a lesson part with its title and steps translated."""
         return replace(part, title=self(part.title), steps=[self._translate_step(step) for step in part.steps])
 
     def _translate_step(self, step: LessonStep) -> LessonStep:
@@ -69,7 +69,6 @@ class Translator:
         return replace(step, text=self(step.text), choices=choices, explanation=self(step.explanation))
 
     def translate_chapter(self, chapter: Chapter) -> Chapter:
-        """Return a copy of a chapter with its title and lessons translated."""
         return replace(
             chapter, title=self(chapter.title), lessons=[self._translate_lesson(each) for each in chapter.lessons]
         )
@@ -78,7 +77,6 @@ class Translator:
         return replace(lesson, title=self(lesson.title), parts=[self.translate_part(part) for part in lesson.parts])
 
     def translate_rule_lesson(self, rule: BrokenRuleLesson) -> BrokenRuleLesson:
-        """Return a copy of a broken-rule lesson with its header and steps translated."""
         title, consequence, statement, breaks, length = map(self, _rule_header_texts(rule))
         return rule._replace(
             title=title,
@@ -91,7 +89,6 @@ class Translator:
 
 
 def _rule_header_texts(rule: BrokenRuleLesson) -> Sequence[str]:
-    """Return the translatable header fields of a broken-rule lesson."""
     return rule.title, rule.consequence, rule.statement, rule.violated_property, rule.length
 
 
@@ -125,7 +122,7 @@ class Translation(NamedTuple):
 
     @property
     def has_matching_placeholders(self) -> bool:
-        """Whether the translation keeps the placeholders. Only interface strings are checked; lessons have none."""
+        """Whether the translation has the same `{placeholders}` as the English text. Always True for lesson texts."""
         return self.text not in ui_strings.ALL_STRINGS or _find_placeholders(self.text) == _find_placeholders(
             self.translated
         )
@@ -147,7 +144,7 @@ def _read_language_file(file: Path) -> Iterator[Translation]:
 
 
 def _valid_translations(translations: Iterable[Translation]) -> Mapping[str, str]:
-    """Return the valid translations, keyed by their English texts."""
+    """Return the translations whose placeholders are intact, keyed by their English texts."""
     return {each.text: each.translated for each in translations if each.has_matching_placeholders}
 
 

@@ -1,6 +1,6 @@
 """The playground: a simulated cluster that advances only when the user acts.
 
-Each action is a scenario command (docs/correctness.md), so a session can be saved, edited and tested. Read in
-this order: playground.py, history_tree.py, job_names.py, state_import.py, goal.py, diff.py. Only playground.py
-and job_names.py depend on the simulator. The window is in gui/windows/playground.py.
+Each action is a scenario command (docs/correctness.md), so a session can be saved, edited and tested. Read in this
+order: playground.py, history_tree.py, job_names.py, cluster_state_import.py, challenge_goals.py, step_diff.py. Only
+playground.py and job_names.py depend on the simulator. The window is in gui/windows/playground.py.
 """

@@ -7,7 +7,7 @@ from glassraft.explain import Answer, Condition
 from glassraft.playground.history_tree import HistoryStep
 
 LOG_TAIL_ENTRIES = 8
-"""Number of entries at the end of a log whose terms the comparison shows."""
+"""Number of entries at the end of each node's log whose terms are shown when two playground steps are compared."""
 
 
 def compare_steps(current: HistoryStep, other: HistoryStep) -> Answer:

@@ -1,7 +1,7 @@
-"""Playground challenges, in which the player controls the network and must reach a goal in limited moves.
+"""Playground challenges, in which the player injects a limited number of faults (moves) to make Raft fail.
 
-Faults cost moves. Normal behaviour is free: delivering the oldest held message, or firing a timer while no
-message is held. A script declares its goal with the `goal` command.
+Normal behaviour costs no moves: delivering the oldest held message, or firing a timer while no message is held. A
+script declares its goal with the `goal` command.
 """
 
 from collections.abc import Mapping, Sequence
@@ -11,20 +11,20 @@ from glassraft.events import INVARIANTS, Fold, InvariantChecker
 from glassraft.playground.history_tree import HeldMessage, HistoryStep
 
 LEADERLESS_TERMS: Final = 3
-"""Number of consecutive terms without a leader that the "leaderless" goal requires."""
+"""Number of consecutive terms without a leader that a player must cause to win the "leaderless" challenge."""
 
 
 class GoalStatus(NamedTuple):
-    """A message that describes the player's progress towards the goal, and whether the game is over."""
+    """A message that describes the player's progress in a playground challenge, and whether the challenge is over."""
 
     message: str
     is_over: bool = False
     winning_moves: int | None = None
-    """Number of moves in which the goal was reached, or None if it was not reached within the limit."""
+    """Number of faults with which the player reached the goal, or None if it was not reached within the limit."""
 
 
 class _ViolationGoal:
-    """The playground goal of violating a Raft invariant."""
+    """The goal of the playground challenge in which the player tries to make the cluster violate a Raft invariant."""
 
     instruction = "Break an invariant"
     failure_message = f"all {len(INVARIANTS)} invariants hold: safety stood"
@@ -32,7 +32,7 @@ class _ViolationGoal:
     def __init__(self) -> None:
         self._fold, self._invariants = Fold(), InvariantChecker()
         self.is_lost = False
-        """Whether no message is left to deliver, so that the moves made so far can have no further effect."""
+        """Whether no message is left to deliver, so that the faults injected so far can no longer cause a violation."""
 
     def observe_step(self, step: HistoryStep) -> None:
         for event in step.events:
@@ -47,7 +47,7 @@ class _ViolationGoal:
 
 
 class _LeaderlessGoal:
-    """The playground goal of several consecutive leaderless terms. It is undecided while messages are pending."""
+    """The challenge goal of causing several terms in a row without a leader. Judged once no messages are pending."""
 
     instruction = f"Let {LEADERLESS_TERMS} terms in a row have no leader"
     failure_message = "that was not enough: go back, and try otherwise"
@@ -65,12 +65,12 @@ class _LeaderlessGoal:
 
     @property
     def is_lost(self) -> bool:
-        """Whether the latest term has a leader, which ends the sequence of leaderless terms."""
+        """Whether the latest term has a leader, which ends the player's streak of leaderless terms."""
         return 0 < self._last_leader_term == self._term
 
     @property
     def success_message(self) -> str:
-        """Description of the leaderless terms, or "" if the goal has not been reached."""
+        """A message that names the terms without a leader if the player has won, or else ""."""
         if not self._is_decided or self._term - self._last_leader_term < LEADERLESS_TERMS:
             return ""
         return f"nobody led terms {self._last_leader_term + 1} to {self._term}"
@@ -80,17 +80,16 @@ GOALS: Final[Mapping[str, type[_ViolationGoal] | type[_LeaderlessGoal]]] = {
     "broken": _ViolationGoal,
     "leaderless": _LeaderlessGoal,
 }
-"""Goal classes by the name that the `goal` command uses."""
 
 
 def script_up_to_goal(script: str) -> str:
-    """Return a script up to and including its `goal` line, or "" if it has no goal."""
+    """Return a challenge script up to and including the line that declares its goal, or "" if it has no goal."""
     before, goal, rest = script.partition("\ngoal ")
     return before + goal + rest.partition("\n")[0] if goal else ""
 
 
 def evaluate_goal(current: HistoryStep) -> GoalStatus | None:
-    """Return the player's progress towards the goal at a step, or None if the script declares no goal."""
+    """Return the player's progress in the challenge at a playground step, or None if the script sets no challenge."""
     goal_line = next((line for line in current.path[0].line.splitlines() if line.startswith("goal ")), "")
     if not goal_line:
         return None
@@ -113,7 +112,7 @@ def evaluate_goal(current: HistoryStep) -> GoalStatus | None:
 
 
 def move_cost(step: HistoryStep) -> int:
-    """Return the number of moves that a step costs: one for each message, link or node fault that it injects."""
+    """Return the number of moves that a playground step costs in a challenge: one for each fault that it injects."""
     if step.parent is None or step.error:
         return 0
     command, _, rest = step.line.partition(" ")
@@ -131,7 +130,7 @@ def move_cost(step: HistoryStep) -> int:
 
 
 def _deliverable_messages(step: HistoryStep) -> Sequence[HeldMessage]:
-    """Return the held messages at a step, except for those that the player has set aside."""
+    """Return the messages that await delivery at a step, except for those that the player chose to delay."""
     return [each for each in step.held_messages if not each.is_set_aside]
 
 

@@ -1,4 +1,4 @@
-"""The history of a playground session as a tree of steps, which retains every branch.
+"""The undo history of a playground session, as a tree that keeps the undone steps on their own branches.
 
 This module contains only data, so the window can draw the history without the simulator.
 """
@@ -10,7 +10,7 @@ from typing import Final, Literal, NamedTuple
 from glassraft.events import Event
 
 HOLD_ALL_COMMAND: Final = "hold * -> *"
-"""Scenario command that holds every message until the user releases it."""
+"""Scenario command that keeps every message from being delivered until the user releases it."""
 
 ProcessState = Literal["running", "refusing", "silent"]
 """How a node reacts to a request: it is running, refuses connections (down) or stays silent (paused)."""
@@ -18,7 +18,7 @@ ProcessState = Literal["running", "refusing", "silent"]
 
 @dataclass(frozen=True, slots=True)
 class HeldMessage:
-    """A message that the playground holds until the user delivers or drops it."""
+    """A message in flight that the playground withholds until the user delivers or drops it."""
 
     id: str
     """Message ID, as it appears in the event log."""
@@ -26,9 +26,9 @@ class HeldMessage:
     sender: int
     receiver: int
     ordinal: int
-    """Position, counted from 1, among the held messages with the same kind, sender and receiver."""
+    """Position, counted from 1, among the undelivered messages with the same kind, sender and receiver."""
     is_set_aside: bool = False
-    """Whether the message remains held when the `flow` command delivers the others."""
+    """Whether the user chose to delay this message, so that it stays undelivered when all others are delivered."""
 
     @property
     def selector(self) -> str:
@@ -38,7 +38,7 @@ class HeldMessage:
 
 @dataclass(eq=False, slots=True)
 class HistoryStep:
-    """A node of the history tree: the scenario commands of one user action, and their results."""
+    """One step in a playground's undo tree: the scenario commands of one user action, and their results."""
 
     line: str
     parent: "HistoryStep | None"
@@ -47,11 +47,9 @@ class HistoryStep:
     events: Sequence[Event] = ()
     """Events that the step caused on all nodes, in chronological order."""
     transcript: Sequence[str] = ()
-    """Transcript lines that the step produced."""
     held_messages: Sequence[HeldMessage] = ()
-    """Messages that are held after the step, oldest first."""
+    """Messages that await delivery after the step, oldest first."""
     process_states: Mapping[int, ProcessState] = field(default_factory=dict)
-    """Process state of each node after the step, by node ID."""
     error: str = ""
     """Error message if the step's commands could not be executed, in which case the step has no effect."""
     branch_name: str = ""
@@ -76,7 +74,7 @@ class HistoryStep:
 
     @property
     def branch_start(self) -> "HistoryStep":
-        """The first step of this step's branch. Adding steps to the tree never changes it."""
+        """The first step of the history branch that contains this step. Adding steps to the tree never changes it."""
         step = self
         while step.parent is not None and step.parent.oldest_child is step:
             step = step.parent
@@ -84,7 +82,6 @@ class HistoryStep:
 
     @property
     def branch_end(self) -> "HistoryStep":
-        """The last step of this step's branch."""
         step = self
         while (following := step.oldest_child) is not None:
             step = following
@@ -99,7 +96,7 @@ class Branch(NamedTuple):
 
 
 def list_branches(start: HistoryStep) -> list[Branch]:
-    """Return all branches below `start`, oldest first, so that a new branch never changes an existing index."""
+    """Return the history branches from `start` on, oldest first, so that a new branch never renumbers the others."""
     branch_starts, branches = [start], []
     for first in branch_starts:  # The loop appends to this list.
         steps = [first]

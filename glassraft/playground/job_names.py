@@ -14,19 +14,17 @@ from glassraft.simulation.world.node import Node
 
 
 class JobNamingScenario(Scenario):
-    """A recorded scenario that tracks the script's name for each job ID."""
+    """A simulation scenario that writes event files and remembers which name its script gave to each job ID."""
 
     def __init__(self, record_dir: Path) -> None:
-        """Create a scenario that writes its event files to `record_dir`."""
         super().__init__(record_dir)
         self._directory = record_dir
         self._names: dict[str, dict[int, str]] = {}
-        """Job names by job ID and node ID. With a broken rule, nodes may have different jobs under one ID."""
+        """Job names by job ID and node ID. If a Raft rule is broken, nodes may have different jobs under one ID."""
         self._ids_by_name: dict[str, list[str]] = {}
-        """IDs of the jobs that were submitted under each name."""
 
     def noted(self, node: Node, note: TraceEvent) -> None:
-        """Record the job names in newly committed entries, since committing fixes the jobs' IDs."""
+        """Handle a node's trace event. On a commit, record the names of new jobs, because their IDs are then final."""
         if note.event == "commit":
             was, index = note.fields["was"], note.fields["index"]
             for entry in node.server.log.slice(was + 1, max_entries=index - was, max_bytes=sys.maxsize):
@@ -45,13 +43,12 @@ class JobNamingScenario(Scenario):
             self._names.setdefault(id, {}).setdefault(node, job["task"] + suffix)
 
     def with_job_names(self, event: Event) -> Event:
-        """Return the event with its job IDs replaced by the script's job names."""
         if event["event"] != "apply":
             return event
         return event | {"jobs": [[self._job_name(event["node"], id), *move] for id, *move in event["jobs"]]}
 
     def _job_name(self, node: int, id: str) -> str:
-        """Return a node's name for a job, or another node's if this node received the job in a snapshot."""
+        """Return the name that `node` has for a job ID. If the job came in a snapshot, use another node's name."""
         names = self._names.get(id, {})
         return names.get(node) or next(iter(names.values()), id)
 

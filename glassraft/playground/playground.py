@@ -20,16 +20,16 @@ from glassraft.simulation.scenario import ScenarioError, parse_transcript, regen
 from glassraft.simulation.world.node import Node
 
 SETUP_COMMANDS: Final = ("goal", "given", "holds", "begin", "sent", "hold")
-"""Commands that belong to the root step if they directly follow the `cluster` command."""
+"""Scenario commands that count as setup, and so cannot be undone, if they directly follow the `cluster` command."""
 
 CLUSTER_SIZES: Final = range(3, 8)
 
 
 class Playground:
-    """A simulated cluster with a branching history of steps, of which `current` is the selected one."""
+    """A simulated cluster that the user drives step by step, with a branching undo history. `current` is its step."""
 
     def __init__(self, lines: Iterable[str]) -> None:
-        """Create the cluster and run the script lines. Raise ScenarioError if `cluster` is missing or invalid."""
+        """Create the cluster and run the script lines. Raise ScenarioError without a valid `cluster` command."""
         self._simulation: _Simulation | None = None
         script = [line.strip() for line in lines]
         first = next((index for index, line in enumerate(script) if line.startswith("cluster")), None)
@@ -52,14 +52,14 @@ class Playground:
 
     @classmethod
     def with_nodes(cls, size: int) -> "Playground":
-        """Create a playground of `size` new nodes that holds all messages and sends at most one entry per message."""
+        """Create a playground of `size` nodes whose messages await manual delivery and carry at most one log entry."""
         if size not in CLUSTER_SIZES:
             raise ScenarioError(f"a playground has {CLUSTER_SIZES[0]} to {CLUSTER_SIZES[-1]} nodes, not {size}")
         return cls([f"cluster {size} batch=1", HOLD_ALL_COMMAND])
 
     @classmethod
     def from_script(cls, text: str) -> "Playground":
-        """Create a playground by running a script or transcript. Recorded output is ignored."""
+        """Create a playground by running the commands of a scenario script, ignoring any output recorded in it."""
         return cls(line for block in parse_transcript(text) for line in block.lines if line.strip())
 
     def close(self) -> None:
@@ -71,13 +71,13 @@ class Playground:
     # Actions
 
     def run_holding_messages(self, *lines: str) -> None:
-        """Run commands as one step, holding all messages that they cause. Raise ScenarioError if one fails."""
+        """Run commands as one step, leaving the messages they cause undelivered. Raise ScenarioError if one fails."""
         if not any(HOLD_ALL_COMMAND in step.line.splitlines() for step in self.current.path):
             self.run_step(HOLD_ALL_COMMAND)
         self.run_step("\n".join(lines))
 
     def run_step(self, line: str, *, record_errors: bool = False) -> None:
-        """Run `line` as the next step, or move to the existing child step that has the same line.
+        """Run the scenario command `line` as the next step, or redo an undone step that has the same command.
 
         A failing line raises ScenarioError. With `record_errors`, it becomes a step without effect instead.
         """
@@ -98,7 +98,7 @@ class Playground:
         self.current = child
 
     def _execute_step(self, step: HistoryStep) -> None:
-        """Execute a new step and store its results, replaying its ancestors first if necessary."""
+        """Execute a new step and store its results. After an undo, first rerun the steps that lead to it."""
         simulation = self._simulation
         if simulation is None or simulation.current_step is not step.parent:
             self.close()
@@ -111,26 +111,25 @@ class Playground:
     # Navigation
 
     def undo(self) -> bool:
-        """Move to the parent step, keeping the current one in the history. Return False at the root."""
+        """Go back one step, keeping the undone step in the history. Return False if there is nothing to undo."""
         if self.current.parent is None:
             return False
         self.current = self.current.parent
         return True
 
     def redo(self) -> bool:
-        """Move to the most recently executed child step. Return False if there is none."""
+        """Go forward to the most recently executed of the undone steps. Return False if there is nothing to redo."""
         if not self.current.children:
             return False
         self.current = self.current.children[-1]
         return True
 
     def go_to(self, step: HistoryStep) -> None:
-        """Make `step` the current step."""
         self.current = step
 
     @property
     def events(self) -> list[Event]:
-        """All events from the root up to and including the current step."""
+        """The events of all nodes, from the start of the simulation up to and including the current step."""
         return [event for step in self.current.path for event in step.events]
 
     # Scripts
@@ -140,12 +139,12 @@ class Playground:
         return [line for step in self.current.path if not step.error for line in step.line.splitlines()]
 
     def save(self, file: Path) -> None:
-        """Write the script that leads to the current step, with its output, as a transcript file."""
+        """Write the scenario commands that lead to the current step, each followed by its output, to `file`."""
         file.write_text(regenerate_transcript("\n".join(self.script_lines())), encoding="utf-8")
 
 
 def events_since_last_state(events: Iterable[Event]) -> list[Event]:
-    """Return each node's events from its last full `state` event on, dropping those from before an import."""
+    """Return each node's events starting at its last `state` event, whose full state supersedes earlier events."""
     by_node: dict[int, list[Event]] = defaultdict(list)
     for event in events:
         if event["event"] == "state":
@@ -161,7 +160,7 @@ def _process_state(node: Node) -> ProcessState:
 
 
 class _Simulation:
-    """The running simulation behind a playground, and the step that it has reached."""
+    """The running simulator behind a playground, and the last history step that it has executed."""
 
     def __init__(self) -> None:
         self._directory = Path(tempfile.mkdtemp(prefix="glassraft-playground-"))
@@ -170,7 +169,7 @@ class _Simulation:
         self.current_step: HistoryStep | None = None
 
     def execute_step(self, step: HistoryStep) -> tuple[Sequence[Event], Sequence[str]]:
-        """Execute a step and return its events and transcript lines. After a ScenarioError, `current_step` is None."""
+        """Execute a step and return its events and output lines. After a ScenarioError, `current_step` is None."""
         self.current_step = None
         self._scenario.lines = []
         events: list[Event] = []
@@ -210,6 +209,5 @@ class _Simulation:
         return {id: _process_state(node) for id, node in self._scenario.world.nodes.items()}
 
     def close(self) -> None:
-        """Shut down the nodes and delete their event files."""
         self._scenario.close()
         shutil.rmtree(self._directory, ignore_errors=True)

@@ -13,7 +13,7 @@ from glassraft.explain import ClusterState
 from glassraft.playground.history_tree import HOLD_ALL_COMMAND
 
 MIN_COMMIT_INDEX_FOR_JOBS = 2
-"""Commit index that every node needs for jobs to be imported: one entry submits them, and one claims them."""
+"""Commit index that all nodes need before jobs are imported: one log entry submits the jobs, and one claims them."""
 
 
 def state_to_script(cluster_state: ClusterState, jobs: Iterable[tuple[str, str]] = ()) -> list[str]:
@@ -56,7 +56,7 @@ def with_basic_raft_settings(cluster_state: ClusterState) -> ClusterState:
 
 
 def _holds_command(jobs: Iterable[tuple[str, str]]) -> Iterator[str]:
-    """Yield a `holds` command for the ready and running jobs, if there are any."""
+    """Yield the scenario command (`holds`) that puts the ready and running jobs into the queue, if there are any."""
     by_state: dict[str, list[str]] = {"ready": [], "running": []}
     for task, state in jobs:
         if state in by_state and re.fullmatch(r"[\w.:-]+", task):
@@ -71,7 +71,7 @@ def _is_alive(cluster_state: ClusterState, id: int) -> bool:
 
 
 def _given_command(cluster_state: ClusterState, node: ReplayedNode) -> str:
-    """Return the `given` command for a node, with the options in the order that the command requires."""
+    """Return the scenario command (`given`) that sets a node's initial state. The order of its options matters."""
     base = node.first_log_index - 1
     base_term = node.base_term or (node.log[0][2] if node.log and base else 0)
     options = {
@@ -94,7 +94,7 @@ def _given_command(cluster_state: ClusterState, node: ReplayedNode) -> str:
 
 
 def _sent_command(cluster_state: ClusterState, flight: MessageRecord) -> Iterator[str]:
-    """Yield the `sent` command for a message in flight, unless an endpoint is down or it cannot be recreated."""
+    """Yield the scenario command (`sent`) that recreates a message in flight, if possible and both nodes are up."""
     fields, sender = flight.fields, cluster_state.node(flight.src)
     if not (_is_alive(cluster_state, flight.src) and _is_alive(cluster_state, flight.dst)) or fields.get("pre_vote"):
         return

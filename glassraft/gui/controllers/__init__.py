@@ -1,5 +1,5 @@
 """The code that turns keys, clicks and menu choices into actions on a cluster.
 
-Read `base.py` for the `Controls` protocol, then its implementations in `live.py` and `playground.py`.
-`actions.py` runs the actions, and `keys.py` and `menus.py` offer them to the user.
+Read `base.py` for the `ClusterControls` protocol, then its implementations in `node_processes.py` and
+`playground.py`. `actions.py` runs the actions, and `key_bindings.py` and `menus.py` offer them to the user.
 """

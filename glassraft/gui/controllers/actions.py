@@ -1,4 +1,4 @@
-"""The user's actions on nodes and links, and the runner that executes them on background threads."""
+"""The user's actions on nodes and network links, and the runner that executes them on background threads."""
 
 import os
 import queue
@@ -20,7 +20,7 @@ from glassraft.gui.state.model import Model
 
 
 class NodeAction(NamedTuple):
-    """An action on a node. `label` precedes the node's name in menus, and `done_message` reports success."""
+    """A user action on a node, such as killing it. `label` is its menu text, and `done_message` reports success."""
 
     name: NodeOperation | Literal["cut", "connect", "open_log"]
     label: str
@@ -39,9 +39,10 @@ OPEN_LOG = NodeAction("open_log", "Open the log of")
 
 
 class LinkAction(NamedTuple):
-    """An action on a link. `label` and `done_message` are format strings that take the two node names.
+    """A user action that cuts, heals or degrades the network link between two nodes.
 
-    If `delay_ms` or `loss` (in percent) is None, the link keeps its current value.
+    `label` and `done_message` are format strings that take the two node names. If `delay_ms` or `loss` (in percent)
+    is None, the link keeps its current value.
     """
 
     label: str
@@ -51,7 +52,7 @@ class LinkAction(NamedTuple):
     one_way: bool = False
 
     def apply_to(self, fault: LinkFault) -> LinkFault:
-        """Return the link fault that results from applying this action to the current `fault`."""
+        """Return the delay and loss that a network link has after this action, given its current `fault`."""
         loss = 0 if fault.is_cut else fault.loss
         return LinkFault(
             fault.delay_ms if self.delay_ms is None else self.delay_ms, loss if self.loss is None else self.loss
@@ -73,11 +74,11 @@ DEGRADE_LINK_ACTIONS = (
 )
 
 SLOW_ACTION_THRESHOLD_S = 1.0
-"""Seconds after which a notice reports that an action is still running."""
+"""Seconds after which a status message reports that an action is still running."""
 
 
 class ActionRunner:
-    """Runs user actions on background threads, and collects a notice about the outcome of each.
+    """Runs user actions on background threads, and collects a status message about the outcome of each.
 
     An action that is impossible according to `model` is rejected without contacting the cluster.
     """
@@ -88,10 +89,10 @@ class ActionRunner:
         self._in_progress: dict[str, float] = {}
         self._explanations: queue.SimpleQueue[tuple[str, Answer]] = queue.SimpleQueue()
         self.queried_job = ""
-        """The ID of the job whose explanation the user awaits, or "" after the user has clicked elsewhere."""
+        """The ID of the job for which the user has asked why it is waiting, or "" after a click elsewhere."""
 
     def drain_notices(self) -> list[str]:
-        """Return the new notices about finished and slow actions, without blocking."""
+        """Return the new status messages about finished and slow actions, without blocking."""
         in_progress = list(self._in_progress.items())  # Copy, because the action threads remove entries.
         late = [description for description, since in in_progress if time.monotonic() - since > SLOW_ACTION_THRESHOLD_S]
         found = [
@@ -127,7 +128,7 @@ class ActionRunner:
                 return self._controls.can_perform(name, id)
 
     def run_on_node(self, action: NodeAction, id: int) -> None:
-        """Start an action on a node, or queue a notice that explains why it is not possible."""
+        """Start an action on a node, or queue a status message that explains why the action is not possible."""
         callback: Callable[[], str | None]
         match action.name:
             case "open_log":
@@ -141,13 +142,13 @@ class ActionRunner:
         )
 
     def run_first_possible(self, actions: Sequence[NodeAction], id: int) -> None:
-        """Run the first of `actions` that is possible on a node. If none is, report why the first is not."""
+        """Run the first of `actions` that is possible on a node. If none is, report why the first one is rejected."""
         self.run_on_node(next((action for action in actions if self.can_run_on_node(action, id)[0]), actions[0]), id)
 
     # Link and cluster actions
 
     def can_change_link(self, one: int, other: int, action: LinkAction) -> tuple[bool, str]:
-        """Return whether an action on a link is permitted and would change it, and the reason if not."""
+        """Return whether `action` is permitted and would change the link between two nodes, and the reason if not."""
         forward, backward = self._model.link_fault(one, other), self._model.link_fault(other, one)
         wanted = action.apply_to(forward)
         if forward == wanted and (action.one_way or backward == wanted):
@@ -155,7 +156,7 @@ class ActionRunner:
         return self._controls.can_perform("disturb_links" if action in DEGRADE_LINK_ACTIONS else "set_links", 0)
 
     def change_link(self, one: int, other: int, action: LinkAction | None = None) -> None:
-        """Apply an action to the link between two nodes. By default, heal a faulty link and cut a healthy one."""
+        """Apply an action to the network link between two nodes. By default, heal it if faulty and otherwise cut it."""
         action = action or (HEAL_LINK if self._model.has_link_fault(one, other) else CUT_LINK)
         fault = action.apply_to(self._model.link_fault(one, other))
         callback = partial(
@@ -206,7 +207,7 @@ class ActionRunner:
         return self._controls.can_perform("why", 0)[0]
 
     def request_job_explanation(self, job: str) -> None:
-        """Ask the cluster why a job is waiting. The result becomes available from `drain_explanations`."""
+        """Ask the cluster why a job is waiting. The result becomes available from `drain_job_explanations`."""
         self.queried_job = job
 
         def fetch_explanation() -> None:
@@ -215,7 +216,7 @@ class ActionRunner:
         self._start_if_permitted(f"ask why job {job} waits", self._controls.can_perform("why", 0), fetch_explanation)
 
     def drain_explanations(self) -> Sequence[tuple[str, Answer]]:
-        """Return the job explanations that have arrived and that the user still awaits, without blocking."""
+        """Return the newly arrived explanations of why the job that the user clicked is waiting, without blocking."""
         found = [self._explanations.get() for _ in range(self._explanations.qsize())]
         return [(job, answer) for job, answer in found if job == self.queried_job]
 
@@ -227,7 +228,7 @@ class ActionRunner:
     def _start_if_permitted(
         self, description: str, permission: tuple[bool, str], callback: Callable[[], str | None], done_message: str = ""
     ) -> None:
-        """Start `callback` if permitted, and queue a notice: its result, `done_message`, or why it did not run."""
+        """Start an action's `callback` if permitted, and queue a status message with its outcome or the rejection."""
         is_possible, reason = permission
         if not is_possible:
             self._notices.put(f"cannot {description}: {reason}")

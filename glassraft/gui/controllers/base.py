@@ -1,4 +1,4 @@
-"""The `Controls` protocol, through which a window acts on a cluster, and its read-only implementation."""
+"""The `ClusterControls` protocol, through which a window acts on a cluster, and its read-only implementation."""
 
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -19,7 +19,7 @@ its process running.
 """
 
 Action = NodeOperation | Literal["submit", "set_links", "disturb_links", "add_node", "why"]
-"""An operation that `Controls.can_perform` can check.
+"""The name of any operation that the user can request on a cluster, for checking whether it is possible.
 
 "set_links" cuts or heals links, "disturb_links" adds delay or loss, and "why" asks why a job is waiting.
 """
@@ -31,8 +31,8 @@ Link = tuple[int, int]
 class Controls(Protocol):
     """The operations that a window can perform on a cluster. A failed operation raises `GlassraftError`.
 
-    Operations may block, and are called on a background thread. `can_perform` and `log_path` are called on the
-    window's thread and must return immediately.
+    Operations may block, and are called on a background thread. `can_perform_operation` and `event_log_path` are
+    called on the window's thread and must return immediately.
     """
 
     def change_node(self, operation: NodeOperation, id: int) -> None:
@@ -44,7 +44,7 @@ class Controls(Protocol):
     def set_links(
         self, links: Sequence[Link], *, cut: bool, one_way: bool = False, delay_ms: int = 0, loss: int = 0
     ) -> None:
-        """Cut the given links, or restore them with an optional delay and `loss` percent of messages dropped.
+        """Cut the given network links, or restore them with an optional delay and `loss` (in percent).
 
         With `one_way`, only messages from the first node of each link to the second are affected.
         """
@@ -56,14 +56,14 @@ class Controls(Protocol):
         """Return the leader's explanation of why a job is waiting."""
 
     def can_perform(self, action: Action, id: int) -> tuple[bool, str]:
-        """Return whether an action is currently possible, and the reason if not. `id` is 0 if it concerns no node."""
+        """Return whether `action` is possible on node `id` (0 for the whole cluster), and the reason if not."""
 
     def log_path(self, id: int) -> Path | None:
         """Return the path of a node's newest event file, or None if it is unknown."""
 
 
 class ReadOnlyControls:
-    """Controls for a window that did not start the cluster. They reject every change with `reason`.
+    """Cluster controls that reject every change, giving `reason`. Used if the window did not start the cluster.
 
     `directory` contains the event files, if any. `why` explains a waiting job, if the cluster is running.
     """

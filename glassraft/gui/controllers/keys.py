@@ -23,7 +23,6 @@ from glassraft.gui.controllers.actions import (
 )
 
 KeyHandler = Callable[[Any], None]
-"""A key handler, which receives the window."""
 
 
 class KeyBinding(NamedTuple):
@@ -34,9 +33,9 @@ class KeyBinding(NamedTuple):
     handlers: Mapping[str, KeyHandler] = MappingProxyType({})
     """The handler for each Tk key name. The name of a printable key is its lower-case character."""
     node_actions: Sequence[NodeAction] = ()
-    """Actions on the selected node, used instead of `handlers`. The first possible one runs."""
+    """Actions that the key tries on the selected node, in place of `handlers`. The first possible one runs."""
     present_only: bool = False
-    """Whether the key is disabled while the past is shown."""
+    """Whether the key is disabled while playback shows a past state of the cluster."""
 
 
 def _make_select_handler(id: int) -> KeyHandler:

@@ -34,11 +34,11 @@ REQUIRED_PROCESS_ACTIONS: Mapping[Action, ProcessAction] = {
     "resume": "resume",
     "make_leader": "kill",  # Like a kill, a leadership transfer needs a running process.
 }
-"""For each node action, the supervisor action that must be possible on the node's process."""
+"""For each operation on a node, the supervisor action that must be possible for the operation to be offered."""
 
 
 class ProcessControls:
-    """Controls for the node processes of a `Supervisor` and for their cluster. Call `close` after use."""
+    """Cluster controls that act on the real node processes of a `Supervisor`. Call `close` after use."""
 
     def __init__(self, supervisor: Supervisor) -> None:
         self._supervisor = supervisor
@@ -76,7 +76,6 @@ class ProcessControls:
                 remove_server(self._client, id, ACTION_TIMEOUT_S)
 
     def add_node(self) -> str:
-        """Start a server on this host that joins the cluster, and return a status message."""
         config = self._supervisor.config
         running = [id for id, status in self._supervisor.statuses().items() if status == "running"]
         if not running:

@@ -9,7 +9,7 @@ from glassraft.gui.controllers.keys import KEY_BINDINGS, KeyBinding
 
 
 class MenuItem(NamedTuple):
-    """A menu item and its callback. The item is disabled if `reason` is not empty."""
+    """A menu item and its callback. A non-empty `reason` disables the item and is shown next to its label."""
 
     label: str
     callback: Callable[[], None] | None = None
@@ -31,7 +31,7 @@ def node_action_items(id: int, runner: ActionRunner) -> Sequence[MenuItem]:
 
 
 def node_inspection_items(id: int, question: str, press: Callable[[str], None]) -> Sequence[MenuItem]:
-    """Return the menu items that inspect a node. They are also available while the past is shown."""
+    """Return the menu items that show information about a node. They also work during playback of the past."""
     return [
         MenuItem(question, partial(press, "y"), "Y"),
         MenuItem(f"See what n{id} can know", partial(press, "e"), "E"),
@@ -39,7 +39,7 @@ def node_inspection_items(id: int, question: str, press: Callable[[str], None]) 
 
 
 def message_items(description: str, arguments: str, actions: Mapping[str, Callable[[], None]]) -> Sequence[MenuItem]:
-    """Return the menu of a held playground message: its description and arguments, followed by `actions`."""
+    """Return the menu for an undelivered playground message: its description and arguments, followed by `actions`."""
     title, _, detail = description.partition(": ")
     return [
         MenuItem(title, reason=detail),
@@ -54,7 +54,7 @@ def header_overflow_items(keys: Sequence[KeyBinding], press: Callable[[str], Non
 
 
 def link_action_items(one: int, other: int, runner: ActionRunner) -> Sequence[MenuItem]:
-    """Return a menu item for each action on a link. Unavailable actions are disabled, with a reason."""
+    """Return a menu item for each action on a network link. Unavailable actions are disabled, with a reason."""
     choices = [(one, other, action) for action in (CUT_LINK, CUT_ONE_WAY, *DEGRADE_LINK_ACTIONS, HEAL_LINK)]
     choices.insert(2, (other, one, CUT_ONE_WAY))
     items = []

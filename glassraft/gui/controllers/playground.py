@@ -14,19 +14,17 @@ from glassraft.gui.state.model import Model
 from glassraft.playground.playground import Playground
 
 SCENARIO_COMMANDS = {"kill": "crash", "restart": "restart", "pause": "pause", "resume": "resume"}
-"""The scenario command for each operation on a node's process."""
+"""The scenario script command that performs each operation on a simulated node, such as killing or pausing it."""
 
 
 class SynchronousActionRunner(ActionRunner):
-    """An `ActionRunner` that runs actions on the calling thread, because simulated actions finish immediately."""
+    """A runner that executes user actions on the calling thread, because simulated actions finish immediately."""
 
     def _dispatch(self, description: str, run: Callable[[], None]) -> None:
         run()
 
 
 class PlaygroundControls:
-    """Controls that act on the simulated nodes of a playground."""
-
     def __init__(self, playground: Playground, get_model: Callable[[], Model]) -> None:
         """Create the controls. `get_model` returns the model that the window currently shows."""
         self._playground, self._get_model = playground, get_model
@@ -68,14 +66,13 @@ class PlaygroundControls:
     def set_links(
         self, links: Sequence[Link], *, cut: bool, one_way: bool = False, delay_ms: int = 0, loss: int = 0
     ) -> None:
-        """Cut or heal links. A playground does not support `delay_ms` and `loss`, so they are ignored."""
+        """Cut or heal network links. A playground does not support `delay_ms` and `loss`, so they are ignored."""
         separator = "->" if cut and one_way else "|"
         self._playground.run_holding_messages(
             *(f"{'cut' if cut else 'heal'} n{one} {separator} n{other}" for one, other in links)
         )
 
     def submit_sample_jobs(self) -> str:
-        """Submit one job to the leader, and return a status message."""
         return self.submit_job(self._leader_id())
 
     def submit_job(self, id: int) -> str:
@@ -88,7 +85,7 @@ class PlaygroundControls:
         return f"job {job} was submitted to n{id}"
 
     def why(self, job: str) -> Answer:
-        """Raise `GlassraftError`, because a playground has no workers to claim jobs."""
+        """Raise `GlassraftError`: a playground has no workers, so it cannot explain why a job is waiting."""
         raise GlassraftError("nobody works here")
 
     def log_path(self, id: int) -> Path | None:

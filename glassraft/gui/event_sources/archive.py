@@ -22,11 +22,11 @@ if not {"--logs", "--play", "--playground", "--config"} & set(sys.argv):
     sys.argv[1:1] = ["--logs", sys.argv[0]]
 sys.exit(visualizer.main())
 """
-"""Source of the archive's `__main__.py`, which shows the packed run unless the arguments select something else."""
+"""Source of the archive's `__main__.py`, which shows the archived run unless the arguments select another source."""
 
 
 def pack(directory: Path, file: Path, checkout: Path) -> None:
-    """Pack the event files in `directory` and the visualizer in `checkout` into `file`. Raises `GlassraftError`."""
+    """Write a run's event files and the visualizer's source to a runnable ZIP `file`. Raises `GlassraftError`."""
     sources = [checkout / "visualizer.py", checkout / "LICENSE", *sorted(checkout.glob("glassraft/**/*.py"))]
     if not all(path.is_file() for path in sources):
         raise GlassraftError("a run is packed with the program that shows it: do that from a checkout")
@@ -43,7 +43,7 @@ def pack(directory: Path, file: Path, checkout: Path) -> None:
 
 
 def unpack(file: Path) -> "tempfile.TemporaryDirectory[str]":
-    """Extract the event files of a packed run into a temporary directory. Raises `GlassraftError` if it is invalid."""
+    """Extract the event files of a run archive into a temporary directory. Raises `GlassraftError` if it is invalid."""
     if is_event_file(file.name):
         raise GlassraftError(f"{file} is one node's event file: name the folder that it is in")
     directory = tempfile.TemporaryDirectory(prefix="glassraft-run-")

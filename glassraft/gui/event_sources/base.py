@@ -1,4 +1,4 @@
-"""The `EventSource` protocol, the items that a source delivers, and the source for recorded runs.
+"""The `EventSource` protocol that supplies a window with cluster events, and its implementation for event files.
 
 A source never blocks the window: `drain` returns immediately.
 """
@@ -19,7 +19,7 @@ from glassraft.gui.event_sources.simulated import align_send_times
 from glassraft.util.diagnostics import log_warning
 
 ConnectionState = Literal["running", "closed", "refusing", "silent", "unreachable"]
-"""The outcome of polling a node.
+"""The state of the GUI's connection to a node, as found by the latest poll.
 
 "running": it responded. "closed": it responded, but denied access to its events or sent unreadable ones.
 "refusing": nothing listens on its port. "silent": it accepted the request but did not respond. "unreachable": the
@@ -45,7 +45,7 @@ class EventBatch:
 
 @dataclass(frozen=True, slots=True)
 class NodeStatus:
-    """A node's connection state, the wall-clock time in seconds at which it began, and any error message."""
+    """A change in whether a node responds to polls: the new state, its wall-clock start time (s) and any error."""
 
     node: int
     state: ConnectionState
@@ -55,7 +55,7 @@ class NodeStatus:
 
 @dataclass(frozen=True, slots=True)
 class QueueOverview:
-    """A node's report of the job counts by state and of the newest jobs, as {"id", "task", "state", ...}."""
+    """A node's summary of the job queue: the number of jobs in each state, and the newest jobs as dictionaries."""
 
     counts: dict[str, int]
     jobs: list[dict[str, Any]] = field(default_factory=list)
@@ -67,7 +67,7 @@ _WALL_CLOCK_OFFSET: Final = time.time() - time.monotonic()
 
 
 def wall_clock() -> float:
-    """Return the wall-clock time at process start plus the monotonic time since then.
+    """Return the current Unix time in seconds, derived from the monotonic clock so that it never jumps.
 
     Setting the system clock back therefore cannot freeze the display. If a node's clock is adjusted,
     `ReorderBuffer` corrects the difference as clock skew.
@@ -86,14 +86,14 @@ class EventSource(Protocol):
         """Start the source. Called once, before the first `drain`."""
 
     def drain(self) -> list[SourceItem]:
-        """Return the items received since the previous call, without blocking."""
+        """Return the events and node statuses received since the previous call, without blocking."""
 
     def stop(self) -> None:
         """Stop the source's threads. Returns within about a second."""
 
 
 class RecordedSource:
-    """A source that merges the event files of a finished run, from a directory or a packed archive.
+    """An event source that merges the event files of a finished run, from a directory or a ZIP archive.
 
     Raises `GlassraftError` if the event files are missing or unreadable.
     """
@@ -104,7 +104,7 @@ class RecordedSource:
         self._temp_dir = unpack(source_path) if source_path.is_file() else None
         self.directory = source_path if self._temp_dir is None else Path(self._temp_dir.name)
         self.read_problems: list[str] = []
-        """Descriptions of the unreadable parts of the event files, complete once `events` is exhausted."""
+        """Descriptions of the unreadable parts of the event files, complete once all events have been read."""
         try:
             files = find_event_files(self.directory) if self.directory.is_dir() else {}
             self.ids = tuple(files)
@@ -130,7 +130,7 @@ class RecordedSource:
         return align_send_times(read_in_background(self.directory, merge_by_time, self.read_problems))
 
     def report_read_problems(self) -> str:
-        """Log a warning about the unreadable parts of the event files. Call this after `events` is exhausted.
+        """Log a warning about the unreadable parts of the event files. Call this after all events have been read.
 
         Returns the warning for display in the window, which may truncate it, or "" if everything was read.
         """

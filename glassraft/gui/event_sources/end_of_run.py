@@ -1,4 +1,4 @@
-"""Detection of the nodes that were killed or paused at the end of a recorded run, which write no `stop` event."""
+"""Detection of the nodes that were down at the end of a recorded run. Killed or paused nodes log no `stop` event."""
 
 from typing import Final
 
@@ -15,7 +15,6 @@ class DownNodeDetector:
     def __init__(self) -> None:
         self._is_simulated = False
         self._last_kinds: dict[int, tuple[str, str]] = {}
-        """The kinds of the last two events of each node."""
 
     def record_event(self, event: Event) -> None:
         id, name = event["node"], event["event"]
@@ -24,7 +23,7 @@ class DownNodeDetector:
             self._is_simulated = is_simulated(event)
 
     def was_down(self, id: int, silent_s: float) -> bool:
-        """Return whether a node was down at the end of the run, given that its last event was `silent_s` earlier.
+        """Return whether a node was down when the run ended, `silent_s` seconds after the node's last event.
 
         Silence proves nothing in a simulation, where time is frozen. There, each running node writes a final
         `state` event, which must be distinguished from the one that follows `start`.

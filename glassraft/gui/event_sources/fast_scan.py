@@ -1,11 +1,11 @@
-"""Fast scanning of routine events: parse a few out of thousands, and keep the rest as a JSON string.
+"""Partial parsing of a busy cluster's events, which saves CPU time by leaving most of them as a JSON string.
 
-While one leader commits entries, each event only advances an index: the last log index, the commit index, the
-last applied index or a follower's match index. Replaying the last event of each kind therefore gives the same
-state as replaying all of them. Counts are taken from the string, which depends on the exact format of the event
-writer. An event in any other format is not routine, and its batch is parsed in full.
+While one leader commits entries, events are routine: each only advances the last log index, the commit index, the
+last applied index or a follower's match index. Replaying the last event of each kind therefore gives the same state
+as replaying all of them. Counts are taken from the string, which depends on the exact format of the event writer.
+An event in any other format is not routine, and its batch is parsed in full.
 
-`poll_policy.py` decides when to scan. The event history parses the remaining events if the user goes back in time.
+`poll_policy.py` decides when to do this. The event history parses the other events if the user goes back in time.
 """
 
 import json
@@ -25,13 +25,12 @@ _ROUTINE_PATTERN: Final = re.compile(
     r'|(?:commit|apply|progress|state|batch|bulk|schedule)"'
     r'|(compact|lost|timer)")'
 )
-"""Pattern for one routine event. Its group captures the rare kinds, so that they are searched for only if present."""
+"""Pattern for the JSON of an event of normal replication. Its group captures the rare kinds, to avoid searches."""
 
 _EVENT_PREFIX: Final = '{"ts":'
 _FIRST_APPLIED_PATTERN: Final = re.compile(r'"event":"apply",[^{]*?"first":(\d+)')
 _JOBS_PATTERN: Final = re.compile(r'jobs":\[[^}]*')
-"""Pattern for an event's job list. It omits the opening quote, because a search for a rare first character is faster.
-"""
+"""Pattern for an event's job list. It starts at "j", which is rarer than the opening quote and so found faster."""
 
 _TRANSITION_PATTERN: Final = re.compile(r'","([a-z]*)","([a-z]*)"\]')
 _LATENCY_PATTERN: Final = re.compile(r'"ms":([\d.]+),"outcome":"ok","index"')
@@ -40,14 +39,14 @@ COMMIT_LATENCY_SAMPLES: Final = 3
 """Number of a leader's last `append` and `commit` events to parse in order to measure commit latency."""
 
 MAX_PARSED_JOBS: Final = 20
-"""Number of most recent job transitions to parse. Earlier transitions are only counted."""
+"""Number of the latest job state changes in an event batch that are parsed. Earlier ones are only counted."""
 
 _decode: Final = json.JSONDecoder().raw_decode
 
 
 @dataclass(frozen=True, slots=True)
 class ScannedBatch:
-    """An unparsed JSON list of `count` routine events of one node, up to number `seq`. Times are in seconds."""
+    """A batch of one node's replication events, left as a JSON string. `seq` numbers the last; times are seconds."""
 
     node: int
     text: str
@@ -56,17 +55,17 @@ class ScannedBatch:
     first_ts: float
     last_ts: float
     rare_kinds: frozenset[str]
-    """The rare event kinds (`compact`, `lost`, `timer`) that the batch may contain."""
+    """The infrequent event kinds (`compact`, `lost`, `timer`) that the batch may contain."""
 
 
 def match_routine_events(text: str, count: int) -> frozenset[str] | None:
-    """Return the rare kinds in a JSON list of `count` events, or None if one is not routine, such as a vote."""
+    """Check that a JSON list has only normal replication events. Return the infrequent kinds in it, or else None."""
     found = _ROUTINE_PATTERN.findall(text)
     return frozenset(found) - {""} if len(found) == count else None
 
 
 def scan_batch(text: str, rare_kinds: frozenset[str], until: float) -> ScannedBatch | None:
-    """Return a batch of the routine events up to time `until`, a cutoff common to all nodes, or None if empty."""
+    """Cut the JSON list `text` off at time `until`, the same for all nodes. Return the unparsed batch, or None."""
     end = len(text)
     while (start := text.rfind(_EVENT_PREFIX, 0, end)) >= 0:
         last = _parse_leading_fields(text, start)
@@ -79,7 +78,7 @@ def scan_batch(text: str, rare_kinds: frozenset[str], until: float) -> ScannedBa
 
 
 def summarise_batch(batch: ScannedBatch, node: ReplayedNode) -> list[Event]:
-    """Return a few events whose replay has the effect of the whole batch. All carry the batch's last `seq`."""
+    """Return a few events that change the node's state as the whole batch would. All carry the batch's last `seq`."""
     text, is_leader = batch.text, node.role == "leader"
     limit = COMMIT_LATENCY_SAMPLES if is_leader else 1
 
@@ -106,7 +105,7 @@ def summarise_batch(batch: ScannedBatch, node: ReplayedNode) -> list[Event]:
 
 
 def _last_commit_events(text: str, limit: int) -> list[Event]:
-    """Return the last `limit` commit events, with the first extended back to cover all earlier commits in `text`."""
+    """Parse the last `limit` commit events in `text`, widening the first one's index range to cover earlier commits."""
     commits = _find_last_events(text, '"event":"commit"', limit)
     if commits:
         commits[0]["was"] = _find_first_event(text, '"event":"commit"')[0]["was"]
@@ -131,7 +130,7 @@ def _merge_apply_events(text: str, is_leader: bool) -> list[Event]:
 
 
 def _count_job_transitions(text: str) -> Counter[tuple[str, str]]:
-    """Count the job transitions by (old state, new state), in one pass per pair, because pairs are few."""
+    """Count the job state changes in `text` by (old state, new state). Pairs are few, so each gets its own pass."""
     transitions: Counter[tuple[str, str]] = Counter()
     text = "".join(_JOBS_PATTERN.findall(text))
     while found := _TRANSITION_PATTERN.search(text):
@@ -141,7 +140,7 @@ def _count_job_transitions(text: str) -> Counter[tuple[str, str]]:
 
 
 def _find_first_event(text: str, substring: str) -> list[Event]:
-    """Return a list of the first event whose JSON contains `substring`, or an empty list."""
+    """Return a one-element list with the first event whose JSON contains `substring`, or an empty list."""
     at = text.find(substring)
     return [] if at < 0 else [_decode(text, text.rfind(_EVENT_PREFIX, 0, at))[0]]
 

@@ -48,28 +48,27 @@ SILENT_NODE_TIMEOUT_S = 1.5
 """Response timeout for polling a node that did not respond to the previous poll."""
 
 SUSPEND_THRESHOLD_S = 0.3
-"""If a timeout is noticed this many seconds late, this process was suspended (Ctrl-Z), and the node is not at fault."""
+"""Seconds of lateness in a timeout which show that this process was suspended (Ctrl-Z), not that the node is slow."""
 
 NODE_SHUTDOWN_TIMEOUT_S = 3.0
 """Seconds after a stopping node closes its port during which it may still write its `stop` event."""
 
 FILE_POLL_INTERVAL_S = 0.02
-"""Seconds between reads of a stopping node's event file."""
 
 OVERVIEW_INTERVAL_S = 1.0
 OVERVIEW_JOB_LIMIT = 60
 FULL_RESPONSE_EVENTS = 500
-"""Number of events in a response at which the node may have more, and is polled again immediately."""
+"""Number of events at which a poll response counts as full, so that the node is polled again immediately."""
 
 MAX_QUEUED_ITEMS = 400
-"""Maximum number of items queued for the window. Above it, polling pauses and the nodes retain their events."""
+"""Maximum number of event batches waiting for the window. Above it, polling pauses and nodes retain their events."""
 
 
 RESPONSIVE_STATES: Final[Collection[ConnectionState]] = ("running", "closed")
-"""Connection states in which a node responds. A node that denies access to events may still report on the queue."""
+"""Connection states of nodes that can be asked for job counts, including nodes that deny access to their events."""
 
 TRANSIENT_FAULTS: Final = frozenset(("busy", "shutting_down", "timeout"))
-"""RPC faults that pass too quickly to be worth showing to the user."""
+"""RPC errors that are too short-lived to be worth showing to the user."""
 
 PARSE_ERRORS: Final = (LookupError, TypeError, ValueError)
 """Exceptions caused by a response in an unexpected format, such as one from another Glassraft version."""
@@ -80,11 +79,11 @@ LogFileLookup = Callable[[int], Path | None]
 
 
 def _no_log_file(id: int) -> Path | None:
-    """Return None, for nodes whose event files are not on this host."""
+    """Return None as the path of any node's event file. This is the default, for nodes on other hosts."""
 
 
 class LiveSource:
-    """A source that polls the `Events` RPC of the given nodes and of later members. It can start while all are down."""
+    """An event source that polls a running cluster's nodes, including later members. All may be down at the start."""
 
     live = True
 
@@ -96,7 +95,7 @@ class LiveSource:
         *,
         allow_low_rate: bool = True,
     ) -> None:
-        """Create the pollers. `log_file` locates local event files, and `allow_low_rate` permits low-rate polling."""
+        """Create the pollers. `log_file` locates event files; `allow_low_rate` lets polls slow down under load."""
         self._items: queue.SimpleQueue[SourceItem] = queue.SimpleQueue()
         self._stopping = threading.Event()
         self._nodes, self._log_file, self._access = tuple(nodes), log_file, access
@@ -118,7 +117,7 @@ class LiveSource:
         return _NodePoller(node, self._items, self._stopping, log, self._access, self.poll_policy)
 
     def _add_pollers(self, members: Iterable[NodeAddress]) -> None:
-        """Start a poller for each new member. Only the overview thread calls this, so no lock is needed."""
+        """Start polling each new cluster member. Only one thread calls this, so no lock is needed."""
         for member in members:
             if member.id not in self._pollers:
                 self.poll_policy.allow_low_rate &= is_loopback(member.host)
@@ -161,12 +160,10 @@ class _NodePoller(threading.Thread):
         self.node = node
         self.state: ConnectionState | None = None
         self.cluster_changed = False
-        """Whether the node has reported a different cluster ID than before."""
         self._items, self._stopping, self._log_path = items, stopping, log
         self._connection = Connection(node.host, node.port, connect_timeout_s=CONNECT_TIMEOUT_S, access=access)
         self._policy = policy
         self._scanned_until = 0.0
-        """The time up to which the node's events have been fast-scanned."""
         self._last_seq = self._pid = 0
         self._cluster_id = ""
 
@@ -222,7 +219,7 @@ class _NodePoller(threading.Thread):
         return more
 
     def _enqueue_scanned(self, batch: ScannedBatch | None, newest_seq: int, until: float) -> bool:
-        """Queue a scanned batch. Return True if more events may precede `until`; the next scan fetches later ones."""
+        """Queue an unparsed event batch for the window. Return True if the node may have more events before `until`."""
         if batch is not None:
             self._last_seq = batch.seq
             self._items.put(batch)
@@ -241,7 +238,7 @@ class _NodePoller(threading.Thread):
             self._items.put(EventBatch(self.node.id, events, wall_clock(), caught_up))
 
     def _read_final_events(self, log: Path) -> None:
-        """Read the final events of a node that has stopped serving from its event file.
+        """Read a node's last events from its event file, after the node has stopped answering polls.
 
         Wait for the process to exit, because only a final `stop` event distinguishes a clean shutdown from a kill.
         """
@@ -319,7 +316,7 @@ class _OverviewPoller(threading.Thread):
             connection.close()
 
     def _poll_interval_s(self) -> float:
-        """Return the seconds between polls. The interval is longer during low-rate polling, which draws less often."""
+        """Return the seconds between polls of the job queue, which is longer while the window redraws less often."""
         return OVERVIEW_INTERVAL_S if self._policy.low_rate_tick(wall_clock()) is None else LOW_RATE_FRAME_INTERVAL_S
 
     def _get_connection(self, node: NodeAddress) -> Connection:

@@ -1,8 +1,9 @@
-"""The choice between following every event and low-rate polling, which updates the window every two seconds.
+"""The policy for how often the GUI polls nodes: continuously, or at a low rate to save CPU time under load.
 
 Following a busy cluster costs a third of a core. If the nodes share the window's host and no core is free, that
-slows them down. The window then polls at a low rate for as long as all events are routine and the user is idle.
-No events are lost, so any point in time can still be replayed. `fast_scan.py` reads the events in this mode.
+slows them down. The window then updates every two seconds for as long as all events are routine and the user is
+idle. No events are lost, so any point in time can still be replayed. `partial_parsing.py` reads the events in this
+mode.
 """
 
 import math
@@ -19,11 +20,10 @@ from glassraft.gui.event_sources.base import wall_clock
 LOW_RATE_FRAME_INTERVAL_S: Final = 2.0
 
 SCAN_INTERVAL_S: Final = LOW_RATE_FRAME_INTERVAL_S / 4
-"""Seconds between low-rate polls. Shorter than a frame: nodes retain only a few thousand events, and kills must show.
-"""
+"""Seconds between low-rate polls: short, so that kills show soon and the nodes' small event buffers do not wrap."""
 
 FULL_RATE_DURATION_S: Final = 10.0
-"""Seconds for which every event is followed after a key press, a pointer movement or a non-routine event."""
+"""Seconds for which the GUI polls at full rate after user input or an unusual event, such as a vote."""
 
 BUSY_BYTES_PER_S: Final = 400_000
 """Total event data rate above which a cluster counts as busy: about 150 commits per second on three nodes."""
@@ -31,11 +31,11 @@ BUSY_BYTES_PER_S: Final = 400_000
 RATE_TIME_CONSTANT_S: Final = 1.0
 
 MAX_CLOCK_ADJUSTMENT_S: Final = 0.05
-"""Maximum adjustment of the system clock in low-rate mode. Beyond it, each event's timestamp must be corrected."""
+"""Largest change of the system clock, in seconds, at which low-rate polling can skip correcting timestamps."""
 
 
 def has_too_few_cpus(hosts: Collection[str]) -> bool:
-    """Return whether all nodes are local and there are too few CPUs for one per node, a client and the window."""
+    """Return whether all nodes run on this host, with less than one CPU each for them, a client and the GUI."""
     processors = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     return all(map(is_loopback, hosts)) and processors < len(hosts) + 2
 
@@ -48,7 +48,7 @@ def is_loopback(host: str) -> bool:
 
 
 class PollPolicy:
-    """Selects full-rate or low-rate polling for one window. Shared by the window's thread and the polling threads."""
+    """Decides whether a window polls the nodes at full rate or at a low rate. Shared with the polling threads."""
 
     def __init__(self, *, allow_low_rate: bool) -> None:
         self.allow_low_rate = allow_low_rate
@@ -59,15 +59,13 @@ class PollPolicy:
         self.request_full_rate()
 
     def request_full_rate(self) -> None:
-        """Follow every event for the next `FULL_RATE_DURATION_S` seconds."""
+        """Poll at full rate for the next `FULL_RATE_DURATION_S` seconds, waking any sleeping pollers."""
         with self._wakeup:
             self._full_rate_until = wall_clock() + FULL_RATE_DURATION_S
             self._wakeup.notify_all()
 
     def sleep(self, seconds: float) -> None:
-        """Sleep for `seconds` or until full-rate polling resumes. Needless wake-ups would take CPU time from the
-        nodes.
-        """
+        """Sleep for `seconds` or until full-rate polling resumes, without waking up and using the nodes' CPU time."""
         with self._wakeup:
             self._wakeup.wait_for(lambda: wall_clock() < self._full_rate_until, seconds)
 

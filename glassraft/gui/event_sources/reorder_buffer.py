@@ -11,28 +11,27 @@ from glassraft.gui.event_sources.fast_scan import ScannedBatch
 
 SKEW_TOLERANCE_S = 1.0
 MAX_DELIVERY_DELAY_S = 10.0
-"""Maximum plausible delivery delay. If events seem older on arrival, the node's clock is assumed to be behind."""
+"""Longest plausible delay, in seconds, in receiving a node's events. Older events imply that its clock is behind."""
 
 SKEW_SAMPLE_COUNT = 3
-"""Number of consecutive responses that must seem late before the delay is attributed to clock skew."""
+"""Number of consecutive poll responses that must seem late before the delay is attributed to clock skew."""
 
 
 class BufferedItem(NamedTuple):
-    """A buffered event, scanned batch or node status, with its wall-clock time in seconds."""
+    """A buffered event, batch of events or node status, with its wall-clock time in seconds."""
 
     at: float
     item: Event | ScannedBatch | NodeStatus
 
 
 class ReorderBuffer:
-    """Holds items until they are due. Preserves each node's order and converts timestamps to the local clock."""
+    """Holds events until their display time, keeping each node's order and converting timestamps to the local clock."""
 
     def __init__(self) -> None:
         self._queues: dict[int, deque[BufferedItem]] = {}
         self._heap: list[tuple[float, int, int]] = []
         """A heap of (time, Lamport clock, node ID) for the first buffered item of each node."""
         self._last_times: dict[int, float] = {}
-        """The time assigned to the latest event of each node."""
         self._offsets: dict[int, float] = {}
         self._skews: dict[int, deque[float]] = {}
 
@@ -57,7 +56,7 @@ class ReorderBuffer:
             heappush(self._heap, _heap_key(rows, item.node))
 
     def pop_due(self, now: float) -> tuple[BufferedItem, int] | None:
-        """Remove the oldest item if it is due. Return it with the number of items still buffered for its node."""
+        """Remove the oldest event if its time has come. Return it and the number still buffered for its node."""
         if not self._heap or self._heap[0][0] > now:
             return None
         id = self._heap[0][2]
@@ -74,7 +73,7 @@ class ReorderBuffer:
         return self._offsets.get(id, 0.0)
 
     def assign_time(self, event: Event, latest: float = math.inf) -> float:
-        """Assign a time to a node's next event that does not precede its causes, even if the clocks disagree.
+        """Return the display time of a node's next event: never before its causes, even if the clocks disagree.
 
         `latest` caps the time of an event that has already arrived, since the skew of its node or its sender may
         not have been measured yet.
@@ -97,9 +96,7 @@ class ReorderBuffer:
         return {**event, "ts": event["ts"] + node_offset, **sent}
 
     def _update_clock_offset(self, batch: EventBatch) -> None:
-        """Update a node's clock offset from a batch. A brief delivery delay on a busy host does not change the
-        offset.
-        """
+        """Update a node's clock offset from the age of newly received events, ignoring brief delivery delays."""
         skew = batch.arrived - batch.events[-1]["ts"]
         if not batch.caught_up and skew >= self.clock_offset(batch.node):
             return  # The node has newer events, so this batch says nothing about its clock.

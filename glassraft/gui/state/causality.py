@@ -9,10 +9,10 @@ from glassraft.gui.state.event_history import TimedItem
 
 @dataclass(slots=True)
 class MessageArrow:
-    """One message in the space-time diagram. Times are in seconds, and clocks are Lamport clocks."""
+    """An arrow for one message in the space-time diagram, with its send and receive times (s) and Lamport clocks."""
 
     event: Event
-    """The message's `send` or `receive` event. Both contain its kind and its fields."""
+    """The `send` or `receive` event that supplies the message's kind and fields."""
     src: int
     dst: int
     sent_at: float
@@ -29,7 +29,7 @@ class MessageArrow:
 
 
 def build_arrows(items: Iterable[TimedItem]) -> Mapping[str, MessageArrow]:
-    """Return an arrow for each message that is sent or received in `items`, by message ID."""
+    """Return a space-time diagram arrow for each message that is sent or received in `items`, by message ID."""
     found: dict[str, MessageArrow] = {}
     for at, event in items:
         if not isinstance(event, dict) or event["event"] not in ("send", "receive", "lost"):

@@ -1,4 +1,4 @@
-"""The latency and the outages that clients experienced over time, for the bottom row of the timeline.
+"""The request latency and the outages that clients experienced over time, as drawn in the GUI's timeline.
 
 Only commands that go through the log count as served, because any node can answer a stale read without a leader.
 """
@@ -17,17 +17,17 @@ MAX_BUCKETS: Final = 36_000
 MAX_OUTAGES: Final = 1000
 
 MAX_RETRY_GAP_S: Final = 2.0
-"""Upper bound on a rejected client's retry delay. After a longer gap, no client is assumed to be waiting."""
+"""Seconds within which a rejected client is expected to retry. A longer gap between rejections ends an outage."""
 
 UNAVAILABLE_FAULTS: Final = frozenset(
     ("not_leader", "no_quorum", "outcome_unknown", "timeout", "busy", "shutting_down")
 )
-"""RPC faults that reflect the cluster's state rather than the request, so that a retry may succeed."""
+"""RPC errors which show that the cluster is unavailable, rather than that the request is invalid."""
 
 
 @dataclass(slots=True)
 class Outage:
-    """A period from the first rejection to the next served command or the last rejection, in wall-clock seconds."""
+    """A period during which the cluster rejected client commands. Times are wall-clock seconds."""
 
     start: float
     end: float
@@ -35,12 +35,12 @@ class Outage:
 
 
 class ClientLatency:
-    """Command latencies and outages, computed from `answer` events in chronological order."""
+    """A tracker of client latencies and outages, fed in time order with the events that log responses to clients."""
 
     def __init__(self) -> None:
         self.outages: list[Outage] = []
         self._buckets: list[tuple[int, float]] = []
-        """The pairs (bucket number, maximum latency in milliseconds), one for each `BUCKET_S` with a served command."""
+        """The peak latency of each time bucket in which a command succeeded, as (bucket number, milliseconds)."""
 
     def __bool__(self) -> bool:
         return bool(self._buckets or self.outages)
@@ -76,7 +76,7 @@ class ClientLatency:
             del self.outages[:-MAX_OUTAGES]
 
     def peak_latencies(self, start: float, end: float, limit: int) -> list[tuple[float, float]]:
-        """Return the peak latencies from `start` to `end` as about `limit` or fewer (time, milliseconds) pairs."""
+        """Return (time, peak latency in ms) points from `start` to `end`, reduced to at most about `limit` points."""
         group_size = max(1, math.ceil((end - start) / BUCKET_S / limit))
         found: dict[int, float] = {}
         for index in range(bisect_left(self._buckets, (int(start / BUCKET_S), 0.0)), len(self._buckets)):

@@ -1,7 +1,7 @@
-"""The history of all items that a window has received, from which any past state can be rebuilt.
+"""The history of the events and node statuses that a window has received, from which past states are rebuilt.
 
-Items are stored in compressed chunks, each with a checkpoint of the model at its start. A past state is rebuilt
-by replaying the items after a checkpoint in chronological order, even if some of them arrived late.
+Items are stored in compressed chunks, each with a checkpoint of the model at its start. A past state is rebuilt by
+replaying the items after a checkpoint in chronological order, even if some of them arrived late.
 """
 
 import json
@@ -22,29 +22,28 @@ if TYPE_CHECKING:
     from glassraft.gui.state.model import Model
 
 CHUNK_SIZE = 1024
-"""Number of items per chunk. Replaying one chunk takes a few tens of milliseconds."""
+"""Number of events stored in each chunk of the history. Replaying one chunk takes a few tens of milliseconds."""
 
 MAX_CHUNKS = 1000
-"""Maximum number of chunks retained: about 40 MB, which covers over an hour when idle or minutes under load."""
+"""Maximum number of event chunks retained: about 40 MB, which covers over an hour when idle or minutes under load."""
 
 MAX_CACHED_CHUNKS = 5
-"""Number of chunks to cache uncompressed, because a panel reads the same ones again in the next frame."""
+"""Number of event chunks to cache uncompressed, because a panel reads the same ones again in the next frame."""
 
 REPLAY_LEAD_IN_S = 2.0
 """Minimum seconds to replay before a target time, so that messages in flight at that time are included."""
 
 MAX_CHECKPOINT_ENTRIES = 64
-"""Number of entries at the end of each log whose details a checkpoint retains."""
+"""Number of entries at the end of each node's Raft log whose kind and operation a model checkpoint retains."""
 
 FREQUENT_MESSAGE_KIND: Final = "AppendEntries"
-"""Message kind that checkpoints omit unless in flight. A busy cluster sends thousands, and later ones supersede them.
-"""
+"""The kind of message that checkpoints omit unless in flight, because thousands are sent and soon superseded."""
 
 HistoryItem = Event | NodeStatus | QueueOverview
 
 
 class HistoryPosition(NamedTuple):
-    """A position just after a history item: the item's wall-clock time in seconds and its arrival number."""
+    """A position in the event history, just after the item with this wall-clock time (s) and arrival number."""
 
     at: float
     number: int
@@ -59,23 +58,22 @@ def position_after(timestamp: float) -> HistoryPosition:
 
 
 class TimedItem(NamedTuple):
-    """A history item with its wall-clock time in seconds."""
+    """An event, node status or queue overview, with its wall-clock time in seconds."""
 
     at: float
     item: HistoryItem
 
 
 HistoryRow = tuple[float, int, HistoryItem]
-"""A history item as (time, arrival number, item)."""
 
 StoredRow = tuple[float, int, HistoryItem | ScannedBatch]
-"""A stored row. It may hold a whole `ScannedBatch` at its first position, which is parsed only on demand."""
+"""An item as a chunk stores it: (time, arrival number, item). A batch of events stays unparsed until it is read."""
 
 
 class Chunk(NamedTuple):
-    """A sequence of consecutively received items, compressed once full, with a checkpoint of the preceding model.
+    """A block of consecutively received events, with a checkpoint of the cluster model from just before them.
 
-    No item in an earlier chunk is later than `start_time`.
+    A chunk is compressed once it is full. No item in an earlier chunk is later than `start_time`.
     """
 
     start_time: float
@@ -91,14 +89,13 @@ class EventHistory:
         """Create an empty history. A replay starts at least `lead_in_s` seconds before its target time."""
         self.lead_in_s = lead_in_s
         self.first = self.last = START_POSITION
-        """The earliest position that can be replayed, and the position after the last item."""
+        """The bounds of the history: `first` is the earliest replayable position, and `last` follows the last item."""
         self._length = 0
         self._is_truncated = False
-        """Whether a chunk has been discarded. If so, an item that arrives late cannot move `first` back."""
+        """Whether old chunks have been discarded. If so, late items can no longer extend the history backwards."""
         self._chunks: list[Chunk] = []
         self._current_rows: list[StoredRow] = []
         self._current_chunk_offset = 0
-        """Number of items received before the current chunk."""
         self._chunk_cache: dict[int, list[HistoryRow]] = {}
         """Recently read chunks, keyed by the arrival number of their earliest item."""
 
@@ -108,7 +105,7 @@ class EventHistory:
         return self.first.at if self._chunks else None
 
     def add(self, at: float, item: HistoryItem | ScannedBatch, model: "Model") -> HistoryPosition:
-        """Add an item that is about to be applied to `model`, and return the position after it."""
+        """Store an event or status before it is applied to `model`, and return its position in the history."""
         if not self._current_rows or self._length - self._current_chunk_offset >= CHUNK_SIZE:
             self._start_chunk(max(at, self.last.at), model)
         position = end = HistoryPosition(at, self._length + 1)
@@ -138,9 +135,7 @@ class EventHistory:
             self.first = HistoryPosition(self._chunks[0].start_time, 0)
 
     def load_checkpoint(self, end: HistoryPosition) -> "tuple[Model, list[TimedItem]]":
-        """Return a checkpoint from at least `lead_in_s` before `end` if possible, and the items to replay up to
-        `end`.
-        """
+        """Return a saved model from `lead_in_s` or more before `end`, if possible, and the items to replay on it."""
         number = max(0, bisect_right(self._chunks, end.at - self.lead_in_s, key=_chunk_start_time) - 1)
         model: Model = pickle.loads(zlib.decompress(self._chunks[number].checkpoint))
         return model, self._find_items(number, START_POSITION, end)

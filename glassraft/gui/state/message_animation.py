@@ -17,16 +17,16 @@ LOSS_PROGRESS = 0.82
 IN_FLIGHT_PROGRESS, ARRIVED_PROGRESS = 0.5, 0.97
 LOSS_EFFECT_DURATION_S = 0.7
 UNRECEIVED_LINGER_S = 3.0
-"""Seconds for which a message that is neither received nor known to be lost stays in front of its receiver."""
+"""Seconds for which a message is drawn next to its receiver while it is neither received nor known to be lost."""
 
 MIN_DEPARTURE_GAP_S = 0.14
-"""Minimum seconds between two departures in one link direction, so that the messages do not overlap."""
+"""Minimum seconds between the starts of two animations from one node to another, so that they do not overlap."""
 
 MAX_DEPARTURE_DELAY_S = TRAVEL_TIME_S + 0.5
-"""Maximum seconds between a message's event and the start of its animation. Later messages are not shown."""
+"""Maximum seconds by which a message's animation may be postponed. If it would start later, it is skipped."""
 
 LOST_TRAVEL_TIME_S = 0.3
-"""Seconds for which a lost message travels in a recorded scenario, where arrival times are known."""
+"""Seconds for which a lost message is animated in a recorded scenario. Other messages take their actual time."""
 
 NO_ARRIVAL_TIMES: Mapping[str, float] = {}
 
@@ -37,7 +37,7 @@ _MAX_ANIMATIONS = 120
 
 @dataclass(slots=True)
 class MessageAnimation:
-    """The animation of one message. `flight` records whether the message was received or lost."""
+    """The animation of one message that travels between two nodes. `flight` records if it was received or lost."""
 
     flight: MessageRecord
     start: float
@@ -48,7 +48,7 @@ class MessageAnimation:
     linger_s: float = UNRECEIVED_LINGER_S
 
     def progress(self, now: float) -> float:
-        """Return the fraction of the link that the message has travelled: at most 1, and negative before departure."""
+        """Return the fraction of the way to the receiver that is covered: at most 1, and negative before departure."""
         return min(1.0, (now - self.start) / self.duration_s)
 
     def is_finished(self, now: float) -> bool:
@@ -59,10 +59,10 @@ class MessageAnimation:
 
 
 class MessageAnimator:
-    """The set of animated messages. It must be notified of every message in chronological order."""
+    """Selects and schedules the messages to animate. Callers must report every message in chronological order."""
 
     def __init__(self, arrival_times: Mapping[str, float] = NO_ARRIVAL_TIMES) -> None:
-        """Create an empty set. For a recorded scenario, `arrival_times` maps message IDs to their receive times."""
+        """Create an animator. For a recorded scenario, `arrival_times` maps message IDs to their receive times."""
         self._arrival_times = arrival_times
         self.animations: dict[str, MessageAnimation] = {}
         self._claimed_slots: dict[tuple[str, int, int], int] = {}
@@ -71,7 +71,7 @@ class MessageAnimator:
         self._counts_per_second: deque[list[int]] = deque(maxlen=int(_SAMPLING_RATIO_WINDOW_S))
 
     def record_sent(self, flight: MessageRecord, now: float) -> None:
-        """Record a sent message, and animate it if it is sampled."""
+        """Record a sent message, and animate it if it belongs to the sample of messages that is shown."""
         if self._arrival_times:
             arrives = self._arrival_times.get(flight.id, now + LOST_TRAVEL_TIME_S)
             entries = flight.fields.get("count", 0)
@@ -90,12 +90,12 @@ class MessageAnimator:
             self._request_arrivals[_round_key(flight)] = (animation.start + TRAVEL_TIME_S, animation.entry_count)
 
     def record_lost(self, flight: MessageRecord, now: float) -> None:
-        """Record a lost message. Losses are sampled separately, so one may be shown although its send was not."""
+        """Record a lost message. A sample of the losses is animated, even of messages that were skipped when sent."""
         if flight.id not in self.animations and self._claim_sample_slot("lost", flight, now):
             self._schedule_animation(MessageAnimation(flight, now, flight.fields.get("count", 0)), now)
 
     def advance(self, now: float) -> None:
-        """Advance to time `now`: start the burst effect of lost messages, and remove finished animations."""
+        """Advance to time `now`: start the explosion effect of lost messages, and remove finished animations."""
         for animation in self.animations.values():
             if (
                 animation.loss_shown_at is None
@@ -109,9 +109,9 @@ class MessageAnimator:
             self._request_arrivals = {key: row for key, row in self._request_arrivals.items() if row[0] > now - 1}
 
     def freeze_at_step(self, before: float, now: float) -> None:
-        """Position the messages for a paused view of the step from `before` to `now`.
+        """Position the animated messages for a still picture of what happened between times `before` and `now`.
 
-        Messages received during the step are at their receiver, earlier ones are removed, and those in flight are
+        Messages received in that period are at their receiver, earlier ones are removed, and those in flight are
         halfway. An effect therefore never appears before its cause.
         """
         if self._arrival_times:  # Scenario messages are already animated with their actual durations.
@@ -132,9 +132,7 @@ class MessageAnimator:
         return max(1, round(total / shown)) if shown else max(1, total)
 
     def _schedule_animation(self, animation: MessageAnimation, now: float) -> bool:
-        """Schedule an animation after the previous one on its link. Return False if it is too late or too many
-        are active.
-        """
+        """Queue an animation behind others between the same nodes. Return False if too late or too many are active."""
         link = animation.flight.src, animation.flight.dst
         animation.start = max(animation.start, self._last_departures.get(link, 0.0) + MIN_DEPARTURE_GAP_S)
         if len(self.animations) >= _MAX_ANIMATIONS or animation.start > now + MAX_DEPARTURE_DELAY_S:
@@ -145,7 +143,7 @@ class MessageAnimator:
         return True
 
     def _remove_superseded(self, animation: MessageAnimation, now: float) -> None:
-        """Remove older messages of the same kind that wait in front of the same unresponsive receiver."""
+        """Remove older animations of the same message kind that are still drawn waiting at the same receiver."""
         new = animation.flight
         for id, each in list(self.animations.items()):
             old = each.flight
@@ -153,7 +151,7 @@ class MessageAnimator:
                 del self.animations[id]
 
     def _request_animation(self, flight: MessageRecord, now: float) -> MessageAnimation | None:
-        """Return an animation for a request, or None if it is an AppendEntries that is not sampled."""
+        """Return an animation for a request, or None for an AppendEntries that is skipped to limit their number."""
         entries = flight.fields.get("count", 0)
         needs_slot = flight.kind == "AppendEntries"
         if needs_slot and not self._claim_sample_slot("append" if entries else "beat", flight, now):
@@ -166,9 +164,9 @@ class MessageAnimator:
         return None if arrival is None else MessageAnimation(flight, max(now, arrival[0]), arrival[1])
 
     def _claim_sample_slot(self, category: str, flight: MessageRecord, now: float) -> bool:
-        """Claim the current time slot for one message per category and link. Return False if it is already taken.
+        """Allow one animation per time slot, message category and node pair. Return False if the slot is used up.
 
-        All links share the slot boundaries, so the messages of one round are sampled together.
+        All pairs share the slot boundaries, so the messages of one round are sampled together.
         """
         slot, key = int(now / _SAMPLE_INTERVALS_S[category]), (category, flight.src, flight.dst)
         if self._claimed_slots.get(key) == slot:
@@ -189,7 +187,7 @@ def find_arrival_times(events: Iterable[Event]) -> Mapping[str, float]:
 
 
 def _round_key(flight: MessageRecord) -> tuple[str, int, int, int]:
-    """Return the key that a request shares with its reply: (kind, requester, responder, round)."""
+    """Return the values that match a reply with its request: (kind, requester, responder, round number)."""
     kind = flight.kind.removesuffix("Reply")
     requester, responder = (flight.src, flight.dst) if kind == flight.kind else (flight.dst, flight.src)
     return kind, requester, responder, flight.fields.get("round", 0)

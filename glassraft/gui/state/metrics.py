@@ -18,7 +18,7 @@ FINISHED_STATES = frozenset(("succeeded", "dead", "cancelled"))
 
 @dataclass(slots=True)
 class RecentJob:
-    """The known state of a recently changed job. Times are wall-clock seconds."""
+    """The latest known state of a recently changed job. Times are wall-clock seconds."""
 
     id: str
     state: str
@@ -30,7 +30,7 @@ class RecentJob:
 
 @dataclass(slots=True)
 class Metrics:
-    """Job and commit statistics. Each event must be recorded here before it is applied to the `Fold`."""
+    """Job throughput and commit latency statistics. Record each event here before replaying it on the node states."""
 
     submitted: int = 0
     finished: int = 0
@@ -65,7 +65,7 @@ class Metrics:
         return dict(self._overview.counts) if self._overview else {k: n for k, n in self.counts.items() if n > 0}
 
     def job_rates(self, now: float) -> tuple[float, float]:
-        """Return the jobs submitted per second and finished per second over the last `RATE_WINDOW_S` seconds."""
+        """Return the recent rates at which jobs were submitted and finished, each in jobs per second."""
         while self._throughput_samples and self._throughput_samples[0][0] < now - RATE_WINDOW_S:
             self._throughput_samples.popleft()
         submitted = sum(row[1] for row in self._throughput_samples)
@@ -103,7 +103,7 @@ class Metrics:
                 self._commit_latencies.append(event["mono"] - appended)
 
     def _record_apply(self, event: Event) -> None:
-        """Count the job transitions of an `apply` event. Every node applies every entry, so only new indexes count."""
+        """Count the job state changes in an `apply` event, skipping log indexes that another node already reported."""
         if event["last"] <= self._last_applied or "jobs" not in event:
             return
         overlaps = event["first"] <= self._last_applied

@@ -1,12 +1,12 @@
-"""The window's model of the cluster, built by replaying a source's items in chronological order.
+"""The GUI's model of the cluster, built by replaying the nodes' events in chronological order.
 
-Events arrive from several nodes in batches, so drawing them on arrival would be jerky. The model's `now`
-therefore lags `DISPLAY_DELAY_S` behind real time, and each event is applied when `now` reaches it. Effects then
-follow their causes, and motion is smooth. If events arrive faster than they can be shown, messages are not
-animated but all other events are still applied.
+Events arrive from several nodes in batches, so drawing them on arrival would be jerky. The model's `now` therefore
+lags `DISPLAY_DELAY_S` behind real time, and each event is applied when `now` reaches it. Effects then follow their
+causes, and motion is smooth. If events arrive faster than they can be shown, messages are not animated but all
+other events are still applied.
 
-Every item is also added to an `EventHistory`, from which past models are rebuilt. The model uses no threads and
-no display.
+Every item is also added to an `EventHistory`, from which past models are rebuilt. The model uses no threads and no
+display.
 """
 
 import time
@@ -33,20 +33,19 @@ if TYPE_CHECKING:
 
 DISPLAY_DELAY_S = 0.18
 STARTUP_DELAY_S = 0.4
-"""Seconds to wait at startup for all responsive nodes, so that their earlier events are applied in order."""
+"""Seconds to collect events from all nodes at startup before applying any, so that they are applied in order."""
 
 MAX_SENTENCES = 2000
 MAX_ANIMATED_BACKLOG = 4000
-"""Number of buffered events of a node above which its messages are not animated."""
+"""Maximum number of a node's events that may await display. With more, its messages are not animated."""
 
 MAX_ANIMATED_AGE_S = 1.0
-"""Maximum age of a message that is still animated."""
 
 REPLAY_BUDGET_S = 0.008
-"""Default CPU time that one call of `Model.advance` spends on replaying events."""
+"""Default seconds of CPU time that one update of the model may spend on replaying events."""
 
 CATCH_UP_STEP_S = 0.05
-"""Seconds by which a lagging model advances per step, so that each frame shows a consistent past state."""
+"""Seconds by which a lagging model advances at a time, so that each frame shows a consistent past state."""
 
 _MESSAGE_EVENTS = frozenset(("send", "receive", "lost"))
 _EVENTS_PER_DEADLINE_CHECK = 64
@@ -58,15 +57,14 @@ class Model:
     def __init__(self, members: Sequence[int], history: "EventHistory | None" = None) -> None:
         self._history = history
         self._position = START_POSITION
-        """The position in the event history of the item that is being applied."""
         self._members = self.voters = tuple(members)
         self._members_term = 0
         """The term of the leader that reported the current members, or 0 if no leader has."""
         self.fold = Fold()
         self.invariants: InvariantChecker | None = InvariantChecker()
-        """The invariant checker. None in a past model, whose events the present model has already checked."""
+        """The checker of Raft's invariants. None in a model rebuilt for playback, whose events were checked before."""
         self.violations: list[Sentence] = []
-        """The sentences that report invariant violations. They are never discarded."""
+        """The event list entries that report violations of Raft's invariants. They are never discarded."""
         self.timelines: dict[int, RoleTimeline] = {id: RoleTimeline() for id in members}
         self.client_latency = ClientLatency()
         self.traffic = MessageAnimator()
@@ -76,7 +74,7 @@ class Model:
         self.now = self._target_time = self._advanced_at = 0.0
         self.start_time: float | None = None
         self.version = 0
-        """A counter that increases whenever anything but the time changes."""
+        """A change counter, incremented on every update of the model other than the passing of time."""
         self._narrator = Narrator()
         self._buffer = ReorderBuffer()
         self._down_detector = DownNodeDetector()
@@ -102,7 +100,7 @@ class Model:
         return max((node.commit_index for node in self.fold.nodes.values()), default=0)
 
     def has_unreported_entries(self, id: int) -> bool:
-        """Return whether a leader that is down appended entries that its events omit but other nodes hold."""
+        """Return whether a node went down as leader, and other nodes hold entries that it had not yet reported."""
         node = self.node(id)
         if self.is_running(id) or node.role != "leader":
             return False
@@ -110,12 +108,12 @@ class Model:
 
     @property
     def max_election_timeout_s(self) -> float:
-        """The longest election timeout seen so far, used as the common scale of all timer arcs."""
+        """The longest election timeout seen so far, to which the drawings of all nodes' timers are scaled."""
         return self._max_election_timeout_s or 1.0
 
     @property
     def lag_s(self) -> float:
-        """Seconds by which the model lags behind the received events, in addition to `DISPLAY_DELAY_S`."""
+        """Seconds by which the model lags behind the received events, beyond the intentional display delay."""
         oldest = self._buffer.oldest_time
         return 0.0 if oldest is None else max(0.0, self._target_time - oldest)
 
@@ -143,21 +141,21 @@ class Model:
         return self.node_state(id) == "running"
 
     def is_link_cut(self, one: int, other: int) -> bool:
-        """Return whether fault injection has cut the link between two nodes in both directions."""
+        """Return whether fault injection blocks all messages between two nodes in both directions."""
         return self.link_fault(one, other).is_cut and self.link_fault(other, one).is_cut
 
     def has_link_fault(self, one: int, other: int) -> bool:
-        """Return whether a fault is injected on the link between two nodes in either direction."""
+        """Return whether delay or loss is injected into the messages between two nodes in either direction."""
         return self.link_fault(one, other) != NO_FAULT or self.link_fault(other, one) != NO_FAULT
 
     def link_fault(self, src: int, dst: int) -> LinkFault:
-        """Return the fault injected on messages from `src` to `dst`, combining the worst settings of both nodes."""
+        """Return the delay and loss injected into messages from `src` to `dst`: the worst that either node reports."""
         ends = [id for id in (src, dst) if (src, dst) in self.node(id).ways]
         faults = [self.node(id).ways[src, dst] for id in ends if self.node_state(id) in ("running", "paused")]
         return LinkFault(*map(max, zip(*faults, strict=True))) if faults else NO_FAULT
 
     def node_links(self, id: int) -> list[tuple[int, int]]:
-        """Return a node's links to other members, except links with both ends down, which cannot be configured."""
+        """Return the network links between a node and the other members, omitting those whose ends are both down."""
         others = [other for other in self.ids if other != id and self.node_state(other) != "outside"]
         is_up = self.node_state(id) in ("running", "paused")
         return [(id, other) for other in others if is_up or self.node_state(other) in ("running", "paused")]
@@ -168,7 +166,7 @@ class Model:
         return None if last_active is None else max(0.0, self.now - last_active)
 
     def enqueue(self, items: Iterable[SourceItem]) -> None:
-        """Accept items from a source. Queue overviews apply immediately; other items are buffered until due."""
+        """Buffer new events and node statuses until their display time. Job queue overviews are applied at once."""
         for item in items:
             if isinstance(item, QueueOverview):
                 self.apply_item(self.now, item, animate=False)
@@ -176,10 +174,9 @@ class Model:
                 self._buffer.put(item)
 
     def advance(self, wall_time: float, budget_s: float = REPLAY_BUDGET_S) -> None:
-        """Apply the buffered items up to `wall_time` minus the display delay, using at most `budget_s` of CPU time.
+        """Apply the buffered events up to `wall_time` minus the display delay, using at most `budget_s` of CPU time.
 
-        The budget counts only this thread's CPU time, because otherwise the model would never catch up on a busy
-        host.
+        The budget counts only this thread's CPU time, because otherwise the model would never catch up on a busy host.
         """
         if self._first_advance_at is None:
             self._first_advance_at = wall_time
@@ -199,12 +196,12 @@ class Model:
 
     @property
     def has_due_items(self) -> bool:
-        """Whether any buffered item is due but has not been applied."""
+        """Whether any buffered event or node status has reached its display time but has not been applied."""
         oldest = self._buffer.oldest_time
         return oldest is not None and oldest <= self._target_time
 
     def _apply_due_items(self, deadline: float) -> bool:
-        """Apply the buffered items up to `now`. Return False if the deadline passed first."""
+        """Apply the buffered events up to the displayed time. Return False if the CPU time deadline passed first."""
         done = 0
         while (popped := self._buffer.pop_due(self.now)) is not None:
             (at, item), backlog = popped
@@ -220,7 +217,7 @@ class Model:
         return True
 
     def load_events(self, events: Iterator[Event], budget_s: float = 0.04) -> bool:
-        """Replay a recorded run's events for up to `budget_s`. Return True once `now` is the end of the run."""
+        """Replay a recorded run's events for up to `budget_s` seconds. Return True once all have been replayed."""
         deadline = time.perf_counter() + budget_s
         for count, event in enumerate(events, start=1):
             at = self._buffer.assign_time(event)
@@ -236,7 +233,7 @@ class Model:
         return True
 
     def apply_step(self, events: Iterable[Event], statuses: Iterable[NodeStatus]) -> None:
-        """Apply the events and node statuses of one playground step, and finalise the sentences that describe them."""
+        """Apply the events and node statuses that one user action in the playground caused, and describe them."""
         for event in events:
             self.now = max(self.now, event["ts"])
             self.apply_item(event["ts"], event, animate=True)
@@ -246,7 +243,7 @@ class Model:
         self.finalise_sentences()
 
     def apply_item(self, at: float, item: "HistoryItem | ScannedBatch", *, animate: bool) -> None:
-        """Record and apply one item that occurred at time `at`. Messages are animated only if `animate` is True."""
+        """Add an event or status from time `at` to the history and apply it. `animate` enables message animation."""
         # There is no state to return to before the first timestamp.
         if self._history is not None and self.now:
             self._position = self._history.add(at, item, self)
@@ -268,7 +265,7 @@ class Model:
             self._apply_event(event, batch.last_ts, animate=True)
 
     def set_time(self, timestamp: float) -> None:
-        """Set the displayed time. All items up to `timestamp` must already have been applied."""
+        """Set the displayed time. All events up to `timestamp` must already have been applied."""
         self.now = timestamp
         self.traffic.advance(timestamp)
 
@@ -339,11 +336,11 @@ class Model:
             insert_sentence(self.sentences, sentence)
 
     def finalise_sentences(self) -> None:
-        """Finalise the existing sentences, so that similar later events are not merged into them."""
+        """Freeze the existing event descriptions, so that similar later events are not merged into them."""
         self._narrator.end_burst()
 
     def _check_invariants(self, event: Event, at: float) -> None:
-        """Check Raft's invariants after an event, and add a sentence for each violation."""
+        """Check Raft's invariants after an event, and add a description of each violation to the event list."""
         node = self.fold.nodes.get(event["node"])
         if self.invariants is not None and node is not None:
             for violation in self.invariants.take(event, node):
@@ -352,7 +349,7 @@ class Model:
                 self.violations.append(sentence)
 
     def _update_members(self, node: ReplayedNode) -> None:
-        """Adopt a node's member list if it is the newest leader, or if no leader has reported one yet."""
+        """Adopt a node's view of the membership if that node is the newest leader, or if no leader is known yet."""
         term = node.term if node.role == "leader" else 0
         if node.members and term >= self._members_term:
             self._members, self._members_term = (*node.members, *node.learners), term
@@ -411,7 +408,6 @@ class Model:
         insert_sentence(self.sentences, sentence)
 
     def _indicates_kill(self, status: NodeStatus) -> bool:
-        """Return whether `status` shows that a running node has been killed."""
         timeline = self.timelines.get(status.node)
         was_running = self.node(status.node).alive and timeline is not None and timeline.current_span is not None
         return status.state == "refusing" and was_running
@@ -421,7 +417,7 @@ class Model:
         return span is not None and span.paused
 
     def _add_backdated_sentence(self, sentence: Sentence) -> None:
-        """Insert a sentence about an event that was discovered late, at the history position of that event."""
+        """Insert the description of a belatedly discovered event into the event list, at the time it occurred."""
         insert_sentence(self.sentences, replace(sentence, position=position_after(sentence.ts)))
 
     def _add_sentences(self, sentences: Iterable[Sentence]) -> None:

@@ -1,4 +1,4 @@
-"""Playback control: a window shows either the present or a past time, which is paused or playing.
+"""Playback control, which lets a window pause, rewind and replay the cluster's history or follow the present.
 
 The present model continues to receive events while the past is shown.
 """
@@ -16,11 +16,11 @@ SPEEDS: Final = (1.0, 1 / 3, 0.1, 1 / 30, 0.01)
 """Playback speeds as fractions of real time. Slow motion is needed because messages take under a millisecond."""
 
 READING_TIME_PER_WORD_S: Final = 0.2
-"""Seconds for which playback pauses per word of a scenario's remark, so that the user can read it."""
+"""Seconds for which playback pauses per word of a scenario script's comment, so that the user can read it."""
 
 
 class Playback:
-    """The playback position and speed of a window. `model` is the model to draw."""
+    """A window's playback position and speed in the event history. `model` is the cluster state to draw."""
 
     def __init__(
         self,
@@ -39,7 +39,6 @@ class Playback:
         self._arrival_times = arrival_times
         self._position = START_POSITION
         self._reading_pause_s = 0.0
-        """Seconds left in the pause for reading the latest remark."""
 
     @property
     def is_present(self) -> bool:
@@ -48,7 +47,7 @@ class Playback:
 
     @property
     def is_scenario(self) -> bool:
-        """Whether a recorded scenario is shown. Its timers are fired by script commands, not by the clock."""
+        """Whether a scripted scenario is being played, in which script commands rather than the clock fire timers."""
         return self._arrival_times is not NO_ARRIVAL_TIMES
 
     def sentences(self) -> Sequence[Sentence]:
@@ -63,7 +62,7 @@ class Playback:
         return [each.violated_invariant for each in violations if self.is_present or each.position <= self._position]
 
     def items_between(self, start: float, end: float, limit: int) -> list[TimedItem]:
-        """Return the last `limit` history items between two times. The range may extend past the displayed time."""
+        """Return the last `limit` events and statuses between two times, which may be later than the displayed time."""
         return self._history.items_between(position_after(start), position_after(end), limit)
 
     def model_at(self, position: HistoryPosition) -> Model:
@@ -100,7 +99,7 @@ class Playback:
         self._show_position(position_after(timestamp))
 
     def step(self, by: int, *, major_only: bool = False) -> None:
-        """Move to the next (`by=1`) or previous (`by=-1`) sentence. With `major_only`, skip all but major events."""
+        """Move to the next (`by=1`) or previous (`by=-1`) listed event. With `major_only`, skip minor events."""
         if self._history.start_time is None:
             return
         current, first = self._history.last if self.is_present else self._position, self._history.first
@@ -115,7 +114,7 @@ class Playback:
             self.go_to_present()
 
     def _pause_at(self, position: HistoryPosition, stops: Collection[HistoryPosition]) -> None:
-        """Pause at `position`, showing only the messages since the preceding position in `stops`."""
+        """Pause at a history position, showing only the messages sent or received since the previous one in `stops`."""
         self.is_playing = False
         self._show_position(position)
         before = max((each for each in stops if each < position), default=self._history.first)
@@ -141,12 +140,11 @@ class Playback:
             self._reading_pause_s = READING_TIME_PER_WORD_S * self._count_remark_words(before)
 
     def _count_remark_words(self, before: HistoryPosition) -> int:
-        """Count the words in the scenario remarks between `before` and the displayed position."""
         new = (each for each in self.present.sentences if before < each.position <= self._position)
         return sum(len(each.text.split()) for each in new if not each.node)
 
     def _show_position(self, position: HistoryPosition) -> None:
-        """Display the state at a history position, replaying from a checkpoint if it is earlier or far ahead."""
+        """Display the cluster at a history position. To go back or far ahead, replay from a checkpoint."""
         self._reading_pause_s = 0.0
         model = self.model
         if self.is_present:
@@ -160,7 +158,6 @@ class Playback:
         self.model, self._position = model, position
 
     def _replay_items(self, model: Model, items: Iterable[TimedItem], timestamp: float) -> None:
-        """Apply `items` to a past model, and set its time to `timestamp`."""
         for at, item in items:
             animate = at > timestamp - self._history.lead_in_s
             if animate:
@@ -171,9 +168,7 @@ class Playback:
             self._mark_killed_nodes(model, timestamp)
 
     def _mark_killed_nodes(self, model: Model, timestamp: float) -> None:
-        """Set the node statuses of a past model from the full run, since event files reveal a kill only at the
-        restart.
-        """
+        """Mark the nodes that were down at `timestamp`, using later events: only a restart reveals a kill."""
         for id, timeline in self.present.timelines.items():
             state: ConnectionState = (
                 "running" if timeline.was_alive_at(timestamp) or not model.node(id).last_seq else "refusing"

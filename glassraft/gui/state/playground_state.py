@@ -1,4 +1,4 @@
-"""The model and the playback for the current step of a playground."""
+"""The cluster model and playback that a playground window shows for the user's current step."""
 
 import math
 from typing import Final
@@ -12,14 +12,14 @@ from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
 
 REPLAY_SPEED: Final = 0.2
-"""Playback speed for replaying a step, at which each simulated event takes 20 ms."""
+"""Playback speed for animating a playground step, as a fraction of real time. Each simulated event takes 20 ms."""
 
 MAX_REPLAY_DURATION_S: Final = 12.0
-"""Maximum duration of a step's replay. A step with many events is played faster to fit."""
+"""Maximum seconds for animating a playground step. A step with many events is played faster to fit."""
 
 
 class PlaygroundState:
-    """The displayed state of a playground. `model` and `playback` show `step`, which `refresh` keeps current."""
+    """The cluster model and playback that a playground window draws. Call `refresh` when the current step changes."""
 
     def __init__(self, playground: Playground) -> None:
         self.playground = playground
@@ -30,7 +30,7 @@ class PlaygroundState:
     playback: Playback
 
     def refresh(self) -> None:
-        """Update the model to the playground's current step, incrementally if it directly follows the shown step."""
+        """Update the model to the playground's current step. After a single step forward, apply only its events."""
         current = self.playground.current
         is_next_step = current.parent is not None and current.parent is self.step
         if not is_next_step:

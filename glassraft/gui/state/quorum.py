@@ -8,7 +8,7 @@ from glassraft.gui.state.model import Model
 
 
 class QuorumStatus(NamedTuple):
-    """The voters, and the largest group of them that one running voter can reach, including itself."""
+    """The result of a quorum check: all voters, and the largest group of running voters that one of them can reach."""
 
     voters: Collection[int]
     reachable: Collection[int]
@@ -22,7 +22,6 @@ class QuorumStatus(NamedTuple):
 
 
 def check_quorum(model: Model) -> QuorumStatus:
-    """Return the quorum status at the model's current time."""
     running = [id for id in model.voters if model.is_running(id)]
     groups = [[other for other in running if _can_communicate(model, id, other)] for id in running]
     unknown = sum(model.node_state(id) == "unknown" for id in model.voters)
@@ -30,7 +29,7 @@ def check_quorum(model: Model) -> QuorumStatus:
 
 
 def _can_communicate(model: Model, id: int, other: int) -> bool:
-    """Return whether the link between two nodes is uncut in both directions, so that an RPC can complete."""
+    """Return whether messages can pass between two nodes in both directions, so that an RPC can complete."""
     return not (model.link_fault(id, other).is_cut or model.link_fault(other, id).is_cut)
 
 

@@ -14,7 +14,7 @@ MarkerKind = Literal["candidate", "killed", "stopped"]
 
 @dataclass(slots=True)
 class RoleSpan:
-    """A period with a constant term and role. Times are wall-clock seconds, and `end` is None while it lasts."""
+    """A period in which a node keeps its term and role. Times are wall-clock seconds; `end` is None while it lasts."""
 
     serial: int
     start: float
@@ -35,7 +35,7 @@ class Marker:
 
 
 class RoleTimeline:
-    """The spans and markers of one node. Updates must arrive in chronological order."""
+    """One node's roles and terms over time, with markers for elections and kills. Update it in chronological order."""
 
     def __init__(self) -> None:
         self.spans: list[RoleSpan] = []
@@ -44,14 +44,14 @@ class RoleTimeline:
 
     @property
     def current_span(self) -> RoleSpan | None:
-        """The span that has not ended yet, or None if the node is down."""
+        """The node's ongoing period in one role and term, or None if the node is down."""
         return self.spans[-1] if self.spans and self.spans[-1].end is None else None
 
     def was_alive_at(self, ts: float) -> bool:
         return any(span.start <= ts and (span.end is None or ts < span.end) for span in self.spans)
 
     def record_role(self, ts: float, term: int, role: str, *, paused: bool = False) -> None:
-        """Start a new span at time `ts`, unless the term, role and paused flag are unchanged."""
+        """Record the node's role at time `ts`. A new span starts only if the term, role or paused flag has changed."""
         span = self.current_span
         if span is not None:
             if (span.term, span.role, span.paused) == (term, role, paused):
@@ -62,7 +62,7 @@ class RoleTimeline:
             del self.spans[0], self.markers[:-MAX_SPANS]
 
     def end_span(self, ts: float, kind: MarkerKind) -> None:
-        """End the current span at time `ts`, and add a marker of the given kind."""
+        """End the current role span at time `ts`, with a marker that shows if the node was killed or stopped."""
         span = self.current_span
         if span is not None:
             span.end = max(ts, span.start)

@@ -28,13 +28,13 @@ MIN_MESSAGES_SPAN_S, MAX_MESSAGES_SPAN_S = 0.001, 3600.0
 
 @dataclass(slots=True)
 class LogViewport:
-    """The range of log indexes in the Logs panel, shared by all nodes. It scrolls in steps to avoid jitter."""
+    """The range of log indexes that the Logs panel shows for all nodes. It scrolls in jumps to avoid jitter."""
 
     first_index: int = 1
     scrolled_at: float = float("-inf")
 
     def snap_to_index(self, last_index: int, columns: int) -> int:
-        """Scroll a paused view to `last_index`, ignoring the previous position. Return the first visible index."""
+        """Scroll so that `last_index` is visible, regardless of earlier scrolling. Return the first visible index."""
         step = max(1, columns // 4)
         self.first_index = 1 + step * max(0, math.ceil((last_index - columns) / step))
         return self.first_index
@@ -55,7 +55,7 @@ class TimeViewport:
     start: float | None = None
 
     def update_start(self, default_start: float, span_s: float, shown: float | None) -> float:
-        """Return the time at the left edge. `shown` is the past time that must be visible, or None for the present."""
+        """Scroll so that the past time `shown` (None for the present) is visible. Return the time at the left edge."""
         if shown is None:
             self.start = None
             return default_start
@@ -68,7 +68,7 @@ class TimeViewport:
 
 @dataclass(slots=True)
 class ViewState:
-    """The selections, scroll positions and current notice of one window."""
+    """The interface state of one window: selections, scroll positions and the temporary status message."""
 
     selected: int | None = None
     tabs: Sequence[tuple[Tab, str]] = TABS
@@ -79,15 +79,13 @@ class ViewState:
     event_list_scroll: int = 0
     """Number of rows by which the event list or the script is scrolled back from its end."""
     logs_scroll: int = 0
-    """Number of entries by which the Logs panel is scrolled back."""
+    """Number of log entries by which the Logs panel is scrolled back."""
     runs_scroll: int = 0
-    """Number of rows by which a playground's list of runs is scrolled down from the current run; negative is up."""
+    """Number of rows by which the playground's branch list is scrolled down from the current branch; negative is up."""
     rules_scroll: int = 0
-    """Number of rows by which the Rules tab is scrolled down."""
     jobs_scroll: int = 0
-    """Number of rows by which the Jobs tab is scrolled down."""
     messages_span_s: float | None = None
-    """Seconds that the Messages tab spans, or None until a span has been chosen from the message rate."""
+    """Seconds on the Messages tab's time axis, or None until a default has been derived from the message rate."""
     highlighted_event: tuple[int, int] | None = None
     """The node ID and Lamport clock of the event whose causal past is highlighted."""
     perspective_node: int | None = None
@@ -95,9 +93,9 @@ class ViewState:
     notice: str = ""
     notice_until: float = 0.0
     commit_indexes: dict[int, int] = field(default_factory=dict)
-    """Each node's commit index when the header was last drawn. All panels use these values, so that they agree."""
+    """Each node's commit index, sampled when the header was last drawn, so that all panels show the same values."""
     held_message_positions: dict[tuple[str, int], float] = field(default_factory=dict)
-    """The position of each held playground message along its link, by message ID and copy number."""
+    """How far between sender and receiver each undelivered playground message is drawn, by ID and copy number."""
     log_viewport: LogViewport = field(default_factory=LogViewport)
     timeline_viewport: TimeViewport = field(default_factory=TimeViewport)
     messages_viewport: TimeViewport = field(default_factory=TimeViewport)
@@ -109,30 +107,30 @@ class ViewState:
             self.messages_viewport = TimeViewport()
 
     def toggle_causal_highlight(self, node: int, clock: int) -> None:
-        """Highlight the causal past of an event, or clear the highlight if that event already has it."""
+        """Highlight the events that causally precede an event, or clear the highlight if that event is chosen again."""
         self.highlighted_event = None if self.highlighted_event == (node, clock) else (node, clock)
 
     def show_notice(self, text: str, now: float, duration_s: float = 6.0) -> None:
         self.notice, self.notice_until = text, now + duration_s
 
     def expire_notice(self, now: float) -> bool:
-        """Clear the notice if it has expired, and return whether it was cleared."""
+        """Clear the temporary status message if it has expired, and return whether it was cleared."""
         if not self.notice or now < self.notice_until:
             return False
         self.notice = ""
         return True
 
     def extend_lasso(self, point: tuple[float, float]) -> None:
-        """Add a point to the lasso, if one was started and the pointer has moved beyond the drag threshold."""
+        """Add a point to the loop that the user is drawing around nodes, once the pointer has moved far enough."""
         if self.lasso and (len(self.lasso) > 1 or math.dist(self.lasso[0], point) > DRAG_THRESHOLD):
             self.lasso.append(point)
 
     def select_node(self, node: int | None) -> None:
-        """Select a node. None clears the selection, the causal highlight and the node perspective."""
+        """Select a node. None clears the selection, any highlighted events and the single-node view."""
         self.selected = node
         if node is None:
             self.highlighted_event = self.perspective_node = None
 
     def toggle_perspective(self, node: int) -> None:
-        """Show only what `node` can know, or show everything again if that perspective is already active."""
+        """Switch between showing only what `node` knows about the cluster and showing everything."""
         self.perspective_node = None if self.perspective_node == node else node

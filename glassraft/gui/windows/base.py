@@ -1,4 +1,4 @@
-"""The frame loop of a cluster window.
+"""The loop that updates and redraws a cluster window, frame by frame.
 
 Each frame drains the event source, advances the model and paints the panels that are due. The Tk thread never
 blocks, because sources and actions run on their own threads. `main.py` adds the handling of user input.
@@ -34,10 +34,10 @@ from glassraft.gui.windows.panels import Panels
 FRAME_INTERVAL_S = 1 / 60
 IDLE_FRAME_INTERVAL_S = 1 / 12
 MIN_IDLE_FRACTION = 0.6
-"""Minimum idle time after a live frame, as a fraction of the frame's work time. It leaves CPU time for local nodes."""
+"""Minimum pause after drawing a frame, as a fraction of the drawing time. It leaves CPU time for local nodes."""
 
 REPLAY_TIME_FRACTION, MAX_REPLAY_STEPS = 0.1, 7
-"""Fraction of the time between frames to spend on replaying events, and the maximum number of extra replay steps.
+"""Fraction of the time between frames to spend on catching up with events, and the maximum rounds of that per frame.
 
 A window that is short of CPU time therefore draws less often but does not fall behind.
 """
@@ -49,7 +49,7 @@ LOADING_REDRAW_INTERVAL_S = 0.5
 
 
 class WindowBase:
-    """A window that draws an event source but handles no input. Raises `DisplayMissing` without a display."""
+    """A window that draws a cluster from its events but handles no input. Raises `DisplayMissing` without a display."""
 
     model: Model
     playback: Playback
@@ -67,7 +67,7 @@ class WindowBase:
         autoplay: bool = False,
         theme: Theme = LIGHT,
     ) -> None:
-        """Create the window. `label` describes a source that is not a live cluster.
+        """Create the window. `label` is a caption that names the recording or simulation that is shown.
 
         With `autoplay`, a recorded scenario plays slowly from its beginning, and messages are animated with their
         actual durations. Otherwise a recorded run opens at its end.
@@ -80,13 +80,12 @@ class WindowBase:
         self._attach_source(source, arrival_times)
         self.frame_count = 0
         self._low_rate_time: float | None = None
-        """The displayed time during low-rate polling, or None at full rate."""
+        """The displayed time while the nodes are polled at a low rate to save CPU time, or None at full rate."""
         self._pending_steps: Iterator[None] = iter(())
-        """The remaining steps of the current frame."""
         self._frame_work_s, self._last_frame_at = 0.0, time.perf_counter()
         self._is_open = True
         self._after_id = ""
-        """The Tk `after` ID of the next frame or frame step."""
+        """The Tk `after` ID of the scheduled callback that starts or continues drawing a frame."""
         self._live, self._label, self._launchers, self._autoplay = source.live, label, launchers, autoplay
         self.panels = Panels(self.root, self.theme)
         self._unloaded_events: Iterator[Event] | None = None
@@ -140,7 +139,7 @@ class WindowBase:
     # Frames
 
     def _start_frame(self) -> None:
-        """Start a frame. It runs in steps, so that Tk can handle user input in between."""
+        """Start updating and drawing a frame. The work is done in slices, so that Tk can handle input in between."""
         self._pending_steps = self._frame_steps(time.perf_counter())
         self._frame_work_s = 0.0
         self._run_frame_step()
@@ -159,14 +158,13 @@ class WindowBase:
                 )
 
     def _next_frame_delay_ms(self) -> int:
-        """Return the milliseconds to wait before the next frame."""
         is_smooth = (self._is_animating and self._low_rate_time is None) or self._unloaded_events is not None
         interval_s = FRAME_INTERVAL_S if is_smooth else IDLE_FRAME_INTERVAL_S
         idle_s = self._frame_work_s * (MIN_IDLE_FRACTION if self._live else 0.0)
         return max(1, round(1000 * max(interval_s - self._frame_work_s, idle_s)))
 
     def _frame_steps(self, now: float) -> Iterator[None]:
-        """Advance the model and paint the panels, yielding between steps. `now` is a `time.perf_counter` value."""
+        """Advance the model and paint the panels, yielding between slices of work. `now` is a `perf_counter` value."""
         before, self._low_rate_time = self._low_rate_time, self._low_rate_tick()
         if before is not None and before == self._low_rate_time and not self.model.has_due_items:
             return
@@ -183,12 +181,12 @@ class WindowBase:
         self.frame_count += 1
 
     def _request_full_rate(self) -> None:
-        """Switch a live source to full-rate polling, because the user is active."""
+        """Make the event source poll a running cluster at full rate, because the user is active."""
         if isinstance(self._source, LiveSource):
             self._source.poll_policy.request_full_rate()
 
     def _low_rate_tick(self) -> float | None:
-        """Return the time to display during low-rate polling, or None. The Messages tab and the past need full rate."""
+        """Return the time to show during low-rate polling, or None. Playback and the Messages tab force full rate."""
         if self.view.tab == "messages" or not self.playback.is_present:
             self._request_full_rate()
         source = self._source
@@ -197,7 +195,7 @@ class WindowBase:
         )
 
     def _wall_clock(self) -> float:
-        """Return the wall-clock time for `Model.advance`. During low-rate polling it moves in steps."""
+        """Return the wall-clock time to which the model should advance. During low-rate polling it moves in jumps."""
         return wall_clock() if self._low_rate_time is None else self._low_rate_time + DISPLAY_DELAY_S
 
     def _switch_cluster(self, source: EventSource) -> None:
@@ -228,7 +226,7 @@ class WindowBase:
             self.panels.redraw("cluster")
 
     def _show_notice(self, notice: str) -> None:
-        """Show a temporary notice in the Cluster panel."""
+        """Show a temporary status message in the Cluster panel."""
         self.view.show_notice(notice, time.monotonic())
         self.panels.redraw("cluster")
 
@@ -238,7 +236,7 @@ class WindowBase:
         return self.playback.is_playing or (self._live and self.playback.is_present)
 
     def _advance_playback(self) -> None:
-        """Seek to the time that the user dragged to, or else advance a running playback."""
+        """Seek to the time that the user dragged to on the timeline, or else advance playback unless it is paused."""
         now = time.monotonic()
         elapsed_s, self._advanced_at = now - self._advanced_at, now
         if self._seek_time is not None:
@@ -268,7 +266,6 @@ class WindowBase:
         self.panels.redraw()
 
     def _render_context(self, box: Box) -> RenderContext:
-        """Return the render context for a panel that occupies `box`."""
         can_submit, can_cut, can_add = (
             self._controls.can_perform(action, 0)[0] for action in ("submit", "set_links", "add_node")
         )

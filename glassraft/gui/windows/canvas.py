@@ -1,4 +1,4 @@
-"""Painting of display lists on Tk canvases, with one canvas item per shape key and updates only for changes.
+"""Painting of lists of shapes on Tk canvases. Each shape has one canvas item, updated only if the shape changes.
 
 Items are never deleted: they are moved, reconfigured, or hidden and reused for the next shape of the same kind.
 Anti-aliased shapes are drawn as images from `drawing/raster.py`. Menus are native Tk menus.
@@ -23,7 +23,7 @@ from glassraft.gui.drawing.theme import FONT_FAMILIES, FONTS, Font, Theme
 
 MAX_CACHED_IMAGES = 800
 _MAX_ROUNDED_IMAGE_AREA = 40_000
-"""Area in pixels above which a rounded rectangle is drawn as a chamfered polygon instead of an image."""
+"""Area in pixels above which a rounded rectangle is drawn as a polygon with cut corners instead of as an image."""
 
 ASCII_FALLBACKS: Final[Mapping[str, str]] = {
     **{"…": "...", "“": '"', "„": '"', "”": '"'},
@@ -112,7 +112,6 @@ class Fonts:
         return width
 
     def replace_missing_characters(self, text: str, font: str) -> str:
-        """Return `text` with ASCII replacements for the characters that the font lacks."""
         return text.translate(self._fallbacks[font])
 
 
@@ -144,15 +143,13 @@ class ImageCache:
         self._images: dict[tuple[object, ...], tuple[tkinter.PhotoImage, int, int]] = {}
 
     def clear(self) -> None:
-        """Empty the cache, for example after a resize. Painters keep the images that are still displayed alive."""
+        """Empty the cache, for example after a resize. Displayed images survive, as canvas items refer to them."""
         self._images.clear()
 
     def get(
         self, key: tuple[object, ...], make: Callable[[], tuple[bytes, int, int]]
     ) -> tuple[tkinter.PhotoImage, int, int]:
-        """Return the image for `key` and its x and y offsets. On a cache miss, `make` supplies the PNG data and
-        offsets.
-        """
+        """Return the image for `key` and its x and y offsets. On a cache miss, `make` renders it as PNG."""
         found = self._images.get(key)
         if found is None:
             if len(self._images) >= MAX_CACHED_IMAGES:
@@ -185,7 +182,7 @@ def create_menu(parent: tkinter.Misc, items: Sequence[MenuItem], theme: Theme, f
 
 
 class CanvasItem(NamedTuple):
-    """A canvas item and the shape that it shows. `options` keeps the item's image alive, which Tk does not do."""
+    """A Tk canvas item and the shape that it shows. `options` references its image, which Tk would let be freed."""
 
     shape: Shape
     item: int
@@ -195,7 +192,7 @@ class CanvasItem(NamedTuple):
 
 
 class Painter:
-    """Paints display lists on the canvas of one panel."""
+    """Paints lists of shapes on the Tk canvas of one panel."""
 
     def __init__(self, canvas: tkinter.Canvas, fonts: Fonts, images: ImageCache, scale: float, background: str) -> None:
         self.canvas = canvas
@@ -358,7 +355,7 @@ class Painter:
         return "line", coords, {"fill": shape.colour, "width": max(1, round(shape.width * s)), "dash": dash}
 
     def _convert_diagonal_line(self, shape: Line, x0: float, y0: float, x1: float, y1: float) -> "ItemSpec":
-        """Convert a diagonal line to an image at whole-pixel coordinates, so that a moved line can reuse the image."""
+        """Convert a diagonal line to an image placed at a whole pixel, so that a moved line can reuse the image."""
         x, y = math.floor(x0), math.floor(y0)
         ends = x0 - x, y0 - y, x1 - x, y1 - y
 

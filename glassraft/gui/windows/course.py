@@ -38,7 +38,7 @@ WindowSpawner = Callable[[str, Sequence[str], Theme], None]
 
 
 class CourseWindow(PageWindow):
-    """The course window. Raises `DisplayMissing` without a display, and `LessonError` for an unreadable lesson."""
+    """The window for choosing lessons. Raises `DisplayMissing` without a display, or `LessonError` for a bad lesson."""
 
     def __init__(
         self,
@@ -63,7 +63,7 @@ class CourseWindow(PageWindow):
         return self._progress.preference(MOTION_PREFERENCE_KEY) == "none"
 
     def _set_language(self, texts: Translator) -> None:
-        """Load the chapters and rules, translated with `texts`."""
+        """Switch language by reloading all lessons with the translator `texts`."""
         self.texts = texts
         self._chapters = [texts.translate_chapter(chapter) for chapter in read_course(self._root / "lessons")]
         self._rules = [texts.translate_rule_lesson(rule) for rule in read_rule_lessons(self._root / "lessons")]
@@ -75,12 +75,12 @@ class CourseWindow(PageWindow):
         return HomePage(self._chapters, self._rules, self._progress, self, live=live, languages=others)
 
     def _open_home_page(self) -> None:
-        """Open the home page, with a notice about any lessons that could not be loaded."""
+        """Open the home page, with an error message about any lessons that could not be loaded."""
         self.notice = "; ".join(find_skipped_lessons(self._root / "lessons").values())
         self.open_page(self._make_home_page())
 
     def _make_rules_page(self) -> Page:
-        """Return the page of broken rules, grouped by whether their counterexample is proved to be the shortest."""
+        """Return the page of lessons that break a Raft rule, grouped by whether their counterexample is minimal."""
         rows: dict[bool, list[ListRow]] = {True: [], False: []}
         for rule in self._rules:
             summary, reference = (f"{rule.consequence}: {rule.violated_property}", f"{rule.section} · {rule.length}")
@@ -94,7 +94,7 @@ class CourseWindow(PageWindow):
         )
 
     def _open_rule_comparison(self, rule: BrokenRuleLesson) -> None:
-        """Open a page that plays the same run side by side with `rule` broken and intact."""
+        """Open a page that runs one scenario on two clusters side by side, of which only one breaks the Raft `rule`."""
         comparison = RuleComparison(rule.part)
         self.open_page(ComparisonPage(rule, comparison, self, animate=not self._is_motion_disabled))
         self._release_page = comparison.close
@@ -110,7 +110,6 @@ class CourseWindow(PageWindow):
         super().close()
 
     def _make_paper_page(self) -> Page:
-        """Return the page that lists the playable scenarios for the paper's rules and figures."""
         rows = [
             ListRow(("play", str(each.file), each.part), self.texts(each.title))
             for each in read_chapters(self._root)[PAPER_CHAPTER]
@@ -120,7 +119,7 @@ class CourseWindow(PageWindow):
         )
 
     def navigate(self, target: Target) -> None:
-        """Open the page or window for `target`, or apply its setting. Errors are shown as a notice."""
+        """Open the page or window that the clicked `target` stands for, or change its setting. Show any error."""
         try:
             match target:
                 case ("home",) | ("key", "Escape"):
@@ -190,7 +189,7 @@ class CourseWindow(PageWindow):
         save_progress: Callable[[PlaygroundLessonRunner], None],
         first_step: int = 0,
     ) -> None:
-        """Run `parts` in a lesson window, and hide the course window until that one is closed."""
+        """Run the lesson `parts` in a new window, and hide the course window until the new one is closed."""
         guide = PlaygroundLessonRunner(parts, self.texts)
 
         def save_progress_and_rules(guide: PlaygroundLessonRunner) -> None:
@@ -214,7 +213,7 @@ class CourseWindow(PageWindow):
             guide.close()
 
     def _save_seen_rules(self, sentences: Iterable[Sentence]) -> None:
-        """Save which rules of Figure 2 the user has seen in `sentences`."""
+        """Save to the learner's progress which rules of Figure 2 occur in the event descriptions `sentences`."""
         seen = {rule.name for rule in RULES} & {each.rule for each in sentences}
         if not seen <= {*self._progress.seen_items(SEEN_RULES_KEY)}:  # Write only if a rule is new.
             self._progress.reload()

@@ -1,6 +1,6 @@
 """Lesson windows, which ask the user to predict each step before showing it.
 
-`LessonWindow` runs a lesson in a playground. `live_lesson.py` has the variant for real processes.
+`SimulatedLessonWindow` runs a lesson in a playground. `real_cluster_lesson.py` has the variant for real processes.
 """
 
 from abc import ABC, abstractmethod
@@ -76,7 +76,7 @@ class LessonWindowBase(MainWindow, ABC):
                 super()._on_click(name, event)
 
     def _on_key(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        """Treat the letters of visible choices only as answers, so that a late key press cannot change the cluster."""
+        """Handle a key press. The letter of a visible answer choice never acts on the cluster, even if pressed late."""
         guide, letter = self.guide, event.char.lower()
         is_in_lesson = not (guide.is_finished or guide.is_off_script)
         if is_in_lesson and letter and letter in CHOICE_LETTERS[: len(guide.step.choices)]:
@@ -86,7 +86,7 @@ class LessonWindowBase(MainWindow, ABC):
 
 
 class LessonWindow(LessonWindowBase, PlaygroundWindow):
-    """A window that runs a lesson in playgrounds. Raises `DisplayMissing` without a display."""
+    """A window that runs a lesson on simulated clusters. Raises `DisplayMissing` without a display."""
 
     key_bindings = add_lesson_keys(PlaygroundWindow.key_bindings)
     guide: PlaygroundLessonRunner
@@ -101,15 +101,13 @@ class LessonWindow(LessonWindowBase, PlaygroundWindow):
         save_progress: Callable[[PlaygroundLessonRunner], None] = lambda guide: None,
         animate: bool = True,
     ) -> None:
-        """Create the window. `save_progress` is called after each step. Without `animate`, steps show only their
-        result.
-        """
+        """Create the window. `save_progress` is called after each step, and `animate` turns step animations on."""
         self.guide, self._save_progress, self._animate = guide, save_progress, animate
         super().__init__(guide.playground, launchers, label, theme)
         self._use_lesson_layout()
 
     def next_step(self) -> None:
-        """Skip a running animation, return to the lesson if the user has left it, or else advance it by one step."""
+        """Advance the lesson, unless there is an animation to skip or the user must first return from experimenting."""
         if self.playback.is_playing:
             return self.playback.go_to_present()
         if self.guide.is_off_script:

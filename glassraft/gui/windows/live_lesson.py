@@ -19,11 +19,11 @@ from glassraft.learning.live_runner import LiveLessonRunner
 from glassraft.learning.translations import ENGLISH, Translator
 
 TIMELINE_HEIGHT: Final = 130.0
-"""Height of the timeline panel in a live lesson, in logical pixels."""
+"""Height of the timeline panel in a lesson on real processes, in logical pixels."""
 
 
 def find_live_lessons(directory: Path) -> dict[int, Path]:
-    """Return the scripts of the live lessons in a lessons directory, by lesson number."""
+    """Return the scripts of the lessons that run on real node processes, by lesson number."""
     return {
         int(file.stem.partition("_")[0]): file for file in sorted((directory / LIVE_LESSONS_DIR).glob("[0-9]*_*.txt"))
     }
@@ -57,7 +57,7 @@ class LiveLessonWindow(LessonWindowBase):
         self._use_lesson_layout(TIMELINE_HEIGHT)
 
     def next_step(self) -> None:
-        """Perform the current step on the processes or move to the next one. Close the window after the last step."""
+        """Perform the current lesson step, or move to the next one. Close the window after the last step."""
         if self.guide.is_finished:
             return self.close()
         self.guide.advance()
@@ -69,7 +69,7 @@ class LiveLessonWindow(LessonWindowBase):
         self.panels.redraw("tabs")
 
     def _update_state(self) -> None:
-        """Also redraw the Lesson tab when the lesson advances in the background, and show any problem as a notice."""
+        """Update the window. If the lesson advanced in the background, redraw its tab and show any error."""
         guide = self.guide
         state = guide.step_index, guide.has_step_run, guide.is_step_running
         if state != self._drawn_lesson_state:

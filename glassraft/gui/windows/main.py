@@ -1,4 +1,4 @@
-"""The main window, which adds pointer and keyboard handling and explanation cards to the frame loop in `base.py`."""
+"""The main window, which adds mouse and keyboard handling and explanatory pop-ups to the drawing of a cluster."""
 
 import tkinter
 from collections.abc import Callable, Sequence
@@ -25,7 +25,7 @@ from glassraft.playground.state_import import state_to_script, with_basic_raft_s
 NO_PRE_VOTE_REMARK = (
     "# Here elections go by Figure 2 alone: a node whose timer runs out stands at once, without a pre-vote."
 )
-"""A script comment which warns that the playground, unlike the original cluster, does not use pre-vote."""
+"""A comment for generated playground scripts, warning that the playground lacks the original cluster's pre-vote."""
 
 
 class MainWindow(WindowBase):
@@ -137,22 +137,19 @@ class MainWindow(WindowBase):
 
     @property
     def cluster_state(self) -> ClusterState:
-        """The displayed state of the cluster, as the input for explanations."""
+        """The displayed cluster state, in the form that the functions which explain Raft's behaviour take."""
         return explanations.build_cluster_state(self.playback.model)
 
     @property
     def playground_start_state(self) -> ClusterState:
-        """The displayed state as a playground would import it: without pre-votes or messages that a script cannot
-        send.
-        """
+        """The displayed cluster state, without what a playground cannot import: pre-vote and certain messages."""
         return with_basic_raft_settings(with_importable_messages(self.cluster_state))
 
     def _cluster_state_at(self, position: HistoryPosition) -> ClusterState:
-        """Return the cluster's state at a history position, as the input for explanations."""
         return explanations.build_cluster_state(self.playback.model_at(position))
 
     def _explain_sentence(self, serial: int, target: Target) -> None:
-        """Open a card that explains the event described by the sentence with the given serial number."""
+        """Open a pop-up that explains the entry of the event list with the given serial number."""
         sentence = next((each for each in self.playback.sentences() if each.serial == serial), None)
         if sentence is not None and sentence.explain is not None:
             context = self._render_context(self.panels.boxes["tabs"])
@@ -161,7 +158,7 @@ class MainWindow(WindowBase):
             self.panels.open_card(card, "tabs", target, self._render_context)
 
     def _message_card(self, message: str) -> explanations.ExplanationCard | None:
-        """Return a card that explains a message in the Messages tab, based on the state after its reply arrived."""
+        """Return a pop-up that explains a message in the Messages tab, based on the state after its reply arrived."""
         ended = spacetime.message_outcome_time(self._render_context(self.panels.boxes["tabs"]), message)
         return explanations.explain_message(self._cluster_state_at(position_after(ended)), message)
 
@@ -169,32 +166,30 @@ class MainWindow(WindowBase):
         return menus.node_action_items(id, self.runner)
 
     def explain_selected_node(self) -> None:
-        """Open a card that explains why the selected node is not the leader."""
+        """Open a pop-up that explains why the selected node is not the leader."""
         if (id := self._require_selected_node()) is not None:
             self._open_node_card(explanations.explain_node(self.cluster_state, id, self._open_node_card))
 
     def _open_node_card(self, card: explanations.ExplanationCard) -> None:
-        """Open an explanation card next to the selected node."""
         target = ("node", self.view.selected) if self.view.selected is not None else None
         self.panels.open_card(card, "cluster", target, self._render_context)
 
     def toggle_node_perspective(self) -> None:
-        """Switch between showing only what the selected node can know and showing everything."""
         if (id := self._require_selected_node()) is not None:
             self.view.toggle_perspective(id)
 
     def _require_selected_node(self) -> int | None:
-        """Return the ID of the selected node. If there is none, show a notice and return None."""
+        """Return the ID of the selected node. If there is none, ask the user to select one and return None."""
         if self.view.selected is None:
             self._show_notice("choose a node first: its number, or a click")
         return self.view.selected
 
     def continue_with_script(self, lines: Sequence[str], name: str = "") -> None:
-        """Show what the scenario `lines` do from the displayed state. A subclass may use `name` to label the run."""
+        """Continue from the displayed state in a playground, with commands `lines`. Subclasses label them `name`."""
         self.open_playground(lines)
 
     def _recent_jobs(self) -> list[tuple[str, str]]:
-        """Return (task, state) for each recent job, or an empty list unless the live present is shown."""
+        """Return (task, state) for each recent job if a running cluster's present is shown, or else an empty list."""
         is_known = self._live and self.playback.is_present
         return [(job.task, job.state) for job in self.model.metrics.recent_jobs()] if is_known else []
 
@@ -216,7 +211,7 @@ class MainWindow(WindowBase):
     # The lasso around nodes
 
     def _on_lasso_drag(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        """Extend the lasso to the pointer. A drag that began on a node draws no lasso."""
+        """Extend the loop that the user is drawing around nodes. A drag that began on a node draws no loop."""
         self.view.extend_lasso(self._pointer_position(event))
         self.panels.redraw("cluster")
 
@@ -224,7 +219,7 @@ class MainWindow(WindowBase):
         return event.x / self.panels.scale, event.y / self.panels.scale
 
     def _on_button_release(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        """Cut the lassoed nodes off from the others, or open the link menu if the user only clicked a link."""
+        """Partition the nodes that the user encircled from the others, or open the menu of a clicked network link."""
         enclosed = links.nodes_in_lasso(self._render_context(self.panels.boxes["cluster"]))
         lasso, self.view.lasso = self.view.lasso, []
         target = self.panels.target_at("cluster", event)
@@ -238,7 +233,7 @@ class MainWindow(WindowBase):
     # Playback
 
     def navigate(self, move: Callable[[], None]) -> None:
-        """Call `move` to change the playback position, then clear the notice and reset the scroll positions."""
+        """Call `move` to change the playback position, then clear the status message and reset the scroll positions."""
         move()
         self.view.notice = ""
         self.view.event_list_scroll = self.view.logs_scroll = 0
@@ -252,7 +247,7 @@ class MainWindow(WindowBase):
         self.view.event_list_scroll = 0
 
     def _require_present(self) -> bool:
-        """Return True unless the past of a live cluster is shown. Actions are impossible there, so show a notice."""
+        """Return whether the user may act on the cluster. If a running cluster's past is shown, explain why not."""
         is_past = self._live and not self.playback.is_present
         if is_past:
             self._show_notice(f"this is the past: {BINDINGS_BY_NAME['n'].label} goes back to where you can act")
@@ -294,7 +289,6 @@ class MainWindow(WindowBase):
             self.press_key(name)
 
     def press_key(self, name: str) -> None:
-        """Run the binding of the key with the given Tk name."""
         key = index_by_key_name(self.key_bindings)[name]
         if key.present_only and not self._require_present():
             return
@@ -337,7 +331,7 @@ class MainWindow(WindowBase):
             self._show_notice(f"written to {file}")
 
     def _render_panels(self, measure: MeasureText) -> Sequence[tuple[Box, DisplayList]]:
-        """Return the box and the current display list of each panel, with text widths from `measure`."""
+        """Return the bounding box and the current shapes of each panel, using `measure` for text widths."""
         boxes = self.panels.boxes.items()
         return [(box, draw_panel(name, replace(self._render_context(box), measure=measure))) for name, box in boxes]
 
@@ -354,7 +348,6 @@ class MainWindow(WindowBase):
         )
 
     def _show_source(self, function: str) -> None:
-        """Show the source code of a Raft rule in an overlay."""
         found = find_function_source(function)
         if found is None:
             return self._show_notice("its source is not on this machine")

@@ -37,7 +37,7 @@ MIN_PAGE_WIDTH: Final = MIN_WINDOW_SIZE[0] / PROJECTOR_ZOOM
 
 FRAME_INTERVAL_MS: Final = 30
 IDLE_INTERVAL_MS: Final = 200
-"""Milliseconds between ticks while nothing is animated. Python handles Ctrl-C only between Tk events."""
+"""Milliseconds between timer callbacks while nothing is animated. Python handles Ctrl-C only between Tk events."""
 
 ARROW_KEY_DIRECTIONS: Final = {"Left": (-1, 0), "Right": (1, 0), "Up": (0, -1), "Down": (0, 1)}
 
@@ -46,13 +46,13 @@ class Page(Protocol):
     """A page with a fixed header and a scrollable body of any height."""
 
     def header(self, context: PageContext) -> DisplayList:
-        """Return the display list of the fixed header."""
+        """Return the shapes to draw for the fixed header."""
 
     def body(self, context: PageContext) -> tuple[DisplayList, float]:
-        """Return the display list of the scrollable body, and its height."""
+        """Return the shapes to draw for the scrollable body, and the body's height."""
 
     def activate(self, target: Target) -> None:
-        """Handle a click or key press that activates `target`."""
+        """Handle the user's activation of the element `target`, by click or by key press."""
 
     def advance(self, elapsed_s: float) -> bool:
         """Advance the page's animation by `elapsed_s` seconds, and return whether the page is animating."""
@@ -77,7 +77,6 @@ class PageWindow:
     notice: str
     """An error message to show on the page, or ""."""
     texts: Translator = ENGLISH
-    """The translations for the selected language."""
 
     def set_zoom(self, zoom: float) -> None:
         """Rebuild the fonts and canvases with a zoom factor, limited so that a page fits the screen's width."""
@@ -127,7 +126,7 @@ class PageWindow:
         self.draw()
 
     def _tick(self) -> None:
-        """Advance the page, redraw it while it is animating, and schedule the next tick."""
+        """Advance the page's animation, redraw the page if it is animating, and schedule the next call."""
         now = time.monotonic()
         elapsed_s, self._advanced_at = now - self._advanced_at, now
         is_animating = self.page.advance(elapsed_s)
@@ -198,7 +197,7 @@ class PageWindow:
             self.activate(target)
 
     def activate(self, target: Target) -> None:
-        """Clear the notice, let the page handle the activation of `target`, and redraw."""
+        """Pass a click or key press on the element `target` to the page, after clearing any error, and redraw."""
         self.notice = ""
         self.page.activate(target)
         if self.root.children:  # The page may have closed the window.
@@ -259,7 +258,7 @@ class PageWindow:
             self._set_focus(min(distances, key=lambda target: distances[target]))
 
     def _hit_area_centre(self, name: str, area: HitArea) -> tuple[float, float]:
-        """Return the centre of a hit area in logical pixels from the top of the page, regardless of scrolling."""
+        """Return the centre of a clickable area in logical pixels from the top of the page, regardless of scrolling."""
         box = area.region
         assert isinstance(box, Box), "a page has no rings"
         top = 0.0 if name == "header" else HEADER_HEIGHT
@@ -280,7 +279,6 @@ class PageWindow:
 
 
 def _focus_outline(area: HitArea, theme: Theme) -> Line:
-    """Return the outline that marks the element with the keyboard focus."""
     assert isinstance(area.region, Box), "a page has no rings"
     x0, y0, x1, y1 = area.region
     corners = ((x0, y0), (x1, y0), (x1, y1), (x0, y1), (x0, y0))

@@ -1,4 +1,4 @@
-"""The panels of a cluster window: their layout, painting and hit testing, and the menus and overlays above them."""
+"""The panels of a cluster window: their layout, painting and click detection, and the menus and overlays on top."""
 
 import sys
 import tkinter
@@ -47,7 +47,7 @@ class Panels:
         self.menu: tkinter.Menu | None = None
         self.overlay: tkinter.Canvas | None = None
         self.card: ExplanationCard | None = None
-        """The explanation card in the overlay, or None if the overlay is closed or shows something else."""
+        """The explanatory pop-up that the overlay shows, or None if the overlay is closed or shows something else."""
         self._tooltip = tkinter.Label(root, justify="left", padx=8, pady=5, borderwidth=1, relief="solid")
         self._root, self._theme = root, theme
         self._images = ImageCache(root)
@@ -62,7 +62,6 @@ class Panels:
         return self._theme.window if name == "header" else self._theme.panel
 
     def set_theme(self, theme: Theme) -> None:
-        """Apply the theme's colours to all panels and redraw them."""
         self._theme = theme
         self._root.configure(background=theme.window)
         self._tooltip.configure(background=theme.panel, foreground=theme.ink, font=self.fonts.fonts["body"])
@@ -91,7 +90,7 @@ class Panels:
             self.drawn_at.pop(name, None)
 
     def paint(self, now: float, context: ContextFactory, *, is_animating: bool) -> Iterator[None]:
-        """Paint the panels that are due, in steps. Without `is_animating`, paint only the header and marked panels."""
+        """Paint the due panels, yielding in between. Unless animating, only the header and changed panels are due."""
         for name, painter in self.painters.items():
             last = self.drawn_at.get(name)
             if last is not None and (now - last < REPAINT_INTERVALS_S[name] or (not is_animating and name != "header")):
@@ -140,7 +139,7 @@ class Panels:
         self._tooltip.tkraise()
 
     def open_menu(self, items: Sequence[MenuItem], name: str, target: Target, on_key: KeyEventHandler) -> None:
-        """Open a menu next to `target`, offset so that the same click selects no item. Keys go to `on_key`."""
+        """Open a menu next to `target`, but not under the pointer. Key presses in the menu are passed to `on_key`."""
         if self.menu is not None:
             self.menu.destroy()
         menu = self.menu = create_menu(self._root, items, self._theme, self.fonts)
@@ -154,7 +153,7 @@ class Panels:
         menu.tk_popup(round(left), round(top))
 
     def _to_screen_box(self, name: str, bounds: Box | Segment | Annulus) -> Box:
-        """Convert a panel's hit area to screen pixels. If it is not a rectangle, use the pointer's position."""
+        """Convert a clickable area to a box in screen pixels. For a non-rectangular one, use the pointer's position."""
         if not isinstance(bounds, Box):
             x, y = self._root.winfo_pointerxy()
             return Box(x, y, x, y)
@@ -165,7 +164,7 @@ class Panels:
     def _on_menu_key(
         self, menu: tkinter.Menu, event: "tkinter.Event[tkinter.Misc]", on_key: KeyEventHandler
     ) -> str | None:
-        """Close the menu and pass a printable key to the window. Arrows, Space, Enter and Esc stay with the menu."""
+        """If a printable key is pressed in a menu, close the menu and pass the key to the window, except for Space."""
         if not event.char.strip() or not event.char.isprintable():
             return None
         self._root.tk.call("tk::MenuUnpost", menu)
@@ -188,7 +187,7 @@ class Panels:
         Painter(self.overlay, self.fonts, self._images, scale, theme.panel).paint(display_list)
 
     def open_card(self, card: ExplanationCard, name: str, target: Target | None, context: ContextFactory) -> None:
-        """Show an explanation card next to `target`. A click closes it, and runs the action of any button hit."""
+        """Show an explanatory pop-up next to `target`. A click closes it, and runs the action of any button clicked."""
         labels = [labels for labels, _ in card.buttons]
         width, height = answers.card_size(card.answer, card.note, labels, self.fonts.measure)
         self.open_overlay(width, height, lambda box: answers.draw(context(box), card.answer, card.note, labels))
@@ -248,7 +247,7 @@ def is_wheel_up(event: "tkinter.Event[tkinter.Misc]") -> bool:
 
 
 def _must_stay_visible(element: Target, subject: Target | None) -> bool:
-    """Return whether a card about `subject` must not cover `element`. A card about a log entry avoids all entries."""
+    """Return whether a pop-up about `subject` must leave `element` visible. One about an entry avoids all entries."""
     return element == subject or (subject is not None and subject[0] == element[0] == "cell")
 
 

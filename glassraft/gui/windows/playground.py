@@ -1,6 +1,6 @@
 """The playground window, in which time is frozen and the user delivers messages and fires timers by clicking.
 
-Unlike the main window, it can undo steps, and it shows the tree of runs in place of the timeline.
+Unlike the main window, it can undo steps, and it shows the branches of its history in place of the timeline.
 """
 
 from collections.abc import Sequence
@@ -118,12 +118,12 @@ class PlaygroundWindow(MainWindow):
 
     @property
     def cluster_state(self) -> ClusterState:
-        """The displayed state of the cluster, including the held messages that can still arrive."""
+        """The displayed state of the cluster, including the undelivered messages that can still arrive."""
         return explanations.build_cluster_state(self.model, [each.id for each in self.playground.current.held_messages])
 
     @property
     def playground_start_state(self) -> ClusterState:
-        """The displayed state, unchanged, because a playground continues without importing it."""
+        """The displayed cluster state. It is already a playground's state, so nothing has to be removed from it."""
         return self.cluster_state
 
     # Pointer
@@ -146,7 +146,7 @@ class PlaygroundWindow(MainWindow):
         self.panels.redraw()
 
     def _on_double_click(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        """Rename the run if a step was double-clicked. Elsewhere, treat the event as a second click."""
+        """Rename a history branch if one of its steps was double-clicked. Elsewhere, handle a second single click."""
         match self.panels.target_at("time", event):
             case ("step", _):
                 self.rename_run()
@@ -185,9 +185,7 @@ class PlaygroundWindow(MainWindow):
             self._show_notice(str(error))
 
     def continue_with_script(self, lines: Sequence[str], name: str = "") -> None:
-        """Record each line as a step of a run called `name`, then return to the current step so the user can redo
-        them.
-        """
+        """Add the commands `lines` as a new history branch called `name`, then undo them so the user can redo each."""
         before = self.playground.current
         for line in lines:
             self.playground.run_step(line, record_errors=True)
@@ -197,13 +195,13 @@ class PlaygroundWindow(MainWindow):
         self._announce_prepared_steps()
 
     def _announce_prepared_steps(self) -> None:
-        """Open the Script tab, and tell the user how to step through the prepared steps."""
+        """Open the Script tab, and tell the user that there are steps ahead which can be redone one by one."""
         self.view.tab = "script"
         self._show_notice("it lies ahead: . or ▶ shows it step by step")
         self.panels.redraw()
 
     def _node_menu_items(self, id: int) -> Sequence[menus.MenuItem]:
-        """Return a node's menu items, preceded by one that fires its timer, which is how an election starts."""
+        """Return a node's menu items, preceded by one that fires the node's election or heartbeat timer."""
         reason = "" if self.playground.current.process_states[id] == "running" else "it does not run"
         description = held_messages.describe_timeout(self.model, id).partition(";")[0]
         return [menus.MenuItem(description, partial(self.fire_timer, id), "T", reason), *super()._node_menu_items(id)]
@@ -218,7 +216,7 @@ class PlaygroundWindow(MainWindow):
         self.run_commands(f"{'heartbeat' if self.model.node(id).role == 'leader' else 'timeout'} n{id}")
 
     def deliver_next_message(self) -> None:
-        """Deliver the oldest held message that has not been set aside."""
+        """Deliver the oldest pending message, skipping those that the user chose to delay."""
         first = next((each for each in self.playground.current.held_messages if not each.is_set_aside), None)
         if first is None:
             self._show_notice("no message waits: click a node's timer, or submit a job")
@@ -230,17 +228,17 @@ class PlaygroundWindow(MainWindow):
             self.fire_timer(id)
 
     def undo(self) -> None:
-        """Go back one step. The undone step remains in the tree of runs."""
+        """Go back one step. The undone step remains in the playground's history tree."""
         if not self.playground.undo():
             self._show_notice("this is where it began")
 
     def redo(self) -> None:
-        """Go forward one step along the most recently used branch."""
+        """Redo one step along the most recently used branch of the playground's history."""
         if not self.playground.redo():
             self._show_notice("nothing was done after this")
 
     def cycle_run(self, by: int) -> None:
-        """Go to the last step of the next (`by=1`) or previous (`by=-1`) run, wrapping around."""
+        """Go to the end of the next (`by=1`) or previous (`by=-1`) branch of the history, wrapping around."""
         ends = [run.steps[-1] for run in list_branches(self.playground.root)]
         index = ends.index(self.playground.current.branch_end)
         self.playground.go_to(ends[(index + by) % len(ends)])
