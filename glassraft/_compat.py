@@ -1274,7 +1274,7 @@ NAMES = {
     "addresses_in=parse_addresses",
     "raft.dispatch": "on_time=raft.extensions.handlers:on_tick "
     "on_partly_applied=raft.extensions.handlers:on_partly_applied on_stopping=raft.extensions.handlers:on_stopping "
-    "with_terms=raft.extensions.handlers:with_sender_and_term_check",
+    "with_terms=raft.extensions.handlers:with_sender_and_term_check HANDLERS=raft.extensions.handlers:INPUT_HANDLERS",
     "raft.election": "NEVER=_compat:NEVER PreVote=raft.extensions.pre_vote:PreVote "
     "time_out=raft.extensions.handlers:on_election_timeout ask_for_pre_votes=raft.extensions.pre_vote:start "
     "campaign=start_election hear_leader=follow_leader on_leader_gone=raft.extensions.check_quorum:on_leader_gone "

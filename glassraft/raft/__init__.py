@@ -11,7 +11,7 @@ paper's Figure 2 to a function. Basic Raft is complete in these modules:
 6. rules.py: the paper's conditions, as named predicates.
 
 They use the data types in inputs.py, ready.py, log.py, progress.py and settings.py, and check the invariants in
-assertions.py. server.py adds the modules in extensions/ to make the `Server` that a node runs.
+assertions.py. server.py adds configuration.py and the modules in extensions/ to make the `Server` that a node runs.
 
 "§" refers to Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)", and
 "diss. §" to Ongaro's dissertation, "Consensus: Bridging Theory and Practice".

@@ -32,7 +32,9 @@ Role = Literal["follower", "candidate", "leader"]
 class CoreServer:
     """One member of a fixed cluster, running Raft without any extension.
 
-    Many methods take `why`, the name of the rule that caused the change. It is only recorded in the trace.
+    It accepts only the inputs in `dispatch.INPUT_HANDLERS`, and ignores the settings of the extensions, so its peers
+    must also be `CoreServer`s. Many methods take `why`, the name of the rule that decided. The algorithm never reads
+    it: it goes into the trace, into replies, and into the rejections that clients see.
 
     Args:
         id: This server's ID.
@@ -48,7 +50,7 @@ class CoreServer:
         noop_command: Given the time, returns the command of the no-op entry that starts a leader's term.
     """
 
-    HANDLERS: ClassVar[Mapping[type, Callable[[Any, Any], None]]] = dispatch.HANDLERS
+    INPUT_HANDLERS: ClassVar[Mapping[type, Callable[[Any, Any], None]]] = dispatch.INPUT_HANDLERS
 
     def __init__(
         self,
@@ -125,7 +127,7 @@ class CoreServer:
         """Process one input at the monotonic time `now`, in seconds."""
         if now > self.now:
             self.now = now
-        self.HANDLERS[type(event)](self, event)
+        self.INPUT_HANDLERS[type(event)](self, event)
 
     @property
     def next_deadline(self) -> float:
@@ -242,7 +244,7 @@ class CoreServer:
 
     def new_progress(self) -> Progress:
         """Return the initial `Progress` of a follower, which assumes that its log is up to date (§5.3)."""
-        return Progress(next_index=self.log.last_index + 1, last_reply_at=self.now)
+        return Progress(next_index=self.log.last_index + 1)
 
     def followers(self) -> Iterable[tuple[int, Progress]]:
         """Return the ID and the progress of each server to which this leader replicates."""

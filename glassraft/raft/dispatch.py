@@ -50,7 +50,7 @@ def on_persisted(server: "CoreServer", event: Persisted) -> None:
         replication.advance_commit_index(server)
 
 
-HANDLERS: dict[type, Handler] = {
+INPUT_HANDLERS: dict[type, Handler] = {
     TimerTick: on_tick,
     Persisted: on_persisted,
     Propose: replication.on_propose,

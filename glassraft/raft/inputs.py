@@ -29,7 +29,7 @@ class Read(NamedTuple):
 
     completion: Any
     deadline: float = math.inf
-    """The monotonic time at which the leader rejects the read, unless a majority has confirmed it."""
+    """The monotonic time at which the leader rejects the read if it is still pending."""
 
 
 @dataclass(frozen=True, slots=True)

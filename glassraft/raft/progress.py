@@ -31,18 +31,18 @@ class Progress:
     round_in_flight: int | None = None
     """The sequence number of the one batch of entries that awaits a reply, if any."""
     sent_at: float = 0.0
-    sent_index: int = 0
-    """The index of the last entry in the most recent batch."""
-    round_trip_s: float = 0.0
-    """The time from sending the most recent acknowledged batch to receiving its reply."""
     must_send: bool = True
     """Whether an AppendEntries is due even without entries, as a heartbeat or to confirm a read."""
     waits_for_heartbeat: bool = False
     """Whether the last batch could not be delivered, so that the retry waits for the next heartbeat."""
-    last_reply_at: float = 0.0
-    """The monotonic time of the follower's last reply."""
 
     # The remaining fields belong to the extensions.
+    last_reply_at: float = 0.0
+    """The monotonic time of the follower's last reply."""
+    sent_index: int = 0
+    """The index of the last entry in the most recent batch."""
+    round_trip_s: float = 0.0
+    """The time from sending the most recent acknowledged batch to receiving its reply."""
     deferred_until: float = 0.0
     """The time at which a deferred follower is sent its next entries, unless a majority needs it earlier."""
     deferred_until_bytes: int = 0

@@ -94,16 +94,17 @@ class Ready:
 
     1. Send `messages_now`. These are a leader's AppendEntries, if its term and vote are already on disk. The
        leader may write its log in parallel with its followers (diss. §10.2.1).
-    2. Persist `hard_state`, `truncate_from` and `entries` in one transaction.
+    2. Persist `hard_state`, `truncate_from` and `entries` in one transaction, and then step a `Persisted` input.
     3. Send `messages_after`, which depend on step 2.
-    4. Apply the `committed` entries in order.
+    4. Apply the `committed` entries in order. Respond to the client of an `appended` proposal when its entry is
+       applied, and to that of a `rejected` request at once.
 
     The remaining fields belong to the extensions:
 
     - Before step 1, connect to the current members if `members_changed`.
     - In step 2, include `install`, a verified snapshot that replaces the state machine. Then write `chunks`,
       which belong to a later snapshot if `install` is also set.
-    - After step 4, serve `reads`, and delete the entries up to `compact_to` from disk (§7).
+    - After step 4, serve `reads`, report `transferred`, and delete the entries up to `compact_to` from disk (§7).
     - In the background, sync the state machine if `sync_wanted`, create a snapshot if `snapshot_wanted`, and
       verify `verify_snapshot`. Step each result as an input. Delete the local snapshot if `drop_snapshot`.
     """

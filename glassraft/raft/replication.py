@@ -61,7 +61,6 @@ def send_append_entries(server: "CoreServer", peer: int, progress: Progress, wit
         )
         progress.round_in_flight = server.round
         progress.sent_at = server.now
-        progress.sent_index = entries[-1].index
     progress.must_send = False
     request = AppendEntries(
         sender=server.id,
@@ -99,10 +98,8 @@ def is_current_reply(server: "CoreServer", reply: AppendEntriesReply) -> bool:
 
 def update_progress(server: "CoreServer", progress: Progress, reply: AppendEntriesReply) -> None:
     """Advance `matchIndex` and `nextIndex` after a success, or move `nextIndex` back after a rejection (§5.3)."""
-    progress.last_reply_at = server.now
     if progress.round_in_flight == reply.round:
         progress.round_in_flight = None
-        progress.round_trip_s = server.now - progress.sent_at
     if reply.success:
         progress.match_index = max(progress.match_index, reply.match_index)
         progress.next_index = max(progress.next_index, progress.match_index + 1)

@@ -101,7 +101,7 @@ class Rules:
         return term == current_term
 
     def may_apply_up_to(self, commit_index: int, durable_index: int) -> int:
-        """A server applies an entry once it is committed and on that server's own disk (§5.3)."""
+        """A server applies an entry once it is committed (§5.3). Here it must also be on that server's own disk."""
         return min(commit_index, durable_index)
 
     def commit_index_by_majority(

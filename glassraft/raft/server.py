@@ -50,7 +50,7 @@ class Server(CoreServer):
         **options: The keyword arguments of `CoreServer`.
     """
 
-    HANDLERS = handlers.HANDLERS
+    INPUT_HANDLERS = handlers.INPUT_HANDLERS
 
     def __init__(
         self,
@@ -147,9 +147,15 @@ class Server(CoreServer):
         super()._on_new_leader(why)
         transfer.finish(self)
 
-    # The leader also replicates to removed servers, until they know of their removal (diss. §4.2.2).
+    # The leader's view of its followers
+
+    def new_progress(self) -> Progress:
+        progress = super().new_progress()
+        progress.last_reply_at = self.now  # Check-quorum gives a new follower an election timeout to reply.
+        return progress
 
     def followers(self) -> Iterable[tuple[int, Progress]]:
+        """Return the other members, and the removed servers that do not know of their removal (diss. §4.2.2)."""
         removed = self.membership.removed_peers
         if not removed:
             return self.progress.items()

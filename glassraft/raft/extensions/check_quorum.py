@@ -1,8 +1,8 @@
 """Leader stickiness and check-quorum (diss. §4.2.3, §6.2).
 
-A voter that is in contact with a leader ignores vote requests, so that one faulty server cannot depose that leader.
-In return, a leader steps down if no majority has replied within an election timeout. If the leader's process is known
-to have exited, its followers do not wait for that timeout.
+A voter that is in contact with a leader denies vote requests and ignores their term, so that one faulty server
+cannot depose that leader. In return, a leader steps down if no majority has replied within an election timeout. If
+the leader's process is known to have exited, its followers do not wait for that timeout.
 """
 
 import math

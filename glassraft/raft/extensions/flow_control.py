@@ -102,6 +102,7 @@ def _deferred_until(server: "Server", progress: Progress) -> float:
 def _send_append_entries(server: "Server", peer: int, progress: Progress, with_entries: bool) -> None:
     request = replication.send_append_entries(server, peer, progress, with_entries)
     if with_entries:
+        progress.sent_index = request.entries[-1].index
         has_all = progress.sent_index == server.log.last_index
         progress.deferred_until = server.now + server.settings.rest_every_s if has_all else 0.0
         progress.deferred_until_bytes = server.flow_control.proposed_bytes + MAX_DEFERRED_BYTES

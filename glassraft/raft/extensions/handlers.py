@@ -1,4 +1,8 @@
-"""The input handlers of `Server`. Most run the extensions before or after the handler of basic Raft."""
+"""The input handlers of `Server`.
+
+Most of them run the extensions before or after the handler of basic Raft. `on_tick` and `with_sender_and_term_check`
+replace their counterparts in dispatch.py.
+"""
 
 from typing import TYPE_CHECKING, Any
 
@@ -25,7 +29,7 @@ def with_sender_and_term_check(handler: Handler) -> Handler:
     def handle(server: "Server", message: Any) -> None:
         if not membership.accepts_message(server, message):
             return
-        if message.term != server.current_term and not ignores_higher_term(server, message):
+        if server.rules.term_is_newer(message.term, server.current_term) and not ignores_higher_term(server, message):
             dispatch.update_term(server, message)
         handler(server, message)
 
@@ -114,6 +118,9 @@ def on_append_entries_reply(server: "Server", reply: messages.AppendEntriesReply
     progress = server.progress_of(reply.sender)
     if progress is None or not replication.is_current_reply(server, reply):
         return
+    progress.last_reply_at = server.now
+    if progress.round_in_flight == reply.round:
+        progress.round_trip_s = server.now - progress.sent_at
     reads.record_round_acknowledged(progress, reply.round)
     if reply.sender in server.membership.removed_peers:  # It counts towards no majority.
         replication.update_progress(server, progress, reply)
@@ -145,7 +152,7 @@ def on_stopping(server: "Server", event: inputs.Stopping) -> None:
     transfer.abort(server, "shutting_down", "shutting_down")
 
 
-HANDLERS: dict[type, Handler] = {
+INPUT_HANDLERS: dict[type, Handler] = {
     inputs.TimerTick: on_tick,
     inputs.Persisted: dispatch.on_persisted,
     inputs.Propose: on_propose,

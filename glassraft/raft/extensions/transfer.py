@@ -61,7 +61,7 @@ def on_transfer(server: "Server", event: "TransferLeadership") -> None:
 
 
 def _best_target(server: "Server", excluded: Collection[int] = ()) -> int | None:
-    """Return the responsive voter with the longest log that is not in `excluded`, or None if there is none."""
+    """Return a responsive voter that is not in `excluded`, or None. Prefer a recent reply, then a long log."""
     since = server.now - server.settings.election_shortest_s
     fresh_since = server.now - FRESH_HEARTBEATS * server.settings.heartbeat_s
     answering = [
