@@ -26,7 +26,7 @@ class AccountsFile:
     """A thread-safe view of the secrets file that reloads it when it changes."""
 
     def __init__(self, path: Path, *, require_peer: bool = False) -> None:
-        """Load the secrets file or raise `ConfigError`. Nodes set `require_peer`, since they need a peer account."""
+        """Load the secrets file or raise `ConfigError`. With `require_peer`, it must have an account for Raft peers."""
         self._path, self._require_peer = path, require_peer
         text = os.environ.get(SECRETS_ENV_VAR)
         self._is_from_environment = text is not None

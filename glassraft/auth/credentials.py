@@ -1,6 +1,6 @@
 """Client credentials and a node's access policy, built from config.json and the environment.
 
-This module also lists the rights that each RPC method and page requires. docs/security.md explains them.
+This module also lists the rights that each RPC method and HTTP page requires. docs/security.md explains them.
 """
 
 import os
@@ -24,7 +24,7 @@ CA_FILE_ENV_VAR: Final = "GLASSRAFT_AUTHORITY"
 
 
 def load_access_policy(config: Config) -> AccessPolicy | None:
-    """Return a node's access policy, or None if neither secrets nor TLS are configured. Raises `ConfigError`."""
+    """Return a node's access control rules, or None if it has neither secrets nor TLS. Raises `ConfigError`."""
     if config.secrets is None and config.tls is None:
         return None
     return AccessPolicy(
@@ -88,7 +88,7 @@ def tokens_from_environment() -> Sequence[bytes]:
 
 
 def credentials_from_environment(tokens: Sequence[bytes], *, uses_tls: bool) -> ClientCredentials:
-    """Return credentials for a client without a config file, trusting GLASSRAFT_AUTHORITY. Raises `ConfigError`."""
+    """Return client credentials from GLASSRAFT_SECRET and GLASSRAFT_AUTHORITY (a CA file). Raises `ConfigError`."""
     file = os.environ.get(CA_FILE_ENV_VAR)
     return _make_credentials(Path(file) if file and uses_tls else None, lambda: tokens, uses_tls=uses_tls)
 
@@ -127,9 +127,9 @@ _METHODS_BY_RIGHTS: Final[Mapping[tuple[Right, ...], str]] = {
 }
 
 UNAUTHENTICATED_PAGES: Final = frozenset({"/healthz", "/readyz"})
-"""Pages that need no authentication, because the process supervisors that poll them have no secret."""
+"""HTTP health check paths that need no authentication, because the supervisors that poll them have no secret."""
 
 REQUIRED_RIGHTS: Final[Mapping[str, tuple[Right, ...]]] = {
     what: rights for rights, methods in _METHODS_BY_RIGHTS.items() for what in methods.split()
 }
-"""The rights that allow each method or page. Unlisted methods, such as Ping, are open to every account."""
+"""For each RPC method or HTTP path, the rights that each suffice to call it. Unlisted ones are open to any account."""

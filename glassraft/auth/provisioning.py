@@ -71,7 +71,7 @@ def _format_secrets_file(rows: Mapping[str, Any]) -> str:
 
 
 def _write_atomically(path: Path, text: str, mode: int = 0o600) -> None:
-    """Replace a file atomically, since running nodes may read it. It is private until `mode` is applied.
+    """Replace a file atomically, since running nodes may read it. Only the owner has access until `mode` is applied.
 
     Symbolic links are followed, and root preserves the owner, because nodes often run as another user.
     """
@@ -182,9 +182,7 @@ def make_certificates(directory: Path, cluster: str, hosts: Mapping[int, str]) -
 
 
 def _common_name(cluster: str) -> str:
-    """Derive a non-empty common name for the CA from the cluster name, using characters that `openssl` always
-    accepts.
-    """
+    """Derive a non-empty common name for the CA from the cluster name, using only characters that `openssl` accepts."""
     letters = [letter for letter in cluster if letter.isascii() and (letter.isalnum() or letter in " -_.")]
     return "".join(letters).strip()[:MAX_COMMON_NAME_LENGTH] or "glassraft"
 

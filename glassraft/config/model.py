@@ -70,7 +70,6 @@ class Timings:
 
     @property
     def heartbeat_s(self) -> float:
-        """The heartbeat interval in seconds."""
         return self.heartbeat_ms / 1000
 
     @property
@@ -94,7 +93,7 @@ class RaftOptions:
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """Resource limits that keep a single client, batch or event file from overloading a node.
+    """Resource limits for a node, such as the maximum request size, connection count and retained log length.
 
     Args:
         max_body_bytes: Maximum size of a request body.
@@ -119,7 +118,7 @@ class Limits:
 
 @dataclass(frozen=True, slots=True)
 class DiskSettings:
-    """The disk space that a node keeps free: the larger of the two values. With less, it is low on disk space."""
+    """The free space, in bytes and in percent, below either of which a node considers its disk nearly full."""
 
     min_free_bytes: int = 1024**3
     min_free_percent: int = 5
@@ -220,7 +219,7 @@ class Config:
         return self.folders.data / f"node-{node_id}.raft.db"
 
     def queue_file(self, node_id: int) -> Path:
-        """Return the initial path of the database with node `node_id`'s state machine, the job queue."""
+        """Return the path of a node's job queue database (its state machine), until a snapshot replaces that file."""
         return self.folders.data / f"node-{node_id}.queue.db"
 
     def log_file(self, node_id: int) -> Path:
@@ -293,7 +292,7 @@ class Config:
         return replace(self, nodes=tuple(nodes), warnings=collect_warnings(nodes, self.secrets))
 
     def to_json(self) -> str:
-        """Return the configuration as the contents of a config.json. Its absolute paths make it valid anywhere."""
+        """Return the configuration as the contents of a config.json, with absolute paths so that it can be moved."""
         timings, limits = self.timings, self.limits
         value = {
             "cluster": self.cluster,

@@ -41,8 +41,9 @@ XML_EXPANSION_FACTOR = 5
 """Maximum factor by which XML escaping expands a command ("&" becomes "&amp;")."""
 
 MIN_BODY_LIMIT_BYTES = 21 * 1024 * 1024
-"""Lowest allowed `max_body_bytes`: enough for the largest command (4 MiB) after XML escaping. If followers
-rejected an entry as too large, the leader would resend it forever and nothing after it would commit.
+"""Lowest allowed request size limit, which fits the largest log command (4 MiB) after XML escaping.
+
+If followers rejected an entry as too large, the leader would resend it forever and nothing after it would commit.
 """
 
 TYPO_SIMILARITY_CUTOFF = 0.7
@@ -78,7 +79,6 @@ def load(path: Path | str | None = None) -> Config:
 
 
 def _missing_file_hint(path: Path | str | None) -> str:
-    """Return a hint to append to the error about a missing configuration file."""
     if path is None:
         return "; name another with --config FILE"
     if _HOST_NAME_PATTERN.fullmatch(str(path)) and not str(path).endswith(".json"):
@@ -148,7 +148,7 @@ def parse(text: str, path: Path) -> Config:
 
 
 class Section:
-    """One JSON object in config.json. Settings are removed as they are read, and leftover keys are rejected."""
+    """A reader for one JSON object in config.json. It removes each setting that it reads, to find unknown keys."""
 
     def __init__(self, path: Path, key_path: str, value: object) -> None:
         self.path = path
@@ -169,7 +169,7 @@ class Section:
         return check(self, self.qualified_name(key), self._values.pop(key))
 
     def pop_section(self, key: str) -> "Section":
-        """Remove and return the nested object `key`, or an empty section if it is absent."""
+        """Remove the nested JSON object `key` and return a reader for it, which is empty if the key is absent."""
         self._known_keys.append(key)
         return Section(self.path, self.qualified_name(key), self._values.pop(key, {}))
 

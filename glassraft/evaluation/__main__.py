@@ -41,13 +41,13 @@ _P = ParamSpec("_P")
 
 
 def program(main: Callable[_P, int]) -> Callable[_P, int]:
-    """Wrap a main function like `console.program`, and turn stop signals into `SystemExit` so that cleanup runs."""
+    """Decorate `main` with `console.cli_entry_point`, and turn stop signals into `SystemExit` so that cleanup runs."""
     return console.cli_entry_point(_exit_on_stop_signals()(main))
 
 
 @contextlib.contextmanager
 def _exit_on_stop_signals() -> Iterator[None]:
-    """Handle `STOP_SIGNALS` during the block. A signal that is ignored, as SIGHUP is under nohup, stays ignored."""
+    """Raise `SystemExit` on a stop signal during the block. An ignored signal, like SIGHUP under nohup, stays so."""
     previous = {number: signal.getsignal(number) for number in STOP_SIGNALS}
     handled = [number for number, handler in previous.items() if handler is not signal.SIG_IGN]
     for number in handled:
@@ -71,7 +71,7 @@ def _import_command(name: str) -> ModuleType:
 
 
 class _TopLevelParser(argparse.ArgumentParser):
-    """The parser for a command line without a NAME. Its help also lists the commands."""
+    """The parser for a command line that names no benchmark. Its help also lists the available commands."""
 
     def format_help(self) -> str:
         summaries = {name: (_import_command(name).__doc__ or "").partition("\n")[0] for name in COMMANDS}
@@ -81,7 +81,7 @@ class _TopLevelParser(argparse.ArgumentParser):
 
 @program
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run a command and return its exit status. An error is printed in one line, with status 1."""
+    """Run the benchmark or test named on the command line and return its exit status, which is 1 after an error."""
     arguments = list(sys.argv[1:] if arguments is None else arguments)
     name = arguments.pop(0) if arguments and arguments[0] in COMMANDS else None
     command = _import_command(name or DEFAULT_COMMAND)

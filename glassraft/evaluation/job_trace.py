@@ -21,7 +21,7 @@ APPLIED_PREFIX: Final = "applied"
 
 @dataclass(slots=True)
 class TraceLine:
-    """One step in a job's trace. Nodes that performed the same step consecutively share a line."""
+    """One line of a job's printed history: an action, and the nodes that performed it consecutively."""
 
     ts: float
     text: str
@@ -70,7 +70,7 @@ def _describe_event(event: Mapping[str, Any], job: str, entry: int) -> Iterator[
 
 
 def format_trace(lines: Sequence[TraceLine]) -> str:
-    """Format a trace with one line per step: seconds since the first step, the nodes, and what they did."""
+    """Format a job's history with one line per action: seconds since the first, the nodes, and what they did."""
     started_at = lines[0].ts
     node_names = [", ".join(f"n{node}" for node in line.nodes) for line in lines]
     width = max(map(len, node_names))
@@ -86,7 +86,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def run_command(options: argparse.Namespace) -> int:
-    """Print the trace. Return 1 if the logs do not mention the job, and 2 if the ID or the logs cannot be read."""
+    """Print a job's history. Return 1 if no event log mentions the job, and 2 if the ID or the logs are unreadable."""
     unread: list[str] = []
     try:
         lines = list(trace_job(read_all(options.logs, unread=unread), options.job))

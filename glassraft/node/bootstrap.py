@@ -30,9 +30,7 @@ class BootstrapHandshake:
     """A new node's handshake with the other initial members of its cluster. Close it when bootstrap is complete."""
 
     def __init__(self, config: Config, id: int, backup: str = "") -> None:
-        """Draw this node's seed. `backup` is the SHA-256 of the backup to restore, if any, and must match on all
-        nodes.
-        """
+        """Draw a random ID for this start. `backup` (a SHA-256, if restoring) must match on all nodes."""
         self._id = str(id)
         self._backup = backup
         self._seed = f"{int(time.time()):08x}{secrets.token_hex(12)}"
@@ -45,27 +43,24 @@ class BootstrapHandshake:
         self._members = {str(node.id): str(node) for node in config.nodes}
         self._seeds = {self._id: self._seed}
         self._rejections: dict[NodeAddress, str] = {}
-        """The reason, in parentheses, for each node that is reachable but rejects the connection or the request."""
+        """For each reachable node that rejects the handshake, the reason, formatted in parentheses for a log line."""
 
     @property
     def cluster_seed(self) -> str:
-        """The seed of the node with the lowest ID, which identifies the cluster once the handshake is complete."""
+        """The random value that identifies the new cluster: the one drawn by the node with the lowest ID."""
         return self._seeds[min(self._seeds, key=int)]
 
     @property
     def bootstrap_time_ms(self) -> int:
-        """Unix time in milliseconds at which the node with the lowest ID started. All nodes read it from the seed."""
+        """The new cluster's creation time in Unix milliseconds, which is when the node with the lowest ID started."""
         return int(self.cluster_seed[:8], 16) * 1_000
 
     def handshake_response(self) -> dict[str, Any]:
-        """Return the Founders response: `members` ("host:port" by ID), the known `seeds` by ID, and the `backup`
-        hash.
-        """
+        """Return the handshake reply: `members` (host:port by ID), the known random `seeds` and the `backup` hash."""
         return {"members": self._members, "seeds": self._seeds, "backup": self._backup}
 
     def poll_peers(self) -> Sequence[str]:
-        """Query each other node once and return the names of those that did not reply. If all did, bootstrap is
-        complete.
+        """Query each other node once and return the names of those that did not reply. If none, bootstrap is done.
 
         A name is followed by a reason if waiting will not help, such as mismatched secrets or certificates. Raise
         `ConfigError` if a node has bootstrapped without this one, or has a different node list or backup.
@@ -77,7 +72,7 @@ class BootstrapHandshake:
         return missing
 
     def _fetch_seed(self, node: NodeAddress, connection: Connection) -> str:
-        """Return another node's seed, or "" if the node does not reply."""
+        """Return the random ID (seed) that another node drew for this bootstrap, or "" if it does not reply."""
         self._rejections.pop(node, None)
         try:
             response = connection.call("Founders", timeout_s=RPC_TIMEOUT_S)
@@ -109,7 +104,7 @@ class BootstrapHandshake:
         return str(seeds.get(str(node.id), ""))
 
     def may_be_known_to_peers(self) -> bool:
-        """Return True if another node may have recorded this node's seed, and would therefore reject a replacement."""
+        """Return True if a peer may have completed a handshake with this process, and would reject a new one."""
         for connection in self._connections.values():
             try:
                 seeds = connection.call("Founders", timeout_s=RPC_TIMEOUT_S).get("seeds")

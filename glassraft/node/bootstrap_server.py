@@ -26,14 +26,12 @@ STOP_GRACE_S = 1.0
 
 
 def identity_from_config(config: Config, id: int, cluster_id: str) -> Identity:
-    """Return the identity that a node's files should have according to config.json."""
+    """Return the cluster name, node ID and member list that a node's files should record according to config.json."""
     return Identity(cluster_id, config.cluster, id, {node.id: str(node) for node in config.nodes})
 
 
 class BootstrapServer(RpcServer):
-    """The RPC server of a node during bootstrap. It serves the handshake and health checks, and rejects other
-    requests.
-    """
+    """The RPC server of a new node until its cluster has formed. It serves only the handshake and health checks."""
 
     def __init__(self, config: Config, node: NodeAddress, handshake: BootstrapHandshake) -> None:
         self._node, self._handshake = node, handshake
@@ -53,7 +51,7 @@ class BootstrapServer(RpcServer):
         self.register_function(handshake.handshake_response, "Founders")
 
     def connection_limit_message(self) -> str:
-        """Return the bootstrap status, which is sent to every rejected caller."""
+        """Return the error message for all requests that are rejected because the cluster has not formed yet."""
         return self._status_message
 
     def wait_for_peers(self, shutdown: ShutdownRequest) -> None:
@@ -68,7 +66,10 @@ class BootstrapServer(RpcServer):
 
 
 def reject_loopback_address(config: Config, id: int) -> None:
-    """Raise `ConfigError` if this node is on loopback but a peer is not. Debian maps the host name to 127.0.1.1."""
+    """Raise `ConfigError` if remote peers could not reach this node because its address is a loopback address.
+
+    Debian maps the host name to 127.0.1.1.
+    """
     node = config.node(id)
     with contextlib.suppress(OSError, UnicodeError):  # unresolvable hosts are reported later
         if is_loopback(node.host, node.port) and not all(

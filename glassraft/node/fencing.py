@@ -1,4 +1,4 @@
-"""Fencing of the nodes that a forced recovery left behind (see recovery.py).
+"""Shutdown of nodes that were declared lost in a forced recovery, in case they return (see forced_recovery.py).
 
 If such a node returns, it receives a Retire request, records it and stops. Until then, a majority of the old
 cluster that was only partitioned away could still serve clients.
@@ -21,7 +21,7 @@ RETRY_INTERVAL_S: Final = 5.0
 
 
 def start_fencing_old_nodes(nodes: Sequence[AbandonedNode], successor: str, access: ClientCredentials) -> None:
-    """Start a daemon thread that keeps sending Retire to the old cluster's nodes until all are fenced."""
+    """Start a daemon thread that keeps asking the nodes declared lost in a forced recovery to stop permanently."""
     if nodes:
         threading.Thread(
             target=_fence_nodes, args=(list(nodes), successor, access), name="retiring", daemon=True
@@ -35,7 +35,7 @@ def _fence_nodes(nodes: Sequence[AbandonedNode], successor: str, access: ClientC
 
 
 def _try_fence_node(node: AbandonedNode, successor: str, access: ClientCredentials) -> bool:
-    """Send Retire to a node. Return True if no active member of the old cluster remains at its address."""
+    """Ask a node of the old cluster to stop permanently. Return True if none is still active at its address."""
     address = host_port.from_text(node.address)
     try:
         call_once(address, "Retire", node.cluster_id, successor, timeout_s=RPC_TIMEOUT_S, access=access)

@@ -51,9 +51,7 @@ def explain_auth_failure(config: Config) -> Iterator[None]:
 
 
 def resolve_listen_address(config: Config, options: argparse.Namespace) -> NodeAddress:
-    """Return a joining node's address from the command line or else config.json. Raise `ConfigError` if it is
-    unusable.
-    """
+    """Return a joining node's address from the command line or config.json. Raise `ConfigError` if it is unusable."""
     listed = config.addresses().get(options.id)
     host = options.host or (listed[0] if listed else "127.0.0.1")
     port = options.port or (listed[1] if listed else None)
@@ -80,7 +78,7 @@ def _is_local_address(host: str, port: int) -> bool:
 
 
 def create_files_for_join(config: Config, id: int, cluster_id: str) -> None:
-    """Create a joining node's files with no members. The node learns the membership from the replicated log."""
+    """Create a joining node's files with an empty member list, which the node fills from the replicated log."""
     if not 1 <= id <= MAX_NODE_ID:
         raise ConfigError(f"--id is {id}; write a whole number from 1 to {MAX_NODE_ID}")
     identity = Identity(cluster_id, config.cluster, id, {})
@@ -88,7 +86,7 @@ def create_files_for_join(config: Config, id: int, cluster_id: str) -> None:
 
 
 def reject_member_without_files(id: int, contact: tuple[str, int], access: ClientCredentials) -> None:
-    """Raise `ConfigError` if a node without files is still a member, since its vote could undo committed entries."""
+    """Raise `ConfigError` if a node that lost its files is still a member, as its vote could undo committed entries."""
     with contextlib.closing(LeaderClient([contact], access=access)) as client:
         is_member = id in wait_for_stable_members(client, MEMBERSHIP_CHANGE_TIMEOUT_S)
     if is_member:
@@ -101,7 +99,7 @@ def reject_member_without_files(id: int, contact: tuple[str, int], access: Clien
 def reject_changed_address(
     config: Config, address: NodeAddress, contact: tuple[str, int], access: ClientCredentials
 ) -> None:
-    """Raise `ConfigError` if the node is registered at another address. It could be elected but not be reached."""
+    """Raise `ConfigError` if the cluster knows this node by another address, as it could lead yet be unreachable."""
     _, members = read_latest_members(config.raft_file(address.id))
     known = members.get(address.id)
     if known is None or not _addresses_differ(known, address):
@@ -133,7 +131,6 @@ def _addresses_differ(known: tuple[str, int], address: NodeAddress) -> bool:
 
 
 def _resolve_addresses(host: str, port: int) -> set[Any]:
-    """Return the socket addresses to which a host and port resolve, or raise `OSError`."""
     return {found[4] for found in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)}
 
 

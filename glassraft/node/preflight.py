@@ -32,7 +32,7 @@ CONNECT_TIMEOUT_S = 0.5
 
 
 def run_preflight(arguments: argparse.Namespace) -> Config:
-    """Run the checks, prepare the directories and return the nodes' configuration, or raise `GlassraftError`."""
+    """Check ports, files and tasks for a local cluster, and return its configuration or raise `GlassraftError`."""
     check_sqlite_version()
     check_tasks(arguments.tasks)
     config = load(arguments.config)
@@ -65,7 +65,6 @@ def run_preflight(arguments: argparse.Namespace) -> Config:
 
 
 def format_node_names(node_ids: Sequence[int]) -> str:
-    """Format node IDs as "n1, n2, n3"."""
     return ", ".join(f"n{node_id}" for node_id in node_ids)
 
 
@@ -80,7 +79,7 @@ def check_tasks(modules: Sequence[str]) -> None:
 
 @contextlib.contextmanager
 def ignore_node_file_errors() -> Iterator[None]:
-    """Suppress errors in one node's files, which that node reports when it starts. `DiskFailed` propagates."""
+    """Ignore errors in one node's files, as that node reports them when it starts. Disk failures are still raised."""
     try:
         yield
     except DiskFailed:
@@ -147,7 +146,7 @@ def remove_old_files(config: Config) -> int:
 
 
 def check_identities(config: Config) -> None:
-    """Raise a single error for the whole cluster if the stored data was created for a different list of nodes."""
+    """Raise `ConfigError` if any node's files were created for a different list of nodes than the configured one."""
     cluster_id = ""
     for node_id in config.nodes_with_files():
         file = config.raft_file(node_id)
@@ -182,7 +181,7 @@ def describe_member_mismatch(config: Config, stored: Identity, members: dict[int
 
 
 def _format_recover_command(config: Config) -> str:
-    """Return the `--recover` command that makes the node with the most up-to-date log a cluster at its new address."""
+    """Return the `--recover` command that rebuilds the cluster from the node with the most up-to-date log."""
     best, *others = sorted(config.members(), key=lambda id: read_last_log_position(config.raft_file(id)), reverse=True)
     config_option = [] if config.path == DEFAULT_PATH else ["--config", config.path]
     lost = ",".join(map(str, sorted(others)))
@@ -190,7 +189,7 @@ def _format_recover_command(config: Config) -> str:
 
 
 def write_derived_config(config: Config) -> Config:
-    """Write a derived configuration to a file for the nodes, and return it as they will load it."""
+    """Save a configuration whose node list differs from config.json, and return it as the nodes will load it."""
     file = config.derived_file()
     try:
         file.write_text(config.to_json(), encoding="utf-8")

@@ -1,8 +1,8 @@
 """Forced recovery after a majority is permanently lost: the most up-to-date survivor becomes a one-node cluster.
 
-The operator runs `python node.py --id 2 --recover 1,3` on that survivor's host, and other nodes then join it.
-Only the operator can know that nodes are lost, but this module checks what it can. storage/recovery.py rewrites
-the files, and fencing.py stops old nodes that return.
+The operator runs `python node.py --id 2 --recover 1,3` on that survivor's host, and other nodes then join it. Only
+the operator can know that nodes are lost, but this module checks what it can. storage/recovery.py rewrites the
+files, and old_node_fencing.py stops old nodes that return.
 """
 
 import contextlib
@@ -90,7 +90,7 @@ def _check_majority_lost(id: int, voters: Collection[int], lost: Collection[int]
 
 
 def _check_node_unreachable(id: int, address: Address, cluster: str, access: ClientCredentials) -> None:
-    """Raise `ConfigError` if a lost node's address accepts connections, unless it reports a different cluster."""
+    """Raise `ConfigError` if a node that the operator declared lost still accepts connections for this cluster."""
     try:
         if call_once(address, "Ping", timeout_s=RPC_TIMEOUT_S, access=access)["cluster"] != cluster:
             return
@@ -107,7 +107,7 @@ def _check_node_unreachable(id: int, address: Address, cluster: str, access: Cli
 def _check_survivor_not_ahead(
     id: int, address: Address, cluster: str, last: LogPosition, access: ClientCredentials
 ) -> None:
-    """Raise `ConfigError` unless another survivor responds and its log is no more up to date than this node's."""
+    """Raise `ConfigError` if another surviving node does not respond, or has a more up-to-date log than this node."""
     name = f"n{id} at {host_port.to_text(*address)}"
     try:
         state: Mapping[str, int | str]

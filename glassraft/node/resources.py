@@ -23,7 +23,7 @@ TRIM_THRESHOLD_BYTES = 8 * MMAP_THRESHOLD_BYTES
 
 
 def configure_malloc() -> None:
-    """Make glibc release large freed blocks at once. It otherwise retains 500 MB after eight 20 MiB requests."""
+    """Make glibc return large freed blocks to the OS. By default, it retains 500 MB after eight 20 MiB requests."""
     if sys.platform == "linux":
         with contextlib.suppress(OSError, AttributeError):
             mallopt = ctypes.CDLL(None).mallopt

@@ -41,7 +41,7 @@ def shut_down_with_parent(shutdown: ShutdownRequest) -> None:
 
 
 def install_signal_handlers(shutdown: ShutdownRequest) -> None:
-    """Shut down on SIGTERM, SIGINT or SIGHUP. A repeat forces an exit, except SIGHUP, which terminals send twice."""
+    """Shut down on SIGTERM, SIGINT or SIGHUP. A second signal exits at once, except SIGHUP, which terminals repeat."""
 
     def on_signal(number: int, frame: object) -> None:
         if shutdown.requested.is_set() and number in (signal.SIGTERM, signal.SIGINT):

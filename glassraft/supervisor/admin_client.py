@@ -1,4 +1,4 @@
-"""Operator requests to a cluster: membership changes and queries, leadership transfer and link faults.
+"""Operator requests to a cluster: membership changes and queries, leadership transfer and injected network faults.
 
 A membership change is retried until its outcome is final, including when another change is in progress or a
 response is lost. raft/extensions/membership.py implements the algorithm.
@@ -53,7 +53,10 @@ def fetch_cluster_id(
 def add_server(
     client: LeaderClient, id: int, address: Address, timeout_s: float, report: Callable[[str], None] = lambda text: None
 ) -> None:
-    """Add a server and wait until it is a voter, passing delays to `report`. Errors are as for `remove_server`."""
+    """Add a server and wait until it is a voter, passing the reasons for any delay to `report`.
+
+    Raise `Fault` if the change is rejected, or `OutcomeUnknown` if it may or may not have happened.
+    """
     _change_membership(
         "already_member",
         client,
@@ -67,7 +70,7 @@ def add_server(
 
 
 def remove_server(client: LeaderClient, id: int, timeout_s: float) -> None:
-    """Remove a server and wait for the commit. Raise `Fault` if rejected, or `OutcomeUnknown` if in doubt."""
+    """Remove a server and wait until that commits. Raise `Fault` if rejected, or `OutcomeUnknown` if in doubt."""
     _change_membership(
         "not_member", client, "RemoveServer", id, timeout_s=timeout_s, wait_s=0.0, report=lambda text: None
     )
@@ -91,11 +94,12 @@ def set_links(
     loss: int = 0,
     access: ClientCredentials = NO_CREDENTIALS,
 ) -> None:
-    """Cut, degrade or restore the links between pairs of nodes. Both ends are notified, but either can cut a link.
+    """Cut, degrade or restore the network links between pairs of nodes, for fault testing.
 
-    A link that is not cut delays messages by `delay_ms` and drops `loss` percent of them. With `one_way`, only
-    messages from the first node of a pair to the second are affected. Raise `GlassraftError` if neither end of a
-    link responds, or if an unresponsive node might keep a link cut.
+    Both ends are notified, but either can cut a link. A link that is not cut delays messages by `delay_ms` and
+    drops `loss` percent of them. With `one_way`, only messages from the first node of a pair to the second are
+    affected. Raise `GlassraftError` if neither end of a link responds, or if an unresponsive node might keep a link
+    cut.
     """
     forward, reverse = ("to", "from") if one_way else ("both", "both")
     requests: dict[tuple[int, str], list[int]] = {}
@@ -121,7 +125,7 @@ def set_links(
 def _send_set_links(
     access: ClientCredentials, address: Address, *params: str | bool | int
 ) -> Literal["told", "silent", "gone"]:
-    """Send SetLinks to one node, and return whether it acknowledged, did not reply or was unreachable."""
+    """Send network fault settings to one node, and return whether it acknowledged, was silent or was unreachable."""
     try:
         call_once(address, "SetLinks", *params, timeout_s=CONTACT_TIMEOUT_S, access=access)
     except ConnectionFailed as error:

@@ -4,7 +4,7 @@ This module hides the differences between operating systems and knows nothing ab
 three ways:
 
 - The child's standard input is a pipe, which closes when the parent dies.
-- On Linux the child can request a parent-death signal. That is tied to the spawning thread, hence `Spawner`.
+- On Linux the child can request a parent-death signal. That is tied to the spawning thread, hence `ProcessSpawner`.
 - Each child has its own process group, which dies with it and does not receive the terminal's Ctrl-C. If the
   parent dies while the child is paused, POSIX resumes the orphaned group.
 """
@@ -21,7 +21,6 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import IO
 
 CAN_PAUSE = hasattr(signal, "SIGSTOP")
-"""True if the operating system can pause and resume a process."""
 
 MAX_STDERR_LINES = 40
 """Number of stderr lines kept per child, enough for a traceback and its context."""
@@ -85,7 +84,6 @@ class Child:
         return self._popen.returncode
 
     def stderr_tail(self) -> tuple[str, ...]:
-        """Return the most recent lines of the process's stderr."""
         return tuple(self._stderr_lines)
 
     def kill(self) -> None:

@@ -35,7 +35,7 @@ class Leader:
 
 @dataclass(frozen=True, slots=True)
 class PollResult:
-    """The result of polling the voters: the leader with the highest term, the number that responded, and their total.
+    """The result of pinging all voters: the leader with the highest term, and how many of the voters responded.
 
     A leader may have lost its majority without knowing it, so `leader` alone does not imply availability.
     """
@@ -51,7 +51,7 @@ class PollResult:
 
 
 def ask_state(config: Config, node_id: int, timeout_s: float = RPC_TIMEOUT_S) -> dict[str, Any]:
-    """Return a node's response to the State RPC, using a new connection.
+    """Fetch a node's status, such as its role, term and log indexes, over a new connection.
 
     Args:
         config: The cluster's configuration.
@@ -159,13 +159,11 @@ class LeaderWatch:
 
 
 class _VoterConnections:
-    """Connections to all voters, keyed by node ID."""
-
     def __init__(self, config: Config) -> None:
         self._access = load_user_credentials(config)
         self.connections = {node.id: self._make_connection(node.host, node.port) for node in config.nodes}
         self.health_warnings: Mapping[str, str] = {}
-        """The leader's health warnings, keyed by topic."""
+        """The warnings about the cluster's health that the leader reports, such as low disk space, by topic."""
         self._refreshed_at = float("-inf")
 
     def refresh_from_leader(self, leader: int) -> None:

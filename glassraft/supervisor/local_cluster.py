@@ -25,13 +25,13 @@ START_TIMEOUT_S = 60.0
 LEADER_TIMEOUT_S = 60.0
 POLL_INTERVAL_S = 0.1
 EXIT_PORT_IN_USE = 3
-"""Exit status of node.py if another process bound its port after the port was chosen."""
+"""The exit status of a node whose port is in use, as happens if another process takes a port chosen as free."""
 PORT_COLLISION_WAIT_S = 5.0
-"""Seconds to wait, after one node exits, for another to report the port collision that may have caused the exit."""
+"""Seconds to wait after a node fails to start, to see whether another node reports a port collision as the cause."""
 MAX_START_ATTEMPTS = 3
 
 EVENT_FILE_LIMITS = {"event_file_bytes": 256 * 1024 * 1024, "event_files_kept": 4}
-"""Event file limits that are large enough that no event is rotated away before it is counted."""
+"""Size and count limits for event log files, high enough that a benchmark loses no events to rotation."""
 
 
 NO_DISK_RESERVE = {"min_free_bytes": 0, "min_free_percent": 0}
@@ -98,7 +98,6 @@ class LocalCluster:
 
     @property
     def log_directory(self) -> Path:
-        """Directory that holds the nodes' event files."""
         return self.config.folders.logs
 
     def pids(self) -> Mapping[int, int]:

@@ -1,6 +1,6 @@
 """A restartable process, with its status and the reason for its last exit.
 
-This layer adds what a user sees to child.py: it distinguishes a kill from an exit, and describes each exit.
+It builds on child_process.py, and adds what a user sees: whether an exit was requested, and a description of it.
 """
 
 import re
@@ -58,7 +58,7 @@ class ManagedProcess:
         name: The name used in messages.
         spawner: The thread that starts the process.
         ready: Pattern of the output line that marks the process as ready. If None, it is ready once spawned.
-        on_exit: Called with an `Exit` after each exit.
+        on_exit: Called with a `ProcessExit` after each exit.
         on_line: Called with the process's name and each line of stdout except the ready line.
     """
 

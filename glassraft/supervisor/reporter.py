@@ -21,13 +21,12 @@ def print_status(text: str) -> None:
 
 
 def print_error(text: str) -> None:
-    """Print an error message to stderr, with control characters escaped."""
     with OUTPUT_LOCK:
         diagnostics.log_warning(console.escape_multiline(f"cluster: {text}"))
 
 
 class Reporter:
-    """Callbacks that print a message for each event in a supervised cluster. They run on many threads."""
+    """A printer of console messages about a local cluster, such as leader changes and exits. Any thread may use it."""
 
     def __init__(self, config: Config) -> None:
         self.config = config
@@ -70,7 +69,7 @@ class Reporter:
             print_status(f"No leader: {responding}, and {poll.majority} of them must reach each other.")
 
     def report_health_warning(self, text: str) -> None:
-        """Print a health warning from the leader."""
+        """Print a warning about the cluster's health that the leader reported, such as low disk space."""
         if not self.stopping:
             print_status(f"Warning: {text}.")
 

@@ -13,7 +13,7 @@ from glassraft.supervisor.process import Exit, ManagedProcess, SupervisorError
 INITIAL_RESTART_DELAY_S = 0.5
 MAX_RESTART_DELAY_S = 30.0
 BACKOFF_RESET_AFTER_S = 60.0
-"""Seconds that a process must run before its restart delay is reset."""
+"""Seconds that a process must run without exiting before its exponential restart delay returns to the minimum."""
 
 
 class Restarter:

@@ -1,4 +1,4 @@
-"""Handling of stop signals in the supervising process, whose main thread either waits or runs a window.
+"""Handling of SIGINT and SIGTERM in the supervising process, whose main thread either waits or runs the GUI.
 
 Nodes treat signals differently, and have their own handlers in node/shutdown.py.
 """
@@ -15,7 +15,7 @@ POLL_INTERVAL_S = 0.1
 
 
 class StopSignals:
-    """A receiver for SIGINT, SIGTERM and similar signals. Its handler queues them, which is safe at any point."""
+    """A receiver that queues SIGINT, SIGTERM and similar signals, so that they cannot interrupt code at a bad point."""
 
     def __init__(self) -> None:
         """Install the signal handlers.
@@ -24,7 +24,7 @@ class StopSignals:
             ValueError: The caller is not the main thread.
         """
         self.came = False
-        """True once `wait` has received a stop signal."""
+        """True once a stop signal, such as SIGINT, has been received by `wait`."""
         self._pending_signals: SimpleQueue[int] = SimpleQueue()
         self._should_interrupt = False
         numbers = [signal.SIGINT, signal.SIGTERM, *hangup_signals()]
@@ -36,7 +36,7 @@ class StopSignals:
             signal.signal(number, self._handle_signal)
 
     def wait(self) -> bool:
-        """Return True if a stop signal arrives within 0.1 seconds. On Windows, an untimed wait would miss it."""
+        """Return True if a stop signal arrives within 0.1 seconds. Windows cannot interrupt a wait with no timeout."""
         try:
             self._pending_signals.get(timeout=POLL_INTERVAL_S)
             self.came = True
@@ -46,7 +46,7 @@ class StopSignals:
 
     @contextlib.contextmanager
     def interrupting(self) -> Iterator[None]:
-        """Make a stop signal interrupt the main thread during the block, which closes a window that runs there.
+        """Turn a stop signal into `KeyboardInterrupt` during the block, so that it can close the GUI's main loop.
 
         Raises:
             KeyboardInterrupt: A stop signal is already pending, or arrives during the block.

@@ -30,10 +30,9 @@ Action = Literal["start", "kill", "pause", "resume", "restart", "stop"]
 NodeCommandFactory = Callable[[int], Sequence[str]]
 
 BACKUP_COPY_BYTES_PER_S = 5_000_000
-"""Assumed rate, in bytes per second, at which nodes that share a disk copy a backup."""
+"""Assumed speed, in bytes per second, at which local nodes copy a backup. It extends their startup timeout."""
 
 NODE_READY_PATTERN = re.compile(r"n\d+ serves ")
-"""Pattern of the line that a node prints when it is ready to serve."""
 
 
 def build_jobs_command(command: str, tasks: Sequence[str]) -> list[str]:
@@ -44,7 +43,7 @@ def build_jobs_command(command: str, tasks: Sequence[str]) -> list[str]:
 
 @dataclass(frozen=True, slots=True)
 class ActionCheck:
-    """The result of `Supervisor.can`. It is truthy if the action is possible, and otherwise has a `reason`."""
+    """Whether a node can be started, killed, paused and so on. It is truthy if so, and otherwise has a `reason`."""
 
     reason: str = ""
 
@@ -78,7 +77,7 @@ class Supervisor:
             worker_command: The worker's command line. The default runs jobs.py.
             tasks: Additional modules or files from which the default worker loads tasks.
             backup: A backup from which a new cluster is restored.
-            on_exit: Called with an `Exit` whenever a process exits.
+            on_exit: Called with a `ProcessExit` whenever a process exits.
             on_line: Called with a process's name and each line of its output.
         """
         self.config = config
@@ -215,7 +214,7 @@ class Supervisor:
         self.start(node_id)
 
     def can(self, action: Action, node_id: int) -> ActionCheck:
-        """Return whether an action is possible in a node's current state, with the reason if it is not.
+        """Return whether a node can currently be started, killed, paused and so on, with the reason if it cannot.
 
         Raises:
             SupervisorError: The node is unknown.
@@ -236,7 +235,7 @@ class Supervisor:
         return ActionCheck()
 
     def stop_all(self, grace_s: float = STOP_GRACE_S) -> None:
-        """Stop the worker and then all nodes. Each of the two steps waits `grace_s` seconds before it kills."""
+        """Stop the worker and then all nodes, killing any process that has not exited within `grace_s` seconds."""
         self._closed = True
         self.worker.stop(grace_s)
         deadline = time.monotonic() + grace_s

@@ -6,7 +6,6 @@ from collections.abc import Callable
 
 
 def int_at_least(minimum: int) -> Callable[[str], int]:
-    """Return an argparse converter that accepts integers of at least `minimum`."""
 
     def parse(text: str) -> int:
         try:

@@ -12,7 +12,7 @@ class ForkAware(Protocol):
     """An object with locks, connections or waiters that must not be inherited across a fork."""
 
     def init_process_state(self) -> None:
-        """Create the object's per-process state, with no locks held and no waiters."""
+        """Create the object's own locks and connections afresh for this process, with no lock held and no waiters."""
 
 
 _REGISTERED_OBJECTS: Final[WeakSet[Any]] = WeakSet()

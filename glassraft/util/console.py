@@ -26,7 +26,6 @@ _MULTILINE_CONTROL_CHARS_RE: Final = re.compile(rf"(?![\n\t]){_CONTROL_CHARS_RE.
 _ELLIPSIS: Final = "..."
 
 EXIT_INTERRUPTED: Final = 130
-"""Conventional exit status after Ctrl-C."""
 
 _P = ParamSpec("_P")
 
@@ -137,7 +136,6 @@ def _flush_standard_streams() -> None:
 
 
 def redirect_to_devnull(output: TextIO) -> None:
-    """Redirect a stream to the null device."""
     with suppress(OSError, ValueError):
         null = os.open(os.devnull, os.O_WRONLY)
         os.dup2(null, output.fileno())

@@ -32,10 +32,10 @@ def connect_to_dask(address: str) -> Any:
 
 
 def try_mark_run_started(run: str) -> bool:
-    """Mark a run as started, from a Dask worker, and return False if it had already been started.
+    """Record on the Dask scheduler that a task has started, and return False if Dask is running the task again.
 
-    Dask repeats a task up to three times if its worker dies, and a client cannot disable that. The scheduler
-    keeps the mark until `clear_run_marker` is called.
+    Dask repeats a task up to three times if its worker dies, and a client cannot disable that. The scheduler keeps
+    the marker until `clear_task_start_marker` is called.
     """
     from distributed import Event
 
@@ -47,7 +47,7 @@ def try_mark_run_started(run: str) -> bool:
 
 
 def clear_run_marker(client: Any, run: str) -> None:
-    """Ask the scheduler to clear a finished run's start marker, without waiting for a reply."""
+    """Ask the Dask scheduler to delete the marker that kept a finished task from running twice. Do not wait."""
     from distributed import Event
 
     client.loop.add_callback(Event(_RUN_MARKER_PREFIX + run, client).clear)

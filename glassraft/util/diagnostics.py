@@ -14,7 +14,6 @@ from typing import Final, TextIO
 from glassraft.util.console import redirect_to_devnull
 
 SYSLOG_WARNING, SYSLOG_INFO = 4, 6
-"""The syslog priorities of warnings and informational messages."""
 
 WARNING_REPEAT_INTERVAL_S: Final = 600.0
 """Seconds before a warning about a persistent condition is logged again."""
@@ -23,13 +22,12 @@ _quiet = False
 
 
 def disable_info_logging() -> None:
-    """Suppress all further `log_info` messages."""
     global _quiet
     _quiet = True
 
 
 def log_info(text: str) -> None:
-    """Print a message to stdout. If that fails, discard all further output, so that exiting does not fail too."""
+    """Print a message to stdout. On failure, redirect stdout to the null device so that the flush at exit works."""
     if _quiet:
         return
     try:
@@ -45,7 +43,6 @@ def log_warning(text: str) -> None:
 
 
 def log_exception(error: BaseException) -> None:
-    """Print an exception and its traceback to stderr."""
     log_warning("".join(traceback.format_exception(error)).rstrip())
 
 
@@ -53,7 +50,7 @@ class RateLimitedWarning:
     """A warning about a persistent condition, which is logged at intervals and once more when the condition clears."""
 
     def __init__(self, cleared_message: str) -> None:
-        """Store the message to log when the condition clears."""
+        """Create an inactive warning. `cleared_message` is logged when the problem goes away."""
         self._cleared_message = cleared_message
         self._next_log_at: dict[str, float] = {}
 
@@ -70,7 +67,7 @@ class RateLimitedWarning:
             log_warning(text)
 
     def clear(self) -> None:
-        """Log that the condition has cleared, if a warning was active."""
+        """Log that the problem has gone away, if a warning about it was logged."""
         if self._next_log_at:
             self._next_log_at.clear()
             log_warning(self._cleared_message)

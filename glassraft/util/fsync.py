@@ -17,7 +17,7 @@ FULLFSYNC_UNSUPPORTED_ERRNOS = (errno.ENOTSUP, errno.EINVAL, errno.ENOTTY)
 
 
 def sync_file(path: Path) -> None:
-    """Make a file's contents durable. SQLite must not have it open, because closing it would drop SQLite's locks.
+    """Make a file's contents durable. Do not call this on an open SQLite file, as closing it would drop SQLite's locks.
 
     If the process has run out of file descriptors, wait for one, since that is not a disk failure.
     """

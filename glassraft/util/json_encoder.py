@@ -9,7 +9,7 @@ from itertools import islice
 from typing import Any, Final
 
 LONG_STRING_LENGTH: Final = 1_000
-"""String length from which searching for each special character is faster than one pass over all characters."""
+"""Length from which a string is encoded by a method that is faster for long strings with few escapes."""
 
 LONG_STRING_SAMPLE_SIZE: Final = 8
 """Number of leading items of a list or dict that are sampled to detect long strings."""
@@ -62,7 +62,7 @@ _CONTROL_CHARACTERS: Final = (*map(chr, range(32)), "\x7f")
 
 
 def _has_long_string(value: Any, levels: int = 2) -> bool:
-    """Return True if a sample of `value` contains a long string. Missing one affects only the encoding speed."""
+    """Return True if the first few items of `value` include a long string. Overlooking one only slows encoding."""
     kind = type(value)
     if kind is str:
         return len(value) >= LONG_STRING_LENGTH

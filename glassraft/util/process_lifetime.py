@@ -13,7 +13,7 @@ from glassraft.util.console import redirect_to_devnull
 
 
 def hangup_signals() -> Sequence[signal.Signals]:
-    """Return `(SIGHUP,)` if that signal would kill the process, or `()` if it is handled, ignored (nohup) or absent."""
+    """Return `(SIGHUP,)` if that signal needs a handler, or `()` if it is handled, ignored (nohup) or absent."""
     if sys.platform == "win32" or signal.getsignal(signal.SIGHUP) is not signal.SIG_DFL:
         return ()
     return (signal.SIGHUP,)

@@ -16,7 +16,7 @@ SPEED_ESTIMATE_PERIOD_S: Final = 300.0
 
 
 class ProgressCallback(Protocol):
-    """A progress callback with the signature of `Progress.advance`."""
+    """A function through which a long operation reports completed units of work to a progress bar."""
 
     def __call__(self, steps: int = 1, note: str = "") -> None:
         """Record that `steps` more steps are complete. `note` briefly describes the current activity."""
@@ -28,9 +28,7 @@ class Progress:
     def __init__(
         self, title: str, total: int, out: TextIO | None = None, *, in_percent: bool = False, tty_only: bool = False
     ) -> None:
-        """Create the bar. `in_percent` shows a percentage, not a count. `tty_only` writes nothing except to a
-        terminal.
-        """
+        """Create the progress bar. `in_percent` shows a percentage; `tty_only` hides it if stderr is not a terminal."""
         self._title, self._total, self._out = title, total, out or sys.stderr
         self._in_percent = in_percent
         self._is_tty = self._out.isatty()
@@ -62,7 +60,6 @@ class Progress:
             self._update(self._done + steps, note)
 
     def set_completed(self, done: int, note: str = "") -> None:
-        """Set the total number of completed steps."""
         with self._lock:
             self._update(done, note)
 

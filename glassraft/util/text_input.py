@@ -96,13 +96,12 @@ def _open_as_text(file: BinaryStream) -> IO[str]:
 
 
 def _skip_separators(text: str, position: int, separator: re.Pattern[str] = _WHITESPACE_RE) -> int:
-    """Return the first position at or after `position` that is not part of a separator."""
+    """Skip the whitespace or commas between JSON values, starting at `position`, and return the next position."""
     match = separator.match(text, position)
     return match.end() if match else position
 
 
-class _DuplicateKey(Exception):
-    """A JSON object contains the same key twice."""
+class _DuplicateKey(Exception): ...
 
 
 def _dict_with_unique_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:

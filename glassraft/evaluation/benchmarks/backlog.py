@@ -25,7 +25,7 @@ from glassraft.util.progress_bar import Progress
 NODES = 3
 JOBS = 1_000_000
 BLOCKED_JOBS_DIVISOR = 10
-"""One in this many jobs of the backlog belongs to the customer that is at its concurrency limit."""
+"""One in this many waiting jobs cannot be claimed, because its tenant has reached its concurrency limit."""
 
 BATCH_SIZE = 1_000
 QUEUE = "crowd"
@@ -34,7 +34,7 @@ SAMPLES = 200
 THREADS = 8
 THROUGHPUT_DURATION_S = 10.0
 ROUNDS = 20
-"""Number of rounds per cluster. `SAMPLES` and `THROUGHPUT_DURATION_S` are divided among them."""
+"""Number of times that the benchmark alternates between the two clusters. The total work is divided among them."""
 
 SETTLE_DELAY_S = 1.0
 """Seconds to wait after filling the queue, so that the nodes finish writing."""
@@ -42,7 +42,7 @@ SETTLE_DELAY_S = 1.0
 
 @dataclass(frozen=True, slots=True)
 class BacklogResult:
-    """Median latencies of `take`, `list` and `stats` in milliseconds, and the throughput in jobs per second."""
+    """Median milliseconds to claim a job, list jobs and fetch statistics, and the throughput in jobs per second."""
 
     take: float
     list: float
@@ -51,7 +51,7 @@ class BacklogResult:
 
 
 def measure_round(queue: JobQueue, rounds: int = 1) -> BacklogResult:
-    """Measure one of `rounds` rounds. A new job is submitted for each job that is taken and completed."""
+    """Briefly measure a cluster's request latencies and throughput. Each completed job is replaced by a new one."""
 
     def take() -> None:
         taken = queue.take("w1", [QUEUE], 1, lease=30.0, wait=5.0)
@@ -75,7 +75,7 @@ def measure_round(queue: JobQueue, rounds: int = 1) -> BacklogResult:
 
 
 def _measure_throughput(queue: JobQueue, duration_s: float) -> float:
-    """Return the jobs per second that `THREADS` threads achieve when each submits, takes and completes in a loop."""
+    """Return the jobs per second achieved by several threads that each submit, claim and complete jobs in a loop."""
     done = [0] * THREADS
     started_at = time.monotonic()
     ends_at = started_at + duration_s
@@ -96,7 +96,7 @@ def _make_job_spec(customer: int) -> dict[str, object]:
 
 
 def fill_backlog(queue: JobQueue, jobs: int) -> None:
-    """Submit the backlog: first the jobs of customer 0, then those of the other customers, round-robin."""
+    """Submit the waiting jobs: first those of the tenant at its concurrency limit, then the others' round-robin."""
     blocked = jobs // BLOCKED_JOBS_DIVISOR
     with Progress("waiting jobs", jobs) as progress:
         for first in range(0, jobs, BATCH_SIZE):

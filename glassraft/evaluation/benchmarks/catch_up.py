@@ -39,11 +39,11 @@ MAX_IN_FLIGHT = 64
 THREADS = 2
 JOB_JSON = '{"task": "primes", "args": [1, 10]}'
 NO_SESSION = ("", 0, 0)
-"""Request arguments for a client without a session. A session costs rows, and this load needs no deduplication."""
+"""Request arguments that disable client sessions, whose deduplication costs database rows and is not needed here."""
 
 CALL_TIMEOUT_S = 10.0
 MAX_LAG_ENTRIES = 500
-"""Maximum number of entries by which a caught-up follower trails the commit index: under a second of load."""
+"""Maximum entries by which a follower may trail the commit index and count as caught up: under a second of load."""
 
 POLL_INTERVAL_S = 0.02
 STATE_TIMEOUT_S = 5.0
@@ -53,10 +53,10 @@ CatchUpMethod = Literal["snapshot", "log"]
 
 
 class RunSize(NamedTuple):
-    """The size of a catch-up run."""
+    """The size of a follower catch-up benchmark: how many entries the follower misses, and how long the load runs."""
 
     missed_entries: int
-    """Minimum number of entries that the follower misses before it catches up from the log."""
+    """Minimum number of entries that the follower misses while it is down, if it is to catch up without a snapshot."""
     before_s: float
     """Seconds for which the load is measured before the follower restarts, as a baseline."""
     after_s: float
@@ -64,14 +64,14 @@ class RunSize(NamedTuple):
 
 
 FULL_RUN: Final = RunSize(missed_entries=11_000, before_s=5.0, after_s=2.0)
-"""The size of a full run. The follower misses about as many entries as it takes to need a snapshot."""
+"""The default benchmark size, in which the follower misses roughly enough entries to need a snapshot."""
 
 QUICK_RUN: Final = RunSize(missed_entries=500, before_s=0.3, after_s=0.1)
 
 LIMITS_BY_METHOD: Final[Mapping[CatchUpMethod, Mapping[str, int]]] = MappingProxyType(
     {"snapshot": {}, "log": {"kept_log_entries": 100_000_000}}
 )
-"""The cluster limits that force each catch-up method."""
+"""The log compaction settings that force a follower to catch up from a snapshot or from the log."""
 
 QUICK_SNAPSHOT_LIMITS: Final = MappingProxyType({"kept_log_entries": 100, "kept_for_snapshot_entries": 5_000})
 
@@ -85,7 +85,7 @@ class Submission:
 
 
 class PipelinedLoad:
-    """Background load that keeps `MAX_IN_FLIGHT` single-job submissions in flight to the leader until stopped."""
+    """Background load that keeps a fixed number of single-job submissions in flight to the leader until stopped."""
 
     def __init__(self, config: Config, leader: NodeAddress) -> None:
         self.submissions: list[Submission] = []
@@ -141,13 +141,11 @@ class CatchUpResult(NamedTuple):
     entries_behind: int
     """Number of committed entries that the follower lacked when it restarted."""
     jobs: int
-    """Number of jobs in the queue at the end of the run."""
     snapshot_mb: float
     """Size of the installed snapshot in MB, or 0 if the follower caught up from the log."""
     duration_s: float
     """Seconds from the follower's restart until it had caught up."""
     entries_per_s_before: float
-    """Entries committed per second before the follower restarted."""
     entries_per_s_during: float
     max_latency_before_ms: float
     max_latency_during_ms: float
@@ -157,7 +155,7 @@ class CatchUpResult(NamedTuple):
 
 
 class CatchUpRun:
-    """One catch-up run, on a cluster that has the limits in `LIMITS_BY_METHOD` for the chosen method."""
+    """One run of the benchmark that kills a follower under load, restarts it and times how fast it catches up."""
 
     def __init__(
         self, cluster: LocalCluster, jobs: int, method: CatchUpMethod = "snapshot", size: RunSize = FULL_RUN
@@ -168,7 +166,7 @@ class CatchUpRun:
         self._size = size
 
     def run(self, advance: ProgressCallback) -> CatchUpResult:
-        """Fill the queue, kill a follower and time its catch-up. Report one progress step per initial job."""
+        """Fill the queue, kill and restart a follower, and time its catch-up. Progress counts the initial jobs."""
         leader, (follower, *_) = find_roles(self._cluster, TIMEOUT_S)
         with JobQueue(self._cluster.config.path) as queue:
             self._fill_queue(queue, advance)
@@ -207,7 +205,7 @@ class CatchUpRun:
         )
 
     def _is_far_behind(self, leader: int, last_index: int) -> bool:
-        """Return whether a follower whose log ends at `last_index` is far enough behind for the chosen method."""
+        """Return whether the killed follower needs a snapshot or, when testing the log, has missed enough entries."""
         state = self._fetch_node_state(leader)
         if self._method == "snapshot":
             return bool(state["first_log_index"] > last_index + 1)
@@ -223,7 +221,7 @@ class CatchUpRun:
         return ask_state(self._cluster.config, node, STATE_TIMEOUT_S)
 
     def _has_caught_up(self, follower: int, leader: int, committed: int) -> bool:
-        """Return whether the follower has applied up to `committed`, and is at most `MAX_LAG_ENTRIES` behind."""
+        """Return whether the follower has applied up to `committed`, and is close to the leader's commit index."""
         applied = self._fetch_node_state(follower)["last_applied"]
         return bool(applied >= max(committed, self._fetch_node_state(leader)["commit_index"] - MAX_LAG_ENTRIES))
 
@@ -240,7 +238,7 @@ class CatchUpRun:
 
 
 def measure(method: CatchUpMethod, jobs: int, advance: ProgressCallback, *, is_quick: bool = False) -> CatchUpResult:
-    """Run the benchmark on a new cluster. A quick run retains few log entries, so the follower has to miss fewer.
+    """Time a follower's catch-up by snapshot or by log on a new cluster. A quick run compacts the log sooner.
 
     Raises `GlassraftError` if the follower does not catch up, or does so by the other method.
     """
@@ -250,7 +248,7 @@ def measure(method: CatchUpMethod, jobs: int, advance: ProgressCallback, *, is_q
 
 
 def table_rows(results: Mapping[CatchUpMethod, CatchUpResult]) -> Sequence[Sequence[str]]:
-    """Return a table with a header row, one row per metric and one column per catch-up method."""
+    """Return the results table: a header, then one row per metric, comparing catch-up by snapshot and by log."""
     figures = [
         (
             f"{each.entries_behind:,}",

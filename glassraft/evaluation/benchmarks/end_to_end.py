@@ -34,14 +34,14 @@ START_TIMEOUT_S = 60.0
 POLL_INTERVAL_S = 0.05
 
 THROUGHPUT_WORKER_OPTIONS = ("--executor", "threads", "--slots", "64")
-"""Worker options for throughput. Threads run no-op jobs faster than processes, and one Take request can claim 64."""
+"""Worker options for the throughput test: threads, which run no-op jobs faster than processes, and 64 jobs at once."""
 
 START_DELAY_WORKER_OPTIONS = ("--slots", "1")
-"""Worker options for measuring the start delay: one slot, with the default process executor."""
+"""Worker options for measuring the delay until a job starts: one job at a time, in a child process."""
 
 
 def measure_throughput(runs: int, jobs: int, advance: ProgressCallback, workers: int = WORKERS) -> list[float]:
-    """Return the jobs per second of each run, all on one cluster. Report one progress step per job."""
+    """Return the completed jobs per second for each of several runs on one cluster. Progress counts jobs."""
     specs: list[tuple[str, list[object]]] = [(NO_OP_TASK, [])] * BATCH_SIZE
     rates = []
     with cluster_with_workers(NODES, workers, THROUGHPUT_WORKER_OPTIONS) as (_, queue):
@@ -58,7 +58,7 @@ def measure_throughput(runs: int, jobs: int, advance: ProgressCallback, workers:
 
 
 def measure_start_delays_ms(samples: int, advance: ProgressCallback, workers: int = WORKERS) -> list[float]:
-    """Return the milliseconds from `submit` to the start of each job, one job and one progress step at a time."""
+    """Submit jobs one at a time, and return the milliseconds from each submission until the job starts."""
     times = []
     with cluster_with_workers(NODES, workers, START_DELAY_WORKER_OPTIONS) as (_, queue):
         warm_up(queue)

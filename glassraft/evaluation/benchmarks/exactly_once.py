@@ -34,7 +34,7 @@ JOBS = 50_000
 BATCH_SIZE = 100
 CLIENTS = 2
 MAX_WAITING_JOBS = 2_000
-"""Submission pauses while more than this many jobs are waiting, so that it overlaps the kills until the end."""
+"""Number of waiting jobs above which the clients pause, so that submissions continue until the last kill."""
 
 KILL_INTERVAL_S = 2.0
 VICTIM_ROLES = ("worker", "leader", "follower")
@@ -50,8 +50,6 @@ PAGE_SIZE = 500
 
 @dataclass(slots=True)
 class KillCounts:
-    """Number of processes killed, by role."""
-
     worker: int = 0
     leader: int = 0
     follower: int = 0
@@ -100,7 +98,7 @@ class ProcessKiller:
 
 
 class Submitter:
-    """Submits jobs in batches and records the outcome of each submission."""
+    """The client that submits the exactly-once test's jobs in batches, and records which were acknowledged."""
 
     def __init__(self, queue: JobQueue, store_path: str, jobs: int) -> None:
         self.submissions = SubmissionLog()
@@ -109,7 +107,7 @@ class Submitter:
         self._batches = [range(first, min(first + BATCH_SIZE, jobs + 1)) for first in range(1, jobs + 1, BATCH_SIZE)]
 
     def run(self, progress: Progress) -> None:
-        """Submit all jobs from `CLIENTS` threads, and wait for the responses."""
+        """Submit all jobs from several threads, and wait for the responses."""
 
         def submit(marks: Sequence[int]) -> None:
             while self._count_waiting() > MAX_WAITING_JOBS:
@@ -128,7 +126,7 @@ class Submitter:
 
 
 def find_overlapping_leases(history: Iterable[Mapping[str, Any]]) -> list[int]:
-    """Return the fencing tokens of a job's leases that began before the previous one ended, or did not increase."""
+    """Return the fencing tokens of a job's attempts that overlapped the previous attempt or had no higher token."""
     wrong = []
     state, last = READY, 0
     for row in history:
@@ -140,28 +138,27 @@ def find_overlapping_leases(history: Iterable[Mapping[str, Any]]) -> list[int]:
 
 @dataclass(frozen=True, slots=True)
 class ExactlyOnceResult:
-    """The result of an exactly-once run: the audit of the jobs, and the counts from the effect store."""
+    """The result of the exactly-once test: lost or duplicated jobs, and missing or repeated side effects."""
 
     submissions: SubmissionLog
     audit: AuditResult
     kills: KillCounts
     duration_s: float
     missing_effects: int
-    """Number of acknowledged jobs whose effect is not in the store."""
+    """Number of acknowledged jobs whose side effect was never recorded."""
     duplicate_effects: int
-    """Number of effects in the store that duplicate another effect of the same submission."""
+    """Number of recorded side effects that repeat an earlier side effect of the same submission."""
     overlapping_leases: int
-    """Number of job leases that began before the job's previous lease had ended."""
     skipped_writes: int
     fenced_writes: int
 
     @property
     def passed(self) -> bool:
-        """Whether no guarantee was violated."""
+        """Whether every acknowledged job succeeded with exactly one side effect, and no job leases overlapped."""
         return self.audit.passed and not (self.missing_effects or self.duplicate_effects or self.overlapping_leases)
 
     def describe_violations(self) -> Iterator[str]:
-        """Yield one message for each kind of violated guarantee."""
+        """Yield one message for each kind of problem found, such as lost jobs or repeated side effects."""
         yield from self.audit.describe_violations()
         if self.missing_effects or self.duplicate_effects or self.overlapping_leases:
             yield (
@@ -170,7 +167,6 @@ class ExactlyOnceResult:
             )
 
     def summary_lines(self) -> Iterator[str]:
-        """Yield the lines of the run's summary."""
         jobs = len(self.submissions.acknowledged)
         yield f"{self.kills} were killed with -9 and started again in {self.duration_s:.0f} s"
         doubts = f"{len(self.submissions.unknown)} in doubt, {len(self.submissions.rejected)} refused"
@@ -187,7 +183,7 @@ class ExactlyOnceResult:
 
 
 def run_benchmark(jobs: int, seed: int) -> ExactlyOnceResult:
-    """Run the benchmark. Raise `GlassraftError` if a process does not restart or the cluster stops responding."""
+    """Run jobs while killing processes. Raise `GlassraftError` if a restart fails or the cluster stops responding."""
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(LocalCluster(NODES))
         queue = stack.enter_context(JobQueue(cluster.config.path, timeout_s=SUBMIT_TIMEOUT_S))
@@ -222,7 +218,7 @@ def fetch_all_jobs(queue: JobQueue) -> Iterator[dict[str, Any]]:
 def check_effects(
     submissions: SubmissionLog, queue: JobQueue, store: EffectStore, kills: KillCounts, duration_s: float
 ) -> ExactlyOnceResult:
-    """Check the recorded submissions against every job in the queue and every effect in the store."""
+    """Check that each acknowledged submission produced exactly one successful job and one recorded side effect."""
     overlapping = 0
 
     def rows() -> Iterator[Mapping[str, Any]]:

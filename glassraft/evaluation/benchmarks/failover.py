@@ -53,14 +53,13 @@ class FailoverTimings(NamedTuple):
 
 
 TIMING_LABELS: Final = ("no answer to anybody", "longest single call", "ordinary call", "until it was done")
-"""The label of each field of `FailoverTimings`, in order."""
 
 TimingsByFault = Mapping[str, Sequence[FailoverTimings]]
-"""The timings of all trials, by the name of the fault."""
+"""The timings of all failovers, by the way in which the leader failed, such as "killed"."""
 
 
 def compute_timings(calls: Sequence[TimedCall], started_at: float, ended_at: float) -> FailoverTimings:
-    """Compute a trial's timings from the clients' calls and the times at which the fault injection began and ended."""
+    """Compute the longest client waits during one failover, from the clients' requests and the time of the fault."""
     ends = sorted(call.ended_at for call in calls)
     silence_s = max((later - earlier for earlier, later in pairwise(ends) if later > started_at), default=0.0)
     longest_s = max((call.ended_at - call.started_at for call in calls if call.ended_at > started_at), default=0.0)
@@ -115,13 +114,13 @@ FAULTS: Final[Mapping[str, Callable[[LocalCluster, int], AbstractContextManager[
 """A context manager for each fault, which injects it into the leader on entry and undoes it on exit."""
 
 SUPPORTED_FAULTS: Final = [fault for fault in FAULTS if CAN_PAUSE or fault != "paused"]
-"""The names of the faults that this operating system supports."""
+"""The names of the leader failures that this operating system can inject. Windows cannot pause a process."""
 
 
 def measure(
     faults: Sequence[str], trials: int, advance: ProgressCallback, steady_s: float = STEADY_LOAD_S
 ) -> TimingsByFault:
-    """Run the trials for each fault. Raise `GlassraftError` if a submission fails or a node does not recover."""
+    """Time repeated failovers for each fault. Raise `GlassraftError` if a submission or a node's recovery fails."""
     results: dict[str, list[FailoverTimings]] = {fault: [] for fault in faults}
     with (
         LocalCluster(NODES, settings={"allow_faults": True}) as cluster,

@@ -32,7 +32,7 @@ LEADER_TIMEOUT_S = 20.0
 
 
 def generate_job_entries(log: Log, jobs: int, timestamp_ms: int, id_base: int) -> Iterator[Entry]:
-    """Yield entries after the end of `log` that submit, take and complete each job. `id_base` offsets the job IDs."""
+    """Yield log entries that submit, claim and complete each job. `id_base` is the offset of the cluster's job IDs."""
     index, term = log.last.index, log.last.term
     submit = commands.check_submit([{"task": "primes", "args": [1, 200_000]}])
     take = commands.check_take("w1", ["default"], 1, 30_000)
@@ -69,7 +69,6 @@ def write_job_history(cluster: LocalCluster, jobs: int) -> int:
 
 
 def read_memory_mb(pid: int) -> float:
-    """Return the resident memory of a process in MB."""
     for line in Path(f"/proc/{pid}/status").read_text().splitlines():
         if line.startswith("VmRSS:"):
             return int(line.split()[1]) / 1024

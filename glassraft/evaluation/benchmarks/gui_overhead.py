@@ -33,13 +33,13 @@ from glassraft.util.progress_bar import Progress, ProgressCallback
 
 
 class MeasurementPlan(NamedTuple):
-    """The number of intervals to measure with the GUI running, and the duration of each phase."""
+    """The schedule of the GUI overhead benchmark: how often and for how long the GUI is resumed and suspended."""
 
     intervals: int = 20
     interval_s: float = 2.0
-    """Length of an interval in seconds. It equals the GUI's low-rate polling period, so each interval has one poll."""
+    """Seconds per measurement. A GUI on a busy cluster polls at this period, so each measurement contains one poll."""
     startup_delay_s: float = 14.0
-    """Seconds to wait before the first interval, because a new window follows every event for ten seconds."""
+    """Seconds to wait before measuring, because a new GUI fetches every event for its first ten seconds."""
 
     @property
     def resume_delay_s(self) -> float:
@@ -51,7 +51,7 @@ class MeasurementPlan(NamedTuple):
 
     @property
     def total_duration_s(self) -> float:
-        """Total seconds needed to measure one GUI mode under one load."""
+        """Total seconds needed to measure the GUI's overhead for one set of GUI options and one client load."""
         return self.startup_delay_s + self.interval_s + self.intervals * (self.resume_delay_s + 2 * self.interval_s)
 
 
@@ -84,7 +84,7 @@ class IntervalSample(NamedTuple):
 
 
 class GuiOverhead(NamedTuple):
-    """Per interval with the GUI: the latency ratio (`waits`), throughput ratio (`done`) and GUI CPU use (`shares`)."""
+    """The GUI's cost in each interval: latency ratio (`waits`), throughput ratio (`done`) and CPU use (`shares`)."""
 
     waits: Sequence[float]
     done: Sequence[float]
@@ -98,7 +98,7 @@ def can_open_gui() -> bool:
 
 
 def compute_overhead(intervals: Sequence[IntervalSample]) -> GuiOverhead:
-    """Compare each interval with the GUI to its two neighbours. The first and the last interval are without it."""
+    """Compare each interval in which the GUI ran with the intervals before and after it, when it was suspended."""
     around = list(zip(intervals[::2], intervals[1::2], intervals[2::2], strict=False))
     return GuiOverhead(
         [2 * watched.p50_ms / (before.p50_ms + after.p50_ms) for before, watched, after in around],
@@ -108,7 +108,7 @@ def compute_overhead(intervals: Sequence[IntervalSample]) -> GuiOverhead:
 
 
 def measure(load: ClientLoad, options: Sequence[str], plan: MeasurementPlan, advance: ProgressCallback) -> GuiOverhead:
-    """Measure one GUI mode under one load, on a new cluster. Raise `GlassraftError` if the GUI does not open."""
+    """Measure how much the GUI slows down one client load on a new cluster. Raise `GlassraftError` if it fails."""
     latencies_ms: list[float] = []
     with (
         LocalCluster(NODES) as cluster,
@@ -151,7 +151,7 @@ def _run_gui_process(config: Config, options: Sequence[str]) -> Iterator[subproc
 
 
 def _submit(queue: JobQueue, jobs: int, latencies_ms: list[float]) -> None:
-    """Submit `jobs` jobs in one call, and append its duration to `took_ms`."""
+    """Submit `jobs` jobs in one request, and append the request's duration to `latencies_ms`."""
     started_at, name = time.perf_counter(), f"q{len(latencies_ms) * jobs // 100_000}"  # No queue gets full.
     if jobs == 1:
         queue.submit("measured", 0, queue=name)
@@ -161,12 +161,11 @@ def _submit(queue: JobQueue, jobs: int, latencies_ms: list[float]) -> None:
 
 
 def count_progress_steps(intervals: int) -> int:
-    """Return the number of progress steps that `measure_all_modes` reports."""
     return len(GUI_OPTIONS_BY_MODE) * len(LOADS) * intervals
 
 
 def measure_all_modes(plan: MeasurementPlan, advance: ProgressCallback) -> Section:
-    """Measure each GUI mode under each load, and return the results as a report section."""
+    """Measure the GUI's overhead with and without `--no-glancing` under each load, and return a report section."""
     rows: list[Sequence[str]] = [("window", "load", "a call takes", "jobs a second", "the window takes of a core")]
     raw = []
     for (window, options), (name, load) in product(GUI_OPTIONS_BY_MODE.items(), LOADS.items()):

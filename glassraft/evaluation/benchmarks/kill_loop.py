@@ -33,7 +33,7 @@ LEADER_KILL_PROBABILITY = 0.75
 """Probability that a round kills the leader rather than a follower."""
 
 MAX_KILL_DELAY_S = 0.05
-"""Maximum seconds from the start of a round's submissions to the kill, which comes at a random time among them."""
+"""Maximum of the random delay, in seconds, between starting to submit jobs and killing a node."""
 
 SUBMIT_TIMEOUT_S = 30.0
 LEASE_S = 10.0
@@ -45,7 +45,7 @@ MARK_TASK = "evaluation.mark"
 
 @task(name=MARK_TASK)
 def return_mark(mark: int) -> int:
-    """Return the submission's unique number, so that the audit can identify each job by its result."""
+    """Return the job's argument, a unique number, so that the final check can match each job to its submission."""
     return mark
 
 
@@ -53,7 +53,7 @@ WORKER_TASKS = {MARK_TASK: TASKS[MARK_TASK]}
 
 
 class KillLoop:
-    """The state of a kill-loop run: the cluster, the kill counts and the outcome of each submission."""
+    """A test that repeatedly kills a node during job submissions, and records which submissions were acknowledged."""
 
     def __init__(self, cluster: LocalCluster, queue: JobQueue, rng: random.Random) -> None:
         self.submissions = SubmissionLog()
@@ -66,7 +66,7 @@ class KillLoop:
         self._last_mark = 0
 
     def run_round(self) -> str:
-        """Submit jobs while a node is killed, then restart that node. Return a progress note that names it."""
+        """Submit jobs while a node is killed, then restart that node. Return progress text that names the node."""
         first = self._last_mark + 1
         self._last_mark += JOBS_PER_ROUND
         leader, followers = find_roles(self._cluster, SUBMIT_TIMEOUT_S)
@@ -100,7 +100,7 @@ def background_worker(queue: JobQueue) -> Iterator[None]:
 
 
 def run_benchmark(rounds: int, nodes: int, seed: int, advance: ProgressCallback) -> tuple[KillLoop, AuditResult]:
-    """Run all rounds and audit the jobs. Report one progress step per round.
+    """Repeatedly kill nodes while submitting jobs, then check for lost or duplicated jobs. Progress counts kills.
 
     Raises `GlassraftError` if a node does not restart, or if no leader responds at the end.
     """

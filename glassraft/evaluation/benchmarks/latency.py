@@ -53,7 +53,7 @@ class LatencyResult:
 
 
 class SubmitBenchmark:
-    """Measures submissions to one cluster, and accumulates the results of the runs."""
+    """A benchmark of the latency and throughput of job submissions to one cluster, accumulated over several runs."""
 
     def __init__(self, cluster: LocalCluster, size: RunSize) -> None:
         self._size = size
@@ -67,7 +67,7 @@ class SubmitBenchmark:
             self._submit(0)
 
     def run(self) -> None:
-        """Measure once: empty requests, sequential submissions, concurrent submissions and batches."""
+        """Measure the ping latency and the speed of sequential, concurrent and batched job submissions, once each."""
         leader = self._config.node(wait_for_leader(self._config, LEADER_TIMEOUT_S).id)
         connection = Connection(leader.host, leader.port, access=load_user_credentials(self._config))
         self._ping_latencies_ms.append(percentiles(time_calls_ms(lambda _: connection.call("Ping"), SAMPLES)).p50)
@@ -81,7 +81,6 @@ class SubmitBenchmark:
         self._batch_rates.append(1000 * BATCH_SIZE * batches / batches_ms)
 
     def median_result(self) -> LatencyResult:
-        """Return the medians of the runs so far."""
         p50, p95, p99 = map(statistics.median, zip(*(run.levels for run in self._sequential_latencies_ms), strict=True))
         sequential = Percentiles(p50, p95, p99, sum(run.count for run in self._sequential_latencies_ms))
         ping, concurrent, batches = map(
@@ -97,7 +96,7 @@ class SubmitBenchmark:
 
 
 def measure(runs: int) -> tuple[Percentiles, LatencyResult, LatencyResult]:
-    """Return the SQLite commit latency, and the results of a cluster with event files and of one without.
+    """Return the latency of a bare SQLite commit, and the submission results with and without event logging.
 
     The measurements alternate, so that other load on the host affects them equally.
     """

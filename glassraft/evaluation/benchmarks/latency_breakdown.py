@@ -42,12 +42,12 @@ STEP_LABELS: Final = (
     "its answer leaves",
     "the client has read it",
 )
-"""The steps of a submission. Each ends with the event that it names, and starts when the previous one ends."""
+"""The labels of the stages of a job submission. Each stage lasts from the previous label's event to its own."""
 
 
 @dataclass(slots=True)
 class EntryTimeline:
-    """The monotonic times in seconds at which one log entry passed each stage, on the leader and per follower."""
+    """The monotonic times, in seconds, at which one log entry was appended, replicated, committed and applied."""
 
     appended_at: float
     sent_at: dict[int, float] = field(default_factory=dict)
@@ -60,9 +60,9 @@ class EntryTimeline:
     responded_at: float = 0.0
 
     def step_end_times(self) -> tuple[float, ...]:
-        """Return the end time of each step but the last, via the follower whose response completed the majority.
+        """Return when the entry passed each stage, via the follower whose response completed the majority.
 
-        The result is empty if the entry did not travel to that follower in a message of its own.
+        The client's receipt is not included. The result is empty if the entry reached that follower in a batch.
         """
         reply_received_at, follower = max(
             ((at, id) for id, at in self.reply_received_at.items() if at <= self.committed_at), default=(0, 0)
@@ -82,7 +82,7 @@ class TimedCall(NamedTuple):
 
 
 def build_timelines(events: Iterable[Mapping[str, Any]]) -> dict[int, EntryTimeline]:
-    """Return the timeline of each submission that was appended alone, by log index."""
+    """Return, by log index, the replication timeline of each job submission that was not batched with other entries."""
     timelines: dict[int, EntryTimeline] = {}
     by_message: dict[str, EntryTimeline] = {}
     """Timelines by the ID of a message that carries or acknowledges the entry."""
@@ -113,7 +113,7 @@ def build_timelines(events: Iterable[Mapping[str, Any]]) -> dict[int, EntryTimel
 def compute_step_durations_s(
     calls: Iterable[TimedCall], timelines: Mapping[int, EntryTimeline], id_base: int
 ) -> list[list[float]]:
-    """Return the duration in seconds of each step of each call. `id_base` is the offset of the cluster's job IDs."""
+    """Return the seconds that each submission spent in each stage. `id_base` is the offset of the cluster's job IDs."""
     rows = []
     for job, started_at, ended in calls:
         end_times = timelines[ids.from_text(job) // ids.IDS_PER_ENTRY - id_base].step_end_times()
@@ -125,13 +125,13 @@ def compute_step_durations_s(
 
 
 def interquartile_means(rows: Sequence[Sequence[float]]) -> list[float]:
-    """Return the mean duration of each step, over the middle half of the calls ranked by total time."""
+    """Return the mean duration of each stage of a submission, ignoring the fastest and slowest quarter of requests."""
     kept = sorted(rows, key=sum)[len(rows) // 4 : -(len(rows) // 4) or None]
     return [fmean(column) for column in zip(*kept, strict=True)]
 
 
 def measure(submissions: int) -> list[float]:
-    """Return each step's mean duration in seconds, measured on a new cluster. Raise `GlassraftError` if it fails."""
+    """Return the mean seconds of each stage of a job submission on a new cluster, or raise `GlassraftError`."""
     with LocalCluster(NODES) as cluster:
         calls = []
         with JobQueue(cluster.config.path) as queue, Progress("submissions", submissions) as progress:
@@ -150,7 +150,7 @@ def measure(submissions: int) -> list[float]:
 
 
 def format_report(hops: Sequence[float]) -> str:
-    """Format the durations of the steps as a text bar chart."""
+    """Format the time spent in each stage of a job submission as a text bar chart."""
     total = sum(hops)
     lines = [
         f"{hop * 1000:8.3f} ms {hop / total:5.0%}  {name:<{max(map(len, STEP_LABELS))}}  "

@@ -39,7 +39,7 @@ DRAIN_DELAY_S = 0.2
 
 
 def plan_basic_runs(quick: bool) -> list[RunSpec]:
-    """Return the runs that vary the number of submissions and the payload size. `quick` selects a few small ones."""
+    """Return the benchmark runs that vary the number of jobs and the payload size. `quick` selects a few small ones."""
     counts = (300,) if quick else (10, 100, 1000, 5000)
     sizes = () if quick else (16, 1024, 10 * 1024, 100 * 1024)
     payload_submissions = 50 if quick else 200
@@ -53,7 +53,7 @@ def plan_basic_runs(quick: bool) -> list[RunSpec]:
 
 
 def plan_extra_runs(quick: bool) -> list[RunSpec]:
-    """Return the runs that the full report adds, which vary nodes, clients, message loss and message delay."""
+    """Return the benchmark runs that vary the numbers of nodes and clients, message loss and message delay."""
     count = 30 if quick else 400
     faulty_count = 20 if quick else 100
     sizes = (5,) if quick else (1, 3, 5, 7, 9)
@@ -69,7 +69,7 @@ def plan_extra_runs(quick: bool) -> list[RunSpec]:
 
 
 def run_benchmark(spec: RunSpec, nodes: int, seed: int, advance: ProgressCallback) -> RunResult:
-    """Perform one run on a new cluster, with payloads derived from `seed`. Report one progress step per submission.
+    """Submit jobs with random payloads to a new cluster and return the metrics. Progress counts submissions.
 
     Raises `GlassraftError` if the cluster does not start or a submission fails.
     """
@@ -111,8 +111,6 @@ def make_payload(rng: random.Random, size: int) -> str:
 
 
 class _WaitableCounter:
-    """A thread-safe counter that can be waited on."""
-
     def __init__(self) -> None:
         self._changed = threading.Condition()
         self.value = 0

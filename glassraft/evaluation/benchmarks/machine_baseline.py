@@ -40,11 +40,10 @@ class HostBaseline(NamedTuple):
 
 
 BASELINE_LABELS: Final = ("an fsync of 200 B", "a commit of SQLite, synced", "an empty XML-RPC call")
-"""The label of each field of `HostBaseline`, in order."""
 
 
 def measure(samples: int = SAMPLES) -> HostBaseline:
-    """Measure the baseline latencies, on the same disk that the benchmark clusters use."""
+    """Measure the host's fsync, SQLite commit and empty RPC times, on the disk that the benchmark clusters use."""
     with TemporaryDirectory(prefix="glassraft-evaluation-") as directory:
         return HostBaseline(
             percentiles(time_fsyncs_ms(Path(directory), samples)),
@@ -134,13 +133,13 @@ def _serve(pipe: Connection) -> None:
 
 
 def table_rows(baseline: HostBaseline) -> Iterator[Sequence[str]]:
-    """Yield the label, p50, p95 and p99 of each baseline latency, without a header row."""
+    """Yield a table row with the label, p50, p95 and p99 of each of the host's fsync, SQLite commit and RPC times."""
     for name, times in zip(BASELINE_LABELS, baseline, strict=True):
         yield name, *(f"{level:.3f} ms" for level in times.levels)
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    """Add nothing: this benchmark has no options."""
+    """Add no command-line options, because this benchmark has none."""
 
 
 def run_command(options: argparse.Namespace) -> int:

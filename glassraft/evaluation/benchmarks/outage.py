@@ -36,7 +36,7 @@ POLL_INTERVAL_S = 0.1
 
 
 def run_benchmark(down_s: float, advance: ProgressCallback) -> list[Mapping[str, Any]]:
-    """Run jobs through an outage and return their final records. Report one progress step per second of outage.
+    """Kill and restart all nodes while jobs run, and return the jobs' final records. Progress counts seconds.
 
     Raises `GlassraftError` if the jobs do not start, or if the cluster does not recover.
     """

@@ -29,20 +29,20 @@ TIMEOUT_RANGES: Final = tuple(
     for timeouts in (*simulated_elections.VARYING_RANDOMNESS, *simulated_elections.VARYING_LENGTH[:-1])
     if str(timeouts) in ("150-155 ms", "150-200 ms", "150-300 ms", "50-100 ms")
 )
-"""The timeout ranges to measure. The shortest are omitted, because a real process can be scheduled 12 ms late."""
+"""The election timeout ranges to measure. The shortest are omitted, as a real process can be scheduled 12 ms late."""
 
 NodeTimestamp = tuple[float, int]
-"""A timestamp and a node ID."""
+"""The time of a leader's kill or of an election win, and the ID of that node."""
 
 DowntimesByRange = Mapping[TimeoutRange, Sequence[float]]
-"""The times without a leader for each timeout range, in seconds and in ascending order."""
+"""The measured times without a leader for each election timeout range, in seconds and in ascending order."""
 
 
 def measure(ranges: Sequence[TimeoutRange], trials: int, advance: ProgressCallback) -> DowntimesByRange:
-    """Measure each timeout range. Raise `GlassraftError` if a cluster does not start or elects no new leader.
+    """Time elections for each timeout range. Raise `GlassraftError` if a cluster fails to start or to elect.
 
-    A trial is discarded if the leader changed just before the kill, as happens with short timeouts on a busy
-    host. A range with no remaining trials is omitted.
+    A trial is discarded if the leader changed just before the kill, as happens with short timeouts on a busy host.
+    A range with no remaining trials is omitted.
     """
     results = {timeouts: sorted(_run_trials(timeouts, trials, advance)) for timeouts in ranges}
     return {timeouts: times for timeouts, times in results.items() if times}
@@ -90,7 +90,7 @@ def compute_downtimes_s(kills: Sequence[NodeTimestamp], elections: Iterable[Node
 def table_rows(
     real: DowntimesByRange, with_extensions: DowntimesByRange, plain: DowntimesByRange
 ) -> Iterable[Sequence[str]]:
-    """Yield a header row, then one row per timeout range that compares real, simulated and published results.
+    """Yield a header, then a row per election timeout range with the real, simulated and Raft paper's times.
 
     `with_extensions` is simulated with the features of real nodes, `plain` with those of the paper's cluster.
     """

@@ -18,7 +18,7 @@ from glassraft.util.progress_bar import Progress, ProgressCallback
 NODES: Final = 3
 RUNS: Final = 60
 SHORT_RUN: Final = RunSize(warm_up_requests=50, sequential_requests=100, concurrent_requests=480, batch_requests=2)
-"""The size of one run. It is short because a host's speed varies more between seconds than most settings cost."""
+"""The request counts of one run. Runs are short, as a host's speed varies more over seconds than most settings cost."""
 
 CONFIGURATIONS: Final[Mapping[str, Mapping[str, Any]]] = {
     "as it is": {},
@@ -27,11 +27,11 @@ CONFIGURATIONS: Final[Mapping[str, Mapping[str, Any]]] = {
     "secrets": {"protection": "secrets"},
     "secrets and TLS": {"protection": "tls"},
 }
-"""The `LocalCluster` arguments of each configuration. The first is the baseline for the others."""
+"""The cluster settings to compare, such as TLS or no event files. The first is the baseline for the others."""
 
 
 def measure(runs: int, advance: ProgressCallback, size: RunSize = SHORT_RUN) -> dict[str, LatencyResult]:
-    """Return the median results of `runs` runs for each configuration."""
+    """Return the median latency and throughput of `runs` runs for each of the compared cluster settings."""
     with contextlib.ExitStack() as stack:
         clusters = {
             name: stack.enter_context(LocalCluster(NODES, **arguments)) for name, arguments in CONFIGURATIONS.items()
@@ -48,12 +48,11 @@ def measure(runs: int, advance: ProgressCallback, size: RunSize = SHORT_RUN) -> 
 
 
 def count_progress_steps(runs: int) -> int:
-    """Return the number of progress steps that `measure` reports."""
     return runs * len(CONFIGURATIONS)
 
 
 def table_rows(results: Mapping[str, LatencyResult]) -> Iterator[Sequence[str]]:
-    """Yield a header row, then each configuration's results and their ratios to the first configuration's."""
+    """Yield a header row, then the results for each cluster setting and their ratios to the default settings'."""
     base = next(iter(results.values()))
     yield "", "one client, p50", "ratio", "16 threads", "ratio", "batches", "ratio"
     for name, each in results.items():

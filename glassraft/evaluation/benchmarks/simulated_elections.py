@@ -49,7 +49,7 @@ class TimeoutRange(NamedTuple):
 
 
 ExperimentResults = Sequence[tuple[str, dict[TimeoutRange, list[float]]]]
-"""For each experiment, its title and the times without a leader by timeout range."""
+"""The title of each election experiment, with its times without a leader by election timeout range."""
 
 VARYING_RANDOMNESS: Final = (
     TimeoutRange(150, 150, "over 10 s"),
@@ -131,7 +131,7 @@ def _make_follower(id: int, settings: Settings, random: Random) -> Server:
 def measure(
     ranges: Sequence[TimeoutRange], trials: int, advance: ProgressCallback, *, with_extensions: bool = False
 ) -> dict[TimeoutRange, list[float]]:
-    """Return the times without a leader for each timeout range, in seconds and in ascending order."""
+    """Simulate leader crashes, and return the sorted seconds without a leader for each election timeout range."""
     results = {}
     for timeouts in ranges:
         random = Random(str(timeouts))
@@ -144,7 +144,7 @@ def measure(
 
 
 def table_rows(results: dict[TimeoutRange, list[float]]) -> Iterator[tuple[str, ...]]:
-    """Yield a header row, then the median, p99, maximum and published result of each timeout range."""
+    """Yield a header, then the median, p99, maximum and Raft paper's election time for each timeout range."""
     yield "timeouts", "median", "99 %", "longest", "the paper's cluster"
     for timeouts, times in results.items():
         yield str(timeouts), *format_percentiles(times), timeouts.paper_result
@@ -161,7 +161,7 @@ EXPERIMENTS: Final = (("More random timeouts", VARYING_RANDOMNESS), ("Longer tim
 
 
 def run_experiments(trials: int, advance: ProgressCallback) -> ExperimentResults:
-    """Run both experiments of Figure 16. Report one progress step per timeout range."""
+    """Run the two election timeout experiments of the Raft paper's Figure 16. Progress counts timeout ranges."""
     return [(title, measure(ranges, trials, advance)) for title, ranges in EXPERIMENTS]
 
 
@@ -181,7 +181,7 @@ def plot_cdf(axes: Any, times: Sequence[float], **style: object) -> None:
 
 
 def compute_cdf(times: Sequence[float]) -> tuple[list[float], list[float]]:
-    """Return the x (milliseconds) and y (percent) values of a cumulative distribution, less timed-out trials."""
+    """Return the x (ms) and y (percent) values of the election times' cumulative distribution, omitting timeouts."""
     finished_ms = [1000 * each for each in times if each < TRIAL_TIMEOUT_S]
     percentages = [100 * count / len(times) for count in range(len(finished_ms) + 1)]
     if len(finished_ms) < len(times):

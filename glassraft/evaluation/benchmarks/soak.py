@@ -31,26 +31,26 @@ from glassraft.util.progress_bar import Progress, ProgressCallback
 
 DEFAULT_DURATION_MINUTES: Final = 30.0
 MIN_DURATION_MINUTES: Final = 0.2
-"""Minimum duration in minutes. In a shorter run the first sample might contain no finished job to compare with."""
+"""Minimum minutes for a soak test. In a shorter one, the first sampling interval might contain no finished job."""
 
 CLIENTS: Final = 4
 BATCH_SIZE: Final = 100
 FINISH_TIMEOUT_S: Final = 60.0
 MAX_SAMPLE_INTERVAL_S: Final = 60.0
 MIN_SAMPLES: Final = 6
-"""Minimum number of samples. A run of fewer minutes than this uses shorter sampling intervals."""
+"""Minimum number of throughput samples in a soak test. A short test takes more than one sample per minute."""
 
 ROUND_DURATION_S: Final = 1.0
 ROUND_WARM_UP_S: Final = 0.25
-"""Seconds of unmeasured load before each round, in which the queue prunes the jobs that expired while it was idle."""
+"""Seconds of unmeasured load before each comparison, in which a cluster deletes jobs that expired while it was idle."""
 ROUNDS_PER_MINUTE: Final = 6
 MAX_ROUNDS: Final = 180
 ROUNDS_PER_NEW_CLUSTER: Final = 60
-"""Number of rounds after which the new cluster has worked for a minute and is replaced."""
+"""Number of one-second comparisons after which the fresh reference cluster is replaced, so that it stays young."""
 
 
 class SoakSample(NamedTuple):
-    """The measurements of one sampling interval, which lasts a minute, or less in a short run."""
+    """The throughput, CPU time and memory use in one interval of a soak test, which lasts at most a minute."""
 
     elapsed_s: float
     """Seconds from the start of the load to the end of the interval."""
@@ -58,19 +58,15 @@ class SoakSample(NamedTuple):
     cpu_per_job_ms: float
     """CPU time per job in milliseconds, summed over all nodes."""
     memory_mb: Mapping[int, float]
-    """Memory use in MB, by node ID."""
 
 
 class SoakResult(NamedTuple):
-    """The samples of a soak test, and the final comparison with new clusters."""
-
     samples: Sequence[SoakSample]
     ratios_to_new_cluster: Sequence[float]
-    """For each of the final rounds, the aged cluster's throughput divided by a new cluster's."""
+    """For each comparison at the end of the soak test, the old cluster's throughput divided by a fresh cluster's."""
 
 
 def count_progress_steps(minutes: float) -> int:
-    """Return the number of progress steps that `measure` reports. Each takes about a second."""
     return round(60 * minutes) + 2 * _count_comparison_rounds(minutes)
 
 
@@ -101,7 +97,7 @@ def _warmed_up_cluster(workers: int) -> Iterator[tuple[LocalCluster, JobQueue]]:
 
 @contextmanager
 def _background_load(queue: JobQueue) -> Iterator[tuple[ClientThreads, Sequence[int]]]:
-    """Run the load during the block, and yield the clients and a growing list of the finished batches' sizes.
+    """Keep submitting jobs during the block, and yield the clients and a growing list of finished job counts.
 
     Leaving the block waits for the batches in progress.
     """
@@ -119,7 +115,7 @@ def _background_load(queue: JobQueue) -> Iterator[tuple[ClientThreads, Sequence[
 
 
 def _measure_round(queue: JobQueue, advance: ProgressCallback) -> float:
-    """Load the queue for one comparison round, and return the jobs per second."""
+    """Load a cluster for about a second and return its jobs per second, to compare an old cluster with a fresh one."""
     with _background_load(queue):
         time.sleep(ROUND_WARM_UP_S)
     started_at = time.monotonic()
@@ -133,7 +129,7 @@ def _measure_round(queue: JobQueue, advance: ProgressCallback) -> float:
 def _collect_samples(
     cluster: LocalCluster, clients: ClientThreads, done: Sequence[int], seconds: float, advance: ProgressCallback
 ) -> Iterator[SoakSample]:
-    """Yield a sample at the end of each interval. Stop early if a client fails."""
+    """Yield the throughput, CPU time and memory use at the end of each interval. Stop early if a client fails."""
     started_at = time.monotonic()
     interval_s = min(MAX_SAMPLE_INTERVAL_S, seconds / MIN_SAMPLES)
     count = round(seconds / interval_s)
@@ -174,7 +170,7 @@ def _ratio(later: float, first: float) -> float:
 
 
 def table_rows(samples: Sequence[SoakSample]) -> Sequence[Sequence[str]]:
-    """Return a header row and one row per sample."""
+    """Return a table with a header row and one row per sampling interval of the soak test."""
     table = [("until", "jobs/s", "ms a job", *(f"n{id}, MB" for id in samples[0].memory_mb))]
     for each in samples:
         memory = (f"{mb:.1f}" for mb in each.memory_mb.values())

@@ -1,4 +1,4 @@
-"""The interface through which the benchmark starts a competitor, submits jobs and processes them."""
+"""The common interface through which the benchmark drives each compared system, such as etcd or RabbitMQ."""
 
 import importlib.util
 import shutil
@@ -19,7 +19,7 @@ REQUEST_TIMEOUT_S: Final = 0.5
 
 
 class Client(Protocol):
-    """A client of a competitor, with its own connection, for use by one thread."""
+    """A client that submits jobs to a benchmarked system over its own connection, for use by one thread."""
 
     def submit(self, payload: bytes) -> None:
         """Submit a job and wait for its acknowledgement. Raise any exception if the outcome is unknown."""
@@ -29,7 +29,7 @@ class Client(Protocol):
 
 
 class Worker(Protocol):
-    """A worker that processes a competitor's jobs, for use by one thread."""
+    """A worker that processes jobs from a benchmarked system, for use by one thread."""
 
     def process_one_job(self) -> bool:
         """Claim and complete one job. Return False if none was available."""
@@ -39,16 +39,14 @@ class Worker(Protocol):
 
 
 class Competitor(ABC):
-    """A system under benchmark. As a context manager, it starts on entry, and stops and deletes its files on exit."""
+    """A queue or log to benchmark, such as RabbitMQ. A `with` block starts it, then stops it and deletes its files."""
 
     name: ClassVar[str]
     settings: ClassVar[str]
     """A description of the competitor's settings for the report, including those that differ from its defaults."""
     required_executables: ClassVar[Collection[str]] = ()
     required_packages: ClassVar[Collection[str]] = ()
-    """Import names of the Python packages that the competitor needs."""
     install_command: ClassVar[str] = ""
-    """The shell command that installs the competitor."""
     node_count: ClassVar[int] = 1
 
     def __init__(self) -> None:
@@ -72,7 +70,7 @@ class Competitor(ABC):
 
     @abstractmethod
     def start(self, stack: ExitStack) -> None:
-        """Start the competitor in `directory`, wait until it serves requests, and push its cleanup onto `stack`."""
+        """Start the system in `directory`, wait until it serves requests, and register its cleanup on `stack`."""
 
     @abstractmethod
     def make_client(self, node: int = 0) -> Client:
@@ -83,12 +81,11 @@ class Competitor(ABC):
         return None
 
     def pids(self) -> Sequence[int]:
-        """Return the process IDs of the nodes. The result is empty if the competitor runs inside its clients."""
+        """Return the PIDs of the system's servers. A system without servers, such as Huey on SQLite, has none."""
         return ()
 
     @property
     def version(self) -> str:
-        """The installed version of the competitor."""
         return ""
 
 

@@ -28,28 +28,27 @@ from glassraft.util.progress_bar import Progress, ProgressCallback
 COMPETITORS: Final[Sequence[type[Competitor]]] = (Glassraft, GlassraftSharedClient, Etcd, RabbitMq, PySyncObj, Rq, Huey)
 ROUNDS: Final = 5
 EXPECTED_ROUND_S: Final = 30.0
-"""Approximate seconds that one round takes for one competitor."""
+"""Approximate seconds needed to run all measurements once on one system."""
 
 
 @dataclass(slots=True)
 class CompetitorResults:
-    """The results of one competitor over all rounds."""
+    """The version of one benchmarked system, and its results from each repetition of the measurements."""
 
     version: str = ""
     rounds: list[RoundResult] = field(default_factory=list)
     failure: str = ""
-    """The error of the last round that failed, or "" if none failed."""
+    """The error message of the system's most recent failed measurement, or "" if none failed."""
 
 
 def find_installed_competitors() -> Sequence[type[Competitor]]:
-    """Return the competitors whose dependencies are installed."""
     return [competitor for competitor in COMPETITORS if not competitor.find_missing_dependencies()]
 
 
 def measure(
     competitors: Sequence[type[Competitor]], rounds: int, size: RoundSize, advance: ProgressCallback
 ) -> Mapping[type[Competitor], CompetitorResults]:
-    """Measure the competitors one at a time, each freshly started, with one progress step per competitor and round."""
+    """Benchmark each system `rounds` times, alternating between the systems and starting each one from scratch."""
     results = {competitor: CompetitorResults() for competitor in competitors}
     for _ in range(rounds):
         for competitor, result in results.items():

@@ -48,8 +48,6 @@ def _encode_varint(number: int) -> bytes:
 
 
 class Etcd(ReplicatedCompetitor):
-    """A three-node etcd cluster."""
-
     name: ClassVar = "etcd"
     settings: ClassVar = (
         "3 nodes, each syncs before it answers; defaults (election timeout 1,000 ms); a put by gRPC, "
@@ -75,7 +73,6 @@ class Etcd(ReplicatedCompetitor):
         wait_until(self._move_leader_first, "etcd elects a leader")
 
     def _move_leader_first(self) -> bool:
-        """Move the leader to the front of the node list, and return whether a leader was found."""
         self._nodes.sort(key=lambda node: not _is_leader(node[1]))
         return _is_leader(self._nodes[0][1])
 

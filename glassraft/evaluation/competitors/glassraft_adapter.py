@@ -16,9 +16,9 @@ from glassraft.worker.worker import THREADS, Worker
 
 QUEUE_NAME: Final = "peers"
 TAKE_WAIT_S: Final = 0.2
-"""Seconds that a worker waits for a job in one Take request."""
+"""Seconds that a worker's request to claim a job waits if the queue is empty."""
 WORKER_CONCURRENCY: Final = 16
-"""Number of jobs that the library's `Worker` runs concurrently."""
+"""Number of jobs that Glassraft's standard worker runs concurrently in the benchmark."""
 
 
 @task(name="peers.nothing")
@@ -52,7 +52,7 @@ class _Worker:
 
 
 class _CountingQueue(JobQueue):
-    """A `JobQueue` that releases the semaphore `completed` once for each job that it completes."""
+    """A queue client that counts the jobs that it completes, by releasing the semaphore `completed` once per job."""
 
     def __init__(self, cluster: Path) -> None:
         super().__init__(cluster)
@@ -64,11 +64,11 @@ class _CountingQueue(JobQueue):
         return results
 
     def close(self) -> None:
-        """Do nothing, because the queue is shared. Its owner closes it with `JobQueue.close`."""
+        """Do nothing, because other threads still use this client. The benchmark closes it when it ends."""
 
 
 class _LibraryWorker:
-    """An adapter for Glassraft's own `Worker`, which claims jobs for all of its threads together."""
+    """A benchmark adapter for Glassraft's standard multi-threaded worker, which claims several jobs per request."""
 
     def __init__(self, queue: _CountingQueue) -> None:
         self._completed = queue.completed

@@ -28,8 +28,6 @@ class _ClientAndWorker:
 
 
 class Huey(Competitor):
-    """A Huey queue in one SQLite file."""
-
     name: ClassVar = "Huey"
     settings: ClassVar = (
         "1 SQLite file, not replicated, each commit synced (fsync=True), used by threads of one process. It removes a "

@@ -1,4 +1,4 @@
-"""Management of a competitor's server processes."""
+"""Starting and stopping the server processes of a benchmarked system, such as etcd."""
 
 import contextlib
 import os

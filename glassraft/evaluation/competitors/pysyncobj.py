@@ -12,7 +12,7 @@ from glassraft.supervisor.local_cluster import find_free_ports
 
 
 class _ClientAndWorker:
-    """A client that is also a worker, and calls one node's XML-RPC server."""
+    """A PySyncObj client that both submits and processes jobs, through one node's XML-RPC server."""
 
     def __init__(self, port: int) -> None:
         self._node: Any = _connect(port)

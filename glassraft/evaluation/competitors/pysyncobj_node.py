@@ -17,8 +17,6 @@ COMMIT_TIMEOUT_S: Final = 30.0
 
 
 class ReplicatedQueue(pysyncobj.SyncObj):
-    """A replicated queue of waiting and claimed jobs."""
-
     def __init__(self, own: str, others: Sequence[str], settings: Any) -> None:
         super().__init__(own, others, settings)
         self.waiting: collections.deque[tuple[int, bytes]] = collections.deque()
@@ -57,7 +55,6 @@ class RpcMethods:
         return bool(self._queue.isReady() and self._queue.getStatus()["leader"])
 
     def leads(self) -> bool:
-        """Return whether this node is the leader."""
         status = self._queue.getStatus()
         return bool(status["leader"] == status["self"])
 

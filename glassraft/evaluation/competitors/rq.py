@@ -60,8 +60,6 @@ def _connect(port: int) -> Any:
 
 
 class Rq(Competitor):
-    """An RQ queue on one Redis server."""
-
     name: ClassVar = "RQ"
     settings: ClassVar = (
         "1 Redis, not replicated, which syncs each write (appendfsync always); workers that start no process for a job "

@@ -1,4 +1,4 @@
-"""The measurements that the benchmark makes on each competitor."""
+"""The latency, throughput and failover measurements that are made on Glassraft and on each compared system."""
 
 import contextlib
 import threading
@@ -27,7 +27,7 @@ MEASUREMENT_TIMEOUT_S: Final = 60.0
 
 
 class RoundSize(NamedTuple):
-    """The size of a round: jobs for the latency test, seconds per throughput test, and jobs for the end-to-end test."""
+    """The amount of work in one pass over the benchmarks: job counts, and seconds per throughput measurement."""
 
     latency_jobs: int
     throughput_duration_s: float
@@ -39,7 +39,7 @@ QUICK_ROUND: Final = RoundSize(50, 0.5, 100)
 
 
 class RoundResult(NamedTuple):
-    """The results of one round. A field is None if its measurement does not apply to the competitor."""
+    """One system's latency, throughput and failover time. A field is None if the system lacks that feature."""
 
     latency_ms: float
     cpu_per_job_ms: float
@@ -52,7 +52,7 @@ class RoundResult(NamedTuple):
 
 
 def measure_round(competitor: Competitor, size: RoundSize) -> RoundResult:
-    """Run one round of measurements on a newly started competitor. The last measurement kills its leader."""
+    """Run each measurement once on a newly started system. The last measurement kills the system's leader."""
     end_to_end_per_s = _measure_end_to_end_throughput(
         competitor, size.end_to_end_jobs
     )  # First, because it needs an empty queue.

@@ -1,6 +1,6 @@
 """Code that the benchmarks share.
 
-options.py defines their common options. clients.py, workers.py and cluster_control.py generate load and control a
-cluster. audit.py and effect_store.py check guarantees. analysis.py computes metrics from event files, and
-results.py, plots.py and report_document.py present them.
+cli_options.py defines their common options. client_threads.py, worker_processes.py and cluster_control.py generate
+load and control a cluster. job_audit.py and benchmark_tasks.py detect lost and duplicated jobs. event_metrics.py
+computes metrics, and load_results.py, plots.py and report_document.py present them.
 """

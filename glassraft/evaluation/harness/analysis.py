@@ -9,10 +9,8 @@ from pathlib import Path
 from glassraft.events import Event, list_node_ids, read_node
 
 SUBMIT_METHODS = frozenset({"Submit", "SubmitMany"})
-"""The RPC methods whose latency is measured."""
 
 SUBMIT_OPERATION = "Submit"
-"""The operation name of a submission's log entry in an `append` event."""
 
 DEFAULT_LOSS_REASON = "on its way when its receiver ended"
 
@@ -33,8 +31,6 @@ class Percentiles:
 
 @dataclass(frozen=True, slots=True)
 class MessageCount:
-    """The numbers of sent and received messages of one kind."""
-
     sent: int
     received: int
 
@@ -46,14 +42,14 @@ class MessageCount:
 
 @dataclass(frozen=True, slots=True)
 class RunMetrics:
-    """The metrics of one run, computed from the nodes' events."""
+    """The throughput, latencies and message counts of one benchmark run, computed from the nodes' event logs."""
 
     jobs: int
     """Number of jobs whose submission was acknowledged."""
     calls: int
     """Number of acknowledged submission requests."""
     rejected: dict[str, int]
-    """Number of rejected submission requests, by fault name."""
+    """Number of rejected submission requests, by the name of the error."""
     duration_s: float
     """Seconds from the arrival of the first submission to the response to the last."""
     commit_ms: Percentiles
@@ -66,9 +62,8 @@ class RunMetrics:
     Later messages may have been in flight when the run ended, so they would wrongly count as lost.
     """
     loss_reasons: dict[str, int]
-    """Number of lost messages, by reason."""
     elections: int
-    """Number of elections won before the last response. Those caused by stopping the cluster are excluded."""
+    """Number of elections won before the last response to a client, which excludes those during shutdown."""
 
     @property
     def jobs_per_s(self) -> float:
@@ -92,12 +87,12 @@ def percentiles(samples: Sequence[float]) -> Percentiles:
 
 
 def analyse_directory(directory: Path) -> RunMetrics:
-    """Compute the metrics of the run whose event files are in `directory`."""
+    """Compute the latency, throughput and message metrics of the benchmark run whose event logs are in `directory`."""
     return analyse_events(event for node in list_node_ids(directory) for event in read_node(directory, node))
 
 
 def analyse_events(events: Iterable[Event]) -> RunMetrics:
-    """Compute the metrics of a run. Each node's events must be in order; the nodes need not be interleaved."""
+    """Compute a benchmark run's metrics from logged events. Only each node's own events need to be in order."""
     messages = _MessageTracker()
     calls = _SubmissionTracker()
     commits: defaultdict[int, _CommitTracker] = defaultdict(_CommitTracker)
@@ -123,7 +118,7 @@ def analyse_events(events: Iterable[Event]) -> RunMetrics:
 
 @dataclass(slots=True)
 class _MessageTracker:
-    """Tracks messages by ID from the events of both ends, because a killed sender may not have logged its `send`."""
+    """A tracker of sent and lost messages. It uses both ends' events, as a killed sender may not log its `send`."""
 
     sent: dict[str, tuple[str, float]] = field(default_factory=dict)
     """The kind of each message and its send time on the sender's wall clock, by message ID."""
@@ -157,7 +152,7 @@ class _MessageTracker:
 
 @dataclass(slots=True)
 class _SubmissionTracker:
-    """Collects the latencies and outcomes of submissions from `answer` events."""
+    """A collector of the latencies and outcomes of job submissions, from the responses that the nodes logged."""
 
     latencies_ms: list[float] = field(default_factory=list)
     rejected: Counter[str] = field(default_factory=Counter)
@@ -184,7 +179,7 @@ class _SubmissionTracker:
 
 @dataclass(slots=True)
 class _CommitTracker:
-    """Collects the append-to-commit latencies of one node's entries while it is the leader."""
+    """A collector of the times from appending an entry to committing it, for one node while it is the leader."""
 
     is_leader: bool = False
     appended_at: dict[int, float] = field(default_factory=dict)
@@ -207,7 +202,7 @@ class _CommitTracker:
             self._set_leader(False)
 
     def _set_leader(self, is_leader: bool) -> None:
-        """Record whether the node leads. A change drops pending entries, as another term or process would skew them."""
+        """Record whether the node is the leader. On a change, forget uncommitted entries, which would skew results."""
         if is_leader != self.is_leader:
             self.appended_at.clear()
         self.is_leader = is_leader

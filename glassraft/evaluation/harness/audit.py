@@ -14,18 +14,18 @@ from glassraft.errors import GlassraftError, OutcomeUnknown
 
 @dataclass(slots=True)
 class SubmissionLog:
-    """The outcome of each submission as its client saw it, by the submission's mark (a unique number)."""
+    """A client-side record of whether each job submission succeeded, by the submission's unique number (its mark)."""
 
     acknowledged: dict[int, str] = field(default_factory=dict)
     unknown: set[int] = field(default_factory=set)
-    """The marks of submissions with an unknown outcome. Each such job may exist, at most once."""
+    """The unique numbers of the submissions with an unknown outcome. Each such job may exist, at most once."""
     rejected: set[int] = field(default_factory=set)
-    """The marks of submissions that definitely failed. No such job may exist."""
+    """The unique numbers of the submissions that definitely failed. No such job may exist."""
 
     def submit(self, marks: Sequence[int], send: Callable[[], Iterable[str]]) -> bool:
-        """Call `send`, which submits a job for each mark, and record the outcome. Return True if acknowledged.
+        """Call `send` to submit one job per number in `marks`, record the outcome, and return True if acknowledged.
 
-        Threads may call this concurrently, with different marks.
+        Threads may call this concurrently, with different numbers.
         """
         try:
             jobs = send()
@@ -41,7 +41,7 @@ class SubmissionLog:
 
 @dataclass(frozen=True, slots=True)
 class AuditResult:
-    """The submissions that violate each guarantee, identified by their marks. The fields' names are printed."""
+    """The numbers of the submissions whose jobs were lost, duplicated or wrong. The field names appear in reports."""
 
     lost: list[int]
     """Submissions that were acknowledged but have no job."""
@@ -58,11 +58,11 @@ class AuditResult:
 
     @property
     def passed(self) -> bool:
-        """Whether no guarantee was violated."""
+        """Whether the audit found no lost, duplicated, unfinished or otherwise wrong job."""
         return not any(getattr(self, name) for name in self.__slots__)
 
     def describe_violations(self) -> list[str]:
-        """Return one message for each kind of violated guarantee."""
+        """Return one message for each kind of problem that the audit found, such as lost or duplicated jobs."""
         return [
             f"{len(marks)} {name}: {', '.join(map(str, marks[:10]))}{', ...' if len(marks) > 10 else ''}"
             for name in self.__slots__
@@ -71,7 +71,10 @@ class AuditResult:
 
 
 def audit_jobs(submissions: SubmissionLog, jobs: Iterable[Mapping[str, Any]]) -> AuditResult:
-    """Compare the recorded submissions with jobs of the form {"id", "state", "args": [mark], "result"}."""
+    """Look for lost, duplicated and wrong jobs by comparing the clients' submissions with the cluster's jobs.
+
+    Each job has the form {"id", "state", "args": [mark], "result"}.
+    """
     rows = [(int(job["args"][0]), job) for job in jobs]
     occurrences = Counter(mark for mark, _job in rows)
     allowed = submissions.acknowledged.keys() | submissions.unknown

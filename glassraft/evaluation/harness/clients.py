@@ -10,7 +10,7 @@ WorkItem = TypeVar("WorkItem")
 
 
 class RepeatUntilStopped:
-    """An iterable that yields None until `stop` is called."""
+    """An endless source of work items (all None) that keeps client threads busy until `stop` is called."""
 
     def __init__(self) -> None:
         self._running = True
@@ -53,7 +53,6 @@ class ClientThreads:
 
     @property
     def failed(self) -> bool:
-        """Whether any client thread has raised an exception."""
         return self._failure is not None
 
     def join(self) -> None:

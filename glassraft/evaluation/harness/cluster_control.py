@@ -1,4 +1,4 @@
-"""Steps that several benchmarks take on a running cluster: find nodes to kill, count jobs and wait."""
+"""Operations on a running cluster that several benchmarks need: finding the leader, counting jobs and waiting."""
 
 import time
 from collections.abc import Callable
@@ -16,7 +16,7 @@ def find_roles(cluster: LocalCluster, timeout_s: float) -> tuple[int, list[int]]
 
 
 def count_jobs(queue: JobQueue, *states: str, stale: bool = False) -> int:
-    """Return the number of jobs in any of `states`. With `stale`, any node may respond."""
+    """Return the number of jobs in any of `states`. With `stale`, a follower may respond with outdated counts."""
     counts = queue.stats(stale=stale)["states"]
     return sum(counts[state] for state in states)
 

@@ -1,8 +1,8 @@
-"""An idempotent external store for job effects, and the tasks that the benchmarks' workers run.
+"""The tasks that the benchmarks' workers run, and a database that records each job's side effect exactly once.
 
-The store follows the recipe in docs/guide.md. In one transaction, it rejects a fencing token lower than the job's
-last one, skips a job whose ID it already has, and otherwise records the effect with the ID. To start a worker
-with these tasks, run `python -m glassraft.evaluation.harness.effect_store worker --cluster config.json`.
+The database follows the recipe in docs/guide.md. In one transaction, it rejects a fencing token lower than the
+job's last one, skips a job whose ID it already has, and otherwise records the effect with the ID. To start a worker
+with these tasks, run `python -m glassraft.evaluation.harness.benchmark_tasks worker --cluster config.json`.
 """
 
 import contextlib
@@ -24,7 +24,7 @@ CURRENT_TIME_TASK = "evaluation.now"
 WRITE_RECORDED = "recorded"
 WRITE_DUPLICATE = "already there"
 WRITE_FENCED = "refused"
-"""The outcome of a write whose fencing token is lower than one already seen for the job."""
+"""The result of a job's write that is rejected because a later attempt, with a higher fencing token, has written."""
 
 BUSY_TIMEOUT_S = 30.0
 """Seconds that a write waits for the database lock, since SQLite allows one writer at a time."""
@@ -37,7 +37,7 @@ CREATE TABLE IF NOT EXISTS writes (job TEXT NOT NULL, token INTEGER NOT NULL, ou
 
 
 class EffectStore:
-    """A connection to the store's SQLite file, as a context manager. Several processes may use the file at once."""
+    """A SQLite database that records each job's side effect at most once. Several processes may use it at once."""
 
     def __init__(self, path: str | Path) -> None:
         self._connection = sqlite3.connect(path, timeout=BUSY_TIMEOUT_S, isolation_level=None)
@@ -54,7 +54,7 @@ class EffectStore:
         self._connection.executescript(SCHEMA)
 
     def write(self, job: str, token: int, mark: int) -> str:
-        """Apply an attempt's effect and log the outcome, in one transaction. Return the `WRITE_*` outcome."""
+        """Record a job's side effect unless it is a duplicate or stale, in one transaction. Return the outcome."""
         with self._transaction():
             outcome = self._classify_write(job, token)
             if outcome == WRITE_RECORDED:
@@ -82,18 +82,18 @@ class EffectStore:
         self._connection.execute("COMMIT")
 
     def effects(self) -> list[tuple[str, int]]:
-        """Return the job ID and the submission's mark of every recorded effect."""
+        """Return the job ID and the unique submission number of every recorded side effect."""
         return self._connection.execute("SELECT job, mark FROM effects ORDER BY job").fetchall()
 
     def count_writes(self, outcome: str) -> int:
-        """Return the number of writes that had the given outcome."""
+        """Return how many attempts to record a side effect had the given outcome, such as being a duplicate."""
         found = self._connection.execute("SELECT count(*) FROM writes WHERE outcome = ?", (outcome,)).fetchone()
         return int(found[0])
 
 
 @task(name=RECORD_EFFECT_TASK)
 def record_effect(path: str, mark: int) -> int:
-    """Write the submission's mark to the effect store at `path`, and return the mark."""
+    """Record the job's unique number `mark` as its side effect in the database at `path`, and return that number."""
     job = current_job()
     with EffectStore(path) as store:
         store.write(job.id, job.token, mark)
@@ -102,14 +102,14 @@ def record_effect(path: str, mark: int) -> int:
 
 @task(name=SLEEP_TASK)
 def sleep(seconds: float) -> int:
-    """Sleep for `seconds`, and return the number of the current attempt."""
+    """Sleep for `seconds` as a benchmark job, and return the job's attempt number."""
     time.sleep(seconds)
     return current_job().attempt
 
 
 @task(name=NO_OP_TASK)
 def no_op() -> None:
-    """Do nothing."""
+    """Do nothing, so that a benchmark measures only the overhead of the queue."""
 
 
 @task(name=CURRENT_TIME_TASK)

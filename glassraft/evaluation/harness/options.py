@@ -1,4 +1,4 @@
-"""Command-line options that several commands share, and the checks that they make before they measure."""
+"""Command-line options that several benchmarks share, and checks of the platform and of output paths."""
 
 import argparse
 import os
@@ -10,7 +10,6 @@ from glassraft.util.argparse_types import int_at_least
 
 
 def add_count(parser: argparse.ArgumentParser, flag: str, default: int, help: str, minimum: int = 1) -> None:
-    """Add an option that takes an integer of at least `minimum`."""
     help = f"{help} (default {default:,})"
     parser.add_argument(flag, type=int_at_least(minimum), default=default, metavar="N", help=help)
 

@@ -1,4 +1,4 @@
-"""Plotting helpers, and the three-panel plot of a scenario (latency, throughput and messages).
+"""Plotting helpers, and the plot of latency, throughput and message counts against one varied parameter.
 
 Matplotlib is imported only when a plot is drawn, so everything else works without it. The colours are from the
 Okabe-Ito palette, which colour-blind readers can distinguish.
@@ -43,7 +43,7 @@ class NoMatplotlib(GlassraftError):
 
 
 def plot_scenario(results: Sequence[RunResult], scenario: Scenario, path: Path) -> None:
-    """Plot one scenario's results and save them to `path`. May raise `NoMatplotlib`."""
+    """Plot the runs that vary one parameter, such as the payload size, to `path`. May raise `NoMatplotlib`."""
     runs = [result for result in results if result.spec.scenario == scenario]
     options = {"figsize": (11.5, 3.7), "width_ratios": (1.15, 1.0, 1.1)}
     with create_plot(path, 1, 3, **options) as (figure, (latency, throughput, messages)):
@@ -174,7 +174,7 @@ def _format_tick_label(spec: RunSpec) -> str:
 
 
 def _describe_common_parameters(runs: Sequence[RunResult]) -> str:
-    """Describe the parameters that all runs of a scenario share, for the plot's title."""
+    """Describe the settings that all the plotted benchmark runs have in common, for the plot's title."""
     if not runs:
         return "no runs"
     spec = runs[0].spec

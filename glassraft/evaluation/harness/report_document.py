@@ -47,7 +47,6 @@ def build_host_section(baseline: HostBaseline) -> Section:
 
 
 def report_paths(directory: Path) -> Sequence[Path]:
-    """Return the paths of the Markdown report and the HTML report."""
     return directory / "report.md", directory / "report.html"
 
 

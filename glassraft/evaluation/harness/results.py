@@ -22,7 +22,7 @@ Scenario = Literal["messages", "payload", "nodes", "clients", "loss", "delay"]
 
 @dataclass(frozen=True, slots=True)
 class RunSpec:
-    """The parameters of one run, which makes `submissions` single-job submissions of `payload_bytes` bytes each.
+    """The parameters of one load benchmark run, such as the number of jobs and the size of their payloads.
 
     With `kill`, the leader is killed with SIGKILL after a third of the submissions and restarted after two thirds.
     """
@@ -35,7 +35,6 @@ class RunSpec:
     """Number of nodes in the cluster, or 0 for the number given on the command line."""
     clients: int = 4
     loss_percent: int = 0
-    """Percentage of the messages between nodes that are dropped."""
     delay_ms: int = 0
     """Delay added to each message between nodes, in milliseconds."""
 
@@ -47,7 +46,7 @@ class RunSpec:
 
     @property
     def varied_value(self) -> str:
-        """The value of the parameter that this run's scenario varies, formatted with its unit."""
+        """The value, with its unit, of the parameter that differs between the compared runs, such as "10 KiB"."""
         return {
             "messages": f"{self.submissions:,}",
             "payload": format_size(self.payload_bytes),
@@ -60,7 +59,7 @@ class RunSpec:
 
 @dataclass(frozen=True, slots=True)
 class RunResult:
-    """The result of one run. `acknowledged` is counted by the clients; `metrics` come from the nodes' events."""
+    """The result of one load benchmark run: the clients' count of acknowledged jobs, and the nodes' metrics."""
 
     spec: RunSpec
     nodes: int
@@ -69,7 +68,6 @@ class RunResult:
     metrics: RunMetrics
 
     def total_messages(self) -> MessageCount:
-        """Return the message counts summed over all kinds of message."""
         counts = self.metrics.messages.values()
         return MessageCount(sum(count.sent for count in counts), sum(count.received for count in counts))
 
@@ -81,7 +79,6 @@ def write_csv(results: Sequence[RunResult], path: Path) -> None:
 
 
 def write_csv_rows(results: Sequence[RunResult], file: TextIO) -> None:
-    """Write the results as CSV to an open file."""
     rows = [_make_csv_row(result) for result in results]
     writer = csv.DictWriter(file, fieldnames=list(rows[0]) if rows else [], lineterminator="\n")
     writer.writeheader()
@@ -118,7 +115,7 @@ def _percentile_columns(name: str, times: Percentiles) -> dict[str, object]:
 
 
 def format_table(results: Sequence[RunResult]) -> str:
-    """Format the results as a text table with one line per run."""
+    """Format load benchmark results as a text table with one line per run."""
     head = (
         f"{'run':<34}{'jobs/s':>9}{'commit p50':>12}{'p95':>8}{'p99':>8}"
         f"{'call p50':>10}{'p95':>8}{'p99':>8}{'sent':>9}{'lost':>7}"

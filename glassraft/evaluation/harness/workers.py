@@ -1,6 +1,6 @@
 """Worker processes for benchmarks, which can be killed and restarted.
 
-Each is the standard `worker` command, started through effect_store.py so that it has that module's tasks.
+Each is the standard `worker` command, started through benchmark_tasks.py so that it has that module's tasks.
 """
 
 import contextlib
@@ -20,12 +20,11 @@ class WorkerProcesses:
     """A context manager that runs `count` worker processes for a cluster."""
 
     def __init__(self, cluster: LocalCluster, count: int, options: Sequence[str] = ()) -> None:
-        """Store the settings. `options` are extra arguments for the `worker` command."""
+        """Configure the workers without starting them. `options` are extra arguments for the `worker` command."""
         self._cluster = cluster
         self._output = cluster.directory / "workers.txt"
         self._options = options
         self.numbers = range(1, count + 1)
-        """The numbers that identify the workers, starting at 1."""
         self._running: dict[int, subprocess.Popen[bytes]] = {}
 
     def __enter__(self) -> Self:
@@ -75,7 +74,6 @@ def cluster_with_workers(
 
 
 _IMPORT_ROOT = Path(__file__).parents[3]
-"""The directory from which the `glassraft` package is imported."""
 
 
 def _close_stdin(process: subprocess.Popen[bytes]) -> None:

@@ -1,4 +1,4 @@
-"""Checks of a run's guarantees, using the clients' history, the jobs' side effects and the nodes' event logs."""
+"""Checks of a fault-injection run for non-linearizable histories, lost or duplicated jobs and Raft violations."""
 
 import time
 from collections.abc import Hashable, Iterable, Iterator
@@ -22,7 +22,7 @@ POLL_INTERVAL_S: Final = 0.5
 
 
 class Finding(NamedTuple):
-    """A violated guarantee. `at_s` is in seconds since the run started, or None if it shows only at the end."""
+    """A correctness violation found by a fault test. `at_s` is seconds into the run, or None if found at the end."""
 
     at_s: float | None
     text: str
@@ -32,14 +32,14 @@ class Finding(NamedTuple):
 
 
 def check_registers(history: Iterable[Operation], skip: Iterable[Hashable] = ()) -> Iterator[Finding]:
-    """Yield a finding for each register whose history is not linearizable, except for the keys in `skip`."""
+    """Yield a violation for each read/write register whose history is not linearizable, except those in `skip`."""
     for key, operations in group_by_key(history).items():
         if key not in skip and (violation := find_key_violation(key, operations, Register())) is not None:
             yield Finding(violation.culprit.return_at, f"not linearizable: {violation}")
 
 
 def check_duplicate_effects(effects: Iterable[tuple[str, int]], at_s: float) -> Iterator[Finding]:
-    """Yield a finding for each submission that took effect as two jobs. Each effect is (job ID, submission number)."""
+    """Yield a violation for each submission that ran as two jobs. `effects` are (job ID, submission number) pairs."""
     jobs: dict[int, str] = {}
     for job, mark in effects:
         if jobs.setdefault(mark, job) != job:
@@ -47,7 +47,7 @@ def check_duplicate_effects(effects: Iterable[tuple[str, int]], at_s: float) -> 
 
 
 def check_jobs(promises: SubmissionLog, queue: JobQueue, sink: Path) -> Iterator[Finding]:
-    """Wait for the healed cluster to finish its jobs, then yield findings for lost, duplicated or unfinished ones."""
+    """Wait for the healed cluster to finish its jobs, then report any that are lost, duplicated or unfinished."""
     try:
         _wait_until_finished(queue)
         with EffectStore(sink) as store:

@@ -35,11 +35,11 @@ FINAL_CHECK_TIMEOUT_S: Final = 30.0
 """Timeout in seconds for the requests of the final check, after all faults have been healed."""
 
 SUPPORTED_MUTANTS: Final = sorted(name for name, mutant in MUTANTS.items() if mutant.components.make_disk is RaftDisk)
-"""The mutants that real nodes can run. The others modify the simulator's disk."""
+"""The deliberately broken Raft variants that real nodes can run. The other variants need the simulator's disk."""
 
 
 class NemesisRun:
-    """One fault-injection run, which lasts for the given time or until a guarantee is found to be violated."""
+    """One fault-injection run, which lasts for the given time or until a correctness violation is found."""
 
     def __init__(self, directory: Path, nodes: int, seed: int, seconds: float, mutant: str = "") -> None:
         self.findings: list[Finding] = []
@@ -96,7 +96,7 @@ class NemesisRun:
                 self._check_partial_results()
 
     def _check_partial_results(self) -> None:
-        """Check the effects and the registers that are out of use, so that the run stops soon after a violation."""
+        """Check the side effects and completed register histories so far, so that a violation ends the run early."""
         with EffectStore(self._store_path) as store:
             self.findings += checker.check_duplicate_effects(store.effects(), self._elapsed_s())
         done = int(self.load.history_complete_until() / REGISTER_LIFETIME_S)

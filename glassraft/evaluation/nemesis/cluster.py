@@ -1,4 +1,4 @@
-"""The cluster under test, with thread-safe operations on its processes, membership and links."""
+"""The cluster under fault injection, with thread-safe control of its processes, membership and network links."""
 
 import contextlib
 import sys
@@ -31,24 +31,23 @@ On a busy host, starting a process alone can take most of a minute.
 RPC_TIMEOUT_S: Final = 10.0
 POLL_INTERVAL_S: Final = 0.2
 EXIT_DISK_FAILED: Final = 4
-"""Exit status of node.py after a disk failure."""
 WORKER_COUNT: Final = 2
 
 CLUSTER_SETTINGS: Final = {"allow_faults": True, "disk": {}}
 
 LinkDirection = tuple[int, int]
-"""One direction of a link, as (sender, receiver)."""
+"""One direction of the network link between two nodes, as (sender, receiver)."""
 
 
 class RecoveryTimeout(GlassraftError):
-    """A node or the cluster did not recover in time, although nothing should have prevented it."""
+    """A node or the cluster did not become available in time after its injected faults were removed."""
 
 
 class FaultTestbed:
     """A context manager that runs a cluster and its workers for fault injection. Their files are kept on exit."""
 
     def __init__(self, nodes: int, directory: Path, rule: str = "", on_crash: Callable[[str], None] = print) -> None:
-        """`rule` names a mutant that all nodes run. `on_crash` receives a message if a node exits unexpectedly."""
+        """Configure the cluster. `rule` names a deliberate Raft bug for all nodes; `on_crash` reports crashes."""
         self.cluster = LocalCluster(
             nodes,
             directory=directory,
@@ -90,7 +89,7 @@ class FaultTestbed:
 
     @contextlib.contextmanager
     def reserve_victim(self, target: float) -> Iterator[int]:
-        """Reserve a member for one exclusive fault. If `target` is below 0.5, prefer the leader."""
+        """Reserve a node, so that two kills or pauses cannot overlap on it. A `target` below 0.5 prefers the leader."""
         leader = find_leader(self.config)
         with self._lock:
             free = sorted(self.members - self._reserved_nodes)
@@ -107,7 +106,6 @@ class FaultTestbed:
     # Processes
 
     def kill(self, node: int) -> None:
-        """Kill the node's process without a clean shutdown."""
         self.cluster.supervisor.kill(node)
 
     def restore_node(self, node: int) -> None:
@@ -125,7 +123,7 @@ class FaultTestbed:
 
     @contextlib.contextmanager
     def override_host_conditions(self, node: int, **conditions: Any) -> Iterator[None]:
-        """Override fields of the node's `HostConditions` for the duration of the block."""
+        """Give a node a skewed clock or a faulty disk during the block. Keywords are `ClockAndDiskFaults` fields."""
         self._update_host_conditions(node, conditions)
         yield
         self._update_host_conditions(node, {name: getattr(HEALTHY_HOST, name) for name in conditions})
@@ -161,7 +159,7 @@ class FaultTestbed:
         return leader.id if leader else min(self.members)
 
     def _on_node_exit(self, exit_info: Exit) -> None:
-        """Report a member's unexpected exit. A joining node may exit if its contact is down, and is restarted."""
+        """Report a member's unexpected exit. A node that is still joining may exit normally, and is restarted."""
         is_member = exit_info.name in {f"n{id}" for id in self.members}
         if is_member and exit_info.ending is None and exit_info.returncode not in (EXIT_PORT_IN_USE, EXIT_DISK_FAILED):
             self._on_crash(f"{exit_info.name} ended by itself: {exit_info.reason}")
@@ -190,7 +188,6 @@ class FaultTestbed:
         return False
 
     def remove_member(self, node: int) -> None:
-        """Remove the node from the cluster and stop its process."""
         with self._connect_to_leader() as client:
             remove_server(client, node, RECOVERY_TIMEOUT_S)
         with self._lock:
@@ -210,17 +207,17 @@ class FaultTestbed:
     # Links
 
     def all_links(self) -> list[LinkDirection]:
-        """Return both directions of the link between every two members."""
+        """Return both directions of the network link between every two members."""
         return list(permutations(sorted(self.members), 2))
 
     def node_links(self, node: int) -> tuple[list[LinkDirection], list[LinkDirection]]:
-        """Return the node's outbound and inbound links to all other members."""
+        """Return the node's outbound and inbound network links to all other members."""
         others = sorted(self.members - {node})
         return [(node, other) for other in others], [(other, node) for other in others]
 
     @contextlib.contextmanager
     def inject_link_fault(self, pairs: Iterable[LinkDirection], fault: LinkFault) -> Iterator[None]:
-        """Add `fault` to these link directions for the duration of the block, on top of their other faults."""
+        """Cut, delay or drop messages on the given network links during the block, on top of their other faults."""
         pairs = list(pairs)
         self._update_link_faults(pairs, lambda faults: faults.append(fault))
         yield
@@ -236,7 +233,7 @@ class FaultTestbed:
                 self._set_links(directions, fault)
 
     def _set_links(self, pairs: Sequence[LinkDirection], fault: LinkFault) -> None:
-        """Apply `fault` to these link directions. Retry on errors, so that a paused node gets it when it resumes."""
+        """Apply `fault` to these network links. Retry on errors, so that a paused node gets it when it resumes."""
         send = partial(set_links, cut=fault.is_cut, one_way=True)
         if not fault.is_cut:
             send = partial(send, delay_ms=fault.delay_ms, loss=fault.loss)
@@ -251,7 +248,7 @@ class FaultTestbed:
 
 
 def combine_link_faults(faults: Sequence[LinkFault]) -> LinkFault:
-    """Combine the faults on one link direction: a cut prevails, delays add up, and the highest loss applies."""
+    """Merge overlapping faults on a network link: a cut prevails, delays add up, and the highest loss rate applies."""
     if CUT in faults:
         return CUT
     return (

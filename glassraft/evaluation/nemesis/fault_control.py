@@ -28,14 +28,14 @@ HEALTHY_HOST: Final = HostConditions()
 
 
 def write_conditions(path: Path, conditions: HostConditions) -> None:
-    """Atomically replace a node's control file, so that the node never reads a partial update."""
+    """Atomically replace the file that sets a node's clock and disk faults, so that it is never read half-written."""
     temporary = path.with_suffix(".new")
     temporary.write_text(json.dumps(conditions), encoding="utf-8")
     os.replace(temporary, path)
 
 
 class ControlFileReader:
-    """A node's reader of its fault control file. Any thread may use it."""
+    """A thread-safe poller of the file that specifies which clock and disk faults a test node must simulate."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -44,7 +44,7 @@ class ControlFileReader:
 
     @property
     def conditions(self) -> HostConditions:
-        """The conditions in the control file as last polled, or `HEALTHY_HOST` if the file does not exist."""
+        """The clock and disk faults as last read from the file, or none at all if the file does not exist."""
         now = time.monotonic()
         if now >= self._next_poll_at:
             self._next_poll_at = now + POLL_INTERVAL_S
@@ -60,7 +60,7 @@ class SkewedClock:
         self._control = control
         self._rate = 1.0
         self._base_drift_s = 0.0
-        """Seconds of drift accumulated up to the time `_since`."""
+        """Seconds of drift that had accumulated when the clock's speed last changed."""
         self._since = time.monotonic()
 
     def monotonic(self) -> float:

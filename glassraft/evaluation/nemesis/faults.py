@@ -1,4 +1,4 @@
-"""The faults that the nemesis injects. Each is a context manager that injects on entry and heals on exit."""
+"""The kinds of fault to inject into a real cluster. Each is a context manager that heals its fault on exit."""
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
@@ -10,7 +10,7 @@ from glassraft.evaluation.nemesis.plan import PlannedFault
 from glassraft.events.link_faults import CUT, LinkFault
 
 LOW_DISK_FREE_BYTES: Final = GIB // 2
-"""Free disk space in bytes on a nearly full disk. It is below a node's threshold for low disk space."""
+"""Free bytes to report for a simulated nearly full disk, few enough that the node treats its disk as low on space."""
 
 MAX_DELAY_MS: Final = 300
 MAX_LOSS_PERCENT: Final = 60
@@ -134,14 +134,14 @@ EXCLUSIVE_NODE_FAULTS: Final[Mapping[str, NodeFaultInjector]] = {
     "fsync fails": _inject_fsync_failure,
     "members change": _replace_member,
 }
-"""The faults that reserve their node, so that no other such fault affects it at the same time."""
+"""The injector of each fault, such as a kill or a pause, of which a node may have only one at a time."""
 
 OVERLAPPING_NODE_FAULTS: Final[Mapping[str, NodeFaultInjector]] = {
     "slow links": _delay_node_links,
     "lossy links": _inject_message_loss,
     "clock wrong": _skew_clock,
 }
-"""The faults that may affect a node at the same time as any other fault."""
+"""The injector of each fault, such as a skewed clock, that a node may have along with any other fault."""
 
 CLUSTER_FAULTS: Final[Mapping[str, ClusterFaultInjector]] = {
     "slow network": _delay_all_links,
@@ -152,7 +152,7 @@ CLUSTER_FAULTS: Final[Mapping[str, ClusterFaultInjector]] = {
 
 @contextmanager
 def inject_fault(testbed: FaultTestbed, planned: PlannedFault) -> Iterator[str]:
-    """Inject a fault for the duration of the block, then heal it. Yield the victim's name, such as "n2", or ""."""
+    """Inject a fault during the block, then heal it. Yield the affected node's name, such as "n2", or ""."""
     if planned.kind in CLUSTER_FAULTS:
         with CLUSTER_FAULTS[planned.kind](testbed, planned):
             yield ""

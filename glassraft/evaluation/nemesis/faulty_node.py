@@ -1,8 +1,8 @@
-"""A wrapper that runs node.py with injectable clock and disk faults, and optionally with a mutant.
+"""A wrapper that runs node.py with injectable clock and disk faults, and optionally with a deliberate Raft bug.
 
     python -m glassraft.evaluation.nemesis.faulty_node CONTROL RULE --id 1 ...
 
-CONTROL is the control file (fault_control.py), and RULE is the name of a simulator mutant or "". The other
+CONTROL is the control file (clock_disk_faults.py), and RULE is the name of a simulator mutant or "". The other
 arguments are passed to node.py. Its components are patched from here, so production code needs no test hooks.
 """
 
@@ -24,7 +24,7 @@ DISK_BYTES = 200 * GIB
 
 
 class FailingStore(RaftStore):
-    """A `RaftStore` whose writes fail when the control file specifies a disk failure."""
+    """Raft storage whose writes fail while the fault test injects a full disk or a failing fsync."""
 
     control: ControlFileReader
 
@@ -51,7 +51,7 @@ def main() -> int:
 
 
 def install_host_faults(node_module: ModuleType, control: ControlFileReader) -> None:
-    """Patch the clock, the Raft store and the disk usage of node.py to follow the control file."""
+    """Patch the clock, Raft storage and free disk space of node.py to simulate the faults that the test requests."""
     FailingStore.control = control
     patch_attribute(node_files, "RaftStore", FailingStore)
     patch_attribute(node_module, "SystemClock", partial(SkewedClock, control))
@@ -62,7 +62,7 @@ def install_host_faults(node_module: ModuleType, control: ControlFileReader) -> 
 
 
 def install_mutant(node_module: ModuleType, name: str) -> None:
-    """Patch node.py with the named mutant's components, and disable the server's assertions as the simulator does."""
+    """Patch node.py with the named deliberate Raft bug, and disable the server's assertions as the simulator does."""
     from glassraft.simulation.mutants.raft import MUTANTS  # Imported lazily, because it is slow to load.
 
     parts = MUTANTS[name].components

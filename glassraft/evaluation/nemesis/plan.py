@@ -23,7 +23,7 @@ OUTAGE_FAULTS: Final = (
 """The kinds of fault that make one node unavailable while they last."""
 
 FREQUENT_OUTAGE_FAULTS: Final = ("paused", "cut off", "cut off one way")
-"""Outages that are drawn twice as often: they need no restart, and may leave a deposed leader unaware."""
+"""Node outages that are chosen twice as often, as they need no restart and can leave a stale leader running."""
 
 MINOR_FAULTS: Final = (
     "slow links",  # One node's links, so that it lags behind.
@@ -42,10 +42,9 @@ MAX_FAULT_DELAY_S: Final = 2.0
 
 
 class PlannedFault(NamedTuple):
-    """One planned fault. `target` and `severity` are numbers from 0 to 1 that select its victim and its strength."""
+    """One fault to inject. `target` and `severity`, from 0 to 1, select the affected node and the fault's strength."""
 
     delay_s: float
-    """Seconds to wait before the fault is injected."""
     kind: str
     duration_s: float
     target: float

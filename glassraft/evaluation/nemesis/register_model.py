@@ -18,6 +18,6 @@ class Register:
     initial: int = 0
 
     def apply(self, state: int, operation: Operation) -> Iterable[int]:
-        """Return the register's value after `operation`, or no value if the operation's result contradicts it."""
+        """Return a tuple with the register's value after `operation`, or () if the operation's result is impossible."""
         after: int = operation.argument if operation.kind == WRITE else state
         return (after,) if not operation.has_response or operation.result == after else ()

@@ -1,4 +1,4 @@
-"""The report of a run: a table of faults and client waiting times, and a plot of both over time."""
+"""The report of a fault-injection run: a table of faults and client waiting times, and a plot of both over time."""
 
 from collections.abc import Iterable, Sequence
 from pathlib import Path
@@ -31,7 +31,7 @@ class ClientWait(NamedTuple):
 
 
 def compute_client_waits(requests: Iterable[RequestRecord]) -> list[ClientWait]:
-    """Return the waits of all clients. A client's final wait ends at its last failure if no response followed."""
+    """Return how long each client waited for each successful response. An unanswered wait ends at its last failure."""
     since: dict[str, float] = {}
     last: dict[str, float] = {}
     results = []
@@ -45,7 +45,7 @@ def compute_client_waits(requests: Iterable[RequestRecord]) -> list[ClientWait]:
 
 
 def longest_wait_s(client_waits: Iterable[ClientWait], started_at: float, ended_at: float) -> float:
-    """Return the length of the longest wait that overlaps the given interval, or 0."""
+    """Return the seconds of the longest client wait for a response that overlaps the given interval, or 0."""
     return max(
         (wait.until - wait.since for wait in client_waits if wait.since < ended_at and wait.until > started_at),
         default=0.0,
@@ -100,4 +100,4 @@ def plot_timeline(faults: Sequence[FaultRecord], requests: Sequence[RequestRecor
 
 
 MAX_LABELLED_FAULTS: Final = 60
-"""Maximum number of faults for which the plot labels the victims. More labels would overlap."""
+"""Maximum number of faults for which the plot names the affected nodes. More labels would overlap."""

@@ -22,23 +22,23 @@ from glassraft.rpc.faults import Fault
 from glassraft.simulation.checks.linearizability import Operation
 
 READER_CLIENTS, STEADY_CLIENTS, ROAMING_CLIENTS, SUBMITTER_CLIENTS = 2, 1, 2, 2
-"""Number of clients of each kind. Readers never write, so a deposed leader that cannot commit does not block them."""
+"""Number of test clients of each kind. Readers never write, so a stale leader that cannot commit cannot block them."""
 
 REGISTER_LIFETIME_S: Final = 5.0
-"""Seconds for which each register is used. Short histories keep the linearizability check fast."""
+"""Seconds after which clients switch to a new register, as short histories keep the linearizability check fast."""
 
 CLIENT_TIMEOUT_S: Final = 4.0
 """Client timeout in seconds. It is shorter than many faults, so that some requests have unknown outcomes."""
 
 REQUEST_START_MARGIN_S: Final = 1.0
-"""Seconds allowed between a client reading the clock and registering its request as in flight."""
+"""Assumed maximum seconds between a client timestamping a request and marking that request as in flight."""
 
 REGISTER_PAUSE_S: Final = 0.03
 MEAN_SUBMIT_PAUSE_S: Final = 0.15
 JOB_LEASE_S: Final = 3
 RECONNECT_PROBABILITY: Final = 0.02
 ROAMING_RECONNECT_PROBABILITY: Final = 0.5
-"""Probability that a roaming client reconnects to a random node after a request, forgetting the leader.
+"""Probability that a test client of the frequently reconnecting kind switches to a random node after a request.
 
 As a result, some clients reach a new leader while others still use the old one.
 """
@@ -61,7 +61,7 @@ ClientAction = Callable[[JobQueue, str, Random], float]
 
 
 class Workload:
-    """The clients of a run and their recorded history. Times are in seconds since the monotonic `started_at`."""
+    """The clients of a fault test and their recorded requests. Times are in seconds since `started_at` (monotonic)."""
 
     def __init__(self, testbed: FaultTestbed, sink: str, seed: int, started_at: float) -> None:
         self.promises = SubmissionLog()
@@ -101,7 +101,7 @@ class Workload:
                     pass
 
     def history_complete_until(self) -> float:
-        """Return a time such that every register operation that started before it has been recorded."""
+        """Return the time before which all of the clients' register reads and writes have been recorded."""
         return min([self._now() - REQUEST_START_MARGIN_S, *list(self._in_flight_since.values())])
 
     def _now(self) -> float:
@@ -114,7 +114,7 @@ class Workload:
             return number
 
     def _read_or_write_register(self, kinds: Sequence[str], queue: JobQueue, name: str, random: Random) -> float:
-        """Read or write a register, and return the pause in seconds.
+        """Read or write a register for the linearizability check, and return the seconds to pause afterwards.
 
         An operation that definitely failed is left out of the history, so any effect of it counts as a violation.
         """
@@ -150,7 +150,7 @@ class Workload:
 
 
 def read_register(queue: JobQueue, key: str) -> int:
-    """Return the register's value, or 0 if it has never been written."""
+    """Read the queue setting that serves as a register for the linearizability check, or 0 if it was never written."""
     try:
         settings: dict[str, Any] = queue.get_queue(key)["settings"]
     except Fault as fault:
@@ -161,5 +161,5 @@ def read_register(queue: JobQueue, key: str) -> int:
 
 
 def write_register(queue: JobQueue, key: str, value: int) -> int:
-    """Write the register, and return the value in the response."""
+    """Write the queue setting that serves as a register for the linearizability check, and return the stored value."""
     return int(queue.set_queue(key, max_running=value)["max_running"])

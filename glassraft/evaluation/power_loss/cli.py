@@ -28,7 +28,7 @@ MAX_SECONDS: Final = 60.0
 MAX_DISK_STATES: Final = 1_000.0
 
 MAX_REPORTED_VIOLATIONS: Final = 10
-"""Maximum number of violations that are printed in full. Further ones are only counted."""
+"""Maximum number of failed recoveries that are printed in full. Further ones are only counted."""
 
 
 def _make_bounded_float_parser(maximum: float) -> Callable[[str], float]:
@@ -71,7 +71,7 @@ def run_command(options: argparse.Namespace) -> int:
 
 
 def _run_seed(seed: int, options: argparse.Namespace, directory: Path) -> Iterator[Trial]:
-    """Record the workloads for one seed, and yield the result of each simulated power loss."""
+    """Record the nodes' disk writes for one random seed, and yield the result of each simulated power loss."""
     directory.mkdir()
     random = Random(seed)
     cluster = trials.record_cluster(directory / "cluster", seed, options.seconds)
@@ -88,7 +88,7 @@ def _run_seed(seed: int, options: argparse.Namespace, directory: Path) -> Iterat
 
 
 def _report_violation(text: str, number: int, trial: Trial, keep: Path | None) -> None:
-    """Print a violation. If `keep` is a directory, also save the surviving files there for inspection."""
+    """Print a failed recovery. If `keep` is a directory, also save the surviving files there for inspection."""
     if number > MAX_REPORTED_VIOLATIONS:
         return
     if keep is not None:

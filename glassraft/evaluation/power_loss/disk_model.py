@@ -17,10 +17,10 @@ PAGE_BYTES: Final = 4_096
 """Size in bytes of the pages that the operating system flushes to disk, in any order."""
 
 LOSS_BLOCK_SIZES: Final = (None, PAGE_BYTES, SECTOR_BYTES)
-"""The sizes of the units in which a file independently loses unsynced changes. None means the whole file."""
+"""The granularities, in bytes, at which a power loss may discard unsynced writes. None means the whole file."""
 
 FILE_LENGTH_BLOCK: Final = -1
-"""A pseudo block number that represents the length of a file."""
+"""The block number used for changes to a file's length, which a power loss keeps or drops like a data block."""
 
 
 class Write(NamedTuple):
@@ -52,13 +52,11 @@ class Rename(NamedTuple):
 
 
 class Remove(NamedTuple):
-    """The removal of a file's name from the directory."""
-
     name: str
 
 
 class CreateDirectory(NamedTuple):
-    """The creation of the node's directory itself."""
+    """The `mkdir` that creates a node's data directory, which a power loss can undo until the parent is synced."""
 
 
 class Sync(NamedTuple):
@@ -69,16 +67,16 @@ class Sync(NamedTuple):
 
 
 NODE_DIRECTORY: Final = 0
-"""A pseudo file number that represents the entries of the node's directory."""
+"""The file number that identifies the node's data directory as the target of an fsync."""
 
 PARENT_DIRECTORY: Final = -1
-"""A pseudo file number that represents the parent directory, which holds the entry for the node's directory."""
+"""The file number that identifies the parent of the node's data directory as the target of an fsync."""
 
 INITIAL_FILE_NUMBER: Final = -2
-"""Number of the first file that exists initially. Further initial files count downwards from it."""
+"""The identifying number of the first file that predates the recording. Further such files count downwards."""
 
 EARLIEST_TIMESTAMP: Final = -1
-"""A timestamp that precedes every recorded step."""
+"""The logical time of changes made before the recording started, which is lower than any recorded timestamp."""
 
 Change = Write | Resize | CreateFile | Rename | Remove | CreateDirectory
 
@@ -87,7 +85,6 @@ Change = Write | Resize | CreateFile | Rename | Remove | CreateDirectory
 class _File:
     synced: bytearray = field(default_factory=bytearray)
     unsynced: list[tuple[int, Write | Resize]] = field(default_factory=list)
-    """The changes that have not been synced, each with its timestamp."""
 
     def sync(self, since: int) -> None:
         while self.unsynced and self.unsynced[0][0] < since:
@@ -120,7 +117,10 @@ class _File:
 
 
 class Disk:
-    """A model of one directory with synced and unsynced changes. Timestamps are increasing integers."""
+    """A model of a directory's synced and unsynced changes, which determines what can survive a power loss.
+
+    Timestamps are increasing integers.
+    """
 
     def __init__(self, files: Mapping[str, bytes]) -> None:
         self._synced_names = {name: INITIAL_FILE_NUMBER - number for number, name in enumerate(files)}
@@ -131,7 +131,7 @@ class Disk:
 
     @property
     def visible_names(self) -> dict[str, int]:
-        """The file numbers by name as a process sees them, including unsynced directory changes."""
+        """The mapping of file names to inode-like numbers that a process sees, including unsynced changes."""
         names = dict(self._synced_names)
         for _, change in self._unsynced_names:
             _apply_name_change(names, change)
@@ -142,7 +142,7 @@ class Disk:
         return {name: self._files[file].visible_content() for name, file in self.visible_names.items()}
 
     def copy(self) -> "Disk":
-        """Return a copy for use by a later process, with all unsynced changes dated before that process's steps."""
+        """Return a copy on which to record another process. Unsynced changes are dated before that process starts."""
         disk = deepcopy(self)
         disk._unsynced_names = [(EARLIEST_TIMESTAMP, change) for _, change in self._unsynced_names]
         disk._unsynced_created_at = None if self._unsynced_created_at is None else EARLIEST_TIMESTAMP
@@ -151,7 +151,7 @@ class Disk:
         return disk
 
     def apply_change(self, timestamp: int, change: Change) -> None:
-        """Apply a change, which a power loss may undo until it is synced."""
+        """Apply a write or another file operation, which a power loss may undo until it is synced."""
         if isinstance(change, Write | Resize):
             self._files[change.file].unsynced.append((timestamp, change))
             return
@@ -187,12 +187,12 @@ class Disk:
 
 
 def _draw_surviving_count(changes: int, random: Random) -> int:
-    """Return a random number of changes that survive: none, all, or any prefix."""
+    """Choose at random how many of a sequence of unsynced changes survive a power loss: none, all or a prefix."""
     return random.choice((0, changes, random.randint(0, changes)))
 
 
 def _split_into_blocks(change: Write | Resize, block_size: int) -> Iterator[tuple[int, Write | Resize]]:
-    """Split a change at block boundaries, and yield (block number, partial change)."""
+    """Split a write at sector or page boundaries, and yield each block's number with the piece that falls into it."""
     if isinstance(change, Resize):
         yield FILE_LENGTH_BLOCK, change
         return

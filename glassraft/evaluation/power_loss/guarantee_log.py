@@ -1,4 +1,4 @@
-"""Helpers with which recorded nodes log their guarantees, and describe their durable state for comparison."""
+"""Logging of the state that a node must recover after a power loss, for comparison with what survives."""
 
 import hashlib
 import json
@@ -17,7 +17,7 @@ from glassraft.storage.node_files import NodeFiles
 CHECKPOINT_PAGES: Final = 50
 
 MIN_PREALLOCATED_WAL_PAGES: Final = 100
-"""The smallest checkpoint size, in pages, at which a starting node preallocates the Raft file's write-ahead log."""
+"""The lowest SQLite checkpoint interval, in pages, at which a node preallocates the WAL of its Raft database."""
 
 MAX_LOG_INDEX: Final = 1 << 62
 """An index that is higher than that of any log entry."""
@@ -30,7 +30,7 @@ def set_checkpoint_pages(pages: int = CHECKPOINT_PAGES) -> None:
 
 
 class NodePaths(NamedTuple):
-    """The initial paths of a node's Raft file and queue file."""
+    """The paths of a new node's two SQLite databases: one for the Raft state and one for the job queue."""
 
     raft_file: Path
     queue_file: Path
@@ -42,13 +42,13 @@ def get_node_paths(directory: Path, identity: Identity) -> NodePaths:
 
 
 def make_identity(node_id: int, servers: int, cluster: str = "") -> Identity:
-    """Return the identity of a node in the recorded cluster. `cluster` distinguishes the clusters that succeed it."""
+    """Return the IDs and member list for a test node's files. `cluster` is a suffix for the cluster ID."""
     members = {id: f"sim:{id}" for id in range(1, servers + 1)}
     return Identity(f"{VERSION}-{cluster}", "simulation", node_id, members)
 
 
 def describe_state(hard_state: HardState, base: LogPosition, queue_file: str, entries: Sequence[Entry]) -> str:
-    """Summarise the term, vote, log and queue file name in a line that differs if any of them differs."""
+    """Return a one-line fingerprint of a node's term, vote, log and queue file name, for comparing states."""
     content = hashlib.sha256(repr([tuple(entry) for entry in entries]).encode()).hexdigest()[:16]
     return (
         f"term {hard_state.term}, vote {hard_state.voted_for}, {len(entries)} entries ({content}) after "
@@ -57,20 +57,20 @@ def describe_state(hard_state: HardState, base: LogPosition, queue_file: str, en
 
 
 def describe_stored_state(files: NodeFiles) -> str:
-    """Summarise the durable state in a node's open files, in the format of `describe_state`."""
+    """Return a one-line fingerprint of the term, vote, log and queue file name that are stored in a node's files."""
     store = files.raft
     return describe_state(store.hard_state, store.base, store.queue_file, store.read(1, MAX_LOG_INDEX))
 
 
 class GuaranteeLog:
-    """An unbuffered log of a node's guarantees, written as they are made. Its first line identifies the node."""
+    """An unbuffered file in which a node notes what must survive a power loss. The first line identifies the node."""
 
     def __init__(self, directory: Path, identity: Identity) -> None:
         self._file = directory.with_name(f"{directory.name}{GUARANTEE_LOG_SUFFIX}").open("wb", buffering=0)
         self._write_record({"node": [identity.node_id, identity.cluster, dict(identity.members)]})
 
     def log_durable(self, state: str) -> None:
-        """Log that a state, in the format of `describe_state`, is durable and may be revealed to other nodes."""
+        """Note that the term, vote and log with the fingerprint `state` are synced, so they must survive."""
         self._write_record({"durable": state})
 
     def log_applied(self, index: int, digest: str) -> None:

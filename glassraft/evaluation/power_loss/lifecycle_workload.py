@@ -1,9 +1,9 @@
-"""A recorded workload: a node's file operations during startup, shutdown, forced recovery and restore.
+"""A script that starts, stops, recovers and restores nodes, so that strace can record their file operations.
 
     python -m glassraft.evaluation.power_loss.lifecycle_workload DIRECTORY SERVERS BACKUP
 
-Each subdirectory of DIRECTORY belongs to one node, and its name selects a function in `LIFECYCLE_CASES`. For
-example, `starts.n3.17` is case 17, in which n3 starts from the files that survived a power loss.
+Each subdirectory of DIRECTORY belongs to one node, and its name selects a function in `LIFECYCLE_STEPS_BY_NAME`.
+For example, `starts.n3.17` is case 17, in which n3 starts from the files that survived a power loss.
 """
 
 import sys
@@ -23,7 +23,7 @@ from glassraft.storage.restoring import StagedRestore
 from glassraft.storage.snapshot_file import SnapshotPaths
 
 NEW_CLUSTER_TIME_MS: Final = 1_800_000_000_000
-"""The fixed cluster time, in milliseconds, at which recovered and restored clusters start."""
+"""The fixed Unix time, in milliseconds, at which the clock of a recovered or restored test cluster starts."""
 
 
 def start_and_compact(
@@ -45,9 +45,7 @@ def start_and_compact(
 def restart_after_kill(
     paths: guarantee_log.NodePaths, identity: Identity, guarantees: guarantee_log.GuaranteeLog, backup: Path
 ) -> None:
-    """Run `start_and_compact` after a kill, skipping preallocation of the write-ahead log so that opening writes
-    nothing.
-    """
+    """Restart a killed node and compact its log. WAL preallocation is off, so opening its files writes nothing."""
     guarantee_log.set_checkpoint_pages(1)
     try:
         start_and_compact(paths, identity, guarantees, backup)
@@ -58,7 +56,7 @@ def restart_after_kill(
 def recover_as_single_node(
     paths: guarantee_log.NodePaths, identity: Identity, guarantees: guarantee_log.GuaranteeLog, backup: Path
 ) -> None:
-    """Turn a surviving node into a new single-node cluster, as node/recovery.py does after it has queried the peers."""
+    """Turn a surviving node's files into those of a new single-node cluster, as a forced recovery does."""
     with closing(node_files.open_files(paths.raft_file, identity)) as files:
         guarantees.log_durable(guarantee_log.describe_stored_state(files))
         _apply_all(files, files.log.last_index)
@@ -73,7 +71,6 @@ def recover_as_single_node(
 def restore_from_backup(
     paths: guarantee_log.NodePaths, identity: Identity, guarantees: guarantee_log.GuaranteeLog, backup: Path
 ) -> None:
-    """Initialise a new node from a backup, as node/bootstrap_server.py does."""
     StagedRestore(backup, *paths).finish(identity, NEW_CLUSTER_TIME_MS)
     _log_stored_state(paths, identity, guarantees)
 
@@ -91,7 +88,7 @@ def _log_stored_state(
 
 
 RESTORED_DIRECTORY: Final = "is restored.n1.0"
-"""Name of the directory for the restored node. It is the only directory that does not exist beforehand."""
+"""Name of the directory into which the backup is restored. The other nodes' directories exist beforehand."""
 
 LIFECYCLE_CASES: Final[
     Mapping[str, Callable[[guarantee_log.NodePaths, Identity, guarantee_log.GuaranteeLog, Path], None]]
@@ -104,7 +101,7 @@ LIFECYCLE_CASES: Final[
 
 
 def main(root: Path, servers: int, backup: Path) -> None:
-    """Run the case of each node directory under `root`, one after another."""
+    """For each node directory under `root`, perform the start, recovery or restore that its name specifies."""
     for directory in [*sorted(root.iterdir()), root / RESTORED_DIRECTORY]:
         case, node, _ = directory.name.split(".")
         identity = guarantee_log.make_identity(int(node.removeprefix("n")), servers)

@@ -1,8 +1,8 @@
-"""A recorded workload: node.py itself, as a single-node cluster under load.
+"""A script that runs a real single-node cluster under load, so that strace can record its file operations.
 
     python -m glassraft.evaluation.power_loss.node_workload DIRECTORY
 
-Threads submit jobs over RPC, and log each acknowledged job as a guarantee.
+Threads submit jobs over RPC, and log each acknowledged job as one that must survive a power loss.
 """
 
 import importlib

@@ -1,4 +1,4 @@
-"""Replay of a recording with a power loss after each step, and checks that the node recovers what it guaranteed."""
+"""Replay of recorded file operations with a power loss after each one, and checks that the node then recovers."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
@@ -16,12 +16,12 @@ from glassraft.storage.node_files import NodeFiles
 
 
 class GuaranteedState(NamedTuple):
-    """The state that a node has guaranteed to recover after a power loss."""
+    """The Raft state, applied index and acknowledged jobs that a node must recover after a power loss."""
 
     durable: str
-    """The term, vote and log declared durable, in the format of `describe_state`, or "" if there are none yet."""
+    """The fingerprint of the term, vote and log that the node last synced, or "" if it has synced none yet."""
     pending: str
-    """The state that was being saved at the time, which may be recovered instead of `durable`."""
+    """The fingerprint of the Raft state that was being saved when the power failed. Recovering it is also correct."""
     applied_index: int
     """The highest log index whose result may have been sent to a client."""
     acknowledged_jobs: Sequence[str]
@@ -29,7 +29,7 @@ class GuaranteedState(NamedTuple):
 
     @property
     def is_empty(self) -> bool:
-        """Whether the node has guaranteed nothing yet, so that its files may be missing."""
+        """Whether the node has neither synced nor acknowledged anything yet, so that its files may be missing."""
         return not self.durable and not self.acknowledged_jobs
 
     @property
@@ -40,16 +40,18 @@ class GuaranteedState(NamedTuple):
 
 
 class PowerLoss(NamedTuple):
-    """One simulated power loss: the step that it follows, the node's guarantees and the files that survive."""
+    """One simulated power loss: its position in the recording, the state that must survive and the files that do."""
 
     step: int
     guaranteed: GuaranteedState
     surviving_files: Mapping[str, bytes]
-    """The contents of the surviving files, by name."""
 
 
 def replay_steps(recording: Recording) -> Iterator[tuple[int, GuaranteedState, Disk]]:
-    """Yield (step number, guarantees so far, disk) after each step. The same `Disk` is mutated between steps."""
+    """Replay a node's recorded file operations, and yield (position, state that must survive, disk) after each.
+
+    The same `DiskModel` is mutated throughout.
+    """
     durable = [recording.initial_durable_state, *recording.find_guarantees("durable"), ""]
     disk, durable_count, applied, jobs = recording.initial_disk.copy(), 0, 0, list[str]()
     for number, (timestamp, operation) in enumerate(recording.steps):
@@ -65,14 +67,14 @@ def replay_steps(recording: Recording) -> Iterator[tuple[int, GuaranteedState, D
 
 
 def sample_power_losses(recording: Recording, random: Random, samples_per_step: float = 1.0) -> Iterator[PowerLoss]:
-    """Yield `samples_per_step` random power losses after each step, on average: 0.1 gives one per ten steps."""
+    """Yield random power losses throughout a recording, on average `samples_per_step` per recorded operation."""
     for number, guaranteed, disk in replay_steps(recording):
         for _ in range(int(samples_per_step + random.random())):
             yield PowerLoss(number, guaranteed, disk.sample_after_power_loss(random))
 
 
 def collect_digests(recordings: Iterable[Recording]) -> dict[int, str]:
-    """Return the state machine's digest after each log index. All nodes of a cluster have the same digests."""
+    """Return the recorded hash of the state machine at each log index, which is the same on all nodes."""
     return {index: digest for recording in recordings for index, digest in recording.find_guarantees("applied")}
 
 
@@ -83,13 +85,13 @@ def get_recorded_identity(recording: Recording) -> Identity:
 
 
 class DurabilityViolation(Exception):
-    """A node failed to recover state that it had guaranteed."""
+    """After a power loss, a node could not start, or had lost state that it had synced or acknowledged."""
 
 
 def check_recovery(
     guaranteed: GuaranteedState, directory: Path, identity: Identity, digests: Mapping[int, str]
 ) -> None:
-    """Open the node's surviving files, and raise `DurabilityViolation` if they do not meet its guarantees."""
+    """Open the files that survived a power loss, and raise `DurabilityViolation` if durable state is missing."""
     paths = get_node_paths(directory, identity)
     try:
         if guaranteed.is_empty and not paths.raft_file.exists():
@@ -108,7 +110,7 @@ def check_recovery(
 
 
 def _check_queue(files: NodeFiles, applied: int, digests: Mapping[int, str]) -> None:
-    """Check that the queue database is intact, and has the recorded digests before and after reapplying the log."""
+    """Check that the queue database is intact, and has the recorded state hash before and after reapplying the log."""
     queue, machine = files.queue, files.queue.machine
     with translate_storage_errors(queue.path):
         verdict = queue.connection.execute("PRAGMA integrity_check(1)").fetchone()[0]

@@ -1,9 +1,9 @@
-"""A recorded workload: a simulated cluster that uses real files, and logs each node's guarantees.
+"""A script that runs a simulated cluster on real files, so that strace can record the nodes' file operations.
 
     python -m glassraft.evaluation.power_loss.simulated_workload DIRECTORY SEED SECONDS
 
-The Ready loop, storage and snapshots are the production code, and each node has its own directory. Links are cut,
-nodes stop and start, and the membership changes.
+The Ready loop, storage and snapshots are the production code, and each node has its own directory. Network links
+are cut, nodes stop and start, and the membership changes.
 """
 
 import os
@@ -45,12 +45,11 @@ FAULT_KINDS: Final = (
 
 
 class GuaranteeLoggingDisk(sqlite_disks.FileDisk):
-    """A Raft disk that logs its state as a guarantee after each durable write. The state is taken from memory."""
+    """Raft storage that, after each synced write, logs its in-memory state as what must survive a power loss."""
 
     def __init__(self, directory: Path, identity: Identity, effect: EffectHook) -> None:
         self.guarantees = guarantee_log.GuaranteeLog(directory, identity)
         self.background_threads: list[Thread] = []
-        """The background threads that are running alongside the Ready loop."""
         super().__init__(directory, identity, effect, lambda: False)
         self._log_durable_state()
 
@@ -61,7 +60,7 @@ class GuaranteeLoggingDisk(sqlite_disks.FileDisk):
         )
 
     def open(self) -> Log:
-        """Open the log, and declare durable whatever an interrupted process had saved last."""
+        """Open the Raft log, and note that the state found on disk must survive any later power loss."""
         log = super().open()
         self._log_durable_state()
         return log
@@ -95,31 +94,31 @@ class GuaranteeLoggingDisk(sqlite_disks.FileDisk):
 
 
 class GuaranteeLoggingQueue(sqlite_disks.FileQueue):
-    """A queue store that logs the state machine's digest as a guarantee after each applied entry."""
+    """Job queue storage that logs the state machine's hash after each entry, to check a later recovery against."""
 
     def __init__(self, disk: GuaranteeLoggingDisk, effect: EffectHook) -> None:
         super().__init__(disk, effect)
         self._guarantees = disk.guarantees
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
-        """Apply the entries and log the digest. A simulated node passes one entry at a time."""
+        """Apply the entries and log the state machine's hash. A simulated node passes one entry at a time."""
         outcomes = super().apply(entries)
         self._guarantees.log_applied(self.machine.applied_index, self.machine.digest)
         return outcomes
 
     def sync(self) -> None:
-        """Sync the queue file. Entries that the Ready loop commits concurrently do not count as synced."""
+        """Sync the queue database. SQLite transactions that commit during the sync do not count as synced."""
         committed = self._committed_index
         self._disk.files.queue.sync()
         self.synced_index = max(self.synced_index, committed)
 
     def stop(self, random: Random, *, power: bool) -> None:
-        """Close the database. A restart reapplies uncommitted changes from the log."""
+        """Close the database. A restart reapplies the Raft entries whose SQLite transaction was still open."""
         self.connection.close()
 
 
 class ThreadedBackgroundWork(BackgroundTasks):
-    """A runner of background work on real threads, so that the work overlaps the Ready loop as in a real node."""
+    """A runner of a simulated node's background tasks on real threads, so that they overlap its main loop."""
 
     def __init__(self, node: Node, disk: GuaranteeLoggingDisk) -> None:
         super().__init__(node)
@@ -143,7 +142,7 @@ class ThreadedBackgroundWork(BackgroundTasks):
 
 
 class ThreadedSnapshots(sqlite_disks.FileSnapshots):
-    """The snapshot manager for one incarnation of a node, with its slow work on background threads."""
+    """A simulated node's snapshot manager that does its slow file operations on real background threads."""
 
     def __init__(self, node: Node, disk: GuaranteeLoggingDisk, queue: GuaranteeLoggingQueue) -> None:
         super().__init__(node, disk, queue)
@@ -151,7 +150,7 @@ class ThreadedSnapshots(sqlite_disks.FileSnapshots):
 
 
 def make_node(directory: Path, world: World, id: int, clock: NodeClock, random: Random) -> Node:
-    """Create a simulated node that logs its guarantees."""
+    """Create a simulated node that uses real files, and logs the state that must survive a power loss."""
 
     def effect(name: str) -> None:
         node.before_effect(name)
@@ -163,7 +162,7 @@ def make_node(directory: Path, world: World, id: int, clock: NodeClock, random: 
 
 
 def run_simulation(directory: Path, seed: str, seconds: float) -> None:
-    """Simulate a fault phase of `seconds` simulated seconds, followed by a recovery phase."""
+    """Simulate a cluster under random faults for `seconds` of simulated time, then heal the faults."""
     random = Random(seed)
     drawn = replace(
         settings.draw_settings(random, 3), client_concurrency=(4, 4), client_interval_s=0.05, client_loss_rate=0.0

@@ -1,8 +1,8 @@
 """Recording of a process's file operations with strace.
 
 Each node's directory is treated as a separate disk. For a directory `n1`, the process appends a line to the file
-`n1.said` as soon as n1 has guaranteed something. The trace therefore shows exactly which writes and syncs
-preceded each guarantee.
+`n1.said` as soon as n1 relies on some state being durable. The trace therefore shows exactly which writes and syncs
+preceded each such line.
 """
 
 import json
@@ -33,7 +33,7 @@ from glassraft.evaluation.power_loss.disk_model import (
 )
 
 GUARANTEE_LOG_SUFFIX: Final = ".said"
-"""Suffix of the file in which a node logs its guarantees, next to the node's directory."""
+"""Suffix of the file, next to a node's directory, in which the node notes what must survive a power loss."""
 
 SHARED_MEMORY_SUFFIX: Final = "-shm"
 """Suffix of SQLite's shared-memory files. They are ignored, because SQLite rebuilds them on the first open."""
@@ -43,7 +43,7 @@ MODELLED_SYSCALLS: Final = (
     "rename renameat renameat2 unlink unlinkat mkdir mkdirat"
 )
 UNSUPPORTED_SYSCALLS: Final = "writev pwritev pwritev2 fallocate sendfile"
-"""System calls that modify files but are not modelled. A recording that uses one on a node's file is rejected."""
+"""System calls whose effect on files cannot be replayed. Recording fails if one is used on a node's file."""
 
 MAX_STRING_BYTES: Final = 1 << 24
 """Maximum length in bytes of a string argument in the trace. strace truncates longer ones."""
@@ -59,13 +59,13 @@ class RecordingError(GlassraftError):
 
 
 class Guarantee(NamedTuple):
-    """A guarantee that the recorded process logged, as a parsed JSON object."""
+    """A node's note, as parsed JSON, that some state or job must survive any later power loss."""
 
     data: Any
 
 
 class RecordedStep(NamedTuple):
-    """One recorded file operation or guarantee, with its logical timestamp (a line number in the trace)."""
+    """One recorded file operation or note of expected state, with its line number in the trace as a timestamp."""
 
     timestamp: int
     operation: Change | Sync | Guarantee
@@ -83,15 +83,15 @@ class Syscall(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Recording:
-    """The initial contents of one node's directory, and the steps that were recorded for it."""
+    """The initial contents of one node's directory, and the file operations that strace recorded in it."""
 
     initial_disk: Disk
     steps: list[RecordedStep] = field(default_factory=list)
     initial_durable_state: str = ""
-    """The last state that the node had declared durable before the recording started."""
+    """The fingerprint of the term, vote and log that the node had synced before the recording started."""
 
     def find_guarantees(self, key: str) -> list[Any]:
-        """Return the values of all logged guarantees of the kind `key`, in order."""
+        """Return, in order, what the node noted must survive a power loss. `key` selects the kind, such as "job"."""
         guarantees = (step.operation.data for step in self.steps if isinstance(step.operation, Guarantee))
         return [each[key] for each in guarantees if key in each]
 
@@ -160,7 +160,7 @@ def parse_syscalls(lines: Iterable[str]) -> Iterator[Syscall]:
 
 @dataclass(slots=True)
 class _Descriptor:
-    """The target of a file descriptor: a file, a node's directory, the parent directory or a guarantee log."""
+    """The file or directory to which a descriptor of the traced process refers, and the current offset."""
 
     directory: str
     file: int
@@ -170,13 +170,13 @@ class _Descriptor:
 
 @dataclass(slots=True)
 class _RecordingBuilder:
-    """A converter from system calls to recorded steps, which tracks the process's descriptors and file names."""
+    """A converter from traced system calls to file operations, which tracks open descriptors and file names."""
 
     root: Path
     recordings: dict[str, Recording]
     _descriptors: dict[int, _Descriptor] = field(default_factory=dict)
     _file_numbers: dict[tuple[str, str], int] = field(default_factory=dict)
-    """File numbers by (directory name, file name)."""
+    """The inode-like number of each file, by (directory name, file name)."""
     _last_file_number: int = 0
 
     def __post_init__(self) -> None:

@@ -1,4 +1,4 @@
-"""Recording of the workloads under strace, and the power-loss trials that are run on the recordings."""
+"""Recording of nodes' file operations under strace, and simulation of power losses within those recordings."""
 
 import shutil
 from collections.abc import Iterator, Mapping
@@ -19,11 +19,11 @@ from glassraft.storage import node_files, snapshot_file
 WORKLOAD_PACKAGE: Final = "glassraft.evaluation.power_loss"
 
 RECORDED_RESTARTS: Final = 6
-"""Number of a cluster's power losses after which the node's restart is itself recorded and tested."""
+"""Number of restarts after a power loss that are themselves recorded, to test a second power loss during startup."""
 
 
 class Trial(NamedTuple):
-    """One simulated power loss on one node, and the guarantee that the node violated, or "" if it recovered."""
+    """One simulated power loss on one node, and a description of what the node lost, or "" if it recovered."""
 
     node: str
     power_loss: PowerLoss
@@ -34,26 +34,25 @@ class Trial(NamedTuple):
 
 
 Recordings = Mapping[str, Recording]
-"""Recordings by the name of the node's directory."""
 
 
 def record_cluster(directory: Path, seed: int, seconds: float) -> Recordings:
-    """Record a cluster for `seconds` of simulated time, in a new directory. May raise `RecordingError`."""
+    """Record a simulated cluster's file operations for `seconds`, in a new directory. May raise `RecordingError`."""
     return record_process(
         ["-m", f"{WORKLOAD_PACKAGE}.simulated_workload", f"{directory}", f"{seed}", f"{seconds}"], directory
     )
 
 
 def record_node(directory: Path) -> Recordings:
-    """Record a real node under load, in a new directory. May raise `RecordingError`."""
+    """Record the file operations of a real node under load, in a new directory. May raise `RecordingError`."""
     return record_process(["-m", f"{WORKLOAD_PACKAGE}.node_workload", f"{directory}"], directory)
 
 
 def record_restarts(directory: Path, cluster: Recordings, random: Random) -> Recordings:
-    """Record restarts of a recorded cluster's nodes, a recovery from a single node, and a restore from a backup.
+    """Record the file operations of node restarts, a recovery from a single node, and a restore from a backup.
 
-    Some nodes restart after a power loss. Others restart after a kill, so they see unsynced data that can still
-    be lost. May raise `RecordingError`.
+    Some nodes restart after a power loss. Others restart after a kill, so they see unsynced data that can still be
+    lost. May raise `RecordingError`.
     """
     failures = [
         (name, power_loss)
@@ -87,14 +86,14 @@ def record_restarts(directory: Path, cluster: Recordings, random: Random) -> Rec
 
 
 class KillPoint(NamedTuple):
-    """A node at the time it is killed: its disk, and the last state that it reported as durable."""
+    """A node's disk contents at the moment its process is killed, and the last Raft state that it had synced."""
 
     disk: Disk
     durable_state: str
 
 
 def _choose_kill_points(cluster: Recordings, random: Random) -> list[tuple[str, KillPoint]]:
-    """Choose a kill for each node between a write and its sync, during a snapshot installation if there was one."""
+    """Choose when to kill each node: between a write and its sync, preferably while it installs a snapshot."""
     kills = []
     for name, recording in cluster.items():
         guaranteed = [guaranteed for _, guaranteed, _ in replay.replay_steps(recording)]
@@ -115,7 +114,6 @@ def _choose_kill_points(cluster: Recordings, random: Random) -> list[tuple[str, 
 
 
 def write_surviving_files(power_loss: PowerLoss, directory: Path) -> None:
-    """Write the files that survived a power loss into a new directory."""
     directory.mkdir(parents=True)
     for name, content in power_loss.surviving_files.items():
         (directory / name).write_bytes(content)
@@ -133,7 +131,7 @@ def _create_backup(directory: Path, recording: Recording) -> Path:
 def run_trials(
     recordings: Recordings, directory: Path, random: Random, samples_per_step: float = 1.0
 ) -> Iterator[Trial]:
-    """Check each node's recovery from power losses after every step. `directory` is scratch space for its files."""
+    """Simulate power losses throughout the recordings and check each recovery, using `directory` as scratch space."""
     digests = replay.collect_digests(recordings.values())
     for name, recording in recordings.items():
         identity = replay.get_recorded_identity(recording)

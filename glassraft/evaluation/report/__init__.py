@@ -1,6 +1,5 @@
 """The combined benchmark report: `python -m glassraft.evaluation all`.
 
-Start with parts.py, which defines a part of the report. comparison_sections.py, failure_sections.py and
-load_sections.py build the parts from the benchmarks. cli.py runs them under one progress bar and writes the
-report.
+Start with section_groups.py, which defines a group of sections that are measured together. comparison_sections.py,
+failure_sections.py and load_sections.py build the groups. cli.py runs them and writes the report.
 """

@@ -32,7 +32,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def run_command(options: argparse.Namespace) -> int:
-    """Write the report. Return 1 if any part failed; the report still contains everything that was measured."""
+    """Run the benchmarks and write the report. Return 1 if any failed; the report still contains the other results."""
     options.out.mkdir(parents=True, exist_ok=True)
     check_writable(*report_document.report_paths(options.out))
     steady = options.steady or (soak.MIN_DURATION_MINUTES if options.quick else soak.DEFAULT_DURATION_MINUTES)
@@ -51,7 +51,6 @@ def run_command(options: argparse.Namespace) -> int:
 
 
 def build_parts(settings: ReportSettings) -> Sequence[ReportPart]:
-    """Return all parts of the report, in order."""
     return [
         comparison_sections.build_scenarios_part(settings),
         *failure_sections.build_parts(settings),
@@ -61,7 +60,7 @@ def build_parts(settings: ReportSettings) -> Sequence[ReportPart]:
 
 
 def _run_parts(parts: Sequence[ReportPart], settings: ReportSettings) -> Sequence[str]:
-    """Run the parts and rewrite the report after each section. Return a message for each part that failed."""
+    """Run the benchmarks, rewriting the report after each section. Return a message for each one that failed."""
     sections = [report_document.build_host_section(settings.baseline)]
     report_document.write_report(sections, settings.out)
     failures = []
@@ -83,21 +82,21 @@ def _run_parts(parts: Sequence[ReportPart], settings: ReportSettings) -> Sequenc
 
 
 class ProgressBar(Protocol):
-    """The part of the interface of `Progress` that `PartProgress` needs."""
+    """A progress bar whose position can be set directly."""
 
     def set_completed(self, done: int, note: str = "") -> None:
         """Set the number of completed steps."""
 
 
 class PartProgress:
-    """Maps one part's steps onto the overall progress bar, which counts expected seconds."""
+    """An adapter that shows one benchmark's progress on the whole report's bar, which counts expected seconds."""
 
     def __init__(self, progress: ProgressBar, part: ReportPart, offset_s: float) -> None:
         self._progress, self._part, self._offset_s = progress, part, offset_s
         self._done = 0
 
     def advance(self, steps: int = 1, note: str = "") -> None:
-        """Record that the part has completed `steps` more steps."""
+        """Record that the running benchmark has completed `steps` more units of work."""
         self._done = min(self._part.steps, self._done + steps)
         fraction = self._done / max(1, self._part.steps)
         self._progress.set_completed(round(self._offset_s + fraction * self._part.expected_s), note)

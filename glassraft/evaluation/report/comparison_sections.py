@@ -1,4 +1,4 @@
-"""Report sections that vary one parameter of the load at a time, and the optional comparison with competitors."""
+"""Report sections that vary one parameter of the load at a time, or compare Glassraft with other systems."""
 
 import io
 from collections.abc import Iterator, Mapping, Sequence
@@ -40,7 +40,7 @@ EXPECTED_RUN_S: Final = 5.0
 
 
 def build_scenarios_part(settings: ReportSettings) -> ReportPart:
-    """Return the part that runs all load and payload scenarios, with one progress step per run."""
+    """Return the report sections that vary the load, payload size, cluster size, message loss and message delay."""
     specs = load_and_payload.plan_basic_runs(settings.is_quick) + load_and_payload.plan_extra_runs(settings.is_quick)
 
     def run(advance: ProgressCallback) -> Iterator[Section]:
@@ -59,12 +59,12 @@ def build_scenarios_part(settings: ReportSettings) -> ReportPart:
 
 
 def _forward_note(advance: ProgressCallback, steps: int = 1, note: str = "") -> None:
-    """Forward a run's progress note without its steps, because the whole run counts as one step."""
+    """Show a benchmark run's status text on the progress bar without advancing it, since the run counts as one step."""
     advance(0, note)
 
 
 def build_scenario_section(results: Sequence[RunResult], scenario: Scenario) -> Section:
-    """Return the section with the results of one scenario."""
+    """Return the report section for the runs that vary one parameter, such as the payload size."""
     matching = [result for result in results if result.spec.scenario == scenario]
     file = io.StringIO(newline="")
     write_csv_rows(matching, file)
@@ -77,7 +77,7 @@ def build_scenario_section(results: Sequence[RunResult], scenario: Scenario) -> 
 
 
 def build_multiples_section(results: Sequence[RunResult], baseline: HostBaseline) -> Section:
-    """Return a section that gives the runs' latencies as multiples of the host's baseline latencies."""
+    """Return a report section that gives latencies as multiples of the host's fsync, SQLite commit and RPC times."""
     rows = [(str(result.spec), *map(baseline.format_multiples, _latency_percentiles(result))) for result in results]
     return Section(
         "",
@@ -98,7 +98,7 @@ def _format_row(result: RunResult) -> tuple[str, ...]:
 
 
 def build_competitor_parts(settings: ReportSettings) -> Sequence[ReportPart]:
-    """Return a list with the part that measures the competitors, or an empty list if that was not requested."""
+    """Return the report sections that compare Glassraft with other systems, or an empty list without `--peers`."""
     if not settings.with_competitors:
         return []
     competitors = cli.find_installed_competitors()

@@ -12,11 +12,11 @@ from glassraft.evaluation.report.parts import ReportPart, ReportSettings, format
 from glassraft.util.progress_bar import ProgressCallback
 
 QUICK_SIMULATIONS, QUICK_ELECTIONS, QUICK_FAILOVERS, QUICK_STEADY_S, QUICK_JOBS = 10, 2, 1, 0.2, 1_000
-"""The sizes of the failure benchmarks with `--quick`."""
+"""The reduced trial counts, load duration and job count of the failure benchmarks with `--quick`."""
 
 
 def build_parts(settings: ReportSettings) -> Sequence[ReportPart]:
-    """Return the parts on failures, in order. A quick run omits the durability part, to start fewer clusters."""
+    """Return the report sections on failures. A quick run omits the job durability test, to start fewer clusters."""
     each = [_build_elections_part(settings), _build_failover_part(settings), _build_catch_up_part(settings)]
     return each if settings.is_quick else [*each, _build_durability_part(settings)]
 

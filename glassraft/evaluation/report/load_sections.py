@@ -16,7 +16,6 @@ QUICK_JOBS: Final = end_to_end.BATCH_SIZE
 
 
 def build_parts(settings: ReportSettings) -> Sequence[ReportPart]:
-    """Return the parts on fault-free operation, in order."""
     return [
         _build_end_to_end_part(settings),
         _build_settings_overhead_part(settings),

@@ -1,6 +1,6 @@
-"""The parts that make up the report, and the settings that they share.
+"""Groups of report sections that are measured together, and the settings that they share.
 
-A part yields each section as soon as it has been measured, so that the report on disk is always up to date.
+A group yields each section as soon as it has been measured, so that the report on disk is always up to date.
 """
 
 import sys
@@ -15,7 +15,7 @@ from glassraft.util.progress_bar import ProgressCallback
 
 
 class ReportSettings(NamedTuple):
-    """The command-line options and the host baseline that all parts of the report use."""
+    """The command-line options and the host's baseline latencies, which every benchmark in the report uses."""
 
     out: Path
     """The directory for the report and its plots."""
@@ -38,7 +38,7 @@ class ReportSettings(NamedTuple):
 
 
 class ReportPart(NamedTuple):
-    """A group of report sections: its progress steps, its expected duration and the function that measures it."""
+    """Report sections that come from one benchmark: a title, progress estimates and the function that runs it."""
 
     title: str
     steps: int
