@@ -112,7 +112,7 @@ def run_single_seed(case: SimulationCase, record_dir: Path | None) -> int:
 
 
 def _prepare_record_directory(directory: Path) -> bool:
-    """Create the directory for event files. If it is unusable or has some already, print why and return False."""
+    """Create the directory for event files. Print why and return False if it is unusable or already holds any."""
     try:
         directory.mkdir(parents=True, exist_ok=True)
     except OSError as error:
@@ -196,7 +196,7 @@ def run_mutants(name: str, tries: int, max_seeds: int, jobs: int) -> int:
 
 
 def open_seed_pool(options: argparse.Namespace) -> AbstractContextManager[SeedPool]:
-    """Return a pool of Dask workers if `--executor` was given, otherwise a pool of local processes."""
+    """Return the pool that runs the seeds: Dask workers if `--executor` was given, otherwise local processes."""
     return dask_pool(options.executor) if options.executor else process_pool(options.jobs)
 
 

@@ -1,7 +1,7 @@
-"""Coverage probes, which count how often each interesting event occurs during simulation.
+"""Coverage counters, which record how often notable events, such as split votes, occur in simulations.
 
-The counts show what a set of passing seeds has exercised. A probe that is never hit in a few thousand seeds is a
-defect of the simulator: change the fault schedules until it is hit.
+The counts show what a set of passing seeds has exercised. A counter that is still 0 after a few thousand seeds is a
+defect of the simulator: change the fault schedules until its event occurs.
 """
 
 from collections import Counter
@@ -164,18 +164,18 @@ PROBES: Final[Mapping[str, str]] = {
     "runs_with_small_bounds": "runs in which bounds of production code were small; how often each was reached:",
     **{path: f"{bound.description} ({bound.name})" for path, bound in TUNABLES.items()},
 }
-"""The description of each coverage probe, by name, in the order of the report."""
+"""The description of each event that the coverage report counts, by counter name, in report order."""
 
 
 class Coverage(Counter[str]):
-    """Hit counts by coverage probe name. Every name must be a key of `PROBES`."""
+    """How often each notable event occurred in simulation, by its name in `COVERAGE_DESCRIPTIONS`."""
 
     def record_hit(self, probe: str, times: int = 1) -> None:
         self[probe] += times
 
 
 def format_coverage_table(counts: Mapping[str, int], seeds: int) -> str:
-    """Return a table of all coverage probes with total and per-seed counts, marking those that were never hit."""
+    """Return a table of how often each notable event occurred, in total and per seed. Counts of 0 are marked."""
     width = max(len(text) for text in PROBES.values())
     lines = [f"{'in ' + format(seeds, ',') + ' seeds':<{width}}       times   a seed"]
     for name, text in PROBES.items():

@@ -37,43 +37,40 @@ from glassraft.simulation.world.world import TranscriptListener, World
 from glassraft.storage.identity import Identity
 
 LONG_RUN_PERIOD: Final = 100
-"""One seed in this many runs ten times longer than the others."""
+"""One in this many seeds simulates a run that is ten times longer than usual."""
 
 FILE_RUN_PERIOD: Final = 100
 """One seed in this many uses real SQLite files instead of in-memory disks."""
 
 JOB_SCHEDULE_COUNTS: Final = (0, 1, 3)
-"""Possible values for the maximum number of periodic job schedules in a run."""
 
 MIXED_WORKLOAD_PROBABILITY: Final = 0.5
-"""Fraction of runs that use the mixed workload, which covers all queue operations."""
+"""Fraction of runs that use all queue operations (the mixed workload) instead of only plain jobs."""
 
 SMALL_CLUSTER_PROBABILITY: Final = 0.1
 """Fraction of runs whose cluster starts with only one or two nodes."""
 
 SPECIALISED_WORKERS_PROBABILITY: Final = 0.2
-"""Fraction of runs in which no worker supports every task."""
+"""Fraction of runs in which each worker can run only one of the two kinds of task."""
 
 DEFERRED_REPLICATION_PROBABILITY: Final = 0.25
 """Fraction of runs in which the leader defers replication to followers that it does not need for a majority."""
 
 BLACKOUT_PROBABILITY: Final = 0.15
-"""Fraction of mixed-workload runs in which all nodes lose power for longer than the 10-minute retention."""
+"""Probability that a run using all queue operations has a total power failure that outlasts job retention."""
 
 DISK_WIPE_PROBABILITY: Final = 0.1
-"""Fraction of runs in which one node's disk is wiped."""
 
 EXIT_DETECTION_PROBABILITY: Final = 0.5
 """Fraction of runs in which followers detect that the leader's process has exited."""
 
 FULL_DISK_PROBABILITY: Final = 0.15
-"""Fraction of runs in which nodes are temporarily low on disk space."""
 
 SCHEDULES_FIRED_TIMEOUT_S: Final = 15.0
-"""Seconds after the faults by which overdue job schedules must fire. A clock may have jumped a minute ahead."""
+"""Seconds after the last fault by which overdue periodic jobs must fire. A clock may have jumped a minute ahead."""
 
 LEADER_TIMEOUT_S: Final = 12.0
-"""Seconds after a fault phase by which the cluster must have a leader: about ten election timeouts."""
+"""Seconds after faults stop by which the cluster must have a leader: about ten election timeouts."""
 
 JOBS_FINISHED_TIMEOUT_S: Final = 120.0
 """Seconds allowed at the end of a run for all jobs to finish, including lease expiry and retry backoff."""
@@ -84,7 +81,7 @@ CATCH_UP_PER_ENTRY_S: Final = 0.05
 """Extra catch-up time, in seconds, per entry that a node lacks. Some runs send only one entry per message."""
 
 RECOVERY_PHASE_S: Final = 0.7
-"""Seconds for which a recovery phase continues once the cluster has a leader."""
+"""Seconds for which the simulation stays free of faults once the cluster has recovered and has a leader."""
 
 
 @dataclass(frozen=True)
@@ -116,7 +113,7 @@ class Result:
 
 @dataclass(frozen=True)
 class RunPlan:
-    """The settings, fault schedule and kind of disk that a seed selects by default."""
+    """The inputs that a seed selects for its simulation run: settings, fault schedule and kind of disk."""
 
     settings: Settings
     schedule: FaultSchedule
@@ -222,7 +219,6 @@ def make_node_in_memory(
     random: Random,
     make_snapshots: Callable[[Node, QueueDisk], MemorySnapshots] = MemorySnapshots,
 ) -> Node:
-    """Create a node whose disks are in memory."""
 
     def effect(name: str) -> None:
         node.before_effect(name)
@@ -235,7 +231,6 @@ def make_node_in_memory(
 
 
 def _make_node_on_files(directory: Path, world: World, id: int, clock: NodeClock, random: Random) -> Node:
-    """Create a node whose disks are real SQLite files in `directory`."""
 
     def effect(name: str) -> None:
         node.before_effect(name)
@@ -273,7 +268,7 @@ def _run_and_check(world: World, schedule: FaultSchedule) -> Failure | None:
 
 
 def _await_recovery(world: World) -> None:
-    """Run a recovery phase, in which a leader must soon commit an entry of its own term (§5.2)."""
+    """Simulate a fault-free period, in which a leader must soon commit an entry of its own term (§5.2)."""
     if not world.run(LEADER_TIMEOUT_S, lambda: _has_leader(world)):
         raise PropertyViolation("A leader in time", f"none {LEADER_TIMEOUT_S:g} s after the last fault")
     world.run(RECOVERY_PHASE_S)
@@ -346,7 +341,7 @@ def _has_uncommitted_entries(world: World) -> bool:
 
 
 def _can_serve_read(world: World) -> bool:
-    """Issue a linearizable read and return whether it succeeds within `READ_TIMEOUT_S`."""
+    """Issue a linearizable read and return whether it succeeds within `FINAL_READ_TIMEOUT_S`."""
     responses: list[CallOutcome] = []
     ClientCall(
         world, world.make_known_nodes(), make_read_input, responses.append, is_write=False, read=lambda node: True

@@ -16,10 +16,10 @@ from glassraft.simulation.run import Failure, simulate
 from glassraft.util.dask_cluster import DaskUnavailable, connect_to_dask
 
 SEED_BATCH_SIZE: Final = 10
-"""Number of seeds in each task that is submitted to the pool."""
+"""Number of simulation seeds that are sent to a worker process at a time."""
 
 PENDING_BATCHES_PER_PROCESS: Final = 4
-"""Batches submitted ahead per process: enough to keep it busy, yet few enough to stop soon after a failure."""
+"""Seed batches queued per worker process: enough to keep it busy, yet few enough to stop soon after a failure."""
 
 ProgressCallback = Callable[[int], None]
 """A callback that receives the number of newly completed seeds."""
@@ -27,8 +27,6 @@ ProgressCallback = Callable[[int], None]
 
 @dataclass
 class SeedSummary:
-    """The aggregated failures, coverage and statistics of many seeds."""
-
     seeds: int = 0
     failures: dict[int, Failure] = field(default_factory=dict)
     coverage: Coverage = field(default_factory=Coverage)
@@ -46,7 +44,6 @@ class SeedSummary:
 
 
 def simulate_batch(seeds: Sequence[int]) -> SeedSummary:
-    """Simulate each seed in the current process and return the aggregated results."""
     summary = SeedSummary()
     for seed in seeds:
         result = simulate(seed)
@@ -57,7 +54,7 @@ def simulate_batch(seeds: Sequence[int]) -> SeedSummary:
 
 @dataclass(frozen=True)
 class SeedPool:
-    """An executor for batches of seeds, and its number of workers. None means the current process."""
+    """The executor that simulates seeds in parallel (None for the current process) and its number of workers."""
 
     executor: Executor | None
     worker_count: int
@@ -99,7 +96,7 @@ def process_pool(jobs: int) -> Iterator[SeedPool]:
 
 
 def _init_pool_process() -> None:
-    """Make a pool process ignore Ctrl-C, so that its results are still reported, and exit with its parent."""
+    """Make a worker process exit with its parent, and ignore Ctrl-C so that it still reports its results."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     threading.Thread(target=_exit_with_parent, daemon=True).start()
 
@@ -112,7 +109,7 @@ def _exit_with_parent() -> None:
 
 
 def _run_in_parallel(batches: Iterator[range], executor: Executor, worker_count: int) -> Iterator[SeedSummary]:
-    """Yield the summary of each batch as it completes, keeping a bounded number of batches in the executor."""
+    """Yield the results of each batch of seeds as it completes, submitting only a few batches at a time."""
     running: set[Future[SeedSummary]] = set()
     for batch in batches:
         running.add(executor.submit(simulate_batch, batch))
@@ -126,8 +123,7 @@ def _run_in_parallel(batches: Iterator[range], executor: Executor, worker_count:
 
 @contextmanager
 def dask_pool(address: str) -> Iterator[SeedPool]:
-    """Yield a pool of the Dask workers at `address` (dask://host:port). Raise `DaskUnavailable` if none is
-    available."""
+    """Yield a pool of the Dask workers at `address` (dask://host:port). Raise `DaskUnavailable` if there are none."""
     with connect_to_dask(address) as client:
         worker_count = sum(client.nthreads().values())
         if not worker_count:

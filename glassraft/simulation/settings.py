@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 CLUSTER_SIZES: Final = (3, 3, 3, 3, 4, 5, 5, 7)
 
 TASKS: Final = ("work", "rare")
-"""Task names of simulated jobs. In runs with specialised workers, each worker supports exactly one."""
+"""Names of the two tasks that simulated jobs can run. In some runs, each worker supports only one of them."""
 
 NodeFactory = Callable[["World", int, "NodeClock", Random], "Node"]
 
@@ -33,13 +33,13 @@ class Settings:
     """Number of standby hosts, which are not initial members but can be added to the cluster."""
     raft: RaftSettings
     batch_probability: float
-    """Probability that a node delays an input briefly to process it in a batch with others."""
+    """Probability that a node briefly delays an incoming message or request, to process several together."""
     client_concurrency: tuple[int, ...]
     """Maximum number of concurrent calls for each client."""
     client_interval_s: float
     """Mean number of seconds between a client's calls."""
     client_loss_rate: float
-    """Probability that a message between a client and a node is lost during a fault phase."""
+    """Probability that a message between a client and a node is lost while faults are being injected."""
     clock_skew_s: float
     """Maximum initial difference between the wall clocks of two nodes, in seconds."""
     call_timeout_s: float
@@ -48,13 +48,13 @@ class Settings:
     max_schedules: int = 0
     """Maximum number of periodic job schedules in the run."""
     mixed_workload: bool = False
-    """Whether the run uses the mixed workload, which covers all queue operations, instead of plain jobs."""
+    """Whether the run uses all queue operations, such as cancellations and dependencies, or only plain jobs."""
     specialised_workers: bool = False
     """Whether the run has two workers that each support a different task."""
     detects_leader_exit: bool = False
     """Whether followers detect that the leader's process has exited, without waiting for an election timeout."""
     bounds: TunableOverrides = field(default_factory=dict)
-    """Production constants that are overridden for this run, by path."""
+    """The values that replace production constants in this run, by the constant's dotted path."""
 
 
 def draw_settings(random: Random, nodes: int | None = None) -> Settings:

@@ -19,12 +19,12 @@ from glassraft.simulation.world.components import REAL_COMPONENTS, Components
 from glassraft.simulation.world.world import TranscriptListener
 
 MAX_RUNS: Final = 400
-"""Maximum number of simulation runs used to shrink one case, which usually take about a minute."""
+"""Maximum number of simulation runs spent on minimising one failing seed. They usually take about a minute."""
 
 
 @dataclass(frozen=True)
 class SimulationCase:
-    """The inputs of one simulation run: seed, settings, fault schedule and components."""
+    """The inputs of one simulation run: seed, settings, fault schedule and node implementation."""
 
     seed: int
     settings: Settings
@@ -81,12 +81,10 @@ SIMPLIFICATIONS: Final[Sequence[Callable[[Settings], Settings]]] = (
     lambda settings: replace(settings, client_loss_rate=0.0),
     lambda settings: replace(settings, batch_probability=0.0),
 )
-"""Simplifications of the settings. Each is tried once, in order, and kept if the same property still fails."""
+"""Functions that simplify a failing run's settings. Each is tried once and kept if the same property still fails."""
 
 
 class _Shrinker:
-    """The state of a shrinking search: the smallest failing case so far and the number of runs used."""
-
     def __init__(self, case: SimulationCase, failure: Failure, max_runs: int) -> None:
         self.case = case
         self.failure = failure
@@ -105,7 +103,7 @@ class _Shrinker:
         return True
 
     def drop_trailing_phases(self) -> None:
-        """Cut the schedule to the shortest prefix of fault phases that still fails."""
+        """Shorten the fault schedule to the fewest initial phases with which the run still fails."""
         schedule = self.case.schedule
         for count in range(len(schedule)):
             if self.try_smaller_case(replace(self.case, schedule=schedule[:count])):
@@ -151,7 +149,7 @@ def _without_faults(schedule: FaultSchedule, first: int, end: int) -> FaultSched
 
 
 def format_transcript(shrunk: ShrinkResult) -> str:
-    """Rerun the shrunk case and return its transcript: one line per event, then the violated property."""
+    """Rerun a minimised failing case and return its transcript: one line per event, then the violated property."""
     lines = [f"# seed {shrunk.case.seed}, shrunk in {shrunk.runs} runs: {shrunk.case.settings}"]
     shrunk.case.find_failure(lambda at, text: lines.append(f"{at:9.4f}  {text}"))
     lines.append(f"broken {shrunk.failure}")
@@ -159,7 +157,7 @@ def format_transcript(shrunk: ShrinkResult) -> str:
 
 
 def format_schedule(shrunk: ShrinkResult) -> str:
-    """Return the shrunk case's settings, its faults (one per line) and its failure."""
+    """Format the settings, the faults (one per line) and the failure of a minimised failing case."""
     lines = [f"seed {shrunk.case.seed}: {shrunk.case.settings}"]
     for number, phase in enumerate(shrunk.case.schedule, 1):
         lines.append(f"storm {number}, {phase.duration_s:g} s")

@@ -53,7 +53,7 @@ REJECTION_REASONS: Final = {
     "transferring": "handing over",
     "transfer_failed": "nobody else leads",
 }
-"""Transcript wording for each rejection reason code."""
+"""The text that a transcript shows for each reason why a node rejects a vote or a request."""
 
 
 def format_reason(reason: str) -> str:
@@ -90,7 +90,6 @@ def format_command(command: str) -> str:
 
 
 def format_configuration(command: str) -> str:
-    """Format an encoded cluster configuration as a list of its voters and learners."""
     configuration = parse_configuration(command)
     return format_members(configuration.voters, configuration.learners)
 
@@ -164,7 +163,7 @@ def format_message(message: Message) -> str:
 
 
 def format_trace_event(event: TraceEvent) -> str | None:
-    """Format a trace event for the transcript, or return None if the messages already show what happened."""
+    """Format a Raft server's trace event as a transcript line, or return None if its messages already show it."""
     formatter = TRACE_EVENT_FORMATTERS.get(event.event)
     return formatter(event) if formatter is not None else None
 
@@ -200,7 +199,7 @@ TRACE_EVENT_FORMATTERS: Final[dict[str, Callable[[TraceEvent], str | None]]] = {
 
 
 def format_result(request: str, result: Result) -> str:
-    """Describe a node's response to `request`. A request that is "in doubt" may or may not take effect."""
+    """Format a node's response to a client request. An "in doubt" request may or may not take effect."""
     if isinstance(result, ReadConfirmed):
         return f"answers {request}, has applied {result.index}"
     if isinstance(result, TransferCompleted):

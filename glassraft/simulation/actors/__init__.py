@@ -1,5 +1,6 @@
 """Simulated clients, workers and administrators, which generate the load of a run.
 
 Reading order: client_call.py (one call and its retries), clients.py and workers.py (plain jobs), then
-workload.py, workflow_workers.py and job_admin.py (the mixed workload), schedule_admin.py and membership_admin.py.
+random_job_options.py, workflow_workers.py and job_admin.py (all other queue operations), schedule_admin.py and
+membership_admin.py.
 """

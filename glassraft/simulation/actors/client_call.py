@@ -28,7 +28,7 @@ FAULT_NAME_BY_REASON = {
     "too_new": "not_yet",
     "transferring": "not_leader",
 }
-"""The RPC fault name for each `NotServed` reason whose name differs from it."""
+"""The RPC error that a client sees for each reason why a node did not serve a request, if their names differ."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +43,7 @@ class CallOutcome:
 
 
 InputFactory = Callable[["Node", Resolvable], Input]
-"""A function that builds the replica input for one attempt, given the target node and a completion."""
+"""A function that builds the request for one attempt of a call, given the target node and a response handle."""
 
 ReadFunction = Callable[["Node"], Any]
 """A function that reads a value from a node once its linearizable read has been confirmed."""
@@ -124,7 +124,7 @@ class ClientCall:
         world.call_later(ATTEMPT_TIMEOUT_S + self._long_poll_s, partial(self._on_no_response, attempt, sent=True))
 
     def _deliver_request(self, node: "Node", attempt: int) -> None:
-        """Deliver an attempt to the node, unless the attempt is obsolete, the message is lost or the node is down."""
+        """Deliver a request to the node, unless the client has moved on, the message is lost or the node is down."""
         if attempt != self._current_attempt or self._world.is_client_message_lost():
             return
         if node.replica is None:
@@ -132,7 +132,7 @@ class ClientCall:
         node.deliver(self._make_input(node, _AttemptCompletion(self, node, attempt)))
 
     def _deliver_late_request(self, node: "Node", attempt: int) -> None:
-        """Deliver an attempt that has already timed out, and whose call may have completed through another node."""
+        """Deliver a request after its client has timed out, and has perhaps completed the call through another node."""
         self._world.late_request_count -= 1
         if node.replica is not None:
             node.deliver(self._make_input(node, _AttemptCompletion(self, node, attempt)))
@@ -147,7 +147,7 @@ class ClientCall:
     # Responses
 
     def send_response(self, node: "Node", attempt: int, result: Result) -> None:
-        """Send the result of an attempt to the client. This runs in the node's iteration, which may crash first."""
+        """Send a node's response to the client. This runs inside the node's Raft loop, so the node may crash first."""
         node.before_effect("answer")
         value: Any = result
         if isinstance(result, ReadConfirmed) and self._read is not None:
@@ -175,7 +175,7 @@ class ClientCall:
         self._finish(CallOutcome(None if isinstance(value, NoJobsReady) else value))
 
     def _on_rejection(self, fault: Fault, rejection: Rejection | None = None) -> None:
-        """Retry after a fault, or finish the call if `LeaderSearch` raises because the fault is final."""
+        """Handle an error response: try another node, or finish the call if the error is final."""
         self._current_attempt += 1
         try:
             self._search.on_fault(self._node_index, self._world.time.now, fault)
@@ -187,7 +187,7 @@ class ClientCall:
             self._try_next_node(self._current_attempt)
 
     def _make_rpc_fault(self, node: "Node", reason: str) -> Fault:
-        """Convert a `NotServed` reason to the RPC fault that a real node would return (service/backend.py)."""
+        """Convert a node's reason for not serving a request to the RPC error of a real node (service/backend.py)."""
         coverage = self._world.coverage
         if reason == "full":
             coverage.record_hit("proposals_refused_full")
@@ -218,7 +218,7 @@ NO_QUORUM_REJECTION = Rejection("no_quorum", "no node serves", {})
 
 
 class _AttemptCompletion:
-    """The completion through which a node's Ready loop returns the result of one attempt."""
+    """The handle through which a node returns its response to one attempt of a simulated client call."""
 
     __slots__ = ("_attempt", "_call", "_is_resolved", "_node")
 
@@ -229,7 +229,7 @@ class _AttemptCompletion:
         self._is_resolved = False
 
     def resolve(self, result: Result) -> None:
-        """Pass the result to the call. The node's Ready loop must call this method at most once."""
+        """Send the node's response to the client. The node must call this method at most once."""
         if self._is_resolved:
             raise RuntimeError("a ticket was settled twice")
         self._is_resolved = True

@@ -28,7 +28,6 @@ LIST_LIMIT = 1_000
 """Page size for listing jobs. It exceeds the number of jobs in a run, so that one page shows them all."""
 
 POLL_INTERVAL_S = 0.3
-"""Seconds between polls while a client waits for a job to finish."""
 
 
 class Session:
@@ -43,14 +42,13 @@ class Session:
 
     @property
     def can_start_command(self) -> bool:
-        """Whether a new command may start. Commands wait until number 1 has established the session."""
+        """Whether the client may send another command. Until the first one has established the session, others wait."""
         return not self._pending_numbers or (
             self.is_established and self._last_number + 1 - min(self._pending_numbers) < MAX_PENDING_PER_SESSION
         )
 
     @property
     def has_pending_commands(self) -> bool:
-        """Whether any command of the session still awaits a response."""
         return bool(self._pending_numbers)
 
     def open(self) -> tuple[int, int]:
@@ -60,7 +58,7 @@ class Session:
         return self._last_number, min(self._pending_numbers)
 
     def prepare_command(self, op: str, arguments: str) -> "tuple[int, Callable[[Node, Resolvable], CommandRequest]]":
-        """Allocate a sequence number, and return it with a function that builds the command's replica input."""
+        """Allocate a sequence number, and return it with a function that builds the request for the command."""
         number, low = self.open()
         return number, lambda node, completion: CommandRequest(op, arguments, completion, self.id, number, low)
 
@@ -85,7 +83,7 @@ class Client:
         self._queued_submissions: list[tuple[Sequence[dict[str, Any]], float]] = []
         """Submissions that wait until the session accepts another command, each with the time of its call."""
         self.jobs: list[tuple[str, Submission]] = []
-        """The client's (job ID, submission) pairs. After a key conflict, a job may be another client's."""
+        """The client's (job ID, job arguments) pairs. A duplicate uniqueness key can yield another client's job."""
         self.stopped = False
         for _ in range(concurrency):
             self._schedule_next_call()
@@ -195,7 +193,7 @@ class Client:
         self._read(_read_all_job_states, partial(self._on_list_done, known, self._world.time.now))
 
     def _on_list_done(self, known: list[Submission], called_at: float, outcome: CallOutcome) -> None:
-        """Record each known job's state from a listing, which is atomic. A job that is missing did not exist then."""
+        """Record the state of each known job from an atomic listing. A job that is not listed did not exist then."""
         if outcome.rejection is None and not outcome.in_doubt:
             job_ids = {submission: job for job, submission in self.jobs}
             for submission in known:
@@ -219,7 +217,6 @@ class Client:
 
 
 def make_read_input(node: "Node", completion: Any) -> ReadRequest:
-    """Return the replica input that requests a linearizable read."""
     return ReadRequest(completion)
 
 

@@ -19,20 +19,18 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
 MEAN_CALL_INTERVAL_S: Final = 0.35
-"""Mean number of seconds between the job administrator's calls."""
 
 RECENT_JOB_COUNT: Final = 25
-"""Number of most recent jobs from which the administrator chooses."""
+"""Number of most recent jobs among which the simulated administrator picks jobs to cancel, retry or change."""
 
 ELIGIBLE_JOB_PROBABILITY: Final = 0.85
-"""Probability that the administrator chooses only among jobs in a state that the operation applies to."""
+"""Probability that the administrator picks only jobs whose state allows the operation, such as dead ones to retry."""
 
 BULK_OPERATIONS: Final[Mapping[str, Callable[[Any], str]]] = {
     "Cancel": commands.check_cancel,
     "Retry": commands.check_retry,
     "Purge": commands.check_purge,
 }
-"""The argument validator for each operation that can be applied to all jobs matching a filter."""
 
 CANCEL_RUNNING_PROBABILITY: Final = 0.6
 """Probability that a Cancel targets only running jobs, which are few and would otherwise rarely be chosen."""
@@ -43,7 +41,6 @@ ELIGIBLE_STATES: Final[Mapping[str, Sequence[str]]] = {
     "Update": (states.READY, states.SCHEDULED, states.WAITING),
     "Purge": states.FINISHED,
 }
-"""The job states in which each administrative operation has an effect."""
 
 QUEUE_LIMIT_CHOICES: Final[Sequence[dict[str, Any]]] = (
     {"paused": True},
@@ -79,8 +76,6 @@ FINAL_QUEUE_SETTINGS: Final[dict[str, Any]] = {
 
 
 class JobAdmin:
-    """A simulated administrator that performs random operations on jobs and queues."""
-
     def __init__(self, world: "World", random: Random) -> None:
         self._world = world
         self._known_nodes = world.make_known_nodes()
@@ -116,7 +111,7 @@ class JobAdmin:
             self._schedule_next_call()
 
     def _unblock_remaining_jobs(self) -> None:
-        """Take one end-of-run step: lift a queue's limits, or cancel jobs that would otherwise run forever."""
+        """Help the last jobs finish at the end of a run: lift one queue's limits, or cancel jobs that hang."""
         world = self._world
         running = [job for job in world.queue_checks.jobs.values() if job.state == states.RUNNING]
         hung = [job.name for job in running if job.extended and not (job.cancel_requested or job.timeout_ms)]
@@ -132,7 +127,7 @@ class JobAdmin:
             self._schedule_next_call()
 
     def _choose_jobs(self, op: str) -> list[str]:
-        """Return the IDs of up to three recent jobs to apply the operation to."""
+        """Return the IDs of up to three recent jobs on which to perform the administrative operation `op`."""
         candidates = [job for job in self._world.queue_checks.jobs.values() if not job.is_removed][-RECENT_JOB_COUNT:]
         if self._random.random() < ELIGIBLE_JOB_PROBABILITY:
             eligible_states = (
@@ -158,7 +153,7 @@ class JobAdmin:
         )
 
     def _send_bulk_operation(self) -> None:
-        """Cancel, retry or purge all jobs that have `BULK_TAG`, sometimes only those in one queue or state."""
+        """Cancel, retry or purge all jobs with a fixed tag, sometimes only those in one queue or state."""
         random = self._random
         tagged = {job.state for job in self._world.queue_checks.jobs.values() if job.tags}
         ops = [op for op in BULK_OPERATIONS if not tagged.isdisjoint(ELIGIBLE_STATES[op])]
@@ -216,7 +211,7 @@ class JobAdmin:
 
 
 def _new_session(random: Random) -> Session:
-    """Return a session that, like those of the command line, expires after ten idle minutes."""
+    """Return a client session that expires after ten idle minutes, like those of Glassraft's command line."""
     session = Session(random)
     session.id += "-600"
     return session

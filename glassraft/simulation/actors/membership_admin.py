@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 MembershipChange = Literal["add", "remove"]
 
 IN_DOUBT_REASONS = frozenset({"deposed", "no_quorum", "shutting_down"})
-"""The `NotServed` reasons after which a command may still take effect."""
+"""Reasons for a failed request, such as lost leadership, after which its command may still take effect."""
 
 
 class MembershipAdmin:
@@ -31,7 +31,7 @@ class MembershipAdmin:
         self._world = world
 
     def change_membership(self, change: MembershipChange, server: int) -> None:
-        """Ask the leader to add or remove a server, and count the result for coverage. Do nothing without a leader."""
+        """Ask the leader, if there is one, to add or remove a server, and count the outcome in the coverage report."""
         leader = self._find_leader()
         if leader is not None:
             self.request_change(
@@ -78,7 +78,7 @@ class MembershipAdmin:
 
 
 class CallbackCompletion:
-    """A completion that passes its result to a callback, from within the node's Ready loop."""
+    """A response handle that passes a node's response to a callback, from within the node's Raft loop."""
 
     def __init__(self, callback: Callable[[Result], None]) -> None:
         self._callback = callback

@@ -17,7 +17,6 @@ if TYPE_CHECKING:
 
 SCHEDULE_INTERVALS_MS = (1_000, 1_000, 1_700, 2_500)
 MEAN_CALL_INTERVAL_S = 0.8
-"""Mean number of seconds between the schedule administrator's calls."""
 
 
 class ScheduleAdmin:

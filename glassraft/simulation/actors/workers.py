@@ -25,14 +25,14 @@ DEFAULT_QUEUE = "default"
 LEASE_DURATIONS_MS = (1_000, 1_500, 3_000)
 TAKE_BATCH_SIZES = (1, 1, 2, 4)
 LONG_POLL_S = 0.8
-"""Seconds for which a Take request waits for a job before it returns none."""
+"""Seconds for which a worker's request for jobs waits for one to become ready before it returns empty."""
 
 MAX_LEASE_OVERRUN_S = 4.0
-"""Maximum seconds by which a stalled worker overruns its lease before reporting with a possibly stale token."""
+"""Maximum seconds for which a stalled worker runs past its job lease, and then reports with a possibly stale token."""
 
 ID_RANGE_TUNABLE = "jobqueue.machine.retention.id_ranges.MAX_ID_RANGE_LENGTH"
 BATCH_COMPLETE_PROBABILITY = 0.7
-"""Probability that jobs claimed together are completed in one command, if the ID range tunable is overridden."""
+"""Probability that jobs claimed together are completed in one command, in runs that test storing IDs as ranges."""
 
 
 class Worker:
@@ -174,7 +174,7 @@ class Worker:
         argument: Any,
         done: Callable[[CallOutcome], None] | None = None,
     ) -> None:
-        """Send a command for a job attempt. It needs no session, as the fencing token makes it idempotent."""
+        """Send a command about a claimed job. No client session is needed: the fencing token makes it idempotent."""
 
         def make_input(node: "Node", completion: Any) -> CommandRequest:
             return CommandRequest(op, arguments, completion)

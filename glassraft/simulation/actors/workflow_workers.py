@@ -1,7 +1,7 @@
-"""Workers for the mixed workload, which submit follow-up jobs and may ignore cancellations and timeouts.
+"""Simulated workers that also submit follow-up jobs and may ignore cancellations and timeouts.
 
-Each worker claims jobs from both queues, in its own order. A worker that ignores a cancellation or a timeout
-keeps renewing its lease, so the state machine must end the attempt.
+They are used in runs that cover all queue operations. Each claims jobs from both queues, in its own order. A worker
+that ignores a cancellation or a timeout keeps renewing its lease, so the state machine must end the attempt.
 """
 
 from functools import partial
@@ -18,10 +18,8 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
 FOLLOW_UP_PROBABILITY: Final = 0.2
-"""Probability that a worker submits follow-up jobs when it completes a job."""
 
 IGNORE_TIMEOUT_PROBABILITY: Final = 0.4
-"""Probability that a worker ignores a job's timeout and keeps running it."""
 
 HANG_PROBABILITY: Final = 0.005
 """Probability that a job without a timeout hangs until it is cancelled."""
@@ -31,7 +29,7 @@ LONG_JOB_PROBABILITY: Final = 0.12
 
 STOP_ON_CANCEL_PROBABILITY: Final = 0.6
 STOP_OR_HANG_ON_CANCEL_PROBABILITY: Final = 0.85
-"""Cumulative probability that a worker stops or hangs when its job is cancelled. Otherwise it finishes the job."""
+"""Probability that a worker either stops or hangs when its job is cancelled. Otherwise it finishes the job."""
 
 
 class WorkflowWorker(Worker):
@@ -43,7 +41,7 @@ class WorkflowWorker(Worker):
         self._unreported_attempts: set[tuple[str, int]] = set()
         """Attempts, as (job ID, token), that will not report a result because they hang or were stopped."""
         self._renewals_in_flight: set[tuple[str, int]] = set()
-        """Attempts with an Extend request in flight. As in the real worker, the next renewal waits for its response."""
+        """Job attempts whose lease renewal awaits a response. As in the real worker, the next renewal waits for it."""
         super().__init__(world, name, random, random.sample(QUEUES, len(QUEUES)))
 
     def _start_job(self, job: str, token: int) -> None:

@@ -1,7 +1,7 @@
-"""Job options for the mixed workload: two queues, uniqueness keys, deadlines, retention and dependencies.
+"""Random options for simulated jobs: two queues, uniqueness keys, deadlines, retention and dependencies.
 
-Half of the seeds use the mixed workload. The others submit plain jobs, so that bugs in the queue do not mask bugs
-in the cluster.
+Half of the seeds use these options (the mixed workload). The others submit plain jobs, so that bugs in the queue do
+not mask bugs in the cluster.
 """
 
 from collections.abc import Sequence
@@ -10,24 +10,23 @@ from typing import Any, Final
 
 QUEUES: Final = ("default", "side")
 UNIQUENESS_KEYS: Final = ("k1", "k2")
-"""Uniqueness keys for jobs. There are only two, so that conflicts are frequent."""
+"""The keys by which simulated jobs are deduplicated. There are only two, so that conflicts are frequent."""
 CONFLICT_POLICIES: Final = ("return", "replace", "refuse", "refuse")
 
 RETENTION_MS: Final = 600_000
-"""The minimum job retention, in milliseconds. It expires only in runs with a long outage of all nodes."""
+"""Milliseconds for which a finished job is kept: the allowed minimum. Only a long outage of all nodes outlasts it."""
 
 BULK_TAG: Final = "nightly"
-"""The tag by which bulk operations select jobs to cancel, retry or purge."""
 
 QUEUE_PARTITIONS: Final = ("ada", "bob", "cyd")
-"""The queue partitions (tenants) of simulated jobs. Some jobs have no partition."""
+"""The tenants (queue partitions) to which simulated jobs belong. Some jobs have none."""
 
 JOB_TIMEOUT_MS: Final = 1_000
 """The minimum job timeout, in milliseconds. The state machine ends an attempt that overruns it by ten seconds."""
 
 
 def add_random_options(random: Random, job: dict[str, Any]) -> None:
-    """Add random options, such as a key, a deadline or a queue partition, to `job` in place."""
+    """Add random options, such as a uniqueness key, a deadline or a tenant, to `job` in place."""
     if random.random() < 0.3:
         job["queue"] = "side"
     if random.random() < 0.4:
@@ -47,7 +46,7 @@ def add_random_options(random: Random, job: dict[str, Any]) -> None:
 
 
 def add_random_dependencies(random: Random, jobs: Sequence[dict[str, Any]], earlier_jobs: Sequence[str]) -> None:
-    """Randomly link the jobs of one submission as a chain, group or fan-in, and sometimes to an earlier job."""
+    """Make jobs that are submitted together depend on each other (chain, fan-out or fan-in) or on an earlier job."""
     shape = random.choice(("none", "chain", "group", "fan-in"))
     for position in range(1, len(jobs)):
         if shape == "chain":

@@ -17,10 +17,10 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
 NO_EFFECT_REJECTIONS = frozenset({"no_quorum", "full", "not_yet"})
-"""Codes of the rejections that are issued before a command reaches the log."""
+"""Rejection codes that prove that a command had no effect, because it never reached the Raft log."""
 
 JOB_HISTORY_TUNABLE: Final = "jobqueue.machine.jobs.history.MAX_JOB_HISTORY"
-"""Path of the tunable that limits a job's history. A small limit can drop an attempt before a retry."""
+"""Path of the constant that limits a job's history. If it is small, a resent request may find its attempt forgotten."""
 
 
 class ClientHistory:
@@ -52,7 +52,7 @@ class ClientHistory:
     def record_submit(
         self, client: str, called_at: float, items: Sequence[dict[str, Any]], response: CallOutcome
     ) -> None:
-        """Record a submission, except for items whose uniqueness key was held, which created no job."""
+        """Record the submitted jobs, except for those not created because another job had the same uniqueness key."""
         result = REJECTED if response.rejection is not None else "submitted"
         outcomes = response.value.get("how") if response.value is not None else None
         for position, item in enumerate(items):
@@ -63,7 +63,7 @@ class ClientHistory:
     def record_follow_up_jobs(
         self, worker: str, called_at: float, items: Sequence[dict[str, Any]], response: CallOutcome
     ) -> None:
-        """Record the jobs that were submitted with a completion. They exist only if it was accepted."""
+        """Record the jobs that a worker submitted when completing a job. They exist only if that was accepted."""
         is_accepted = response.value is not None and response.value["jobs"][0]["ok"]
         response = self._mark_in_doubt_if_pruned(response)
         for item in items:
@@ -71,7 +71,7 @@ class ClientHistory:
             self._record(worker, called_at, response, "submit", tuple(item["args"]), submission_from_item(item), result)
 
     def record_get(self, client: str, called_at: float, submission: Any, state: str | None) -> None:
-        """Record a read of a job's state. Identical reads, made via a shared uniqueness key, count once."""
+        """Record a read of a job's state. Identical reads, via submissions that returned the same job, count once."""
         read = client, called_at, self._world.time.now, submission, state
         if read not in self._reads:  # duplicates would make the search try equivalent orders
             self._reads.add(read)
@@ -80,7 +80,7 @@ class ClientHistory:
     def record_take(
         self, worker: str, called_at: float, call: tuple[str, int], lease_ms: int, response: CallOutcome
     ) -> None:
-        """Record a Take request, whether or not it got a response. `call` is (session, sequence number)."""
+        """Record a worker's request to claim jobs, even if unanswered. `call` is (session, sequence number)."""
         reported = set()
         for job, token in response.value["jobs"] if response.value else []:
             model_job = self._world.queue_checks.jobs[ids.from_text(job)]
@@ -91,10 +91,10 @@ class ClientHistory:
             self._takes_in_doubt.append((worker, called_at, call, lease_ms, reported))
 
     def all_operations(self) -> list[Operation]:
-        """Return the complete history, including scheduled jobs and claims whose response was lost.
+        """Return all client operations, plus jobs that schedules submitted and job claims whose response was lost.
 
-        A worker never learns which jobs such a Take request claimed. They are read from the log, so that the
-        search does not have to try every job.
+        A worker never learns which jobs such a Take request claimed. They are read from the log, so that the search
+        does not have to try every job.
         """
         unreported = [
             Operation(worker, called_at, None, "take", job.submission, (job.lease_ms or lease_ms) / 1000)
@@ -105,7 +105,7 @@ class ClientHistory:
         return self.operations + unreported + self._scheduled_submissions()
 
     def _scheduled_submissions(self) -> list[Operation]:
-        """Return a submit operation for each job that a schedule created. schedules.py checks their times."""
+        """Return a submit operation for each job that a periodic schedule created, without checking its time."""
         jobs = self._world.queue_checks.jobs.items()
         fired = [(number, job.max_attempts) for number, job in jobs if job.submission == number]
         return [
@@ -145,11 +145,11 @@ class ClientHistory:
             self._record(client, called_at, reported, op.lower(), key, argument, result)
 
     def _may_have_run_twice(self, response: CallOutcome) -> bool:
-        """Return True if a blackout may have expired the session, so that a retried command ran twice."""
+        """Return True if a long outage may have expired the client session, so that a resent command ran twice."""
         return response.was_retried and self._world.coverage["blackouts"] > 0
 
     def _mark_in_doubt_if_pruned(self, response: CallOutcome) -> CallOutcome:
-        """Mark a retry's response as in doubt if the job or its record of the first try may be gone."""
+        """Treat a resent request's outcome as unknown if the job or its record of the first request may be gone."""
         reason = None if response.value is None else response.value["jobs"][0].get("why")
         is_history_short = JOB_HISTORY_TUNABLE in self._world.settings.bounds
         if response.was_retried and (reason == "not_found" or (reason == "stale_token" and is_history_short)):
@@ -158,7 +158,7 @@ class ClientHistory:
 
 
 def submission_from_item(item: Mapping[str, Any]) -> Submission:
-    """Extract the options that the job model needs from an item of a Submit command."""
+    """Return the options of a submitted job that matter to the linearizability check."""
     return Submission(
         item.get("max_attempts", 10),
         is_delayed="delay_ms" in item,

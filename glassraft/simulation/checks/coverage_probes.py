@@ -1,4 +1,4 @@
-"""Coverage probes, which count the notable situations that occur in a run. coverage.py lists them."""
+"""Detection of the notable events of a run, such as split votes, for the coverage report in coverage.py."""
 
 from typing import TYPE_CHECKING
 
@@ -42,7 +42,7 @@ class CoverageProbes:
         self._applied_before_crash: dict[int, int] = {}
 
     def on_trace_event(self, node: "Node", trace: TraceEvent) -> None:
-        """Pass a server's trace event to the probe for its kind, if there is one."""
+        """Update the coverage counts for a Raft server's trace event, such as a vote or a log truncation."""
         probe = _PROBES_BY_EVENT.get(trace.event)
         if probe is not None:
             probe(self, node, trace)
@@ -113,7 +113,7 @@ class CoverageProbes:
             self._count("refused_appends")
 
     def on_chunk_reply(self, node: "Node", request: InstallSnapshot, reply: InstallSnapshotReply) -> None:
-        """Count a snapshot chunk that a node stored, or a snapshot that the node no longer needs."""
+        """Update the coverage counts when a node stores a snapshot chunk or declines an obsolete snapshot."""
         if not reply.installed:
             self._count("chunks_received")
         elif node.server.log.base != request.snapshot.last:
@@ -125,7 +125,7 @@ class CoverageProbes:
             self._count("snapshots_overtaken")
 
     def on_crash_point(self, node: "Node") -> None:
-        """Count a crash that was injected between two effects of a Ready loop iteration."""
+        """Count an injected crash under the action, such as saving or sending, that it prevented."""
         self._count(PROBE_BY_CRASH_POINT[node.last_crash_effect])
 
     def on_crash(self, node: "Node", power: bool) -> None:
@@ -138,12 +138,12 @@ class CoverageProbes:
             self._count("clusters_without_quorum")
 
     def on_node_started(self, node: "Node") -> None:
-        """Count a restart after which the node's queue is behind its state before the crash."""
+        """Count a restart in which the node lost applied entries, because its queue database was not synced."""
         if node.machine.applied_index < self._applied_before_crash.get(node.id, 0):
             self._count("queues_behind_at_a_start")
 
     def on_entry_applied(self, entry: Entry, outcome: Outcome) -> None:
-        """Count ticks and finished jobs when an entry is applied for the first time."""
+        """Count Tick commands, which advance the queue's time, and finished jobs when an entry is first applied."""
         if entry.index <= self._applied_up_to:
             return
         self._applied_up_to = entry.index

@@ -5,7 +5,7 @@ Clients observe a job's state, its fencing tokens and rejections. Lease expiry i
 operation without a response: it may take effect at any time after the earliest possible expiry, or never.
 
     Kind     Argument                   Result
-    submit   Submission                 any value, or REJECTED
+    submit   SubmissionOptions          any value, or REJECTED
     get      None                       the state, or None if the job does not exist
     take     lease duration in seconds  the token (recorded only for jobs that were claimed)
     extend   token                      "running", or REJECTED
@@ -32,9 +32,9 @@ REJECTED: Final = "refused"
 """The recorded result of an operation that the queue rejected, and that therefore had no effect."""
 
 MAX_NEVER_STARTED: Final = 20
-"""Number of consecutive leases that may expire without an extension before the job is dead."""
+"""Number of consecutive leases on a job that may expire without a renewal before the job is given up as dead."""
 MAX_RELEASES: Final = 1_000
-"""Number of consecutive releases after which a job is dead."""
+"""Number of consecutive times that workers may hand a job back unfinished before it is given up as dead."""
 
 UNSTARTED_STATES: Final = ("waiting", "scheduled", "ready")
 RETRYABLE_STATES: Final = ("dead", "cancelled")
@@ -43,35 +43,35 @@ FINISHED_STATES: Final = ("succeeded", *RETRYABLE_STATES)
 
 @dataclass(frozen=True, slots=True)
 class Submission:
-    """The options of a submitted job that determine which transitions it can make without a request."""
+    """The options of a submitted job that determine how its state can change without a client request."""
 
     max_attempts: int = 10
     is_delayed: bool = False
     has_dependencies: bool = False
     fails_with_dependency: bool = False
-    """Whether the job is cancelled when a dependency fails, and revived when that one is retried."""
+    """Whether the job is cancelled if a job that it depends on fails, and restored if that job is retried."""
     has_deadline: bool = False
     has_key: bool = False
-    """Whether the job has a uniqueness key, so another submission can delay it or set its deadline."""
+    """Whether the job has a uniqueness key, so a duplicate submission can change its start time or deadline."""
     may_be_cancelled: bool = False
-    """Whether the job's schedule may cancel it when the schedule fires again."""
+    """Whether the periodic schedule that created the job may cancel it when the schedule next fires."""
     may_be_pruned: bool = False
     may_match_filter: bool = False
     """Whether a bulk operation with a filter may cancel, retry or purge the job."""
 
     @property
     def may_miss_deadline(self) -> bool:
-        """Whether the job may have a deadline, either its own or from a submission with the same key."""
+        """Whether the job may have a start deadline: its own, or one set by a duplicate submission."""
         return self.has_deadline or self.has_key
 
 
 @dataclass(frozen=True, slots=True)
 class Job:
-    """The model's state of one job between two operations."""
+    """The state of one job between two operations, in the model used for linearizability checking."""
 
     state: str
     token: int | None = None
-    """Fencing token of the running attempt. None if the response was lost, so any new token may match."""
+    """Fencing token of the running attempt, or None if the claim's response was lost and the token is unknown."""
     highest_token: int = 0
     attempts: int = 0
     attempt_limit: int = 0
@@ -95,14 +95,13 @@ class Job:
 
 
 ABSENT: Final = Job("absent")
-"""The model state of a job that has not been submitted."""
 
 AUTOMATIC_TRANSITIONS: Final = {"waiting": ("scheduled", "ready"), "scheduled": ("ready",)}
-"""The states that any job can leave without a request, each with its possible successors."""
+"""For each job state that can change without a client request, the states that may follow."""
 
 
 def _automatic_successors(job: Job) -> Iterable[Job]:
-    """Yield the states to which time, other jobs, a schedule or a bulk operation can move the job."""
+    """Yield the states that a job can enter because of time, other jobs, a schedule or a bulk operation."""
     submission, state = job.submission, job.state
     may_be_cancelled = submission.may_be_cancelled or submission.may_match_filter
     next_states = list(AUTOMATIC_TRANSITIONS.get(state, ()))
@@ -124,7 +123,7 @@ def _automatic_successors(job: Job) -> Iterable[Job]:
 
 
 def _reset_for_retry(job: Job, state: str, attempts: int | None = None) -> Job:
-    """Return the job as it is after a manual retry, which resets the attempt count but not the tokens."""
+    """Return the job's state after a manual retry, which resets the attempt count but not the fencing tokens."""
     return replace(
         job,
         state=state,
@@ -139,7 +138,7 @@ def _attempt_limit(max_attempts: int) -> int:
 
 
 def reachable_states(job: Job) -> Sequence[Job]:
-    """Return the job's current state and all states that it can reach without a request."""
+    """Return the job's current state and all states that it can reach without a client request."""
     found = [job]
     for each in found:
         found += [successor for successor in _automatic_successors(each) if successor not in found]
@@ -211,7 +210,7 @@ def _apply_release(job: Job, operation: Operation) -> Iterable[Job]:
 
 
 def _end_attempt(job: Job, operation: Operation, token: int, after: Iterable[str]) -> Iterable[Job]:
-    """Apply a complete, fail or release. A repeat gets the first result; a stale token has no effect."""
+    """Apply a worker's complete, fail or release. A duplicate gets the first result; a stale token has no effect."""
     observed = operation.result if operation.has_response else None
     results: list[tuple[str, Job]] = []
     if job.may_have_token(token):
@@ -276,7 +275,7 @@ def _apply_retry(job: Job, operation: Operation) -> Iterable[Job]:
 
 
 def _apply_update(job: Job, operation: Operation) -> Iterable[Job]:
-    """Apply an update, which may also be rejected because the job's key is held in the target queue."""
+    """Apply a job update, which may also be rejected because its uniqueness key is taken in the target queue."""
     rejected = (
         _if_result_matches(operation, REJECTED, job)
         if job.state not in UNSTARTED_STATES or job.submission.has_key
@@ -298,7 +297,7 @@ def _apply_purge(job: Job, operation: Operation) -> Iterable[Job]:
 
 
 def _if_result_matches(operation: Operation, result: str, after: Job) -> list[Job]:
-    """Return `[after]` if the operation may have had this result, and an empty list otherwise."""
+    """Return `[after]` if `result` is consistent with what the client observed, and an empty list otherwise."""
     return [after] if not operation.has_response or operation.result == result else []
 
 

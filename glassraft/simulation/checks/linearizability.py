@@ -42,7 +42,7 @@ State = TypeVar("State", bound=Hashable)
 
 
 class Model(Protocol[State]):
-    """The sequential specification of the object behind one key."""
+    """The sequential specification of one object, such as a job, against which a history is checked."""
 
     initial: State
 
@@ -56,7 +56,7 @@ class Model(Protocol[State]):
 
 @dataclass(frozen=True, slots=True)
 class Violation:
-    """A minimal set of operations on one key that has no linearization."""
+    """A minimal set of operations on one object that has no linearization."""
 
     key: Hashable
     operations: tuple[Operation, ...]
@@ -64,9 +64,9 @@ class Violation:
     culprit: Operation
     """The first operation whose response cannot be explained."""
     possible_states: tuple[Any, ...]
-    """The states that were possible just before the culprit's response."""
+    """The states that the object could have been in just before the first response that cannot be explained."""
     omitted_count: int
-    """Number of completed operations on the key that are irrelevant to the violation."""
+    """Number of completed operations on the object that are left out because they are irrelevant to the violation."""
 
     def __str__(self) -> str:
         states = " or ".join(sorted(str(state) for state in self.possible_states))
@@ -79,7 +79,6 @@ class Violation:
 
 
 def format_operation(operation: Operation) -> str:
-    """Format an operation as one line with its times, client, kind, argument and result."""
     argument = "" if operation.argument is None else f" {operation.argument}"
     times, result = f"{operation.call_at:8.3f}          ", "never answered"
     if operation.return_at is not None:
@@ -88,7 +87,7 @@ def format_operation(operation: Operation) -> str:
 
 
 def find_violation(history: Iterable[Operation], model: Model[State]) -> Violation | None:
-    """Return the violation for the first key that is not linearizable, or None if all keys are."""
+    """Return a violation for the first object whose history is not linearizable, or None if there is none."""
     for key, operations in group_by_key(history).items():
         violation = find_key_violation(key, operations, model)
         if violation is not None:
@@ -97,7 +96,7 @@ def find_violation(history: Iterable[Operation], model: Model[State]) -> Violati
 
 
 def group_by_key(history: Iterable[Operation]) -> dict[Hashable, list[Operation]]:
-    """Group operations by key, and sort each group by call time."""
+    """Group operations by the object (`key`) that they act on, and sort each group by call time."""
     groups: dict[Hashable, list[Operation]] = defaultdict(list)
     for operation in history:
         groups[operation.key].append(operation)
@@ -105,7 +104,7 @@ def group_by_key(history: Iterable[Operation]) -> dict[Hashable, list[Operation]
 
 
 def find_key_violation(key: Hashable, operations: Sequence[Operation], model: Model[State]) -> Violation | None:
-    """Return a minimal violation among one key's operations, or None if they are linearizable."""
+    """Return a minimal violation among the operations on one object, or None if they are linearizable."""
     if find_unexplained_response(operations, model) is None:
         return None
     minimal = _minimise_history(operations, model)
@@ -130,7 +129,7 @@ class UnexplainedResponse:
 
 
 SearchState = tuple[int, State]
-"""A search state: a bit mask of the linearized operations that have not returned, and the model state."""
+"""One partial linearization: a bit mask of the pending operations already linearized, and the object's state."""
 
 
 def find_unexplained_response(operations: Sequence[Operation], model: Model[State]) -> UnexplainedResponse | None:
@@ -176,7 +175,7 @@ class _PendingOperations:
         return f"{operation.kind} {operation.argument!r}", -1
 
     def next_candidates(self, linearized: int) -> Iterable[int]:
-        """Yield the operations that may be linearized next, and only one of any identical in-doubt ones."""
+        """Yield the operations that may be linearized next. Of identical unanswered operations, yield only one."""
         for group in self._groups:
             for number in group:
                 if not linearized >> number & 1:
@@ -187,7 +186,7 @@ class _PendingOperations:
 def _linearize_operation(
     number: int, search_states: set[SearchState[State]], pending: _PendingOperations, model: Model[State]
 ) -> tuple[set[SearchState[State]], set[SearchState[State]]]:
-    """Linearize operation `number`. Return the search states after its response and those before it."""
+    """Linearize operation `number`. Return the partial linearizations that explain its result, and all those tried."""
     operation = pending.operations[number]
     explained: set[SearchState[State]] = set()
     tried = set(search_states)

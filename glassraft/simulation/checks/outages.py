@@ -9,7 +9,7 @@ from glassraft.simulation.world.clock import MAX_CLOCK_RATE, MIN_CLOCK_RATE, STA
 
 
 class OutageChecks:
-    """A check that the job leases held at the start of a blackout do not expire early."""
+    """A check that job leases do not expire early because all nodes were down."""
 
     def __init__(self, model: QueueModel) -> None:
         self._model = model
@@ -17,7 +17,7 @@ class OutageChecks:
         """Per job: fencing token, lease expiry in ms, and earliest permitted expiry in simulated seconds."""
 
     def on_blackout(self, at_s: float, clock_skew_s: float) -> None:
-        """Record the minimum remaining time of each job lease at a blackout, allowing for clock skew."""
+        """Record the minimum remaining time of each job lease when all nodes lose power, allowing for clock skew."""
         max_skew_s = clock_skew_s + (MAX_CLOCK_RATE - MIN_CLOCK_RATE) * at_s
         elapsed_ms = max(0.0, START_WALL_MS + (at_s + max_skew_s) * 1000 - self._model.now_ms)
         for job in self._model.jobs.values():
@@ -27,7 +27,7 @@ class OutageChecks:
                 self._model.probe_counts["leases_in_a_blackout"] += 1
 
     def on_entry_applied(self, index: int, at_s: float) -> None:
-        """Check that a newly applied entry has not expired a recorded job lease too early."""
+        """Check that a newly applied log entry has not prematurely expired a job lease held during an outage."""
         for job, (token, until_ms, until_s) in tuple(self._tracked_leases.items()):
             if job.state == RUNNING and (job.token, job.lease_until_ms) == (token, until_ms):
                 continue

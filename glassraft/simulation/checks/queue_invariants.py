@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
 
 MATCHES_MODEL_PROPERTY: Final = "The queue does as promised"
-"""Name of the property that the state machine and the reference model give the same results."""
+"""The name under which a disagreement between the state machine and the reference model is reported."""
 
 
 class QueueChecks:
@@ -42,7 +42,7 @@ class QueueChecks:
         self.digests: dict[int, str] = {}
         self.responses: dict[int, dict[str, Any] | None] = {}
         self.jobs_by_take: dict[tuple[str, int], list[Job]] = {}
-        """The jobs that each Take request claimed, by (session, sequence number)."""
+        """The jobs that each worker request claimed, by the request's (session, sequence number)."""
         self._job_by_submission: dict[Any, int] = {}
         """The job ID for each submission, which is identified by its unique arguments."""
         self._states: dict[int, str] = {}
@@ -57,7 +57,7 @@ class QueueChecks:
     # Applied entries
 
     def on_entry_applied(self, node: "Node", entry: Entry, outcome: Outcome) -> None:
-        """Check that an entry produces the same digest and the same response on every node."""
+        """Check that a log entry produces the same state hash and the same response on every node."""
         digest = node.machine.digest
         known = self.digests.get(entry.index)
         if known is None:
@@ -76,7 +76,7 @@ class QueueChecks:
             )
 
     def on_snapshot_installed(self, node: "Node") -> None:
-        """Check that an installed snapshot has the digest that other nodes had at its index (§7)."""
+        """Check that an installed snapshot has the state hash that other nodes had at its index (§7)."""
         index = node.machine.applied_index
         if self.digests.get(index) != node.machine.digest:
             raise PropertyViolation(
@@ -139,7 +139,7 @@ class QueueChecks:
             )
 
     def on_empty_take(self, worker: str, queues: Sequence[str], at_s: float, healed_at_s: float) -> None:
-        """Check for a starved job when a worker's long poll returns empty."""
+        """Check that no ready job was overlooked when a worker's request for jobs returns empty."""
         self._routing_checks.on_empty_take(worker, queues, at_s, healed_at_s)
 
     def on_completion_acknowledged(self, job: str, token: int) -> None:
@@ -152,7 +152,7 @@ class QueueChecks:
             )
 
     def on_blackout(self, at_s: float, clock_skew_s: float) -> None:
-        """Record the job leases at the start of a blackout, which must not shorten them."""
+        """Record the job leases when all nodes lose power, to check later that the outage did not shorten them."""
         self._outage_checks.on_blackout(at_s, clock_skew_s)
 
     # The end of the run

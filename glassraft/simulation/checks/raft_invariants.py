@@ -39,7 +39,7 @@ def term_at_index(runs: TermRuns, index: int) -> int:
 
 @dataclass(slots=True)
 class ObservedState:
-    """A node's Raft state at the end of its most recent Ready loop iteration."""
+    """A node's term, role, last log position and commit index when it last finished handling inputs."""
 
     incarnation: int
     term: int
@@ -54,9 +54,9 @@ class RaftChecks:
     def __init__(self, world: "World") -> None:
         self._world = world
         self.leaders: dict[int, tuple[int, int]] = {}
-        """The leader of each term, as (node ID, incarnation)."""
+        """The leader of each term, as (node ID, number of times that the node's process has started)."""
         self.logs_at_election: dict[int, TermRuns] = {}
-        """The terms in the log of each term's leader at the time of its election."""
+        """For each term, the terms of the entries in its leader's log at the time of the election."""
         self.entries: dict[tuple[int, int], tuple[Entry, int]] = {}
         """Every entry that reached a disk and the term of the preceding entry, by (index, term)."""
         self.committed: dict[int, tuple[int, int]] = {}
@@ -70,13 +70,12 @@ class RaftChecks:
         self._votes_before_rejoin: dict[tuple[int, int], int] = {}
         """Votes that servers cast before they were removed and rejoined with an empty disk."""
         self.terms_with_candidate = {0}
-        """The terms in which some server has been a candidate."""
         self.transfer_elections: set[tuple[int, int]] = set()
         """The (candidate, term) pairs of elections started by a leadership transfer (diss. §3.10)."""
         self._last_leader_contact: dict[int, tuple[int, float]] = {}
-        """Each node's last reply to a leader, as (incarnation, time on the node's own clock)."""
+        """Each node's last reply to a leader, as (the node's process start count, time on the node's own clock)."""
         self._needs_configuration_check: set[int] = set()
-        """Nodes whose configuration may have changed with their log in the current iteration."""
+        """Nodes whose log has just changed, and whose cluster membership must therefore be checked again."""
         self._observed_states: dict[int, ObservedState] = {}
 
     # Terms and votes must be on disk before they are sent, and must survive crashes (§5.1, §5.2)
@@ -127,7 +126,7 @@ class RaftChecks:
             )
 
     def last_committed_on_disk(self, node: "Node", first: int) -> LogPosition | None:
-        """Return the last committed entry, at index `first` or later, that the node must not lose.
+        """Return the node's last committed entry, at index `first` or later, that a log truncation must keep.
 
         The node may lose an entry that was committed in a term later than its own. Its copy did not count towards
         that commit, and the leader of its term need not have the entry (§5.4 covers only later leaders).
@@ -175,7 +174,7 @@ class RaftChecks:
             )
 
     def on_node_rejoined(self, node: int) -> None:
-        """Reset the records of a removed server that rejoins with an empty disk.
+        """Forget the terms and votes observed for a removed server that rejoins with an empty disk.
 
         Its earlier votes for other candidates still count, so it must not vote differently in those terms. Its
         votes for itself are dropped, because only its old process ever counted them.
@@ -206,7 +205,7 @@ class RaftChecks:
             self._check_match_index(node, trace.fields["peer"], trace.fields["match"], trace.term)
 
     def _check_leader_stickiness(self, node: "Node", trace: TraceEvent) -> None:
-        """Check that no vote follows leader contact within the minimum election timeout (diss. §4.2.3, §9.6)."""
+        """Check that no vote is granted within the minimum election timeout of leader contact (diss. §4.2.3, §9.6)."""
         raft, candidate = self._world.settings.raft, trace.fields["candidate"]
         rule_applies = raft.check_quorum or trace.event == "pre_vote"
         if not rule_applies or candidate == node.id or (candidate, trace.term) in self.transfer_elections:

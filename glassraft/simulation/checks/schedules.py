@@ -1,4 +1,4 @@
-"""The check that leaders never fire a schedule early and handle missed firings as `catch_up` specifies.
+"""The check that periodic job schedules never fire early, and handle missed runs as their `catch_up` option says.
 
 The due times of interval schedules are recomputed here. The queue model checks the effects of a firing.
 """
@@ -11,17 +11,17 @@ from glassraft.simulation.queue_model.model import QueueModel, Schedule
 
 MAX_CATCH_UP_FIRINGS: Final = 100
 MISFIRE_GRACE_MS: Final = 10_000
-"""Maximum delay of a firing with `catch_up="none"` before it is skipped (docs/guarantees.md)."""
+"""Milliseconds by which a periodic job with `catch_up="none"` may be late before it is skipped (docs/guarantees.md)."""
 
 
 class ScheduleChecks:
-    """A check of the due times in the SetSchedule and FireSchedule commands that leaders propose."""
+    """A check that the commands that create and fire periodic job schedules carry the correct due times."""
 
     def __init__(self, model: QueueModel) -> None:
         self._model = model
 
     def check_command(self, index: int, command: Mapping[str, Any]) -> None:
-        """Check a command's schedule times before the command is applied for the first time."""
+        """Check the due times in a command that sets or fires a job schedule, before it is first applied."""
         now_ms, arguments = command["t"], command["a"]
         schedule = self._model.schedules.get(arguments.get("name", ""))
         if command["op"] == "SetSchedule":

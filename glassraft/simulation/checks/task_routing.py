@@ -1,4 +1,4 @@
-"""Checks that a worker receives only jobs of tasks that it supports, and is not idle while one is ready."""
+"""Checks that a worker receives only jobs that it can run, and is not left idle while such a job is ready."""
 
 from collections.abc import Collection, Mapping
 from typing import Final
@@ -9,7 +9,7 @@ from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.model import QueueModel
 
 STARVATION_TIMEOUT_S: Final = 1.5
-"""Maximum number of seconds, without faults or limits, that a ready job may be withheld from a worker."""
+"""Maximum seconds that a ready job may wait while a capable worker is idle, in the absence of faults and limits."""
 
 
 class TaskRoutingChecks:
@@ -32,7 +32,7 @@ class TaskRoutingChecks:
             )
 
     def on_empty_take(self, worker: str, queues: Collection[str], at_s: float, healed_at_s: float) -> None:
-        """Check that an empty long poll did not miss a long-ready job. Queues with settings are exempt."""
+        """Check that a worker that got no jobs could run none that has long been ready. Limited queues are exempt."""
         tasks = self._tasks_by_worker.get(worker)
         if tasks is None:
             return

@@ -1,4 +1,4 @@
-"""The model checker's command line: check all states, or find the shortest counterexample for a broken rule.
+"""The model checker's command line: check all states, or find the shortest run that exposes a deliberate bug.
 
     python -m glassraft.simulation --exhaustive --nodes 3 --terms 3 --entries 1 --crashes 1
     python -m glassraft.simulation --shortest votes-twice
@@ -30,7 +30,6 @@ MAX_NODES: Final = 6
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    """Add the arguments for `--exhaustive` and `--shortest` to the simulator's parser."""
     group = parser.add_argument_group("all states of a small cluster")
     group.add_argument("--exhaustive", action="store_true", help="visit every state within these bounds")
     group.add_argument("--shortest", choices=list(MUTANTS), metavar="RULE", help="its shortest run that matters")
@@ -77,7 +76,7 @@ def run_exhaustive_search(options: argparse.Namespace) -> int:
 
 
 def print_shortest_counterexample(rule: str, jobs: int) -> int:
-    """Print the shortest known counterexample for a broken rule as a scenario script."""
+    """Print, as a scenario script, the shortest known run in which breaking a Raft rule violates a property."""
     if rule in BOUNDS_BY_BROKEN_RULE:
         result = find_shortest_counterexample(rule, jobs)
         print(format_result(result))
@@ -91,7 +90,7 @@ def print_shortest_counterexample(rule: str, jobs: int) -> int:
 
 
 def counterexample_to_script(rule: str, bounds: SearchBounds, run: Sequence[Move]) -> str:
-    """Convert a counterexample to a scenario script, with a comment before each move."""
+    """Convert a counterexample to a script that the simulator can replay, with a comment before each step."""
     batch = f" batch={bounds.batch_entries}" if bounds.batch_entries != SearchBounds().batch_entries else ""
     lines = [f"cluster {bounds.nodes} broken={rule}{batch}", "quiet", "hold * -> *"]
     for move in run:
@@ -155,7 +154,7 @@ BOUNDS_BY_BROKEN_RULE: Final[Mapping[str, SearchBounds]] = {
     "answers-before-saving": THREE_NODE_BOUNDS._replace(crash_mid_move=True),
     "tail-lost-at-a-crash": THREE_NODE_BOUNDS,
 }
-"""Search bounds within which each broken rule has a counterexample.
+"""For each deliberately broken Raft rule, the search limits within which a safety violation is found.
 
 Most bounds allow more than the counterexample's few moves could use up, so it is the shortest of all for that
 cluster size, given that crashes happen between moves.
@@ -163,10 +162,10 @@ cluster size, given that crashes happen between moves.
 
 
 def find_shortest_counterexample(rule: str, jobs: int = 1) -> SearchResult:
-    """Search for the shortest run in which a broken rule violates a property of Figure 3."""
+    """Search for the shortest run in which breaking a rule violates a safety property (Raft paper, Figure 3)."""
     return search(SearchPlan(BOUNDS_BY_BROKEN_RULE[rule], rule, checked_properties=FIGURE_3_PROPERTIES), jobs)
 
 
 def rule_lesson_path(rule: str) -> Path:
-    """Return the path of the lesson script that demonstrates a broken rule."""
+    """Return the path of the lesson script that shows what happens if the given rule is broken."""
     return RULE_LESSONS_DIR / f"{rule}.txt"

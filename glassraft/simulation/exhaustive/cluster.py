@@ -1,4 +1,4 @@
-"""The model of a cluster: search bounds, intern tables and the operations that compute successor states."""
+"""The model checker's representation of a cluster: its size limits and the computation of successor states."""
 
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
@@ -24,18 +24,18 @@ class SearchBounds(NamedTuple):
     """Maximum number of client commands in a run, not counting the no-op entries of leaders."""
     crashes: int = 1
     late_messages: int = 0
-    """Maximum number of delayed or duplicated messages. Applies only to a search by moves."""
+    """Maximum number of delayed or duplicated messages. Applies only if each search step is a whole round trip."""
     batch_entries: int = BASIC_RAFT_SETTINGS.batch_entries
     """Maximum number of entries per AppendEntries message."""
     crash_mid_move: bool = True
-    """Whether a server may also crash in the middle of a move, before it has persisted its changes."""
+    """Whether a server may also crash while it handles an event, before it has persisted its changes."""
 
 
 ActionT = TypeVar("ActionT")
 
 
 class Successor(NamedTuple, Generic[ActionT]):
-    """An action, the cluster state that it leads to, and the name of the property that it violates, or ""."""
+    """One edge of the state graph: an action, the resulting cluster state, and any property that it violates."""
 
     action: ActionT
     state: ModelState
@@ -43,7 +43,7 @@ class Successor(NamedTuple, Generic[ActionT]):
 
 
 class ClusterModel:
-    """The model checker's view of a cluster of correct servers or of mutants."""
+    """The model checker's representation of a Raft cluster, whose servers may have a deliberate bug."""
 
     def __init__(
         self,
@@ -52,10 +52,10 @@ class ClusterModel:
         checked_properties: Collection[str],
         remote_tables: Sequence[RemoteInternTable | None] = (None,) * 4,
     ) -> None:
-        """Create the intern tables and caches.
+        """Create the tables that assign integer IDs to server states, messages and histories, and the caches.
 
-        Only violations of `checked_properties` are reported. In a parallel search, `remote_tables` connects each
-        of the four intern tables to the coordinator process.
+        Only violations of `checked_properties` are reported. In a parallel search, `remote_tables` connects each of
+        the four intern tables to the coordinator process.
         """
         self.bounds = bounds
         self.members = tuple(range(1, bounds.nodes + 1))
@@ -71,7 +71,7 @@ class ClusterModel:
         self.checker = SafetyChecker(self.servers, self.histories, checked_properties, is_unmutated=self.is_unmutated)
         self.symmetry = SymmetryReducer(self.servers, self.messages, self.histories, signatures)
         self.intern_tables = self.servers, self.messages, self.histories, signatures
-        """All intern tables, in the order by which shard processes refer to them."""
+        """The tables that map values to integer IDs. Search processes refer to a table by its position here."""
         self._pruner = MessagePruner(self.servers, self.messages, is_unmutated=self.is_unmutated)
 
     @property
@@ -81,7 +81,7 @@ class ClusterModel:
         return (*servers, self.histories.intern(RunHistory()), 0)
 
     def apply_events(self, server: int, history: int, events: Iterable[int]) -> tuple[int, int, str]:
-        """Apply events to one server, and return the new server ID, the new history ID and any violation.
+        """Apply events to one server. Return the IDs of its new state and of the new run history, and any violation.
 
         The history is updated after each event, so even a momentary leader is recorded.
         """
@@ -104,7 +104,7 @@ class ClusterModel:
         violation: str,
         changed: Iterable[int],
     ) -> Successor[ActionT]:
-        """Check the servers at the `changed` positions, prune obsolete messages and return the successor."""
+        """Build the next cluster state: check the `changed` servers for violations, and drop obsolete messages."""
         history, new_violation = self.checker.check_cluster(history, servers, changed)
         in_flight = self._pruner.prune(in_flight, servers)
         return Successor(action, (*servers, history, in_flight), violation or new_violation)

@@ -1,8 +1,8 @@
-"""History variables and safety checks: the leader of each term, and the committed and applied entries.
+"""The model checker's safety checks, and the history that they need: leaders, committed and applied entries.
 
 The history is part of the state, because two clusters with equal servers differ if one has acknowledged more
-entries to clients. After each step, the servers are checked against the history and their logs against each
-other. These are the properties of Figure 3, which the random simulator also checks along a run.
+entries to clients. After each step, the servers are checked against the history and their logs against each other.
+These are the properties of Figure 3, which the random simulator also checks along a run.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -30,18 +30,18 @@ ALL_PROPERTIES: Final = (
     "Commit never goes back",
     "Committed entries are on a majority of disks",
 )
-"""Names of all properties that the model checker checks: those of Figure 3 and the invariants they rely on."""
+"""Names of all model-checked properties: the five of the Raft paper's Figure 3 and the invariants behind them."""
 
 
 ServerStateIds = tuple[int, ...]
-"""The interned state of each server in a cluster, indexed by node ID minus one."""
+"""The integer ID of each server's state in a cluster, indexed by node ID minus one."""
 
 ModelState = tuple[int, ...]
-"""A cluster state: the interned servers, then the interned history, then the bit set of messages in flight."""
+"""A cluster state as integers: each server state's ID, the run history's ID, and a bit set of messages in flight."""
 
 
 class RunHistory(NamedTuple):
-    """Facts that no later state may contradict, and counters for how much of the search bounds a run has used."""
+    """The leaders and committed entries of a run so far, and its counts of proposals, crashes and late messages."""
 
     leaders: tuple[tuple[int, int], ...] = ()
     """(term, leader ID) for each term that can still be the current term of some server."""
@@ -51,7 +51,6 @@ class RunHistory(NamedTuple):
     proposals: int = 0
     crashes: int = 0
     late_messages: int = 0
-    """Number of messages that the run has delayed or duplicated so far."""
 
 
 class ServerSummary(NamedTuple):
@@ -59,11 +58,10 @@ class ServerSummary(NamedTuple):
 
     term: int
     log_id: int
-    """Interned ID of the server's log."""
 
 
 class SafetyChecker:
-    """Checks servers against the history and against each other, and caches every result."""
+    """A checker of Raft's safety properties in the states that the model checker visits. It caches every result."""
 
     def __init__(
         self,
@@ -81,11 +79,11 @@ class SafetyChecker:
         self._summaries: dict[int, ServerSummary] = {}
         self._logs: InternTable[tuple[Entry, ...]] = InternTable()
         self._committed_log_ids: dict[int, int] = {}
-        """ID in the log table of each history's committed entries, by history ID."""
+        """For each run history's ID, the ID of the log that consists of its committed entries."""
         self._log_check_cache: dict[tuple[int, tuple[int, ...]], str] = {}
 
     def check_server(self, history: int, server: int) -> tuple[int, str]:
-        """Add a server's state to a history. Return the new history ID and the violated property, or ""."""
+        """Check a server's state against the run so far. Return the updated history's ID and any violated property."""
         cached = self._server_check_cache.get((history, server))
         if cached is None:
             after, violations = _extend_history(self._histories[history], self._servers[server])
@@ -94,9 +92,9 @@ class SafetyChecker:
         return cached
 
     def check_cluster(self, history: int, servers: ServerStateIds, changed: Iterable[int]) -> tuple[int, str]:
-        """Check all servers after a move. Return the new history ID and the violated property, or "".
+        """Check all servers after a search step. Return the updated history's ID and the violated property, or "".
 
-        `changed` holds the positions in `servers` that the move affected.
+        `changed` holds the positions in `servers` that the step affected.
         """
         before, violation = history, ""
         for position in changed:
@@ -137,7 +135,7 @@ class SafetyChecker:
 
 
 def _find_log_violations(committed: Sequence[Entry], logs: Sequence[Sequence[Entry]]) -> Iterator[str]:
-    """Yield the violated log properties: Log Matching (§5.3), and a majority holding the last committed entry."""
+    """Yield each violated log property: Log Matching (§5.3), or that the last committed entry is on a majority."""
     if not all(_satisfy_log_matching(one, other) for one, other in combinations(logs, 2)):
         yield "Log Matching"
     if committed and 2 * sum(committed[-1] in log for log in logs) <= len(logs):
@@ -153,7 +151,7 @@ def _satisfy_log_matching(one: Sequence[Entry], other: Sequence[Entry]) -> bool:
 
 
 def _extend_history(history: RunHistory, server: FrozenServer) -> tuple[RunHistory, list[str]]:
-    """Return the history extended with a server's state, and all properties that the server violates."""
+    """Add a server's leadership and commits to the run history. Return that history and the violated properties."""
     violations = []
     if server.role == "leader":
         leaders = dict(history.leaders)

@@ -6,13 +6,12 @@ T = TypeVar("T")
 
 
 class RemoteInternTable(Protocol):
-    """An intern table that is owned by another process."""
+    """A table that maps values to integer IDs and is owned by another process."""
 
     def intern(self, value: Any) -> int:
         """Return the ID of a value, assigning a new ID if necessary."""
 
-    def lookup(self, value_id: int) -> Any:
-        """Return the value that has the given interned ID."""
+    def lookup(self, value_id: int) -> Any: ...
 
 
 class InternTable(Generic[T]):
@@ -24,7 +23,6 @@ class InternTable(Generic[T]):
         self._remote = remote
 
     def intern(self, value: T) -> int:
-        """Return the ID of a value, assigning a new ID if necessary."""
         value_id = self._ids.get(value)
         if value_id is None:
             value_id = self._remote.intern(value) if self._remote else len(self._ids)

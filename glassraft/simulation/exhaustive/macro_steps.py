@@ -1,8 +1,8 @@
-"""Successor states by moves. A move fires one timer and chooses which requests and replies are delivered.
+"""Successor states in coarse steps, called moves: a timer fires, and some requests and their replies are delivered.
 
 Moves are coarse, so counterexamples are short enough to explain. Replies arrive in order of increasing term, and
 any messages that they trigger are lost: a new leader first reaches its followers with its next heartbeat. Any
-message of a move may also be retained and delivered late or twice. message_steps.py is the fine-grained
+message of a move may also be retained and delivered late or twice. single_event_steps.py is the fine-grained
 alternative.
 """
 
@@ -28,20 +28,20 @@ MoveKind = Literal["timeout", "heartbeat", "empty heartbeat", "propose", "crash"
 
 
 class Move(NamedTuple):
-    """A macro step: `node` acts, its requests reach `recipients`, and the replies of `responders` come back."""
+    """One model checker step: `node` acts, its requests reach `recipients`, and the replies of `responders` arrive."""
 
     node: int
     kind: MoveKind
     recipients: tuple[int, ...] = ()
     responders: tuple[int, ...] = ()
     message: Message | None = None
-    """The message that a "late" move delivers, or that another move sends and retains for later delivery."""
+    """The delayed message that this step either delivers (kind "late") or leaves in flight for a later step."""
     crashed_node: int = 0
-    """ID of the server that crashes and restarts before persisting the effects of the move, or 0 for none."""
+    """ID of the server that crashes and restarts before it persists the effects of this step, or 0 for none."""
 
 
 def successors(cluster: ClusterModel, state: ModelState) -> Iterator[Successor[Move]]:
-    """Yield every move that is possible in a state, with the state that it leads to."""
+    """Yield every possible next step (timeout, heartbeat, proposal, crash or late message) with the resulting state."""
     history, bounds = cluster.histories[state[-2]], cluster.bounds
     for id in cluster.members:
         server = cluster.servers[state[id - 1]]
@@ -64,7 +64,7 @@ def successors(cluster: ClusterModel, state: ModelState) -> Iterator[Successor[M
 def _local_successor(
     cluster: ClusterModel, state: ModelState, move: Move, event: int, history: RunHistory
 ) -> Successor[Move]:
-    """Return the successor for a move that affects only one server: a proposal or a crash."""
+    """Return the next cluster state after a step that affects only one server: a proposal or a crash."""
     position = move.node - 1
     server, _, violation, _ = cluster.transitions.apply(state[position], event)
     servers = (*state[:position], server, *state[position + 1 : -2])
@@ -74,7 +74,7 @@ def _local_successor(
 def _timer_successors(
     cluster: ClusterModel, state: ModelState, history: RunHistory, event: int, move: Move
 ) -> Iterator[Successor[Move]]:
-    """Yield the successors of a timer firing, for every choice of delivered requests, replies and crashes."""
+    """Yield the states that can follow a timer firing, for every choice of delivered requests, replies and crashes."""
     sender_transition = cluster.transitions.apply(state[move.node - 1], event)
     request_by_peer = {cluster.messages[message].receiver: message for message in sender_transition.sent}
     peer_transitions = {
@@ -107,7 +107,7 @@ def _round_trip_successors(
     move: Move,
     seen: set[tuple[ModelState, int]],
 ) -> Iterator[Successor[Move]]:
-    """Yield the successor for one delivery pattern unless it is in `seen`, then variants that retain a message."""
+    """Yield the state after one exchange of requests and replies, if new, and variants with one message delayed."""
     servers, position = list(state[:-2]), move.node - 1
     violation, sent = sender_transition.violation, sender_transition.sent
     replies: list[int] = []
@@ -141,7 +141,7 @@ def _round_trip_successors(
 
 
 def _late_delivery_successors(cluster: ClusterModel, state: ModelState, message_id: int) -> Iterator[Successor[Move]]:
-    """Yield the successors of delivering a retained message, with its reply lost and with its reply delivered."""
+    """Yield the states that follow the delivery of a delayed message, with its reply lost and with it delivered."""
     message, in_flight = cluster.messages[message_id], state[-1] & ~(1 << message_id)
     servers = list(state[:-2])
     position, sender_position = message.receiver - 1, message.sender - 1
@@ -160,7 +160,7 @@ def _late_delivery_successors(cluster: ClusterModel, state: ModelState, message_
 
 @cache
 def _delivery_variants(move: Move, nodes: int) -> Sequence[Move]:
-    """Return a variant of the move for each choice of recipients and responders, the most complete first."""
+    """Return a copy of the step for each choice of delivered requests and replies, starting with all delivered."""
     peers = tuple(peer for peer in range(1, nodes + 1) if peer != move.node)
     return [
         move._replace(recipients=recipients, responders=responders)
@@ -171,7 +171,7 @@ def _delivery_variants(move: Move, nodes: int) -> Sequence[Move]:
 
 @cache
 def _crash_variants(move: Move, nodes: int) -> Sequence[Move]:
-    """Return the variants of a move in which the sender crashes before persisting the effect of the last reply."""
+    """Return the copies of a step in which the sender crashes before it persists the effect of the last reply."""
     return [
         variant._replace(crashed_node=variant.node) for variant in _delivery_variants(move, nodes) if variant.responders
     ]

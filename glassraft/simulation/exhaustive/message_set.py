@@ -1,7 +1,7 @@
-"""The set of messages in flight, stored as an integer with one bit per interned message.
+"""The model checker's set of messages in flight, stored as an integer with one bit per distinct message.
 
-The messages may arrive in any order, or never. Messages that cannot affect their receiver are pruned, which
-merges equivalent states. Pruning is sound only for correct servers, so it is disabled for mutants.
+The messages may arrive in any order, or never. Messages that cannot affect their receiver are pruned, which merges
+equivalent states. Pruning is sound only for correct servers, so it is disabled for mutants.
 """
 
 from collections.abc import Iterable, Iterator
@@ -20,7 +20,6 @@ def iter_message_ids(in_flight: int) -> Iterator[int]:
 
 
 def to_bit_set(messages: Iterable[int]) -> int:
-    """Return the bit set that contains the given message IDs."""
     in_flight = 0
     for message_id in messages:
         in_flight |= 1 << message_id

@@ -1,8 +1,8 @@
-"""Successor states by single events: one message is delivered, or one timer fires.
+"""Successor states in the model checker's finest steps: one message is delivered, or one timer fires.
 
 A message that has been sent may arrive at any time, any number of times, so delivery does not remove it from the
-set. A server may also crash before it persists the effects of a step. This covers all network and crash faults,
-but yields far more states than macro_steps.py. Here a heartbeat always carries the entries that a follower lacks;
+set. A server may also crash before it persists the effects of a step. This covers all network and crash faults, but
+yields far more states than round_trip_moves.py. Here a heartbeat always carries the entries that a follower lacks;
 only the search by moves covers the empty heartbeats sent while entries are unacknowledged.
 """
 
@@ -23,13 +23,12 @@ from glassraft.simulation.exhaustive.transitions import (
 
 
 class MicroStep(NamedTuple):
-    """An action in which one server processes a single event."""
+    """A model checker step in which one server processes one message, timer, proposal or crash."""
 
     node: int
     kind: str
     message: Message | None = None
     crashes_before_persist: bool = False
-    """Whether the server crashes and restarts before it has persisted the effects of the event."""
 
 
 def successors(cluster: ClusterModel, state: ModelState) -> Iterator[Successor[MicroStep]]:

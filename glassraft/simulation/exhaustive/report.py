@@ -43,7 +43,7 @@ def format_result(result: SearchResult) -> str:
 
 
 def describe_action(action: Move | MicroStep) -> str:
-    """Describe one move or single-event step of a counterexample in English."""
+    """Describe one step of a counterexample in English."""
     return _describe_micro_step(action) if isinstance(action, MicroStep) else _describe_move(action)
 
 

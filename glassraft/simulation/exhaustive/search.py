@@ -15,7 +15,6 @@ from glassraft.simulation.exhaustive.shard_pool import ShardPool, open_shard_poo
 from glassraft.util.progress_bar import Progress
 
 DEFAULT_MAX_STATES: Final = 5_000_000
-"""Default limit on the number of states that the search keeps in memory."""
 
 
 @dataclass
@@ -25,13 +24,12 @@ class SearchResult:
     plan: SearchPlan
     states: int = 0
     depth: int = 0
-    """Number of moves up to which every reachable state has been checked."""
+    """Search depth reached: every state within this many steps of the initial state has been checked."""
     is_complete: bool = False
     """Whether the search visited every state within the bounds."""
     violation: str = ""
     """Name of the first property that was violated, or "" if there was no violation."""
     counterexample: list[Any] = field(default_factory=list)
-    """Actions that lead from the initial state to the violation."""
     duration_s: float = 0.0
 
 
@@ -62,7 +60,6 @@ def search(plan: SearchPlan, jobs: int = 1, max_states: int = DEFAULT_MAX_STATES
 
 
 def _expand_frontier(states: int, pool: ShardPool, title: str, note: str) -> list[FrontierExpansion]:
-    """Compute the successors of all frontier states while showing a progress bar."""
     with Progress(title, states, tty_only=True) as progress:
         return pool.expand_frontier(lambda more: progress.advance(more, note))
 
@@ -76,7 +73,7 @@ def _path_to(state: PackedState, pool: ShardPool) -> list[PackedState]:
 
 
 def _reconstruct_actions(plan: SearchPlan, cluster: ClusterModel, packer: Shard, path: list[PackedState]) -> list[Any]:
-    """Recover the actions along a path of canonical states, and append the action that violates a property."""
+    """Return the actions that lead along a path of visited states, followed by the one that violates a property."""
     state, actions = cluster.initial_state, []
     for packed_state in path[1:]:
         action, state, _ = next(

@@ -30,13 +30,13 @@ class FollowerProgress(NamedTuple):
 
 
 class FrozenServer(NamedTuple):
-    """The immutable state of a Raft server between two steps, when it has no pending disk writes."""
+    """An immutable, hashable copy of a Raft server's state at a time when it has no pending disk writes."""
 
     id: int
     term: int = 0
     voted_for: int | None = None
     persisted: HardState = INITIAL_HARD_STATE
-    """The term and vote on disk. They differ from the values in memory only in a mutant."""
+    """The term and vote on disk. They differ from those in memory only in a server with a deliberate bug."""
     log: tuple[Entry, ...] = ()
     commit_index: int = 0
     applied: int = 0
@@ -104,6 +104,5 @@ def start_server(id: int, config: ServerConfig, hard_state: HardState, log: Log,
 
 
 def build_log(entries: tuple[Entry, ...]) -> Log:
-    """Build a `Log` that contains the given entries."""
     term_starts = [entry for entry in entries if entry.index == 1 or entries[entry.index - 2].term != entry.term]
     return Log(terms=[(entry.term, entry.index) for entry in term_starts], tail=entries)

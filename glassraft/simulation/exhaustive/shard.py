@@ -1,6 +1,7 @@
-"""The search plan, and one shard of the state space. States are assigned to shards by checksum.
+"""The parameters of an exhaustive search, and the share of the states that one search process stores.
 
-A shard stores only the parent of each state. The actions between states are recomputed for a counterexample.
+States are assigned to these shards by checksum. A shard stores only the parent of each state. The actions between
+states are recomputed for a counterexample.
 """
 
 from collections.abc import Callable, Collection, Iterator, Sequence
@@ -16,38 +17,36 @@ from glassraft.simulation.mutants.raft import MUTANTS
 from glassraft.simulation.world.components import REAL_COMPONENTS
 
 SuccessorFunction = Callable[[ClusterModel, ModelState], Iterator[Successor[Any]]]
-"""A function that yields the successors of a state: that of `macro_steps` or of `message_steps`."""
+"""A function that yields every possible next action in a cluster state, with the state that it leads to."""
 
 PackedState = bytes
 """A canonical cluster state encoded as a compact byte string."""
 
 PROGRESS_BATCH_SIZE: Final = 500
-"""Number of states that a shard expands between progress reports."""
 
 
 class SearchPlan(NamedTuple):
-    """The parameters of a search: its bounds, mutant, step granularity and properties."""
+    """The parameters of an exhaustive search: size limits, deliberate bug, step granularity and properties to check."""
 
     bounds: SearchBounds
     broken_rule: str = ""
     by_messages: bool = False
-    """Whether each step processes a single event instead of a whole move."""
+    """Whether a search step is a single event, such as one message, instead of a whole request-reply round trip."""
     checked_properties: Collection[str] = ALL_PROPERTIES
-    """Names of the properties whose violation ends the search."""
 
     @property
     def successors(self) -> SuccessorFunction:
-        """The successor function for the plan's step granularity."""
+        """The function that yields the next states, in single events or whole round trips (see `by_messages`)."""
         return message_steps.successors if self.by_messages else macro_steps.successors
 
     def create_model(self, remote_tables: Sequence[RemoteInternTable | None] = (None,) * 4) -> ClusterModel:
-        """Create the cluster model for this plan, with the mutant's components if a rule is broken."""
+        """Create the model of the cluster to search, with the deliberate bug that `broken_rule` names, if any."""
         components = MUTANTS[self.broken_rule].components if self.broken_rule else REAL_COMPONENTS
         return ClusterModel(self.bounds, components, self.checked_properties, remote_tables)
 
 
 def shard_index(state: PackedState, shard_count: int) -> int:
-    """Return the index of the shard that owns a state."""
+    """Return the index of the search process that stores a cluster state, chosen by the state's checksum."""
     return crc32(state) % shard_count
 
 
@@ -59,10 +58,10 @@ class Violation(NamedTuple):
 
 
 class FrontierExpansion(NamedTuple):
-    """The result of expanding one shard's frontier: the successor states, or a violation."""
+    """The result of one breadth-first step in one search process: the successor states, or a violation."""
 
     successors_by_shard: list[list[tuple[PackedState, PackedState]]]
-    """(successor, parent) pairs, grouped by the shard that owns the successor."""
+    """The (successor, parent) state pairs, grouped by the search process that stores the successor."""
     violation: Violation | None
 
 
@@ -75,16 +74,15 @@ class Shard:
         self._shard_count = shard_count
         self._id_struct = Struct(f"={cluster.bounds.nodes + 1}I")
         self._parents: dict[PackedState, PackedState] = {}
-        """The parent of every visited state in this shard."""
+        """For each state that this process has visited, the state from which it was first reached."""
         self._frontier: list[PackedState] = []
 
     def pack(self, state: ModelState) -> PackedState:
-        """Return the compact encoding of the state's canonical form under symmetry."""
+        """Encode a cluster state as bytes, which are equal for states that differ only in server IDs."""
         *ids, in_flight = self._cluster.symmetry.canonicalise(state)
         return self._id_struct.pack(*ids) + in_flight.to_bytes((in_flight.bit_length() + 7) // 8, "little")
 
     def unpack(self, packed: PackedState) -> ModelState:
-        """Decode a packed state into its tuple form."""
         in_flight = int.from_bytes(packed[self._id_struct.size :], "little")
         return (*self._id_struct.unpack_from(packed), in_flight)
 
@@ -102,7 +100,7 @@ class Shard:
         return len(self._frontier)
 
     def expand_frontier(self, on_progress: Callable[[int], None]) -> FrontierExpansion:
-        """Compute the successors of the frontier, periodically passing `on_progress` the number just expanded."""
+        """Compute the successors of all frontier states, periodically reporting progress to `on_progress`."""
         reached: list[dict[PackedState, PackedState]] = [{} for _ in range(self._shard_count)]
         for done, parent in enumerate(self._frontier, 1):
             seen = set()

@@ -1,8 +1,7 @@
-"""Pools that run the shards of a search, either in the calling process or in one process per shard.
+"""Running an exhaustive search in the calling process, or split into shards of states with one process each.
 
 All shards advance one level at a time. The coordinator process owns the intern tables, so a state has the same
-encoding in every process. Shards rarely need to query it, because few servers, messages and histories are
-distinct.
+encoding in every process. Shards rarely need to query it, because few servers, messages and histories are distinct.
 """
 
 import multiprocessing
@@ -19,20 +18,19 @@ ProgressCallback = Callable[[int], None]
 
 
 class ShardPool(Protocol):
-    """The interface through which the search controls all of its shards."""
+    """The interface through which a breadth-first search controls its shards, each of which stores some states."""
 
     def set_frontier(self, reached: Sequence[StateParentPairs]) -> int:
-        """Pass each shard its (state, parent) pairs, and return the total number of unvisited states."""
+        """Give each shard its newly reached (state, parent) pairs, and return how many states are unvisited."""
 
     def expand_frontier(self, on_progress: ProgressCallback) -> list[FrontierExpansion]:
-        """Expand the frontier of every shard, and return one result per shard."""
+        """Compute the successors of the current breadth-first level, and return one result per shard of states."""
 
-    def get_parent(self, state: PackedState) -> PackedState | None:
-        """Return the state from which `state` was first reached."""
+    def get_parent(self, state: PackedState) -> PackedState | None: ...
 
 
 class InProcessShardPool:
-    """A pool with a single shard that runs in the calling process."""
+    """The backend of a single-process search, which stores all visited states in one shard."""
 
     def __init__(self, shard: Shard) -> None:
         self._shard = shard
@@ -48,7 +46,7 @@ class InProcessShardPool:
 
 
 class MultiprocessShardPool:
-    """A pool with one child process per shard, each controlled through a pipe."""
+    """The backend of a parallel search: one child process per shard of the states, controlled through a pipe."""
 
     def __init__(self, cluster: ClusterModel, connections: list[Connection]) -> None:
         self._tables = cluster.intern_tables
@@ -66,7 +64,7 @@ class MultiprocessShardPool:
     def _call_all_shards(
         self, method: str, arguments: Sequence[Any], on_progress: ProgressCallback = lambda states: None
     ) -> list[Any]:
-        """Call a method on every shard, and serve intern table requests until all results have arrived."""
+        """Call a method in every search process, and answer their value ID lookups until all results have arrived."""
         for connection, payload in zip(self._connections, arguments, strict=True):
             connection.send((method, payload))
         results: dict[Connection, Any] = {}
@@ -86,7 +84,7 @@ class MultiprocessShardPool:
 
 
 class _InternTableProxy:
-    """A shard's proxy for one of the intern tables in the coordinator process."""
+    """A search process's proxy for a table in the coordinator process that maps values to integer IDs."""
 
     def __init__(self, connection: Connection, table: int) -> None:
         self._connection = connection
@@ -102,7 +100,7 @@ class _InternTableProxy:
 
 
 def _run_shard_process(connection: Connection, plan: SearchPlan, shard_count: int) -> None:
-    """Serve the coordinator's requests in a shard process until the connection is closed."""
+    """Run a child process of a parallel search, serving the coordinator's requests until the pipe is closed."""
     shard = Shard(
         plan.create_model([_InternTableProxy(connection, table) for table in range(4)]), plan.successors, shard_count
     )
@@ -121,7 +119,7 @@ def _run_shard_process(connection: Connection, plan: SearchPlan, shard_count: in
 
 @contextmanager
 def open_shard_pool(plan: SearchPlan, cluster: ClusterModel, jobs: int) -> Iterator[ShardPool]:
-    """Yield a pool of `jobs` shards. A single shard runs in the calling process."""
+    """Start `jobs` search processes and yield their pool. If `jobs` is 1, the search runs in the calling process."""
     if jobs == 1:
         yield InProcessShardPool(Shard(cluster, plan.successors, 1))
         return

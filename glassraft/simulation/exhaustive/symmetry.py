@@ -33,13 +33,13 @@ class SymmetryReducer:
         self._histories = histories
         self._signatures = signatures
         self._signature_cache: dict[int, int] = {}
-        """Signature ID of each server state. Only servers with equal signatures can be interchangeable."""
+        """For each server state, the ID of its contents without node IDs. Only equal ones are interchangeable."""
         self._permutation_cache: dict[tuple[int, ...], list[Permutation]] = {}
         self._rename_caches: list[dict[tuple[int, Permutation], int]] = [{}, {}, {}]
-        """Caches of renamed servers, histories and message bits, each keyed by interned ID and permutation."""
+        """Cached results of permuting the node IDs in server states, run histories and sets of messages."""
 
     def canonicalise(self, state: ModelState) -> ModelState:
-        """Return the representative of all states that equal `state` up to a permutation of server IDs."""
+        """Return the one state that stands for all states that differ from `state` only in their server IDs."""
         signatures = tuple([self._signature_id(server) for server in state[:-2]])
         candidates = self._permutation_cache.get(signatures)
         if candidates is None:
@@ -115,7 +115,7 @@ def _rename_message(message: Message, ids: dict[int, int]) -> Message:
 
 
 def _sorting_permutations(signatures: tuple[int, ...]) -> list[Permutation]:
-    """Return every permutation that sorts the servers by signature, with ties broken in all possible ways."""
+    """Return every permutation that sorts the servers by their ID-independent state, with ties in all orders."""
     positions = sorted(range(len(signatures)), key=signatures.__getitem__)
     tie_orders = [[*permutations(group)] for _, group in groupby(positions, key=signatures.__getitem__)]
     return [tuple(chain.from_iterable(chosen)) for chosen in product(*tie_orders)]

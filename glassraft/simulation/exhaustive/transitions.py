@@ -36,7 +36,7 @@ CRASH_BEFORE_PERSIST: Final = 1 << 40
 
 
 def split_crash_flag(event: int) -> tuple[int, bool]:
-    """Split an event code into the base event and whether it includes `CRASH_BEFORE_PERSIST`."""
+    """Split an event code into the plain event and whether the server crashes before persisting its effects."""
     crashes = event >= CRASH_BEFORE_PERSIST // 2  # Base events can be negative.
     return event - CRASH_BEFORE_PERSIST * crashes, crashes
 
@@ -45,18 +45,16 @@ class Transition(NamedTuple):
     """The result of applying one event to one server."""
 
     server: int
-    """Interned ID of the server's state after the event."""
+    """Integer ID of the server's state after the event."""
     sent: tuple[int, ...]
-    """Interned IDs of the messages that the server sent."""
+    """Integer IDs of the messages that the server sent in response to the event."""
     violation: str = ""
-    """Name of the property that the transition itself violates, or ""."""
+    """Name of the safety property that this change of the server's state violates, or "" if there is none."""
     server_before_crash: int | None = None
-    """Interned ID of the server's state just before a crash that preceded persisting, otherwise None."""
+    """ID of the server's unpersisted state just before it crashed, or None if it did not crash mid-event."""
 
 
 class TransitionCache:
-    """Computes and caches the transitions of the servers in one modelled cluster."""
-
     def __init__(
         self,
         config: ServerConfig,
@@ -71,7 +69,7 @@ class TransitionCache:
         self._cache: dict[tuple[int, int], Transition] = {}
 
     def apply(self, server: int, event: int) -> Transition:
-        """Return the transition for an interned server state and an event code."""
+        """Return a server's next state and outgoing messages after an event, computing them only on first use."""
         transition = self._cache.get((server, event))
         if transition is None:
             transition = self._cache[server, event] = self._compute_transition(self.servers[server], event)
@@ -146,7 +144,7 @@ class TransitionCache:
 
 
 def _process_ready(server: Server, saved: HardState, sent: list[Message]) -> HardState:
-    """Run the Ready loop until the server is idle, appending to `sent`. Return the persisted term and vote."""
+    """Process a server's output until it is idle, adding messages to `sent`. Return the persisted term and vote."""
     has_more = True
     while has_more:
         ready = server.ready()

@@ -24,7 +24,7 @@ RecoveryStep = Literal["start it as new", "remove", "add", "done"]
 
 
 def bootstrap_reply(node: "Node", initial_members: tuple[int, ...]) -> tuple[tuple[str, ...], Mapping[str, str]]:
-    """Return the initial members and the bootstrap seeds that a node knows, or nothing after a restart."""
+    """Return a node's reply to a bootstrapping peer: the initial members and their seeds, unless it restarted."""
     if node.incarnation > 1:
         return (), {}
     members = tuple(map(str, initial_members))
@@ -42,7 +42,7 @@ class DiskWipeRecovery:
 
     @property
     def is_down(self) -> bool:
-        """Whether the node must stay down, even when all other faults are healed."""
+        """Whether the wiped node must stay down for now, even when all other faults have ended."""
         return self._step in ("start it as new", "remove")
 
     @property
@@ -50,7 +50,7 @@ class DiskWipeRecovery:
         return self._step == "done"
 
     def attempt_step(self) -> None:
-        """Attempt the current recovery step, and schedule the next attempt."""
+        """Try the next step of bringing the wiped node back (start, remove or add it), and schedule another try."""
         world = self._world
         if world.finished or self._step == "done":
             return
@@ -61,7 +61,7 @@ class DiskWipeRecovery:
         world.call_later(RETRY_INTERVAL_S, self.attempt_step)
 
     def _attempt_bootstrap(self) -> None:
-        """Ask the other initial members to accept the node as new. It starts only if all of them agree."""
+        """Ask the other initial members to accept the wiped node as new, and start it only if all of them agree."""
         world, rules = self._world, self._world.components.rules
         others = [world.nodes[id] for id in world.initial_members if id != self.id]
         reached = [

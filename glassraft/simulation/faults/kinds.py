@@ -26,7 +26,7 @@ CRASH_POINTS: Final = (
     "save", "sync", "saved", "send", "apply", "commit", "answer", "elected", "first_commit",
     "chunk", "place", "install", "installed", "compact",
 )  # fmt: skip
-"""The effects before which a crash can be injected. "saved" is the point just after persisting."""
+"""The actions of a node, such as "send", before which a crash can be injected. "saved" is just after a save."""
 
 TARGET_ROLES: Final = ("leader", "candidate", "ahead", "behind")
 
@@ -34,10 +34,10 @@ MIN_CLUSTER_SIZE = 2
 """Cluster size at or below which no server is removed and no disk is wiped."""
 
 LEASE_DRIFT_FACTOR = 0.4
-"""Factor that scales clock drift when lease reads are enabled, to keep it within the assumed bound."""
+"""Factor that reduces injected clock drift when lease reads are enabled, to keep it within what leases tolerate."""
 
 NEW_LEADER_MUTE_PROBABILITY = 0.6
-"""Probability that a leader hit by `StillbornLeader` also loses its outgoing links."""
+"""Probability that a new leader that is about to be crashed is also unable to send messages."""
 
 
 def _random_target(random: Random) -> str:
@@ -67,7 +67,7 @@ def resolve_target(world: "World", target: str) -> "Node | None":
 
 @dataclass(frozen=True)
 class Fault(ABC):
-    """A fault that is injected `at` seconds after the start of its fault phase."""
+    """The base class of faults. `at` is the injection time, in seconds after the start of a period of faults."""
 
     at: float
 
@@ -78,12 +78,12 @@ class Fault(ABC):
 
     @abstractmethod
     def inject(self, world: "World") -> None:
-        """Apply the fault to the simulated world."""
+        """Apply the fault to the simulated cluster."""
 
 
 @dataclass(frozen=True)
 class IndexedTargetFault(Fault):
-    """A fault that selects its target by `number` modulo the number of choices, to fit any cluster size."""
+    """A fault whose target is chosen by `number` modulo the number of candidates, so that it fits any cluster size."""
 
     number: int = 0
 
@@ -94,7 +94,7 @@ class IndexedTargetFault(Fault):
 
 @dataclass(frozen=True)
 class NodeFault(Fault):
-    """A fault that affects the node selected by `who`, a role or a name, if that node is running."""
+    """A fault that affects one running node, which `who` selects by role ("leader") or by name ("n3")."""
 
     who: str
 
@@ -105,7 +105,7 @@ class NodeFault(Fault):
 
     @abstractmethod
     def inject_at_node(self, world: "World", node: "Node") -> None:
-        """Apply the fault to the node that `who` selects."""
+        """Apply the fault to its target node, which is running."""
 
 
 @dataclass(frozen=True)
@@ -141,7 +141,7 @@ class Crash(TemporaryNodeFault):
 
 @dataclass(frozen=True)
 class CutTurn(NodeFault):
-    """A fault that crashes a node between two effects of a Ready loop iteration."""
+    """A fault that crashes a node partway through handling an input, for example between saving and sending."""
 
     cut: CrashPoint
 
@@ -158,7 +158,7 @@ class CutTurn(NodeFault):
 
 @dataclass(frozen=True)
 class StillbornLeader(Fault):
-    """A fault that crashes the next leader soon after its election, which produces Figure 8's logs."""
+    """A fault that crashes the next leader soon after its election, producing the logs of the paper's Figure 8."""
 
     cut: CrashPoint
 
@@ -168,7 +168,7 @@ class StillbornLeader(Fault):
         return cls(at, CrashPoint("any", effects_left, _random_duration(random, 1.0), random.random() < 0.3))
 
     def inject(self, world: "World") -> None:
-        """Register the fault with the world, which triggers it at the next election."""
+        """Arrange for the winner of the next election to crash."""
         world.new_leader_crashes.append(self)
 
     def on_elected(self, world: "World", node: "Node") -> None:
@@ -188,7 +188,7 @@ class CutReceiver(Fault):
         return cls(at, snapshots.draw_receiver_crash(random))
 
     def inject(self, world: "World") -> None:
-        """Register the crash point with the world, which arms it when the next snapshot chunk arrives."""
+        """Arrange for the next node that receives a snapshot chunk to crash."""
         world.snapshot_receiver_crashes.append(replace(self.cut))
 
 
@@ -352,7 +352,7 @@ class BadWeather(Fault):
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        """Draw a fault profile. Each rate is sometimes zero, so that one effect does not mask another."""
+        """Draw random loss, duplication and delay rates. Each is sometimes zero, so that none masks the others."""
 
         def random_rate(maximum: float) -> float:
             return round(random.choice((0.0, maximum / 4, maximum)), 3)
@@ -373,7 +373,7 @@ class BadWeather(Fault):
 
 @dataclass(frozen=True)
 class UnheardRefusals(Fault):
-    """A fault that drops the queue's rejections, so clients retry after the cause may have disappeared."""
+    """A fault that drops responses that reject a client's command, so clients retry when it may have become valid."""
 
     lasts_s: float
 
@@ -412,7 +412,7 @@ class Drift(NodeFault):
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        """Draw a clock drift whose rate is between the slowest and fastest rates in world/clock.py."""
+        """Draw a clock drift fault with a rate from `MIN_CLOCK_RATE` to `MAX_CLOCK_RATE`."""
         return cls(at, _random_target(random), round(random.uniform(0.9, 1.1), 3))
 
     def inject_at_node(self, world: "World", node: "Node") -> None:
@@ -470,7 +470,7 @@ class WorkerDies(IndexedTargetFault):
 
 
 class AddServer(IndexedTargetFault):
-    """An operator's request to add a server, issued among the faults to test bad timing."""
+    """An operator's request to add a server, made during other faults to test badly timed membership changes."""
 
     def inject(self, world: "World") -> None:
         outside = [id for id in world.host_ids if id not in world.current_members]
@@ -505,7 +505,7 @@ class Transfer(IndexedTargetFault):
 
 @dataclass(frozen=True)
 class BeginCoup(Fault):
-    """A fault that starts a targeted fault. `story` is the name of a script in `FAULT_SCRIPTS`."""
+    """A fault that starts a scripted sequence of faults. `story` is the name of the script in `FAULT_SCRIPTS`."""
 
     story: str
     number: int = 0
@@ -515,7 +515,7 @@ class BeginCoup(Fault):
         return cls(at, random.choice(tuple(FAULT_SCRIPTS)), random.randrange(1 << 16))
 
     def inject(self, world: "World") -> None:
-        """Start the script at the current leader, unless one is already running. `number` assigns the roles."""
+        """Start the fault script against the leader, unless a script is running. `number` seeds its choices."""
         node = resolve_target(world, "leader")
         if node is not None and world.targeted_fault is None and TargetedFault.can_start(world, node):
             world.targeted_fault = TargetedFault(world, node, self.number, FAULT_SCRIPTS[self.story])
@@ -523,9 +523,9 @@ class BeginCoup(Fault):
 
 
 FaultFactory = Callable[[Random, float], Fault]
-"""A function that draws a fault with random parameters for a given time in a fault phase."""
+"""A function that creates a fault with random parameters, to be injected at a given time."""
 
 
 def targeted_fault(script: Callable[[TargetedFault], FaultScript]) -> FaultFactory:
-    """Return a function that draws faults that run the given fault script."""
+    """Return a factory for faults that start the given scripted sequence of faults."""
     return lambda random, at: BeginCoup(at, script.__name__, random.randrange(1 << 16))

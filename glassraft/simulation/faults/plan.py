@@ -89,20 +89,19 @@ FAULT_KINDS: Final[tuple[FaultFactory, ...]] = (
 """The kinds of faults that a seed draws from. A kind that is listed twice is twice as likely."""
 
 PREFERRED_KIND_COUNT: Final = 5
-"""Number of fault kinds from which a seed draws half of its faults, so that kinds mask each other less."""
+"""Number of fault kinds from which a run draws half of its faults. With fewer kinds, they mask each other less."""
 
 TARGETED_ONLY_PROBABILITY: Final = 0.1
-"""Fraction of schedules with only targeted faults, most of which other faults would disrupt."""
+"""Fraction of runs that inject only scripted fault sequences, most of which random faults would disrupt."""
 
 MEAN_FAULT_INTERVALS_S: Final = (0.15, 0.3, 0.6)
-"""Possible values for the mean number of seconds between faults. Each seed picks one."""
 
 
 NORMAL_RUN_PHASES_S: Final = 2 * (3.5,)
-"""Duration in seconds of each fault phase of a normal run."""
+"""Duration in seconds of each period of injected faults in a normal run."""
 
 LONG_RUN_PHASES_S: Final = 20 * (3.5,)
-"""Duration in seconds of each fault phase of a long run, which has ten times as many phases."""
+"""Duration in seconds of each period of injected faults in a long run, which has ten times as many periods."""
 
 
 def draw_schedule(
@@ -112,10 +111,10 @@ def draw_schedule(
     *,
     exclusive: bool = False,
 ) -> FaultSchedule:
-    """Draw a fault schedule with phases of the given durations.
+    """Draw a run's random faults, grouped into phases of the given durations.
 
-    Half of the faults, or all of them if `exclusive` is true, are of the `preferred` kinds. These kinds are
-    chosen at random if none are given.
+    Half of the faults, or all of them if `exclusive` is true, are of the `preferred` kinds. These kinds are chosen
+    at random if none are given.
     """
     if not preferred and random.random() < TARGETED_ONLY_PROBABILITY:
         phases_s, preferred, exclusive = _merge_first_two_phases(phases_s), (BeginCoup.draw,), True
@@ -126,7 +125,7 @@ def draw_schedule(
 
 
 def with_blackout(schedule: FaultSchedule, random: Random) -> FaultSchedule:
-    """Return the schedule with a blackout added to its first fault phase."""
+    """Return the fault schedule with a long power failure of all nodes added to its first phase."""
     first, *others = schedule
     fault = Blackout.draw(random, round(random.uniform(1.0, first.duration_s - 1.0), 3))
     return (_with_faults(first, fault), *others)
@@ -161,7 +160,7 @@ def _with_faults(phase: FaultPhase, *faults: Fault) -> FaultPhase:
 
 
 def _merge_first_two_phases(phases_s: Sequence[float]) -> Sequence[float]:
-    """Merge the durations of the first two fault phases and the recovery between them into one."""
+    """Return the fault phase durations with the first two, and the recovery time between them, combined into one."""
     first_s, second_s, *others_s = phases_s
     return (first_s + 2.0 + second_s, *others_s)
 

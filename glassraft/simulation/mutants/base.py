@@ -1,4 +1,4 @@
-"""The registry of mutants. They run with assertions disabled, so only external checks can catch them."""
+"""The registry of mutants (deliberate bugs). They run without assertions, so only the simulator can catch them."""
 
 import re
 from collections.abc import Callable, Mapping, Sequence
@@ -18,16 +18,15 @@ from glassraft.simulation.world.tunables import TunableOverrides
 
 @dataclass(frozen=True)
 class BrokenRule:
-    """A registered mutant: the rule that it breaks and the components of a cluster that runs it."""
+    """A registered mutant (a deliberate bug): the rule that it breaks, and how to build a cluster that has it."""
 
     name: str
     section: str
-    """Source of the rule: a section of the paper or the dissertation, or a documentation page."""
+    """Source of the violated rule: a section of the Raft paper or dissertation, or a documentation page."""
     description: str
     violated_property: str
-    """Name of the property that the mutant violates."""
     components: Components
-    """Components from which the cluster is built, one of which is the mutant."""
+    """The implementations from which the nodes are built, one of which contains the deliberate bug."""
     conditions: "MutantConditions"
 
 
@@ -37,7 +36,7 @@ class MutantConditions:
 
     nodes: int | None = None
     raft: Mapping[str, Any] = field(default_factory=dict)
-    """Overrides of the Raft settings that the seed draws."""
+    """Raft settings that replace the randomly chosen ones in runs of this mutant."""
     faults: Sequence[FaultFactory] = ()
     """Kinds of faults to draw more often than the others."""
     schedule_count: int = 0
@@ -49,9 +48,9 @@ class MutantConditions:
     blackout: bool = False
     """Whether the run includes a long power failure of all nodes."""
     tunables: TunableOverrides = field(default_factory=dict)
-    """Overridden values of tunables, by path."""
+    """The values that replace production constants in runs of this mutant, by the constant's dotted path."""
     exclusive: bool = False
-    """Whether to inject only the listed faults, because others tend to disrupt a fault script."""
+    """Whether to inject only the kinds in `faults`, because other faults tend to disrupt a scripted sequence."""
 
 
 DEFAULT_CONDITIONS: Final = MutantConditions()
@@ -82,7 +81,7 @@ def mutant(
 
 
 def _components_with(override: type) -> Components:
-    """Return the production components with one of them replaced and the assertions disabled."""
+    """Return the real node implementation with one class replaced by a mutant, and with assertions disabled."""
     if issubclass(override, Rules):
         return Components(assertions=NoAssertions(), rules=override())
     if issubclass(override, Server):

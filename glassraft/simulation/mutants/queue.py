@@ -1,7 +1,7 @@
-"""Mutants that each violate a guarantee of the job queue.
+"""Mutants (deliberate bugs) that each violate a guarantee of the job queue.
 
-Each overrides part of `QueueRules` or `Store`. They affect cancellation, retries, purges, limits and
-dependencies, so they run with the rich workload.
+Each overrides part of `QueueRules` or `Store`. They affect cancellation, retries, purges, limits and dependencies,
+so they run with the mixed workload, which covers all queue operations.
 """
 
 import json
@@ -21,7 +21,7 @@ from glassraft.simulation.faults.kinds import UnheardRefusals
 from glassraft.simulation.mutants.base import MutantConditions, mutant
 
 Rows = Sequence[tuple[Any, ...]]
-"""The rows of one store write, with columns in the order of the statement in `schema.WRITES`."""
+"""The rows that one SQL statement writes to the queue's database, with columns in the order of `schema.WRITES`."""
 
 GUARANTEES_PAGE: Final = "guarantees.md"
 RICH_WORKLOAD: Final = MutantConditions(rich_workload=True)
@@ -47,7 +47,7 @@ class RefusalsAreNotKept(Store):
 
 @mutant(GUARANTEES_PAGE, "Numbers below the lowest never run", RICH_WORKLOAD)
 class OldNumbersRun(QueueRules):
-    """Mutant that runs a command whose sequence number is below the lowest one its client awaits."""
+    """Mutant that runs a delayed command even though its client has declared that sequence number finished."""
 
     def sequence_number_is_stale(self, number: int, low: int) -> bool:
         return False
@@ -186,7 +186,7 @@ class SettingsKeptInMemory(Store):
 
 @mutant(GUARANTEES_PAGE, "Limits hold", RICH_WORKLOAD)
 class LimitOfEachTake(Store):
-    """Mutant that applies a queue's `max_running` to each Take request, ignoring jobs already running."""
+    """Mutant that applies a queue's concurrency limit to each claim request alone, ignoring jobs already running."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         super().__init__(connection)
@@ -194,7 +194,7 @@ class LimitOfEachTake(Store):
 
 
 class CountsWithoutRunningJobs(Counts):
-    """Job counts that omit running jobs, for the mutant `LimitOfEachTake`."""
+    """Deliberately wrong job counts that omit running jobs, so that a queue exceeds its concurrency limit."""
 
     def count_jobs(self, queue: str, state: str) -> int:
         return 0 if state == RUNNING else super().count_jobs(queue, state)
@@ -202,7 +202,7 @@ class CountsWithoutRunningJobs(Counts):
 
 @mutant(GUARANTEES_PAGE, "Limits hold", RICH_WORKLOAD)
 class RateOfTakes(Store):
-    """Mutant that charges one rate-limit token per Take request instead of one per job."""
+    """Mutant that charges the rate limit once per worker request instead of once per job that the request claims."""
 
     def set_queue_settings(self, queue: str, settings: QueueSettings) -> None:
         previous = self.settings.get(queue)
@@ -213,7 +213,7 @@ class RateOfTakes(Store):
 
 @mutant(GUARANTEES_PAGE, "Limits of partitions hold", RICH_WORKLOAD)
 class LimitOfAPartitionsTake(Store):
-    """Mutant that applies a partition's `max_running` to each Take request, ignoring running jobs."""
+    """Mutant that applies a tenant's concurrency limit to each claim request alone, ignoring jobs already running."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         super().__init__(connection)
@@ -221,7 +221,7 @@ class LimitOfAPartitionsTake(Store):
 
 
 class PartitionsWithoutRunningJobs(PartitionCache):
-    """A cache of queue partitions that omits running jobs, for the mutant `LimitOfAPartitionsTake`."""
+    """A deliberately wrong cache of tenants that omits running jobs, so that they exceed their concurrency limits."""
 
     def record_transition(self, queue: str, partition: str | None, before: str, after: str) -> None:
         super().record_transition(queue, partition, before.replace(RUNNING, ""), after.replace(RUNNING, ""))
@@ -229,7 +229,7 @@ class PartitionsWithoutRunningJobs(PartitionCache):
 
 @mutant(GUARANTEES_PAGE, "Partitions take turns", RICH_WORKLOAD)
 class TurnsForgotten(Store):
-    """Mutant that restarts the round-robin order of queue partitions with every Take request."""
+    """Mutant that restarts the round-robin order of a queue's tenants with every request to claim jobs."""
 
     def write(self, name: str, rows: Rows) -> None:
         if name == "partition":

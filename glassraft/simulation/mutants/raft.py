@@ -46,7 +46,7 @@ BASIC_ELECTIONS: Final = {"pre_vote": False, "check_quorum": False, "lease_reads
 """Raft settings for elections as in the paper, without extensions. Leaders are deposed more often."""
 
 FAST_ELECTIONS: Final = {"election_shortest_s": 0.15, "election_longest_s": 0.3, "heartbeat_s": 0.06}
-"""Raft settings with short timeouts, so that several elections fit into one fault phase."""
+"""Raft settings with short timeouts, so that several elections fit into one period of injected faults."""
 
 WITH_PRE_VOTE: Final = {"pre_vote": True}
 """Raft settings with pre-vote, which keeps removed servers from disrupting the cluster."""
@@ -55,10 +55,9 @@ SHORT_LOG: Final = {"kept_entries": 4, "kept_for_snapshot": 30, "compact_entries
 """Raft settings that keep so few entries that a node needs a snapshot after a second of downtime."""
 
 WITH_LEASE_READS: Final = {"check_quorum": True, "lease_reads": True}
-"""Raft settings that enable lease reads, which need no confirmation from followers."""
 
 APPLY_ONE_AT_A_TIME: Final = {"raft.core.APPLY_BATCH_ENTRIES": 1}
-"""Tunable overrides that make a node apply committed entries one at a time."""
+"""Overrides of production constants that make a node apply committed entries one at a time."""
 
 MEMBERSHIP_AND_PARTITION_FAULTS: Final = (AddServer.draw, RemoveServer.draw, Split.draw, Isolate.draw)
 """Faults that combine membership changes with network partitions."""
@@ -595,4 +594,4 @@ MUTANTS: Final[Mapping[str, BrokenRule]] = {
     **{name: rule for name, rule in MUTANT_REGISTRY.items() if rule.section != queue.GUARANTEES_PAGE},
     **MUTANT_REGISTRY,
 }
-"""All mutants by name: this module's in the order of the paper, followed by those of queue.py."""
+"""All mutants (deliberate bugs) by name: those of Raft in the order of the paper, then those of the job queue."""

@@ -21,13 +21,13 @@ from glassraft.simulation.seed_runner import process_pool
 from glassraft.simulation.settings import Settings
 
 MAX_SEEDS_PER_TRIAL: Final = 2_000
-"""Maximum number of seeds that a trial runs before the mutant counts as having survived."""
+"""Maximum number of seeds tried in one attempt to detect a mutant, after which it counts as having survived."""
 
 TRIALS_PER_MUTANT: Final = 5
-"""Number of trials per mutant. Each uses different seeds, because one lucky seed proves little."""
+"""Number of attempts to detect each mutant. Each uses different seeds, because one lucky seed proves little."""
 
 TRIAL_SEED_STRIDE: Final = 100_000
-"""Difference between the first seeds of consecutive trials."""
+"""Distance between the first seeds of successive attempts to detect a mutant, so that they use different seeds."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +63,7 @@ def schedule_for(rule: BrokenRule, seed: int) -> FaultSchedule:
 
 
 def run_seed(rule: BrokenRule, seed: int) -> Failure | None:
-    """Run one seed with the mutant and return the failure that an external check reports, or None.
+    """Simulate one seed with the mutant, and return the violation that the simulator's checks report, or None.
 
     A failure does not count if the seed also fails without the mutant. For example, without pre-vote a removed
     server can disrupt the cluster indefinitely (diss. §4.2.3).
@@ -87,7 +87,7 @@ def run_trial(name: str, first_seed: int, max_seeds: int) -> Detection | None:
 
 @dataclass(frozen=True)
 class MutantResult:
-    """The results of all trials of one mutant."""
+    """The results of all attempts to detect one mutant, each with a different range of seeds."""
 
     rule: BrokenRule
     detections: Sequence[Detection | None]
@@ -100,7 +100,7 @@ class MutantResult:
 
     @property
     def is_caught(self) -> bool:
-        """Whether the median trial caught the mutant within the seed limit."""
+        """Whether the median number of seeds needed to detect the mutant is within the seed limit."""
         return self.median_seeds <= self.max_seeds
 
     @property
@@ -113,7 +113,7 @@ class MutantResult:
 def run_trials(
     names: Sequence[str], trials: int, max_seeds: int, jobs: int, report_progress: Callable[[int], None]
 ) -> list[MutantResult]:
-    """Run `trials` trials for each of the named mutants, in `jobs` processes."""
+    """Measure, `trials` times each and in `jobs` processes, how many seeds it takes to detect the named mutants."""
     found: dict[str, list[Detection | None]] = {name: [] for name in names}
     for name, detection in _iterate_trials(
         [(name, number) for name in names for number in range(trials)], max_seeds, jobs
@@ -139,7 +139,7 @@ def _iterate_trials(
 
 
 def format_results(results: Sequence[MutantResult]) -> str:
-    """Format a table with each mutant's section, median seed count and violated properties."""
+    """Format a table with each mutant's section of the paper, median seeds to detection and violated properties."""
     lines = [f"{'rule':38} {'section':15} {'seeds':>7}  seen by"]
     for result in results:
         seeds = f"{result.median_seeds:g}" if result.is_caught else f">{result.max_seeds}"

@@ -1,4 +1,4 @@
-"""Attempts, job leases and administrative operations in the reference model."""
+"""Claiming, finishing, cancelling and retrying jobs in the job queue's reference model."""
 
 import hashlib
 import json
@@ -38,19 +38,19 @@ LEASE_EXPIRED_EVENT: Final = "lease over"
 
 
 class AttemptLayer(SubmissionLayer):
-    """The model layer that runs and finishes jobs. Operations return a new state or a rejection code."""
+    """The reference model's operations that run and finish jobs. They return a new job state or a rejection code."""
 
     def __init__(self) -> None:
         super().__init__()
         self.extra_id_position = ids.IDS_PER_ENTRY
-        """ID position of this command's latest `on_dead` job. These positions are allocated downwards."""
+        """Position in the current command of the last failure-handler (`on_dead`) job ID. It counts downwards."""
         self.links_changed = 0
-        """Number of dependency links that the current command has restored or removed."""
+        """Number of dependencies between jobs that the current command has restored or removed."""
 
     # Claiming jobs and extending leases
 
     def claim_jobs(self, arguments: Mapping[str, Any], actual_jobs: Sequence[Job]) -> list[Job]:
-        """Claim and return the jobs for a Take request. See `Limits.select_jobs` for `actual_jobs`."""
+        """Lease ready jobs to a worker. If the order is unspecified, follow the real queue's `actual_jobs`."""
         jobs: list[Job] = []
         for queue in arguments["queues"]:
             actual_in_queue = [job for job in actual_jobs if job.queue == queue]
@@ -74,7 +74,7 @@ class AttemptLayer(SubmissionLayer):
         """Select up to `limit` jobs to claim from one queue.
 
         If the leader has preselected jobs that the worker supports, only those are eligible. In a queue with
-        partition rules, so are other jobs of the same tasks.
+        fairness or limits per tenant, so are other jobs of the same tasks.
         """
         candidates = [job for job in self.jobs.values() if (job.queue, job.state) == (queue, READY)]
         candidates.sort(key=lambda job: (-job.priority, job.number))
@@ -97,13 +97,13 @@ class AttemptLayer(SubmissionLayer):
         return self.limits.select_jobs(queue, candidates, running_counts, limit, self.now_ms, actual_jobs)
 
     def count_running(self, queue: str) -> Counter[str]:
-        """Return the number of running jobs in each partition of a queue."""
+        """Return the number of running jobs of each tenant (queue partition) of a queue."""
         jobs = self.jobs.values()
         return Counter(job.partition for job in jobs if (job.queue, job.state) == (queue, RUNNING))
 
     @property
     def lease_now_ms(self) -> int:
-        """The current lease time: cluster time minus the time without a leader or with the hosts suspended."""
+        """The clock for job leases: cluster time, minus periods without a leader or with the hosts suspended."""
         return self.now_ms - self.lease_gap_ms
 
     def _lease_expiry_ms(self, job: Job, lease_ms: int) -> int:
@@ -133,7 +133,7 @@ class AttemptLayer(SubmissionLayer):
     # Attempts that the worker ends
 
     def complete(self, job_id: str, token: int, items: Sequence[JobOptions], position: int) -> str:
-        """Mark a job as succeeded and submit its follow-up jobs, whose IDs start at `position`."""
+        """Mark a job as succeeded and submit its follow-up jobs, which are numbered from `position` in the command."""
         job = self.jobs.get(ids.from_text(job_id))
         self.probe_counts["stale_completions_that_submit"] += bool(items) and not self.is_token_valid(job, token)
         if job is None or not self.is_token_valid(job, token):
@@ -162,7 +162,7 @@ class AttemptLayer(SubmissionLayer):
         return job.state
 
     def release(self, job_id: str, token: int, delay_ms: int, is_unknown: bool = False, cancels: bool = False) -> str:
-        """Release a job whose worker does not know the task, cancels the job, or cannot continue."""
+        """End an attempt without a failure, because the worker lacks the task, cancels the job or cannot continue."""
         job = self.jobs.get(ids.from_text(job_id))
         if job is None or not self.is_token_valid(job, token):
             return self._repeated_request_result("released", job, token)
@@ -234,13 +234,13 @@ class AttemptLayer(SubmissionLayer):
         return DEAD if job.failures else CANCELLED
 
     def handle_deadline(self, job: Job) -> None:
-        """Handle a job's deadline by finishing the job, unless it is running."""
+        """Cancel or fail a job that has reached its start deadline, unless the job is running."""
         if job.state in (WAITING, SCHEDULED, READY):
             self.transition_job(job, self._state_after_missed_deadline(job))
         job.deadline_handled = True
 
     def transition_job(self, job: Job, state: str, event: str = "") -> None:
-        """Move a job to a new state. If that is final, handle its retention, dependents, key and `on_dead`."""
+        """Change a job's state. If it finishes, handle its retention, dependents, uniqueness key and `on_dead` job."""
         job.set_state(state, event)
         job.unknown_task_since_ms = None
         if state == READY:
@@ -312,11 +312,11 @@ class AttemptLayer(SubmissionLayer):
 
     @property
     def is_link_budget_exhausted(self) -> bool:
-        """Whether the current command has restored or removed the maximum number of dependency links."""
+        """Whether the current command has restored or removed as many job dependencies as one command may."""
         return self.links_changed >= dependencies.MAX_LINK_CHANGES_PER_COMMAND
 
     def _dependency_status_on_retry(self, job: Job, dependency: int) -> int:
-        """Return a dependency's status for a retried job. Failures before the retry do not cancel it again."""
+        """Return the status of one dependency of a retried job. A dependency that already failed counts as resolved."""
         if dependency in self.jobs:
             return DEPENDENCY_DONE if self.jobs[dependency].is_finished else DEPENDENCY_PENDING
         self.update_batches()
@@ -326,7 +326,7 @@ class AttemptLayer(SubmissionLayer):
         return DEPENDENCY_PENDING_RUN_ANYWAY if runs_anyway else DEPENDENCY_PENDING
 
     def update(self, changes: Mapping[str, Any], job: Job) -> str:
-        """Change a job that is waiting, scheduled or ready."""
+        """Change the queue, start time, priority or arguments of a job that is waiting, scheduled or ready."""
         if job.state not in (WAITING, SCHEDULED, READY):
             return "wrong_state"
         queue = changes.get("queue", job.queue)

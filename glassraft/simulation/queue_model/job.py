@@ -12,7 +12,7 @@ from glassraft.jobqueue.states import FINISHED, NONEXISTENT, RUNNING
 
 @dataclass(slots=True, eq=False)
 class Job:
-    """A job in the reference model. Times are in cluster time, except that leases use lease time."""
+    """A job in the queue's reference model. Times are cluster time, but the clock for leases pauses in outages."""
 
     number: int
     options: Mapping[str, Any]
@@ -24,13 +24,13 @@ class Job:
     deadline_ms: int | None
     batch: int | None = None
     state: str = NONEXISTENT
-    """The job's state, which returns to `NONEXISTENT` when the job is purged or pruned."""
+    """The job's state, such as "ready". It is `NONEXISTENT` again once the job has been deleted."""
     ready_at_ms: int = 0
     """Cluster time at which the job became ready or will become ready."""
     delay_ms: int | None = None
-    """Delay between the end of the job's last dependency and the time at which the job becomes ready."""
+    """Milliseconds for which the job waits after its last dependency has finished, before it becomes ready."""
     dependencies: dict[int, int] = field(default_factory=dict)
-    """The status of each dependency by job or batch ID, as a `DEPENDENCY_*` constant of submit.py."""
+    """Whether each job or job batch that this job depends on is pending or done, as a `DEPENDENCY_*` value by ID."""
     max_failures: int = 0
     """Number of failures, since the submission or the last manual retry, at which the job is dead."""
     attempt: int = 0
@@ -44,14 +44,13 @@ class Job:
     cancel_requested: bool = False
     unknown_task_since_ms: int | None = None
     revives_dependents: bool = False
-    """Whether the job's last manual retry also revives the dependents that were cancelled because of it."""
+    """Whether the job's last manual retry also restores the dependent jobs that its failure had cancelled."""
     deadline_handled: bool = False
-    """Whether the job's deadline timer has already fired."""
     submitted_ms: int = 0
     finished_ms: int = 0
     finished_term: int = 0
     prune_ms: int | None = None
-    """Cluster time at which the finished job may be pruned, or None while other jobs depend on it."""
+    """Cluster time at which the finished job may be deleted, or None while other jobs depend on it."""
     history: list[tuple[str, int, str]] = field(default_factory=list)
     """The job's recent transitions, each as (event, fencing token, new state)."""
 
@@ -66,12 +65,11 @@ class Job:
 
     @property
     def submission(self) -> Any:
-        """The job's original arguments, which are unique in a simulation, or its ID if it had none."""
+        """A value that identifies the job in a simulation: its original arguments, or its ID if it had none."""
         return tuple(json.loads(self.options.get("args", "[]"))) or self.number
 
     @property
     def size(self) -> int:
-        """Size in bytes of the job's current arguments."""
         return len(self.args) + len(self.kwargs)
 
     @property
@@ -84,7 +82,7 @@ class Job:
 
     @property
     def pending_deadline_ms(self) -> int | None:
-        """The job's deadline, or None if it has none, the timer has fired or the job is finished."""
+        """The job's start deadline if it still has to be enforced, otherwise None."""
         return None if self.deadline_handled or self.is_finished else self.deadline_ms
 
     @property
@@ -93,7 +91,7 @@ class Job:
 
     @property
     def partition(self) -> str:
-        """Name of the job's queue partition, or "" if it has none."""
+        """The tenant (queue partition) to which the job belongs, or "" if it has none."""
         return self.options.get("partition") or ""
 
     @property
@@ -102,7 +100,7 @@ class Job:
 
     @property
     def key(self) -> str | None:
-        """The job's uniqueness key within its queue, if it has one."""
+        """The key that prevents duplicates of this job within its queue, if it has one."""
         return self.options.get("key")
 
     @property

@@ -1,4 +1,4 @@
-"""Pauses, concurrency limits, rate limits and round-robin fairness in the reference model."""
+"""Queue pauses, concurrency limits, rate limits and fairness between tenants in the reference model."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
@@ -13,10 +13,10 @@ UNITS_PER_TOKEN: Final = 1_000
 UNLIMITED: Final = 10**9
 
 PartitionKey: TypeAlias = tuple[str, str]
-"""A queue partition, as (queue name, partition name)."""
+"""A tenant's share of a queue (a queue partition), as (queue name, partition name)."""
 
 RoundRobinPosition: TypeAlias = tuple[int, int]
-"""When a partition was last served, as (log index, position in the Take request), or (0, 0) if never."""
+"""When a tenant last had a job claimed, as (log index, position among the claimed jobs), or (0, 0) if never."""
 
 
 @dataclass
@@ -36,7 +36,7 @@ class TokenBucket:
 
 @dataclass
 class Limits:
-    """The limits and fairness state of all queues. Unlike the state machine, this evicts nothing."""
+    """The limits and round-robin state of all queues. Unlike the real state machine, it never evicts idle tenants."""
 
     known_queues: set[str] = field(default_factory=set)
     """The queues that have ever been used or that have settings."""
@@ -47,16 +47,16 @@ class Limits:
     rates: dict[str, TokenBucket] = field(default_factory=dict)
     fair: set[str] = field(default_factory=set)
     partition_defaults: dict[str, dict[str, Any]] = field(default_factory=dict)
-    """Each queue's default `max_running` and `rate` for its partitions."""
+    """Each queue's default concurrency and rate limits for its tenants (queue partitions)."""
     partition_overrides: dict[PartitionKey, dict[str, Any]] = field(default_factory=dict)
-    """Limits of individual partitions. None means unlimited, and a missing key means the default."""
+    """Limits of individual tenants. A value of None means unlimited, and a missing one means the queue's default."""
     rate_set_at_index: dict[Any, int] = field(default_factory=dict)
-    """Log index at which a partition rate was last set, by queue (the default) or by partition."""
+    """Log index at which a tenant rate limit was last set, by queue (for the default) or by queue and tenant."""
     last_served: dict[PartitionKey, RoundRobinPosition] = field(default_factory=dict)
     unordered_partitions: set[PartitionKey] = field(default_factory=set)
-    """Partitions that predate their queue's fairness, so their round-robin position is unspecified."""
+    """Tenants that existed before their queue became fair, so their round-robin position is unspecified."""
     partition_buckets: dict[PartitionKey, tuple[int, int, int]] = field(default_factory=dict)
-    """Each partition's token bucket, as (level, time of that level, log index of the last start)."""
+    """Each tenant's rate-limit token bucket, as (level, time of that level, log index of the last job start)."""
     probe_counts: Counter[str] = field(default_factory=Counter)
 
     def update_settings(
@@ -135,7 +135,7 @@ class Limits:
         return min(free, self.rates[queue].level_at(now_ms) // UNITS_PER_TOKEN) if queue in self.rates else free
 
     def blocking_limit_probe(self, queue: str, running: int) -> str:
-        """Return the name of the coverage probe for the limit that stops a queue from starting jobs."""
+        """Return the name of the coverage counter for what blocks a queue: a pause, a concurrency limit or a rate."""
         if queue in self.paused:
             return "held_by_a_pause"
         is_full = running >= self.max_running.get(queue, UNLIMITED)
@@ -144,13 +144,13 @@ class Limits:
     # Partitions
 
     def has_partition_rules(self, queue: str) -> bool:
-        """Return True if the queue is fair or limits any of its partitions."""
+        """Return True if the queue serves its tenants in round-robin order or limits any of them."""
         has_overrides = any(name == queue for name, _ in self.partition_overrides)
         limits = self.partition_defaults.get(queue, {}).values()
         return queue in self.fair or has_overrides or any(limit is not None for limit in limits)
 
     def partition_limit(self, key: PartitionKey, name: str) -> Any:
-        """Return a partition's value of the named limit: its own, or else the queue's default."""
+        """Return a tenant's `max_running` or `rate` limit: its own, or else the queue's default."""
         override = self.partition_overrides.get(key, {})
         return override[name] if name in override else self.partition_defaults.get(key[0], {}).get(name)
 
@@ -159,7 +159,7 @@ class Limits:
         return max_running is not None and running >= max_running
 
     def partition_bucket(self, key: PartitionKey, now_ms: int) -> TokenBucket | None:
-        """Return a partition's token bucket, or None. It is full if no job has started since the rate was set."""
+        """Return a tenant's rate-limit bucket, which is full if unused since the rate was set, or None if unlimited."""
         rate = self.partition_limit(key, "rate")
         if rate is None:
             return None
@@ -176,7 +176,7 @@ class Limits:
         )
 
     def partition_capacity(self, key: PartitionKey, running: int, now_ms: int) -> int:
-        """Return the number of additional jobs that a partition may start while `running` jobs are running."""
+        """Return the number of additional jobs that a tenant may start while `running` of its jobs are running."""
         max_running, bucket = self.partition_limit(key, "max_running"), self.partition_bucket(key, now_ms)
         free = UNLIMITED if max_running is None else max(0, max_running - running)
         return free if bucket is None else min(free, bucket.level_at(now_ms) // UNITS_PER_TOKEN)
@@ -190,7 +190,7 @@ class Limits:
         now_ms: int,
         actual_jobs: Sequence[Job],
     ) -> list[Job]:
-        """Select the jobs that a Take request claims from a queue with partition rules.
+        """Select the jobs that a worker claims from a queue with fairness or limits per tenant.
 
         `candidates` are sorted by priority and then by ID. `actual_jobs` are the jobs that the real state machine
         claimed. The model accepts that choice wherever the order is unspecified.
@@ -224,7 +224,7 @@ class Limits:
         return taken
 
     def _has_known_position(self, job: Job) -> bool:
-        """Return True if the state machine must still remember the partition's round-robin position."""
+        """Return True if the real state machine must still remember the round-robin position of the job's tenant."""
         remembered = sum(queue == job.queue for queue, _ in self.last_served) <= partitions.MAX_IDLE_FAIR_PARTITIONS
         return job.queue not in self.fair or (
             remembered and (job.queue, job.partition) not in self.unordered_partitions
@@ -235,7 +235,7 @@ class Limits:
         return (turn if job.queue in self.fair else -job.priority, job.number)
 
     def record_starts(self, jobs: Sequence[Job], index: int, now_ms: int) -> None:
-        """Charge the rate limits and update the round-robin order for the jobs that a Take request claimed."""
+        """Charge the rate limits and update the round-robin order of tenants for jobs that a worker has claimed."""
         for queue, count in Counter(job.queue for job in jobs).items():
             if queue in self.rates:
                 bucket = self.rates[queue]
@@ -252,7 +252,7 @@ class Limits:
 
 
 def _dispatch_may_lag() -> bool:
-    """Return True if tunables are so small that the state machine may notice an eligible job only later."""
+    """Return True if this run's scan limits are so small that the real state machine may find a ready job late."""
     batch_sizes = (
         partitions.PARTITION_OPEN_BATCH_SIZE,
         partitions.PARTITION_SWEEP_BATCH_SIZE,

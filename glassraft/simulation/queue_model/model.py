@@ -1,4 +1,4 @@
-"""The top layer of the reference model, which applies log entries and dispatches commands.
+"""The job queue's reference model, which applies log entries and predicts the state machine's responses.
 
 Each entry first advances time. Its command then runs, unless the session has already stored a response. The model
 predicts only the parts of a response that describe the queue's state, and only the code of a rejection.
@@ -27,17 +27,15 @@ CommandArguments = Mapping[str, Any]
 
 @dataclass
 class Schedule:
-    """A periodic job schedule in the reference model."""
-
     version: int
     due_ms: int
     options: CommandArguments
     last_job_id: int | None = None
     history: list[tuple[int, int | None, str]] = field(default_factory=list)
-    """The schedule's recent firings, each as (cluster time, due time, event)."""
+    """The schedule's recent firings, each as (cluster time, due time, outcome such as fired or skipped)."""
 
     def matches_firing(self, firing: CommandArguments) -> bool:
-        """Return True if a FireSchedule command matches the schedule's current version and due time."""
+        """Return True if a command to fire the schedule matches its current version and due time, so is not stale."""
         return (self.version, self.due_ms) == (firing["version"], firing["due_ms"])
 
     @property
@@ -47,8 +45,6 @@ class Schedule:
 
 
 class QueueModel(TimerLayer):
-    """The complete reference model of the queue's state machine."""
-
     def __init__(self) -> None:
         super().__init__()
         self.sessions = Sessions(self.probe_counts)
@@ -95,7 +91,7 @@ class QueueModel(TimerLayer):
         return response
 
     def _count_blocking_limits(self, queue: str) -> None:
-        """Update the coverage probes for the limits that hold back a queue's ready jobs."""
+        """Update the coverage counts for each pause or limit that keeps a queue's ready jobs from starting."""
         ready = {job.partition for job in self.jobs.values() if (job.queue, job.state) == (queue, READY)}
         running_counts = self.count_running(queue)
         if ready and not self.limits.queue_capacity(queue, running_counts.total(), self.now_ms):
@@ -194,14 +190,14 @@ class QueueModel(TimerLayer):
         return {"settings": asdict(self.cluster_settings)}
 
     def set_machine_version(self, arguments: CommandArguments) -> ExpectedResponse:
-        """Apply a SetMachineVersion command. The version never decreases."""
+        """Raise the state machine's feature version, as requested after an upgrade. It never decreases."""
         self.version = max(self.version, arguments["version"])
         return {"version": self.version}
 
     # Schedules
 
     def set_schedule(self, arguments: CommandArguments) -> ExpectedResponse:
-        """Apply a SetSchedule command. If the timing options are unchanged, so is the next due time."""
+        """Create or replace a periodic job schedule. Its next due time is kept if its timing is unchanged."""
         name = arguments["name"]
         existing = self.schedules.get(name)
         if existing is None and len(self.schedules) >= schedules.MAX_SCHEDULES:
@@ -217,12 +213,12 @@ class QueueModel(TimerLayer):
         return "not_found" if self.schedules.pop(arguments["name"], None) is None else {}
 
     def run_schedule(self, arguments: CommandArguments) -> ExpectedResponse:
-        """Apply a RunSchedule command, which fires the schedule now without changing its next due time."""
+        """Submit a periodic schedule's job immediately, without changing its next due time."""
         schedule = self.schedules.get(arguments["name"])
         return "not_found" if schedule is None else self._submit_scheduled_job(schedule, None)
 
     def fire_schedule(self, arguments: CommandArguments) -> ExpectedResponse:
-        """Apply a FireSchedule command, unless the schedule has changed or fired since it was proposed."""
+        """Submit a periodic schedule's due job, unless the schedule has changed or fired since the command was made."""
         schedule = self.schedules.get(arguments["name"])
         due_ms = arguments["due_ms"]
         if schedule is None or not schedule.matches_firing(arguments):
@@ -279,11 +275,11 @@ COMMAND_HANDLERS: Final[Mapping[str, Callable[[QueueModel, CommandArguments], Ex
     "FireSchedule": QueueModel.fire_schedule,
     "Tick": lambda model, arguments: {},
 }
-"""The handler of each command, except for Take, which also needs the state machine's actual choice."""
+"""The model's method for each queue command, except Take (claim jobs), which needs the real queue's choice."""
 
 
 def _response_item(result: dict[str, Any] | str) -> dict[str, Any]:
-    """Convert the result for one job into an item of a response."""
+    """Convert one job's new state or rejection code to its element in the response's list of jobs."""
     if isinstance(result, str):
         is_ok = not result or result in STATES
         return {"ok": is_ok, "state" if is_ok else "why": result}

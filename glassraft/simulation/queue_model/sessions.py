@@ -12,8 +12,6 @@ from glassraft.simulation.queue_model.submit import ExpectedResponse
 
 @dataclass
 class Session:
-    """One client's session in the reference model."""
-
     last_used_ms: int
     expiry_check_ms: int
     """Cluster time at which the session is next checked for expiry."""
@@ -23,8 +21,6 @@ class Session:
 
 
 class Sessions:
-    """The reference model's table of client sessions."""
-
     def __init__(self, probe_counts: Counter[str]) -> None:
         self._probe_counts = probe_counts
         self._by_name: dict[str, Session] = {}
@@ -66,7 +62,7 @@ class Sessions:
         return response
 
     def store_response(self, command: Mapping[str, Any], response: ExpectedResponse) -> None:
-        """Store a command's response. A Take request that claimed no jobs does not use up its number."""
+        """Store a command's response for retries. A request that claimed no jobs leaves its sequence number unused."""
         if command["s"] and (command["op"] != "Take" or isinstance(response, str) or response["jobs"]):
             self._by_name[command["s"]].responses[command["n"]] = (command["op"], command["a"], response)
 

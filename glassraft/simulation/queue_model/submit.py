@@ -1,4 +1,4 @@
-"""The base layer of the reference model: job submission, uniqueness keys, dependencies and batches."""
+"""Job submission in the queue's reference model, including uniqueness keys, dependencies and job batches."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -15,10 +15,9 @@ DEPENDENCY_PENDING: Final = 0
 DEPENDENCY_DONE: Final = 1
 DEPENDENCY_CAUSED_CANCEL: Final = 2
 DEPENDENCY_PENDING_RUN_ANYWAY: Final = 3
-"""Status of a dependency on an unfinished batch whose failures do not cancel the dependent job."""
+"""Status of a dependency on an unfinished job batch, if the dependent job runs even when jobs of the batch fail."""
 
 JobOptions: TypeAlias = Mapping[str, Any]
-"""The options of one job in a Submit command."""
 
 ExpectedResponse: TypeAlias = dict[str, Any] | str
 """The fields of a response that the model predicts, or the code of a rejection."""
@@ -32,36 +31,36 @@ class Batch:
     name: str
     is_open: bool = True
     removed_states: list[str] = field(default_factory=list)
-    """The final states of the batch's jobs that have been purged or pruned."""
+    """The final states of the batch's jobs that have been deleted."""
     revives_dependents: bool = False
     finished_ms: int | None = None
     last_status: tuple[bool, bool, bool] = (False, False, False)
-    """The batch's status at its last update, as (finished, has a failed job, finished and empty)."""
+    """The job batch's status when it was last examined, as (finished, has a failed job, finished and empty)."""
 
 
 class SubmissionLayer:
-    """The base layer of the reference model, which holds the shared state and submits jobs."""
+    """The base class of the queue's reference model, which holds the jobs and handles their submission."""
 
     def __init__(self) -> None:
         self.index = self.term = 0
         self.now_ms = self.lease_gap_ms = 0
         self.cluster_settings = cluster_settings.DEFAULTS
         self.probe_counts: Counter[str] = Counter()
-        """Number of hits of each coverage probe, by its name in coverage.py."""
+        """How often each notable event has occurred in the model, for the coverage report."""
         self.limits = Limits(probe_counts=self.probe_counts)
         self.jobs: dict[int, Job] = {}
         self.batches: dict[int, Batch] = {}
         self.key_holders: dict[tuple[str, str], tuple[int, int | None]] = {}
-        """For each (queue, key): the job that holds the key, and the key's expiry once that job finishes."""
+        """For each (queue, uniqueness key): the job that has the key, and the key's expiry once the job finishes."""
         self.active_links: set[tuple[int, int]] = set()
-        """The (dependency, dependent) pairs whose dependent has not yet been processed as finished."""
+        """The (prerequisite, dependent job) ID pairs whose dependent job is unfinished or has only just finished."""
         self.linked_ids: set[int] = set()
-        """IDs of all jobs and batches that have ever been a dependency or a dependent."""
+        """IDs of all jobs and job batches that have ever been on either side of a dependency."""
         self.cascade_timers: set[tuple[int, int]] = set()
-        """Timers, as (due time, ID), that process a job's or batch's links or continue a bulk operation."""
+        """Timers, as (due time, ID), that update the dependents of a job or job batch, or continue a bulk operation."""
 
     def submit(self, items: Sequence[JobOptions], position: int = 0) -> ExpectedResponse:
-        """Submit all jobs, with IDs from `position` in the command, or return a rejection code for all."""
+        """Create all the given jobs, numbered from `position` in the command, or none and return a rejection code."""
         first = ids.make_id(self.index, position)
         new_ids = list(range(first, first + len(items)))
         holders = self._resolve_keys(new_ids, items)
@@ -85,7 +84,7 @@ class SubmissionLayer:
         return {"jobs": [ids.to_text(number) for number in holders], "how": outcomes if holders != new_ids else None}
 
     def _resolve_keys(self, new_ids: Sequence[int], items: Sequence[JobOptions]) -> list[int] | None:
-        """Return each item's new job ID or the ID of its key's holder, or None if a conflict is rejected."""
+        """Return each job's ID, either new or that of a job with the same uniqueness key, or None on a rejection."""
         keys = {queue_key: holder for queue_key, (holder, _) in self.key_holders.items()}
         holders = list(new_ids)
         for offset, item in enumerate(items):
@@ -177,11 +176,9 @@ class SubmissionLayer:
                 self.cascade_timers.add((self.now_ms, number))
 
     def has_pending_dependencies(self, job: Job) -> bool:
-        """Return True if the job has a dependency that is still pending."""
         return not {DEPENDENCY_PENDING, DEPENDENCY_PENDING_RUN_ANYWAY}.isdisjoint(job.dependencies.values())
 
     def has_unfinished_dependents(self, number: int) -> bool:
-        """Return True if an unfinished job depends on the given job or batch."""
         return any(earlier == number for earlier, _ in self.active_links)
 
     # Batches
@@ -223,15 +220,15 @@ class SubmissionLayer:
         return batch.number in seen
 
     def retained_batch_states(self, number: int) -> list[str]:
-        """Return the states of the batch's jobs that have not been purged or pruned."""
+        """Return the states of a job batch's jobs that have not been deleted."""
         return [job.state for job in self.jobs.values() if job.batch == number]
 
     def all_batch_states(self, number: int) -> list[str]:
-        """Return the states of all jobs of the batch, including purged and pruned ones."""
+        """Return the states of all jobs of a job batch, including those that have been deleted."""
         return [*self.retained_batch_states(number), *self.batches[number].removed_states]
 
     def is_batch_finished(self, number: int) -> bool:
-        """Return True if the batch is closed and all of its jobs have finished."""
+        """Return True if the job batch accepts no more jobs and all of its jobs have finished."""
         return not self.batches[number].is_open and all(state in FINISHED for state in self.all_batch_states(number))
 
     def batch_has_failure(self, number: int) -> bool:
@@ -239,7 +236,7 @@ class SubmissionLayer:
         return not {DEAD, CANCELLED}.isdisjoint(self.all_batch_states(number))
 
     def update_batches(self) -> None:
-        """Update the status of each batch, and schedule a cascade for changes that need processing."""
+        """Update the status of each job batch, and set a timer to update its dependents or delete it if necessary."""
         for number, batch in self.batches.items():
             is_finished, has_failed = self.is_batch_finished(number), self.batch_has_failure(number)
             is_empty = is_finished and not self.retained_batch_states(number)
@@ -252,6 +249,6 @@ class SubmissionLayer:
 
 
 def _dependency_ids(item: JobOptions, holders: Sequence[int]) -> list[int]:
-    """Return the sorted IDs of the jobs and batches on which a submitted item depends."""
+    """Return the sorted IDs of the jobs and job batches on which a submitted job depends."""
     after = item.get("after", ())
     return sorted({holders[each] if isinstance(each, int) else ids.from_text(each) for each in after})

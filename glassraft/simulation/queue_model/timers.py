@@ -1,4 +1,4 @@
-"""The layer of the reference model that handles timers and pruning.
+"""Timers and the deletion of old jobs in the queue's reference model.
 
 Before each command, a bounded number of due timers is processed. Timers also propagate the end of a job to its
 dependents (a cascade) and advance bulk operations.
@@ -40,7 +40,7 @@ TIMER_DEADLINE: Final = 1
 TIMER_START_TIME: Final = 2
 TIMER_CASCADE: Final = 3
 TIMER_KEY_EXPIRY: Final = 4
-"""Timer for the expiry of a uniqueness key. Timers that are due together run in order of kind."""
+"""The kind of timer that frees a job's uniqueness key. Timers that are due together run in order of kind."""
 
 
 @dataclass
@@ -56,14 +56,14 @@ class BulkOperation:
 
 
 class TimerLayer(AttemptLayer):
-    """The layer of the reference model that processes timers, cascades, bulk operations and pruning."""
+    """The reference model's timed work: lease expiry, deadlines, dependent jobs, bulk operations and job deletion."""
 
     def __init__(self) -> None:
         super().__init__()
         self.bulk_operations: dict[int, BulkOperation] = {}
 
     def process_due_timers(self) -> None:
-        """Process the due timers in order, each at most once, until the command's budget is used up."""
+        """Process the due timers in order, each at most once, up to the limit on timer work per command."""
         budget = timers.MAX_TIMERS_PER_COMMAND
         handled: set[tuple[int, int]] = set()
         while budget > 0:
@@ -91,7 +91,7 @@ class TimerLayer(AttemptLayer):
         return steps + [(at_ms, TIMER_CASCADE, number) for at_ms, number in self.cascade_timers]
 
     def _process_timer(self, at_ms: int, kind: int, number: int, budget: int) -> int:
-        """Process one timer and return the remaining budget."""
+        """Process one timer, and return how much of the command's limit on timer work remains."""
         job = self.jobs.get(number)
         if kind == TIMER_CASCADE:
             self.cascade_timers.discard((at_ms, number))
@@ -114,7 +114,7 @@ class TimerLayer(AttemptLayer):
     # Cascades: propagating the end of a job or batch to its dependents
 
     def _process_cascade(self, number: int, budget: int) -> int:
-        """Process up to `budget` dependency links and return their number, which is lower once all are done."""
+        """Update up to `budget` dependencies of a job, and return how many. Fewer than `budget` means all are done."""
         job = self.jobs.get(number)
         dependencies = sorted(dependency for dependency, dependent in self.active_links if dependent == number)
         if job is None and not dependencies:
@@ -140,7 +140,7 @@ class TimerLayer(AttemptLayer):
         return used
 
     def _on_dependent_finished(self, dependency: int) -> None:
-        """Allow a job or batch to be pruned, if possible, after one of its dependents has finished."""
+        """Allow a job or job batch to be deleted, if possible, after a job that depends on it has finished."""
         other = self.jobs.get(dependency)
         if other is None:
             self.update_batches()
@@ -179,7 +179,7 @@ class TimerLayer(AttemptLayer):
         return DEPENDENCY_DONE
 
     def _revive_dependents(self, number: int, budget: int) -> int:
-        """Retry up to `budget` dependents that a job or batch had cancelled, and return the budget used."""
+        """Retry up to `budget` jobs that were cancelled because a prerequisite failed, and return the budget used."""
         cancelled = self._dependents_with_status(number, DEPENDENCY_CAUSED_CANCEL)[:budget]
         for dependent in cancelled:
             if self.is_link_budget_exhausted:
@@ -191,7 +191,7 @@ class TimerLayer(AttemptLayer):
         return len(cancelled)
 
     def _process_batch_cascade(self, batch: Batch, budget: int) -> int:
-        """Cancel a batch's dependents at its first failure, or unblock them at its end. Return the cost."""
+        """Cancel a job batch's dependents if a job failed, or unblock them if it is done. Return the budget used."""
         number = batch.number
         has_failed, is_finished = self.batch_has_failure(number), self.is_batch_finished(number)
         finished_ms, is_empty = batch.finished_ms, not self.retained_batch_states(number)
@@ -217,7 +217,7 @@ class TimerLayer(AttemptLayer):
     # Bulk operations
 
     def _advance_bulk_operation(self, number: int, budget: int) -> int:
-        """Advance a bulk operation by a bounded number of jobs, and return the budget used."""
+        """Continue a filtered Cancel, Retry or Purge for up to `budget` jobs, and return the budget used."""
         operation = self.bulk_operations.get(number)
         if operation is None or operation.is_done:
             self.bulk_operations.pop(number, None)
@@ -291,7 +291,7 @@ class TimerLayer(AttemptLayer):
                     )
 
     def _prune_jobs(self, jobs: Sequence[Job]) -> int:
-        """Prune jobs within the link budget and return their number. Jobs with dependents are set aside."""
+        """Delete jobs that no other job needs, within the limit on dependency changes. Return how many."""
         needed = [job for job in jobs if self.has_unfinished_dependents(job.number)]
         removed = 0
         for job in jobs:
@@ -305,7 +305,7 @@ class TimerLayer(AttemptLayer):
 
 
 def _is_scanned_by_filter(job: Job, job_filter: Mapping[str, Any], states: Sequence[str]) -> bool:
-    """Return True if a bulk scan visits the job. It scans by tag, else partition, else queue, else task."""
+    """Return True if a bulk operation examines the job. It scans by the first given of tag, tenant, queue and task."""
     if "tag" in job_filter:
         return job_filter["tag"] in job.tags
     if "partition" in job_filter:

@@ -1,7 +1,7 @@
 """The scenario language: scripts that control a simulated cluster one command at a time.
 
-docs/correctness.md lists the commands and has an example. Read in this order: interpreter.py, syntax.py,
-commands/, world.py, network.py, transcript.py, differential.py.
+docs/correctness.md lists the commands and has an example. Read in this order: interpreter.py, syntax.py, commands/,
+world.py, network.py, transcript.py, broken_rule_comparison.py.
 """
 
 from glassraft.simulation.scenario.interpreter import CHOICE_PREFIX, EXPLANATION_PREFIX, Scenario, format_command_help

@@ -1,7 +1,7 @@
-"""Differential runs: execute a script with and without its broken rule to show why the rule matters.
+"""Running a scenario script with and without a deliberately broken Raft rule, to show why the rule matters.
 
-A command that is possible in only one of the runs is skipped in the other, and the error is recorded. For
-example, a node that was not elected cannot send a heartbeat. The scripts are in lessons/rules.
+A command that is possible in only one of the runs is skipped in the other, and the error is recorded. For example,
+a node that was not elected cannot send a heartbeat. The scripts are in lessons/rules.
 """
 
 import re
@@ -18,18 +18,18 @@ VIOLATION_PREFIX: Final = "BROKEN "
 
 
 class RuleHeader(NamedTuple):
-    """The four comment lines that begin a script in lessons/rules."""
+    """The first four comment lines of a lesson script: the rule that it breaks and the property that then fails."""
 
     title: str
     """Sentence that describes the consequence of breaking the rule."""
     section: str
-    """Section of the paper or dissertation, or documentation page, that defines the rule."""
+    """Section of the Raft paper or dissertation, or documentation page, that defines the rule."""
     rule: str
     """The Raft rule, stated in plain language."""
     violated_property: str
     """Name of the property that the script violates."""
     length: str
-    """Length of the shortest violating run, and whether it is proved to be minimal."""
+    """Text that gives the length of the shortest run with a violation, and whether it is proved to be minimal."""
 
     @classmethod
     def parse(cls, text: str) -> "RuleHeader":
@@ -40,12 +40,9 @@ class RuleHeader(NamedTuple):
 
 
 class LineResult(NamedTuple):
-    """A script line and the output that it produced."""
-
     line: str
     output: list[str]
     error: str = ""
-    """Error message if the line could not be executed, otherwise empty."""
 
 
 def strip_output(text: str) -> str:
@@ -54,7 +51,7 @@ def strip_output(text: str) -> str:
 
 
 def without_broken_rule(text: str) -> str:
-    """Return the script with every `broken=RULE` option removed."""
+    """Return the script with every `broken=RULE` option removed, so that it runs on correct servers."""
     return BROKEN_RULE_PATTERN.sub("", text)
 
 
@@ -83,7 +80,7 @@ def violated_properties(results: list[LineResult]) -> list[str]:
 
 
 def minimise_script(text: str, property_name: str) -> str:
-    """Remove every command that is not needed to violate `property_name` only when the rule is broken."""
+    """Remove every script command that is not needed to show that breaking the rule violates `property_name`."""
     lines = text.splitlines()
     index = len(lines)
     while index > 0:
@@ -100,7 +97,7 @@ def _is_removable(line: str) -> bool:
 
 
 def _violates_only_with_broken_rule(lines: list[str], property_name: str) -> bool:
-    """Return True if the script violates the property with the broken rule, and nothing without it."""
+    """Return True if the script violates the property when its rule is broken, and no property when it is intact."""
     text = "\n".join(lines)
     if property_name not in violated_properties(run_each_line(text)):
         return False

@@ -30,7 +30,7 @@ COMMAND_MODULES: Final = (cluster, nodes, messages, clients, admin, inspection, 
 """Modules that define scenario commands, in the order in which the help lists them."""
 
 SETUP_COMMANDS: Final = ("cluster", "given", "holds", "hold", "goal", "begin")
-"""Commands allowed between `given` and `begin`. Others would act on node state that `begin` replaces."""
+"""Script commands allowed while the initial state is being declared. `begin` would overwrite the effect of others."""
 
 CHOICE_PREFIX: Final = "? "
 """Prefix of a script comment that offers a multiple-choice answer in a lesson."""
@@ -51,7 +51,6 @@ COMMANDS_IN_HELP_ORDER: Final = {
 
 
 def format_command_help() -> str:
-    """Return the help text that lists the usage and description of every scenario command."""
     lines: list[str] = []
     for command in COMMANDS_IN_HELP_ORDER.values():
         lines += command.usage[:-1]
@@ -79,13 +78,13 @@ class Scenario:
         self._world: ScenarioWorld | None = None
         self._tunable_overrides = ExitStack()
         self.given: dict[int, InitialNodeState] = {}
-        """Node states declared with `given`, pending until the `begin` command installs them."""
+        """The initial node states that the script has declared with `given`, until `begin` installs them."""
         self.held_jobs: tuple[Sequence[str], Sequence[str]] = ((), ())
         """Task names of the running jobs and of the ready jobs that the queue initially contains."""
         self._actors: dict[str, ScriptedActor] = {}
         self._violated_properties: set[str] = set()
         self._pending_remark: list[str] = []
-        """Comment lines before the next command, which are written to the event files as a remark."""
+        """The script's comment lines since the last command, which are written to the event files before the next."""
 
     def run(self, line: str) -> None:
         """Execute one line of a script. Comments and blank lines do not affect the cluster.
@@ -129,10 +128,10 @@ class Scenario:
         return self._world
 
     def take_up(self, make_world: Callable[[], ScenarioWorld], values: TunableOverrides) -> None:
-        """Replace the current cluster with a new one, and override the tunables given in `values`.
+        """Replace the current simulated cluster with a new one, and override the production constants in `values`.
 
-        All per-cluster state is reset, including clients and quiet mode, so each cluster of a file can also be
-        run on its own.
+        All per-cluster state is reset, including clients and quiet mode, so each cluster of a file can also be run
+        on its own.
         """
         if self.record is not None and self._world is not None:
             raise ScenarioError("a scenario that is recorded has one cluster: event files tell of one")
@@ -149,7 +148,7 @@ class Scenario:
         self.emptied.clear()
 
     def close(self) -> None:
-        """Shut down the nodes, finish their event files and restore overridden tunables."""
+        """Shut down the nodes, finish their event files and restore any overridden production constants."""
         self._tunable_overrides.close()
         self._flush_remark()
         if self._world is not None:
@@ -213,7 +212,7 @@ class Scenario:
         self.write(f"n{node.id} crashes {why}", node.id)
 
     def broke(self, broken: PropertyViolation) -> None:
-        """Add the first violation of each property to the transcript, even in quiet mode."""
+        """Add a property violation to the transcript, even in quiet mode, unless that property was already reported."""
         if broken.property not in self._violated_properties:
             self._violated_properties.add(broken.property)
             self.lines.append(f"BROKEN {broken.property}: {broken.details}")
@@ -236,6 +235,6 @@ class Scenario:
         return suffix
 
     def write(self, line: str, *nodes: int) -> None:
-        """Append a line about `nodes` to the transcript, unless `quiet` or `show` filters it out."""
+        """Append a line about `nodes` to the transcript, unless the script has suppressed output for any of them."""
         if not self.is_quiet and (not self.shown or self.shown.issuperset(nodes)):
             self.lines.append(line)

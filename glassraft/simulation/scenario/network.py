@@ -1,6 +1,6 @@
-"""The scenario network, which delivers messages instantly in FIFO order unless the script holds them.
+"""The network of scripted scenarios, which delivers messages instantly and in order unless they are withheld.
 
-Held messages can be released, dropped, duplicated or reordered. As on the simulator's random network, a reply
+Withheld messages can be released, dropped, duplicated or reordered. As on the simulator's random network, a reply
 uses the connection of its request, and the sender of a lost request is notified.
 """
 
@@ -20,7 +20,6 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
 
 MessageFilter = Callable[[Message], bool]
-"""A predicate that selects Raft messages."""
 
 
 def match_all(message: Message) -> bool:
@@ -29,16 +28,14 @@ def match_all(message: Message) -> bool:
 
 @dataclass(slots=True)
 class InFlightMessage:
-    """A message in flight, with its receiver and delivery state."""
-
     input_event: MessageArrived
     receiver: "Node"
     receiver_incarnation: int | None
-    """The only incarnation of the receiver that a reply may reach. None for a request, which may reach any."""
+    """For a reply, the start count of the process that sent the request: a restarted node does not receive it."""
     on_lost: Callable[[str], None]
-    """Callback that notifies the sender of the request that it failed, with the reason."""
+    """Callback that reports to the requesting node why its request failed, if this message is lost."""
     is_set_aside: bool = False
-    """Whether the message remains held when the `flow` command delivers the others."""
+    """Whether this withheld message is skipped when the script's `flow` command delivers the others."""
 
     @property
     def message(self) -> Message:
@@ -46,13 +43,13 @@ class InFlightMessage:
 
 
 class ScriptedNetwork(Network):
-    """A script-controlled network that tracks messages in flight, held messages and cut links."""
+    """A network that a scenario script controls: it can cut links, and withhold, drop or reorder messages."""
 
     def __init__(self, world: "ScenarioWorld", random: Random) -> None:
         super().__init__(world, random)
         self._scenario_world = world
         self.hold_filters: dict[str, MessageFilter] = {}
-        """Filters, by name, that select which newly sent messages are held."""
+        """Filters, by name, that select which newly sent messages are withheld instead of delivered."""
         self.held: list[InFlightMessage] = []
         self._pending_deliveries: deque[Callable[[], None]] = deque()
 
@@ -63,7 +60,7 @@ class ScriptedNetwork(Network):
         self._pending_deliveries.append(callback)
 
     def deliver_next(self) -> bool:
-        """Run the oldest pending delivery. Return False if there is none."""
+        """Deliver the oldest pending message or callback. Return False if there is none."""
         if not self._pending_deliveries:
             return False
         self._pending_deliveries.popleft()()
@@ -130,36 +127,36 @@ class ScriptedNetwork(Network):
     # Script control
 
     def add_hold_filter(self, name: str, matches: MessageFilter) -> None:
-        """Hold all future messages that match the filter, and register the filter under `name`."""
+        """Withhold from delivery all future messages that match the filter, and register it under `name`."""
         self.hold_filters[name] = matches
 
     def remove_hold_filter(self, name: str) -> None:
-        """Remove the hold filter called `name`. Messages that are already held remain held."""
+        """Stop withholding new messages for the filter `name`. Those already withheld remain undelivered."""
         self.hold_filters.pop(name, None)
 
     def release(self, matches: MessageFilter = match_all) -> None:
-        """Send the matching held messages, in the order in which they are held."""
+        """Send the matching messages that the script has withheld, in their current order."""
         for in_flight in self._pop_held(matches):
             self._transmit(in_flight)
 
     def drop(self, matches: MessageFilter = match_all) -> None:
-        """Drop the matching held messages and report them as lost."""
+        """Drop the matching messages that the script has withheld, and report them as lost."""
         for in_flight in self._pop_held(matches):
             self._lose(in_flight, "no answer")
 
     def duplicate(self, matches: MessageFilter = match_all) -> None:
-        """Duplicate the matching held messages, placing each copy directly after its original."""
+        """Duplicate the matching messages that the script has withheld, placing each copy after its original."""
         self.held = [
             copy for each in self.held for copy in ([each, replace(each)] if matches(each.message) else [each])
         ]
 
     def set_aside(self, matches: MessageFilter) -> None:
-        """Mark the matching held messages so that `deliver_held` skips them."""
+        """Mark the matching withheld messages, so that they stay undelivered when all others are delivered."""
         for in_flight in self.held:
             in_flight.is_set_aside = in_flight.is_set_aside or matches(in_flight.message)
 
     def deliver_held(self) -> None:
-        """Deliver all held messages that are not set aside, and all resulting messages, without holding any."""
+        """Deliver the withheld messages, except those marked to stay, and all messages that they cause."""
         filters, self.hold_filters = self.hold_filters, {}
         released = [each for each in self.held if not each.is_set_aside]
         self.held = [each for each in self.held if each.is_set_aside]
@@ -171,7 +168,7 @@ class ScriptedNetwork(Network):
             self.hold_filters = filters
 
     def reorder(self, matches: MessageFilter = match_all) -> None:
-        """Reverse the order of the matching held messages, leaving the others in their positions."""
+        """Reverse the order of the matching withheld messages, leaving the others in their positions."""
         selected = [each for each in self.held if matches(each.message)]
         self.held = [selected.pop() if matches(each.message) else each for each in self.held]
 

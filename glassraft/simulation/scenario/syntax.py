@@ -31,7 +31,6 @@ class ScenarioCommand:
 
 
 COMMANDS: Final[dict[str, ScenarioCommand]] = {}
-"""All registered scenario commands, by name."""
 
 
 def scenario_command(*usage: str) -> Callable[[CommandHandler], CommandHandler]:
@@ -99,7 +98,6 @@ def check_arg_count(args: Sequence[str], minimum: int, maximum: int | None = Non
 
 
 def parse_options(args: Iterable[str]) -> dict[str, str]:
-    """Parse `key=value` arguments into a dictionary."""
     pairs = [each.partition("=") for each in args]
     malformed = [key for key, equals, value in pairs if not (equals and value)]
     if malformed:

@@ -53,7 +53,7 @@ def run_transcript(text: str, scenario: Scenario | None = None) -> list[Transcri
 
 
 def split_by_cluster(text: str) -> list[str]:
-    """Split a transcript into one transcript per `cluster` command."""
+    """Split a transcript file into independent transcripts, one for each `cluster` command that creates a cluster."""
     groups: list[list[TranscriptBlock]] = []
     for block in (piece for each in parse_transcript(text) for piece in _split_block_by_cluster(each)):
         if not groups or any(line.startswith("cluster ") for line in block.lines):
@@ -63,7 +63,7 @@ def split_by_cluster(text: str) -> list[str]:
 
 
 def _split_block_by_cluster(block: TranscriptBlock) -> list[TranscriptBlock]:
-    """Split a block before each further `cluster` command, which keeps the comments directly above it.
+    """Split a transcript block before each `cluster` command but the first. Comments stay with the command below.
 
     A block can contain several clusters if the file has no recorded output yet.
     """
@@ -81,7 +81,7 @@ def _split_block_by_cluster(block: TranscriptBlock) -> list[TranscriptBlock]:
 
 
 def parse_transcript(text: str) -> list[TranscriptBlock]:
-    """Parse a transcript into blocks without running it."""
+    """Parse a transcript into blocks of script lines and their recorded output, without running it."""
     blocks = [TranscriptBlock()]
     in_output = False
     for line in text.splitlines():

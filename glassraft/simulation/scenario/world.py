@@ -1,4 +1,4 @@
-"""A variant of the simulator's `World` in which only the script causes events.
+"""The simulated cluster of a scripted scenario, in which nothing happens unless the script causes it.
 
 Time advances only on request, the script controls the network, background work takes no time, and a property
 violation is reported without ending the run. The Ready loop, disks, job queue and checks are the same as in a
@@ -58,17 +58,17 @@ class ScenarioObserver(Protocol):
         """Handle a trace event emitted by a node's Raft server."""
 
     def answered(self, node: Node, asked: str, result: Result) -> None:
-        """Handle a node's response to the client request that `label` describes."""
+        """Handle a node's response to the client request that `asked` describes."""
 
     def ended(self, node: Node, why: str) -> None:
-        """Handle a crash that the script had scheduled with `crash ... before`."""
+        """Handle a node's crash before an action, such as sending, that the script had chosen as the crash point."""
 
     def broke(self, broken: PropertyViolation) -> None:
         """Handle a property violation detected by the simulator's checks."""
 
 
 class ScriptedClusterClock(ClusterClock):
-    """A cluster clock that never reports clock skew, since firing a timer advances only one node's clock."""
+    """A clock for scripted nodes that never reports clock skew, since firing a timer advances only one node's clock."""
 
     def clock_skews_ms(self, now: float, wall_ms: int) -> dict[int, int]:
         return {}
@@ -99,7 +99,7 @@ class ScenarioWorld(World):
         self.observer = observer
         self._event_count = 0
         self._recorded_cut_links: dict[tuple[int, int], list[tuple[int, int]]] = {}
-        """Cut (sender, receiver) links last written to each event file, by node ID and incarnation."""
+        """The cut network links that each event file last recorded, by node ID and process start count."""
         self._has_violation = False
         super().__init__(seed, scenario_settings(size, spares, raft), components, _make_node, record_dir)
 
@@ -122,7 +122,7 @@ class ScenarioWorld(World):
                 return
 
     def record_cut_links(self) -> None:
-        """Write a `links` event, as real nodes do, for each running node whose cut links have changed."""
+        """Record the cut network links in the event file of each running node whose links changed, as real nodes do."""
         cut = set(self.network.cut_links)
         for node in self.nodes.values():
             if node.replica is None:
@@ -162,7 +162,7 @@ class ScenarioWorld(World):
         node.run_iteration()
 
     def process_inputs(self, node: Node, inputs: Sequence[Input]) -> None:
-        """Add inputs to a node's inbox and process them together in its Ready loop."""
+        """Pass messages or requests to a node, and let it process them together."""
         node.inbox += inputs
         node.run_iteration()
 
@@ -186,14 +186,14 @@ class ScenarioWorld(World):
         self.network.inject(sender, message, MessageMetadata(id, recorder.writer.clock, sender.clock.wall_ms()))
 
     def commit_queue(self, node: Node) -> None:
-        """Commit a node's queue database so that readers see everything that the node has applied."""
+        """Commit a node's open SQLite transaction, so that readers see everything that the node has applied."""
         try:
             node.commit()
         except SimulatedCrash:
             self.on_node_crashed(node)
 
     def report_response(self, node: Node, label: str, result: Result, committed_before: int) -> None:
-        """Report a response to a client request, and check it if it is a read. Runs inside the node's Ready loop."""
+        """Report a response to a client request, and check that a read is not stale. Runs in the node's Raft loop."""
         node.before_effect("answer")
         self.observer.answered(node, label, result)
         if isinstance(result, ReadConfirmed):
@@ -257,7 +257,7 @@ class ScenarioWorld(World):
 
 
 class ReportingChecks(RaftChecks):
-    """Invariant checks that report violations detected during disk operations instead of raising them."""
+    """Raft invariant checks that report violations found during disk writes to the transcript instead of raising."""
 
     def __init__(self, world: ScenarioWorld) -> None:
         super().__init__(world)
@@ -295,7 +295,7 @@ def _make_node(world: World, id: int, clock: NodeClock, random: Random) -> Node:
 
 
 def scenario_settings(size: int, spares: int, raft: RaftSettings) -> Settings:
-    """Return simulator settings with no automatic clients or workers, and no batching of inputs."""
+    """Return the simulator settings for a scripted scenario: no random clients or workers, and no input delays."""
     return Settings(
         nodes=size,
         standby_hosts=spares,

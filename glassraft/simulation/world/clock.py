@@ -34,7 +34,7 @@ class NodeClock:
 
     @property
     def now(self) -> float:
-        """The simulated time of the node's current action, including any time spent waiting for its disk."""
+        """The true simulated time as this node has reached it, including any time spent waiting for its disk."""
         now, busy_until = self._time.now, self.busy_until
         return now if now > busy_until else busy_until
 
@@ -56,7 +56,7 @@ class NodeClock:
         return self._base_time + (monotonic - self._base_monotonic) / self._rate
 
     def set_rate(self, rate: float) -> None:
-        """Change the rate of both clocks without changing their current readings."""
+        """Change the speed of the node's monotonic and wall clocks without changing their current readings."""
         self._base_monotonic, self._base_time = self.monotonic(), self.now
         self._rate = rate
 

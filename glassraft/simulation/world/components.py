@@ -1,7 +1,7 @@
-"""The production components of a simulated node, any of which a mutant can replace.
+"""The production classes of a simulated node, any of which can be replaced by one with a deliberate bug.
 
-A mutant substitutes a subclass or a function that breaks one rule. It also disables the server's own assertions,
-so that only the simulator's invariant checks can detect the bug.
+A mutant substitutes a subclass or a function that breaks one rule. It also disables the server's own assertions, so
+that only the simulator's invariant checks can detect the bug.
 """
 
 from collections.abc import Callable
@@ -18,7 +18,7 @@ DiskFactory = Callable[[EffectHook], Disk]
 
 @dataclass(frozen=True)
 class Components:
-    """The replaceable parts of a node: Raft rules, server class, assertions, store class and disk factory."""
+    """The classes that make up a simulated node, which mutants replace: Raft rules, server, assertions, store, disk."""
 
     rules: Rules = field(default_factory=Rules)
     server: type[Server] = Server

@@ -1,7 +1,7 @@
 """The simulated network, which delays, drops, duplicates and reorders messages, and can be partitioned.
 
-A reply uses the connection of its request, so it reaches only the incarnation that sent the request. A request
-can reach a later incarnation of its receiver. The sender is usually notified when a request fails.
+A reply uses the connection of its request, so it is lost if the requester has restarted since. A request
+can still reach a receiver that has restarted. The sender is usually notified when a request fails.
 """
 
 from collections import deque
@@ -25,7 +25,7 @@ Link = tuple[int, int]
 
 @dataclass(frozen=True, slots=True)
 class NetworkConditions:
-    """The network's fault profile: per-message probabilities of faults, and message delays in seconds."""
+    """The reliability of the simulated network: per-message fault probabilities, and message delays in seconds."""
 
     loss_rate: float = 0.0
     duplicate_rate: float = 0.0
@@ -41,17 +41,16 @@ HEALTHY_NETWORK = NetworkConditions()
 
 
 class MessageHold:
-    """A filter that holds back matching messages until they are released, even across a later network partition."""
+    """A filter that withholds matching messages, then delivers them on release even if the network is partitioned."""
 
     def __init__(self, world: "World", predicate: Callable[[Message], bool]) -> None:
         self._world = world
         self._predicate = predicate
         self.messages: list[Message] = []
-        """The held messages, in the order in which they were sent."""
         self._deliveries: list[Callable[[], None]] = []
 
     def try_hold(self, message: Message, deliver: Callable[[], None]) -> bool:
-        """Hold the message if it matches the filter, and return whether it did. `deliver` is called on release."""
+        """Withhold the message and return True if it matches the filter. `deliver` is called on its release."""
         if not self._predicate(message):
             return False
         self.messages.append(message)
@@ -59,13 +58,13 @@ class MessageHold:
         return True
 
     def close(self) -> None:
-        """Stop holding new messages. Messages that are already held stay held."""
+        """Stop withholding new messages. Those that are already withheld remain undelivered until `release`."""
         holds = self._world.network.holds
         if self in holds:
             holds.remove(self)
 
     def release(self, times: int = 1) -> None:
-        """Stop holding new messages, and deliver each held message `times` times."""
+        """Stop withholding new messages, and deliver each withheld message `times` times."""
         self.close()
         deliveries, self._deliveries = self._deliveries, []
         if deliveries:
@@ -76,14 +75,14 @@ class MessageHold:
 
 
 class Network:
-    """The simulated links between nodes, with their current faults."""
+    """The simulated network between the nodes, with its current partitions, message loss and delays."""
 
     def __init__(self, world: "World", random: Random) -> None:
         self._world = world
         self._random = random
         self.conditions = HEALTHY_NETWORK
         self.cut_links: dict[Link, int] = {}
-        """Number of active faults that cut each link direction."""
+        """For each blocked (sender, receiver) pair, the number of active faults that block it."""
         self.lost_count = 0
         self.duplicated_count = 0
         self.lagging_until: dict[int, float] = {}
@@ -93,12 +92,12 @@ class Network:
     # Faults
 
     def cut(self, links: Iterable[Link]) -> None:
-        """Drop messages on these link directions until each cut is undone by a call to `restore`."""
+        """Drop all messages between these (sender, receiver) pairs until `remove_link_cuts` undoes the cut."""
         for link in links:
             self.cut_links[link] = self.cut_links.get(link, 0) + 1
 
     def restore(self, links: Iterable[Link]) -> None:
-        """Undo one cut of each link direction. A link carries messages again once all its cuts are undone."""
+        """Undo one cut of each (sender, receiver) pair. Messages flow again once all cuts of a pair are undone."""
         for link in links:
             remaining = self.cut_links.get(link, 0) - 1
             if remaining > 0:
@@ -107,7 +106,7 @@ class Network:
                 self.cut_links.pop(link, None)
 
     def hold(self, predicate: Callable[[Message], bool]) -> MessageHold:
-        """Start holding back new messages that match `predicate`, and return the hold that releases them."""
+        """Start withholding new messages that match `predicate`, and return the object that can release them."""
         hold = MessageHold(self._world, predicate)
         self.holds.append(hold)
         return hold
@@ -116,7 +115,7 @@ class Network:
         return any(hold.try_hold(message, deliver) for hold in self.holds)
 
     def heal(self) -> None:
-        """Restore all links, and stop losing, duplicating and slowing messages."""
+        """End all network partitions, and stop losing, duplicating and slowing messages."""
         self.cut_links.clear()
         self.lagging_until.clear()
         self.conditions = replace(HEALTHY_NETWORK, delay_s=self.conditions.delay_s)
@@ -177,7 +176,7 @@ class Network:
             requester.deliver(item)
 
     def _on_request_lost(self, sender: "Node", incarnation: int, request: Message, id: str, reason: str) -> None:
-        """Notify the sender of a lost request after a short delay, with the fault profile's probability."""
+        """Notify the sender of a lost request after a short delay, with probability `loss_report_rate`."""
         if self._random.random() < self.conditions.loss_report_rate:
             at = sender.clock.now + self._random.expovariate(20)
             self._world.call_at(
@@ -219,7 +218,7 @@ class NetworkEndpoint:
         self._pending_requests: dict[int, deque[MessageArrived]] = {}
 
     def expect_reply(self, arrived: MessageArrived) -> None:
-        """Register an incoming request, which the server must reply to."""
+        """Remember an incoming request, so that the server's reply can be sent over the same connection."""
         self._pending_requests.setdefault(arrived.message.sender, deque()).append(arrived)
 
     def send(self, message: Message, metadata: MessageMetadata) -> None:

@@ -34,25 +34,25 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
 PEER_CLOCK_TTL_S = 1.5
-"""Seconds for which a peer's clock reading stays valid, as on a real node with short heartbeats."""
+"""Seconds for which the wall clock time reported by a peer is used, as on a real node with short heartbeats."""
 
 BATCH_WINDOW_S = 0.003
-"""Seconds that a node waits for more inputs when it processes them in a batch."""
+"""Seconds for which a node waits for further messages and requests, to process them together."""
 
 WAKE_UP_MARGIN_S = 1e-6
-"""Seconds added to each wake-up time. Without them, a rounding error could wake a node too early forever."""
+"""Seconds added to each timer wake-up. Otherwise a rounding error could wake a node too early forever."""
 
 
 FULL_DISK = DiskSpace(0, 0, 1)
 
 
 class SimulatedCrash(BaseException):
-    """Raised to abort a node's iteration at a crash point. It bypasses `except Exception` handlers in the node."""
+    """Raised to crash a node in the middle of its Raft loop. It bypasses the node's `except Exception` handlers."""
 
 
 @dataclass(slots=True)
 class CrashPoint:
-    """A pending crash before the named side effect ("any" matches all), after `skip_count` occurrences of it."""
+    """A planned crash just before a node's action, such as "send" or "any", after skipping `skip_count` of them."""
 
     effect: str
     skip_count: int
@@ -61,14 +61,14 @@ class CrashPoint:
 
 
 class NodeSnapshots(Snapshots, Protocol):
-    """The snapshot operations of one incarnation of a node, including reading a snapshot's bytes."""
+    """The snapshot operations of a simulated node's running process, including reading a snapshot's bytes."""
 
     def read(self, snapshot: SnapshotMeta, offset: int, size: int) -> bytes:
         """Return up to `size` bytes of the most recently created snapshot, starting at `offset`."""
 
 
 class Node:
-    """A simulated host, which outlives restarts of its process. It also acts as its replica's disk and queue."""
+    """A simulated host, which outlives restarts of its process and passes the process's I/O to simulated disks."""
 
     def __init__(
         self,
@@ -99,16 +99,16 @@ class Node:
         """Whether the node's free disk space is below its configured minimum."""
         self.crash_points: list[CrashPoint] = []
         self.last_crash_effect = ""
-        """Name of the side effect before which the node last crashed."""
+        """Name of the action, such as "save" or "send", before which the node last crashed."""
         self.inbox: list[Input] = []
         self._deadline = 0.0
         self._has_pending_work = False
-        """Whether the last iteration left work undone. Inputs that arrive in the meantime may be handled first."""
+        """Whether the Raft loop stopped with work left undone. Inputs that arrive later may be handled before it."""
         self._next_wake_time = float("inf")
 
     @property
     def running_replica(self) -> Replica:
-        """The node's replica. The process must be running."""
+        """The node's `Replica`, which runs its Raft server and state machine. The process must be running."""
         assert self.replica is not None, f"n{self.id} is down"
         return self.replica
 
@@ -122,10 +122,10 @@ class Node:
     # Process lifecycle
 
     def start(self) -> None:
-        """Start a new incarnation of the process from the state on its disks."""
+        """Start the node's process from the state on its disks."""
         self.incarnation += 1
         self.ever_known_peers = frozenset[int]()
-        """IDs of all servers whose addresses this incarnation has ever known."""
+        """IDs of all servers whose addresses the node has known since its process last started."""
         self.inbox.clear()
         self.crash_points.clear()
         self._has_pending_work = False
@@ -223,7 +223,7 @@ class Node:
     # The replica's disk and queue interfaces, and its callbacks
 
     def before_effect(self, name: str) -> None:
-        """Announce that the named side effect is next. Raise `SimulatedCrash` if a crash point is due."""
+        """Raise `SimulatedCrash` if a crash is planned before the named action, such as "save" or "send"."""
         if not self.crash_points:
             return
         for crash_point in self.crash_points:
@@ -268,7 +268,7 @@ class Node:
         self.world.checks.on_log_compacted(self, base)
 
     def persisted_input(self, last_log: LogPosition) -> Persisted:
-        """Return the input that notifies the server of a completed save."""
+        """Return the input that notifies the Raft server that its term, vote and entries have been saved."""
         return self.disk.persisted_input(last_log)
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
@@ -280,39 +280,35 @@ class Node:
         return outcomes
 
     def commit(self) -> None:
-        """Commit the queue's open transaction, which makes the applied entries visible to readers."""
+        """Commit the queue database's open SQLite transaction, which makes the applied entries visible to readers."""
         self.queue.commit()
 
     def switch_to_file(self, file: str) -> None:
-        """Switch the state machine to an installed snapshot file, and check it against the other nodes."""
+        """Switch the state machine to an installed snapshot file, and check that its state matches the other nodes'."""
         applied_before = self.machine.applied_index
         self.queue.switch_to_file(file)
         self.machine = self.queue.machine
         self.world.on_snapshot_installed(self, applied_before)
 
     def set_known_peers(self, addresses: Mapping[int, Address]) -> None:
-        """Record the servers whose addresses the replica currently knows."""
         self.known_peers = frozenset(addresses)
         self.ever_known_peers |= self.known_peers
 
     def on_message_sent(self, message: Message) -> None:
-        """Report an outgoing Raft message to the world."""
         self.world.on_message_sent(self, message)
 
     def on_trace_events(self, events: Sequence[TraceEvent]) -> None:
-        """Report the server's trace events to the world, in order."""
         for event in events:
             self.world.on_trace_event(self, event)
 
     @property
     def reader(self) -> QueueReader:
-        """A reader for this node's copy of the job queue."""
         return QueueReader(self.queue.connection)
 
     # Running the Ready loop
 
     def deliver(self, item: Input) -> None:
-        """Give an input to the node, if it is running. It is processed at once, or soon in a batch."""
+        """Pass a message or request to the node, if it is running. It is processed at once, or soon with others."""
         if self.replica is None:
             return
         self.inbox.append(item)
@@ -325,7 +321,7 @@ class Node:
             self.run_iteration()
 
     def run_iteration(self) -> None:
-        """Run the Ready loop on the inputs in the inbox and any expired timers, then schedule the next wake-up."""
+        """Process the node's queued messages, requests and expired timers, then schedule its next wake-up."""
         if self.replica is None or self.paused:
             return
         world = self.world
@@ -349,7 +345,7 @@ class Node:
             self.wake_at(self.clock.now + BATCH_WINDOW_S)
 
     def _update_deadline(self) -> None:
-        """Schedule a wake-up for the replica's next deadline."""
+        """Schedule a wake-up for the time at which the node's next timer expires."""
         self._deadline = self.running_replica.next_deadline
         self._wake_at_deadline()
 

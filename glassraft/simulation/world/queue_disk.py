@@ -20,7 +20,7 @@ from glassraft.replica import interfaces
 from glassraft.simulation.world.raft_disk import INITIAL_QUEUE_FILE, Disk, EffectHook
 
 MAX_UNSYNCED_COMMITS = 12
-"""Number of recent commits to which a power failure can roll back. The OS is assumed to have synced older ones."""
+"""Maximum number of recent SQLite commits that a power failure can undo. The OS is assumed to have synced the rest."""
 
 PAGE_SIZE_BYTES = 1_024
 """Page size of the in-memory database, in bytes. Small pages make the database quick to serialize."""
@@ -33,8 +33,7 @@ class QueueStorage(interfaces.Queue, Protocol):
     synced_index: int
     """The highest log index whose effects on the queue will survive a power failure."""
 
-    def open(self) -> None:
-        """Open the stored database and create a state machine for it."""
+    def open(self) -> None: ...
 
     def stop(self, random: Random, *, power: bool) -> None:
         """Simulate the exit of the process. If `power` is true, the latest unsynced commits may be lost."""
@@ -63,7 +62,7 @@ def empty_queue_image(initial_configuration: str) -> bytes:
 
 
 class QueueDisk:
-    """In-memory queue storage with the same transaction behaviour as `QueueStore`."""
+    """In-memory storage for a node's queue database, with the transaction behaviour of the real on-disk store."""
 
     def __init__(self, effect: EffectHook, store: type[Store], disk: Disk, initial_configuration: str) -> None:
         self._before_effect = effect
@@ -71,7 +70,7 @@ class QueueDisk:
         self._disk = disk
         self._snapshot_files: dict[str, QueueImage] = {}
         self.capabilities = CAPABILITIES
-        """The features that the node's version supports. A change takes effect at the next start."""
+        """The queue operations that this node's software version supports. A change applies at the next start."""
         self._load(INITIAL_QUEUE_FILE, QueueImage(EMPTY_LOG, empty_queue_image(initial_configuration)))
 
     def _load(self, file: str, image: QueueImage) -> None:
@@ -88,17 +87,17 @@ class QueueDisk:
         self.replace_database(QueueImage(last, self.connection.serialize()))
 
     def replace_database(self, image: QueueImage) -> None:
-        """Replace the database with `image`. The state machine uses it from the next start."""
+        """Replace the queue database with a serialized copy. The state machine uses it from the next start."""
         self.connection.close()
         self._load(INITIAL_QUEUE_FILE, image)
 
     @property
     def committed_image(self) -> QueueImage:
-        """The database as of its latest commit, from which snapshots are created."""
+        """A serialized copy of the queue database as of its last transaction, from which snapshots are created."""
         return self._recent_commits[-1]
 
     def open(self) -> None:
-        """Create a state machine for the queue file that the Raft disk names as current."""
+        """Create a state machine on the current queue database file, whose name is stored with the Raft state."""
         if self._disk.queue_file != self._file:
             # The process exited after installing a snapshot but before switching to it.
             self.connection.close()
@@ -106,14 +105,14 @@ class QueueDisk:
         self.machine = StateMachine(self.connection, self._store_class, self.capabilities)
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
-        """Apply entries in a transaction that stays open until `commit`. A simulated crash may come first."""
+        """Apply entries in an SQLite transaction that stays open until `commit`. A simulated crash may come first."""
         if not self.connection.in_transaction:
             self.connection.execute("BEGIN")
         self._before_effect("apply")
         return self.machine.apply_all((entry.index, entry.term, entry.kind, entry.command) for entry in entries)
 
     def commit(self) -> None:
-        """Commit the open transaction, if any, and keep an image of the database for crash simulation."""
+        """Commit the open SQLite transaction, if any, and keep a copy of the database to simulate power failures."""
         if self.connection.in_transaction:
             self._before_effect("commit")
             self.machine.flush()
@@ -122,7 +121,7 @@ class QueueDisk:
             self._recent_commits.append(QueueImage(last, self.connection.serialize()))
 
     def sync(self) -> None:
-        """Make all commits so far survive a power failure."""
+        """Make all SQLite transactions committed so far survive a power failure."""
         last = self._recent_commits[-1]
         self.synced_index = last.last.index
         self._recent_commits.clear()

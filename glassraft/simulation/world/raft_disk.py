@@ -19,7 +19,7 @@ from glassraft.replica import interfaces
 INITIAL_QUEUE_FILE = "queue"
 
 EffectHook = Callable[[str], None]
-"""A hook called with the name of each side effect before it happens. It raises to simulate a crash."""
+"""A hook that is called before each action of a node, such as "sync", and may raise to simulate a crash."""
 
 
 class Disk(interfaces.Disk, Protocol):
@@ -31,13 +31,13 @@ class Disk(interfaces.Disk, Protocol):
 
     @property
     def queue_file(self) -> str:
-        """The name of the queue file that is in use."""
+        """The name of the queue database file that is in use. Installing a snapshot changes it."""
 
     def open(self) -> Log:
         """Open the disk for a starting node and return its log."""
 
     def configuration_history(self, first: Configuration) -> list[tuple[int, Configuration]]:
-        """Return the stored configurations as (log index, configuration) pairs, given the initial one."""
+        """Return the stored cluster memberships as (log index, configuration) pairs. `first` is the initial one."""
 
     def stop(self, random: Random, *, power: bool) -> None:
         """Simulate the exit of the process. If `power` is true, unsynced writes may be lost."""
@@ -49,8 +49,7 @@ class Disk(interfaces.Disk, Protocol):
         """Return whether the entry is in the log on disk, or was compacted into the state machine."""
 
     @property
-    def last_index(self) -> int:
-        """The index of the last log entry on disk."""
+    def last_index(self) -> int: ...
 
 
 @dataclass(slots=True)
@@ -60,7 +59,7 @@ class DiskContents:
     hard_state: HardState = INITIAL_HARD_STATE
     base: LogPosition = EMPTY_LOG
     base_configuration: tuple[int, Configuration] | None = None
-    """The (log index, configuration) in effect at the log's base, or None for the initial configuration."""
+    """The (log index, cluster membership) as of the last compacted entry, or None for the initial membership."""
     queue_file: str = INITIAL_QUEUE_FILE
     entries: list[Entry] = field(default_factory=list)
 
@@ -102,7 +101,7 @@ class RaftDisk:
         return self.contents.entries[first - first_index : last - first_index + 1]
 
     def configuration_history(self, first: Configuration) -> list[tuple[int, Configuration]]:
-        """Return the configuration at the log's base and those in the log, as (log index, configuration) pairs."""
+        """Return the cluster membership as of the last compacted entry, and all later ones, with their log indexes."""
         return [self.contents.base_configuration or (0, first), *_extract_configurations(self.contents.entries)]
 
     def save(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
@@ -134,7 +133,7 @@ class RaftDisk:
         self._sync()
 
     def compact(self, base: LogPosition) -> None:
-        """Discard the entries up to and including `base`, whose effects are already on the queue's disk."""
+        """Discard the log entries up to and including `base`, which the state machine has already made durable."""
         self._begin_transaction()
         self._discard_through(base)
         self._sync()
@@ -170,7 +169,6 @@ class RaftDisk:
         self._rollback_contents = None
 
     def persisted_input(self, last_log: LogPosition) -> Persisted:
-        """Return the input that notifies the server of a completed save."""
         return Persisted(self.hard_state, last_log)
 
     def stop(self, random: Random, *, power: bool) -> None:
@@ -180,7 +178,7 @@ class RaftDisk:
         self._rollback_contents = None
 
     def term_at(self, index: int) -> int:
-        """Return the term at `index`, which may be the log's base, or 0 if the disk has no such entry."""
+        """Return the term of the entry at `index`, even if it is the last compacted one, or 0 if there is none."""
         base = self.contents.base
         if index == base.index:
             return base.term

@@ -1,4 +1,4 @@
-"""Event recorders for simulated nodes, which write either real event files or, much faster, nothing.
+"""Event recorders for simulated nodes, which either write event files as real nodes do or, for speed, nothing.
 
 Both kinds pass the server's trace events to the world, so recording does not change the run.
 """
@@ -20,8 +20,6 @@ TraceEventCallback = Callable[[Sequence[TraceEvent]], None]
 
 
 class NullEventWriter(EventWriter):
-    """An event writer that discards all events."""
-
     def __init__(self) -> None:
         self.dropped = 0
 
@@ -44,7 +42,7 @@ class NullEventWriter(EventWriter):
 
 
 class ForwardingRecorder(Recorder):
-    """A recorder that also passes the server's trace events to a callback."""
+    """An event recorder that also passes the Raft server's trace events to a callback, for the simulator's checks."""
 
     def __init__(
         self,
@@ -85,7 +83,7 @@ def make_event_writer(
     now: Callable[[], float],
     mono: Callable[[], float],
 ) -> EventWriter:
-    """Return a writer for node-N.jsonl in `directory` that uses the given clocks, or a null writer for None."""
+    """Return a writer for a node's event file in `directory`, or one that discards events if `directory` is None."""
     if directory is None:
         return NullEventWriter()
     return EventWriter(

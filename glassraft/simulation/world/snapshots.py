@@ -22,23 +22,19 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
 
 MAX_TASK_DURATION_S = 0.15
-"""Maximum simulated duration of a background task, in seconds."""
 
 STALL_POLL_INTERVAL_S = 0.01
-"""Seconds between checks of whether a stalled disk has recovered."""
 
 
 @dataclass(slots=True)
 class _IncomingSnapshot:
-    """A snapshot that is being received from the leader."""
-
     snapshot: SnapshotMeta
     data: bytearray = field(default_factory=bytearray)
     configuration: str = ""
 
 
 class BackgroundTasks:
-    """A simulated background thread of one node incarnation. It runs tasks in order, each after a random delay."""
+    """A simulated background thread of a node's process. It runs tasks in order, each after a random delay."""
 
     def __init__(self, node: "Node") -> None:
         self.node = node
@@ -57,7 +53,7 @@ class BackgroundTasks:
         node.world.call_at(node.clock.now + node.random.uniform(0.0, MAX_TASK_DURATION_S), self._finish_task)
 
     def _finish_task(self) -> None:
-        """Run the current task and deliver its result, unless the process exited. Wait if the disk is stalled."""
+        """Run the current background task and deliver its result, unless the node stopped. A stalled disk delays it."""
         node = self.node
         if node.replica is None or node.incarnation != self._incarnation:
             return
@@ -74,7 +70,7 @@ class BackgroundTasks:
 
 
 class MemorySnapshots(BackgroundTasks):
-    """The in-memory snapshot storage of one incarnation of a node."""
+    """The in-memory snapshot storage of a simulated node's running process."""
 
     last_error = ""
     """The last snapshot error, which is always empty because in-memory storage cannot run out of space."""
@@ -88,7 +84,7 @@ class MemorySnapshots(BackgroundTasks):
     # Background operations
 
     def sync(self, index: int) -> None:
-        """Sync the queue's committed state in the background, then report it as durable up to `index`."""
+        """Sync the queue database in the background, then report that it is durable up to log index `index`."""
 
         def sync() -> Input:
             self._queue.sync()
@@ -97,7 +93,7 @@ class MemorySnapshots(BackgroundTasks):
         self.submit_task(sync)
 
     def create(self) -> None:
-        """Create a snapshot of the queue's committed state in the background."""
+        """Create a snapshot of the queue database, as of its last transaction, in the background."""
 
         def make() -> Input:
             self._created_snapshot = self._queue.committed_image
@@ -129,7 +125,6 @@ class MemorySnapshots(BackgroundTasks):
     # Operations within the Ready loop
 
     def read(self, snapshot: SnapshotMeta, offset: int, size: int) -> bytes:
-        """Return up to `size` bytes of the most recently created snapshot, starting at `offset`."""
         return self._created_snapshot.data[offset : offset + size]
 
     def write(self, chunk: SnapshotChunk) -> None:

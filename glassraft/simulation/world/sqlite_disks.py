@@ -60,10 +60,10 @@ class FileDisk(RaftDisk):
         node_files.create(self.raft_file, first_queue_file, identity)
         self.contents.queue_file = first_queue_file.name
         self._image_before_save: DatabaseImage = (b"", b"")
-        """The contents of the Raft files before the latest save that a crash could interrupt."""
+        """The contents of the Raft database files before the latest save, kept to simulate a partly written save."""
 
     def open(self) -> Log:
-        """Open both databases, and check that the Raft database has the saved state or the state before a torn save."""
+        """Open the Raft and queue databases, and check that the Raft state is as saved, except for a torn last save."""
         self.files = node_files.open_files(self.raft_file, self._identity)
         expected = [self.contents] + ([self._rollback_contents] if self._rollback_contents else [])
         found = [contents for contents in expected if self._matches_database(contents)]
@@ -86,11 +86,11 @@ class FileDisk(RaftDisk):
         ) and store.read(1, self.files.log.last_index) == contents.entries
 
     def configuration_history(self, first: Configuration) -> list[tuple[int, Configuration]]:
-        """Return the configurations stored in the Raft database, which include the initial one."""
+        """Return the cluster memberships stored in the Raft database, including the initial one, with log indexes."""
         return self.files.raft.load_configurations()
 
     def save(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
-        """Save to the real store and then to the in-memory copy. A crash may occur before the save counts as synced."""
+        """Save to the real SQLite store, then to its in-memory copy. A simulated crash may precede the sync."""
         self._capture_image_before_save()
         self.files.raft.save(hard_state, truncate_from, entries)
         super().save(hard_state, truncate_from, entries)
@@ -104,7 +104,6 @@ class FileDisk(RaftDisk):
         queue_file: str,
         configuration: str,
     ) -> None:
-        """Install a snapshot in the real store and then in the in-memory copy."""
         self._capture_image_before_save()
         arguments = (hard_state, truncate_from, entries, installation, queue_file, configuration)
         self.files.raft.install(*arguments)
@@ -123,7 +122,7 @@ class FileDisk(RaftDisk):
         return self.files.raft.persisted_input(last_log)
 
     def stop(self, random: Random, *, power: bool) -> None:
-        """Leave the files as a crash would, without a checkpoint. A power failure also tears an unsynced save."""
+        """Leave the SQLite files as a crash would, with no checkpoint. A power failure also tears an unsynced save."""
         image = _read_image(self.raft_file)
         self.files.raft.connection.close()
         if power and self._rollback_contents is not None and self._image_before_save[0] == image[0]:
@@ -136,7 +135,7 @@ class FileDisk(RaftDisk):
 
 
 class FileQueue:
-    """Queue storage that adds simulated crashes to a real `QueueStore`."""
+    """A simulated node's queue database in real SQLite files, with injected crashes."""
 
     def __init__(self, disk: FileDisk, effect: EffectHook) -> None:
         self._disk = disk
@@ -147,7 +146,7 @@ class FileQueue:
         """Bytes of each file's write-ahead log that are synced and so survive any power failure, across restarts."""
 
     def open(self) -> None:
-        """Attach to the queue database, which `FileDisk.open` has already opened."""
+        """Attach to the queue database, which was already opened together with the Raft database."""
         self.machine: StateMachine = self._disk.files.queue.machine
         self.connection: sqlite3.Connection = self._disk.files.queue.connection
         self._committed_index = self.machine.applied_index
@@ -161,7 +160,7 @@ class FileQueue:
         return outcomes
 
     def commit(self) -> None:
-        """Commit the open transaction, allowing a simulated crash first."""
+        """Commit the open SQLite transaction, allowing a simulated crash first."""
         if self.connection.in_transaction:
             self._before_effect("commit")
         self._disk.files.queue.commit()
@@ -175,15 +174,13 @@ class FileQueue:
 
     @property
     def path(self) -> Path:
-        """The path of the queue database that is in use."""
         return self._disk.files.queue.path
 
     def remove_old_files(self) -> None:
-        """Remove the queue files that an installed snapshot has replaced."""
+        """Remove the queue database files that an installed snapshot has replaced."""
         self._disk.files.queue.remove_old_files()
 
     def switch_to_file(self, file: str) -> None:
-        """Switch the database and the state machine to the installed snapshot `file`."""
         self._disk.files.queue.switch_to_file(file)
         self.open()
         self.synced_index = self._committed_index
@@ -201,7 +198,7 @@ class FileQueue:
 
 
 class FileSnapshots(SnapshotManager):
-    """The production snapshot code for one node incarnation, with simulated background tasks and crashes."""
+    """The production snapshot storage on real files, run with simulated background tasks and crashes."""
 
     def __init__(self, node: "Node", disk: FileDisk, queue: FileQueue) -> None:
         names = SnapshotPaths(disk.raft_file)
@@ -214,7 +211,7 @@ class FileSnapshots(SnapshotManager):
         super().write(chunk)
 
     def install_file(self, snapshot: SnapshotMeta) -> tuple[str, str]:
-        """Make a verified snapshot a queue file, allowing a simulated crash before and after."""
+        """Turn a verified snapshot into a queue database file, allowing a simulated crash before and after."""
         self._node.before_effect("place")
         placed = super().install_file(snapshot)
         self._node.before_effect("install")
@@ -227,7 +224,7 @@ def _read_image(path: Path) -> DatabaseImage:
 
 
 def _restore_image(path: Path, image: DatabaseImage) -> None:
-    """Rewrite a database and its write-ahead log from `image`, undoing the checkpoint made when it was closed."""
+    """Rewrite an SQLite database and its write-ahead log from a copy, undoing the checkpoint made on closing it."""
     path.with_name(path.name + "-shm").unlink(missing_ok=True)
     path.write_bytes(image[0])
     _wal_path(path).write_bytes(image[1])

@@ -1,7 +1,7 @@
-"""The production constants that a simulation may override, and how to detect that each limit was reached.
+"""The production limits that a simulation may replace with small values, and how to detect that each was reached.
 
-Each has small values at which a run of a few seconds reaches the limit but still makes progress.
-`EXCLUDED_CONSTANTS` lists the constants that are never overridden, with the reasons.
+With these values, a run of a few seconds reaches the limit but still makes progress. `EXCLUDED_CONSTANTS` lists the
+constants that are never overridden, with the reasons.
 """
 
 from collections.abc import Callable, Mapping
@@ -26,27 +26,25 @@ class Tunable:
     """Dotted path of the constant, relative to the `glassraft` package."""
     small_values: tuple[float, ...]
     description: str
-    """Description for the coverage report of what happens when the limit is reached."""
+    """Text for the coverage report that says what happens when this constant's limit is reached."""
     watched_function: str
     """The function that uses the constant, as "module:qualified_name" relative to the `glassraft` package."""
     check_before: Callable[..., bool] | None = None
-    """Predicate that detects the limit before a watched call, given the limit and the call's arguments."""
+    """Predicate on the limit and the arguments of `watched_function`: whether the call will reach the limit."""
     check_after: Callable[..., bool] | None = None
-    """Predicate that detects the limit after a watched call, given the limit, the result and the arguments."""
+    """Predicate on the limit and the result and arguments of `watched_function`: whether the call reached it."""
     run_kind: RunKind = ""
-    """The kind of run that always overrides this tunable. If empty, any run with overrides may do so."""
+    """If set, the constant is overridden in exactly those runs that apply committed log entries in this way."""
 
     implied_overrides: Mapping[str, float] = field(default_factory=dict)
-    """Overrides applied together with this tunable, for constants that must remain smaller than it."""
+    """Other constants that are overridden together with this one, because they must remain smaller than it."""
 
     @property
     def module(self) -> str:
-        """The full name of the module that defines the constant."""
         return f"glassraft.{self.path.rpartition('.')[0]}"
 
     @property
     def name(self) -> str:
-        """The name of the constant within its module."""
         return self.path.rpartition(".")[2]
 
 
@@ -567,7 +565,7 @@ def _is_capacity_rejection(result: Any, resource: str) -> bool:
 
 
 def _has_more_rows_than(limit: int, store: Any, query: str, value: object) -> bool:
-    """Return whether `query`, which the watched function is about to run, finds more than `limit` rows."""
+    """Return whether the SQL `query` finds more than `limit` rows, which shows that a row limit is reached."""
     return len(store.read(query, (value, limit + 1)).fetchall()) > limit
 
 
@@ -586,7 +584,7 @@ TUNABLES: Final[Mapping[str, Tunable]] = {
         *ID_RANGE_TUNABLES,
     )
 }
-"""All tunables by path, in the order of drawing. Append new ones, so that known seeds keep their values."""
+"""All constants that a run may override, by dotted path. Append new ones, so that known seeds keep their values."""
 
 EXCLUDED_CONSTANTS: Final[Mapping[str, str]] = {
     "no bounds but names, formats, units and other constants": """

@@ -1,8 +1,8 @@
 """Override production limits, batch sizes and intervals with small values in some runs.
 
 Short runs never reach a limit such as 1,000 entries per batch, so the code that handles it would go untested. Any
-constant in `TUNABLES` can be overridden. All nodes of a run use the same values, because the replicated state
-machine depends on some of them. A coverage probe counts how often each limit is reached.
+constant in `OVERRIDABLE_CONSTANTS` can be overridden. All nodes of a run use the same values, because the
+replicated state machine depends on some of them. The coverage report counts how often each limit is reached.
 """
 
 import sys
@@ -18,20 +18,20 @@ from typing import Any, Final
 from glassraft.simulation.world.tunable_table import TUNABLES, Tunable
 
 TunableOverrides = Mapping[str, float]
-"""Override values for production constants, keyed by their paths in `TUNABLES`."""
+"""The values that replace production constants in a run, by the constant's dotted path."""
 
 SINGLE_ENTRY_RUN_PROBABILITY: Final = 0.25
-"""Fraction of runs that override tunables and apply committed entries one at a time."""
+"""Fraction of runs that shrink production limits and apply committed log entries one at a time."""
 
 PARTIAL_BATCH_RUN_PROBABILITY: Final = 0.05
-"""Fraction of runs that override tunables but keep multi-entry batches, to test partly applied batches."""
+"""Fraction of runs that shrink production limits but apply entries in batches, to test partly applied batches."""
 
 OVERRIDE_PROBABILITY: Final = 0.5
-"""Probability that a run with overrides includes a given tunable. Overriding all would let one mask another."""
+"""Probability that a run that shrinks limits shrinks a given one. Shrinking all would let one mask another."""
 
 
 def draw_overrides(random: Random) -> TunableOverrides:
-    """Return random tunable overrides for a run. For most runs the result is empty."""
+    """Choose at random which production constants a run overrides, and their values. Most runs override none."""
     roll = random.random()
     if roll >= SINGLE_ENTRY_RUN_PROBABILITY + PARTIAL_BATCH_RUN_PROBABILITY:
         return {}
@@ -55,8 +55,8 @@ def apply_overrides(values: TunableOverrides) -> Iterator[Counter[str]]:
     """Patch production constants within a `with` block, and yield a counter of how often each limit is reached.
 
     Every Glassraft module that has the constant under the same name and with the same value is patched. This
-    includes modules that import it and checks that define their own copy. Code must therefore read a tunable at
-    the time of use; a test verifies that no default argument is derived from one.
+    includes modules that import it and checks that define their own copy. Code must therefore read such a constant
+    at the time of use; a test verifies that no default argument is derived from one.
     """
     reached: Counter[str] = Counter()
     with ExitStack() as undo:
@@ -70,14 +70,14 @@ def apply_overrides(values: TunableOverrides) -> Iterator[Counter[str]]:
 
 
 def _find_modules_to_patch(tunable: Tunable, modules: Iterable[ModuleType]) -> list[ModuleType]:
-    """Return the modules that have a copy of the tunable, excluding those that define another of the same name."""
+    """Return the modules that have a copy of a constant, except those that define another one of the same name."""
     default = getattr(import_module(tunable.module), tunable.name)
     others = {other.module for other in TUNABLES.values() if other.name == tunable.name} - {tunable.module}
     return [module for module in modules if module.__name__ not in others and vars(module).get(tunable.name) == default]
 
 
 def _count_limit_hits(undo: ExitStack, tunable: Tunable, reached: Counter[str], modules: Iterable[ModuleType]) -> None:
-    """Wrap the function that uses the tunable, so that each call that reaches the limit is counted in `reached`."""
+    """Wrap the function that uses a constant, so that each call that reaches its limit is counted in `reached`."""
     module_path, _, path = tunable.watched_function.partition(":")
     *owners, name = path.split(".")
     module = import_module(f"glassraft.{module_path}")

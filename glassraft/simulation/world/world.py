@@ -47,10 +47,10 @@ from glassraft.simulation.world.node import CrashPoint, Node
 Action = Callable[[], None]
 
 CLAIMED_LEADER_PROBABILITY = 0.3
-"""Probability that a call goes first to a node that considers itself the leader, even if it was deposed."""
+"""Probability that a client first calls a node that considers itself the leader, even if it was deposed."""
 
 LATE_REQUEST_PROBABILITY = 0.02
-"""Probability that a client request arrives after its timeout, in fault phases of the mixed workload."""
+"""Probability that a client request arrives after its timeout, during faults in runs that use all queue operations."""
 MAX_REQUEST_LATENESS_S = 3.0
 
 EXIT_DETECTION_DELAY_S = 0.001, 0.05
@@ -67,7 +67,7 @@ class TranscriptListener(Protocol):
 
 
 class NullWatchers(JobNotifier):
-    """A `JobNotifier` that does nothing, because simulated clients poll for results instead of waiting on a node."""
+    """A job notifier that does nothing, because simulated clients poll for results instead of waiting on a node."""
 
     def events_to_set(self, outcomes: Sequence[Outcome]) -> Sequence[Event]:
         return ()
@@ -83,7 +83,7 @@ class World:
     """One simulated cluster with its event loop, network, actors and invariant checks."""
 
     cluster_clock: type[ClusterClock] = ClusterClock
-    """The class that each node uses to compute cluster time."""
+    """The class with which each node computes the time that the cluster agrees on, from its peers' wall clocks."""
 
     def __init__(
         self,
@@ -122,13 +122,13 @@ class World:
         self.new_leader_crashes: list[StillbornLeader] = []
         self.snapshot_receiver_crashes: list[CrashPoint] = []
         self.targeted_fault: TargetedFault | None = None
-        """The targeted fault in progress, if any."""
+        """The scripted fault sequence in progress, if any."""
         self.is_fault_free = True
-        """Whether the run is outside a fault phase."""
+        """Whether fault injection is currently switched off, as it is while the cluster recovers."""
         self.rejections_lost_until = 0.0
-        """Simulated time, in seconds, until which the state machine's rejections are lost on their way to clients."""
+        """Simulated time, in seconds, until which responses that reject a client's command are dropped."""
         self.clients_isolated_until = 0.0
-        """Simulated time, in seconds, until which all client messages are lost during a fault phase."""
+        """Simulated time, in seconds, until which all client messages are lost, unless the faults end first."""
         self.fault_free_since = 0.0
         self.finished = False
         self._client_node_lists: list[KnownNodes] = []
@@ -137,7 +137,7 @@ class World:
         self.open_calls: dict[ClientCall, None] = {}
         """Client calls in progress, in the order in which they started."""
         self.disk_wipe: DiskWipeRecovery | None = None
-        """The actor that restores the host whose disk was wiped, if any."""
+        """The simulated operator that restores the node whose disk was wiped, if any."""
         self._rejoined_ids: set[int] = set()
         """IDs of initial members that were removed and restarted as new servers with no configuration."""
         self._make_node = make_node
@@ -151,7 +151,7 @@ class World:
             for number, concurrency in enumerate(settings.client_concurrency, 1)
         ]
         self.admins: list[ScheduleAdmin | JobAdmin | DiskWipeRecovery] = []
-        """The actors other than clients and workers, such as the job and schedule administrators."""
+        """The simulated administrators, which manage jobs, job schedules and the recovery of a wiped node."""
         if settings.max_schedules:
             self.admins.append(ScheduleAdmin(self, self.random_stream("planner"), settings.max_schedules))
         if settings.mixed_workload:
@@ -175,7 +175,7 @@ class World:
         return NodeClock(self.time, 1.0, offset_ms)
 
     def _make_worker(self, slot: int) -> Worker:
-        """Create a worker for a slot. The slot determines its tasks, so a replacement supports the same ones."""
+        """Create a worker for position `slot`, which determines its tasks, so a replacement supports the same ones."""
         name = f"w{next(self._worker_counter)}"
         if self.settings.specialised_workers:
             self.queue_checks.tasks_by_worker[name] = frozenset({TASKS[slot]})
@@ -184,15 +184,13 @@ class World:
     # Event loop
 
     def call_at(self, time: float, action: Action) -> None:
-        """Schedule `action` at the given simulated time, in seconds."""
         heapq.heappush(self._event_queue, (time, next(self._event_counter), action))
 
     def call_later(self, delay_s: float, action: Action) -> None:
-        """Schedule `action` after `delay_s` seconds of simulated time."""
         heapq.heappush(self._event_queue, (self.time.now + delay_s, next(self._event_counter), action))
 
     def schedule_undo(self, duration_s: float, undo: Action) -> None:
-        """Call `undo` after `duration_s` seconds or at the end of the fault phase, whichever comes first."""
+        """Call `undo` after `duration_s` seconds, or earlier if all faults are ended."""
         key = next(self._event_counter)
         self._pending_undos[key] = undo
         self.call_later(duration_s, partial(self._run_undo, key))
@@ -217,22 +215,21 @@ class World:
         return until is not None and until()
 
     def log(self, text: str) -> None:
-        """Send a line to the transcript listener, if there is one."""
+        """Add a line to the run's transcript, if the transcript is being collected."""
         if self.listener is not None:
             self.listener(self.time.now, text)
 
     # Random choices
 
     def chance(self, probability: float) -> bool:
-        """Return True with the given probability."""
         return self._random.random() < probability
 
     def should_batch_inputs(self) -> bool:
-        """Decide randomly whether a node waits briefly to process its inputs in a batch."""
+        """Decide randomly whether a node waits briefly for more messages and requests, to process them together."""
         return self._random.random() < self.settings.batch_probability
 
     def make_known_nodes(self) -> KnownNodes:
-        """Return a new client's list of node addresses, and register it for `point_clients_at`."""
+        """Return a new client's list of node addresses, and keep it so that faults can redirect the client."""
         known = KnownNodes(list(self.addresses.values()))
         self._client_node_lists.append(known)
         return known
@@ -250,7 +247,6 @@ class World:
         return self.host_ids.index(self.client_random.choice(leaders).id) if leaders else None
 
     def client_delay_s(self) -> float:
-        """Return a random latency in seconds for a message between a client and a node."""
         return self.client_random.uniform(0.001, 0.008)
 
     def is_client_request_late(self) -> bool:
@@ -263,7 +259,7 @@ class World:
         return self.client_random.uniform(0.0, MAX_REQUEST_LATENESS_S)
 
     def is_client_message_lost(self) -> bool:
-        """Decide randomly whether a message between a client and a node is lost. None is lost outside fault phases."""
+        """Decide randomly whether a message between a client and a node is lost. Loss occurs only during faults."""
         if self.is_fault_free:
             return False
         return (
@@ -295,11 +291,10 @@ class World:
         return self.initial_members if newest is None else newest.server.members
 
     def voters(self, node: Node) -> tuple[int, ...]:
-        """Return the IDs of the voters in the node's current configuration."""
         return node.server.configuration.voters
 
     def watchers(self, node: Node) -> JobNotifier:
-        """Return the registry of clients that wait on this node for jobs to finish."""
+        """Return the object that wakes clients who wait on this node for jobs to finish."""
         return NULL_WATCHERS
 
     def crash(self, node: Node, down_s: float, *, power: bool) -> None:
@@ -350,7 +345,7 @@ class World:
                 )
 
     def _report_peer_exit(self, node: Node, peer: Node) -> None:
-        """Report a peer's exit to `node`, unless a link between them is cut or the peer is the leader again."""
+        """Tell `node` that a peer's process exited, unless they are partitioned or the peer is the leader again."""
         links = {(node.id, peer.id), (peer.id, node.id)}
         is_leader = peer.replica is not None and peer.server.role == "leader"
         if node.replica is not None and not is_leader and not links & self.network.cut_links.keys():
@@ -359,13 +354,13 @@ class World:
             node.deliver(LeaderGone(peer.id))
 
     def on_crash_point(self, node: Node, crash_point: CrashPoint) -> None:
-        """Record that a node reached a crash point. `on_node_crashed` follows once its iteration has unwound."""
+        """Record that a node reached a planned crash. `on_node_crashed` follows once its Raft loop has unwound."""
         self.probes.on_crash_point(node)
         self.log(f"n{node.id} is cut before: {node.last_crash_effect}")
         self._last_crash_point = crash_point
 
     def on_node_crashed(self, node: Node) -> None:
-        """Stop a node whose iteration was aborted at a crash point, and schedule its restart."""
+        """Stop a node whose Raft loop was aborted by a planned crash, and schedule its restart."""
         crash_point = self._last_crash_point
         self._stop_process(node, crash_point.is_power_failure)
         self.schedule_undo(crash_point.downtime_s, partial(self.restart, node))
@@ -377,7 +372,7 @@ class World:
         return node.clock.wall_ms() / 1000
 
     def on_node_started(self, node: Node) -> None:
-        """Update the coverage probes and run the checks for a node whose process has just started."""
+        """Update the coverage counts and check the invariants for a node whose process has just started."""
         if node.incarnation > 1:
             self.log(f"n{node.id} starts again with term {node.disk.hard_state.term}, log {node.server.log.last}")
         self.probes.on_node_started(node)
@@ -390,7 +385,7 @@ class World:
             self.log(f"{format_message(message)} term={message.term}")
 
     def on_trace_event(self, node: Node, event: TraceEvent) -> None:
-        """Pass a server's trace event to the transcript and the checks, and trigger any crash that waits for it."""
+        """Log and check a Raft server's trace event, such as an election, and trigger any crash planned for it."""
         if self.listener is not None:
             text = format_trace_event(event)
             if text is not None:
@@ -413,13 +408,13 @@ class World:
         return node.server.log.term_at(event.fields["was"]) != event.term
 
     def on_entry_applied(self, node: Node, entry: Entry, outcome: Outcome) -> None:
-        """Pass an entry that a node has applied to the Raft checks, the queue checks and the coverage probes."""
+        """Check an applied log entry against the Raft and job queue invariants, and update the coverage counts."""
         self.checks.on_entry_applied(node, entry)
         self.queue_checks.on_entry_applied(node, entry, outcome)
         self.probes.on_entry_applied(entry, outcome)
 
     def on_snapshot_chunk(self, node: Node) -> None:
-        """Give a pending snapshot-receiver crash point to a node that is about to write a snapshot chunk."""
+        """Arm any crash that is planned for the next snapshot receiver, just before this node writes a chunk."""
         if self.snapshot_receiver_crashes:
             node.crash_points.append(self.snapshot_receiver_crashes.pop())
         node.before_effect("chunk")
@@ -430,7 +425,7 @@ class World:
         self.queue_checks.on_snapshot_installed(node)
 
     def on_iteration_finished(self, node: Node) -> None:
-        """Check the invariants after a node's Ready loop iteration, and advance any targeted fault."""
+        """Check the invariants after a node has handled its inputs, and resume any fault script that waits."""
         self.checks.on_iteration_finished(node)
         if node.server.flow_control.paused_followers:
             self.coverage.record_hit("turns_that_spared")
@@ -454,7 +449,7 @@ class World:
     # Faults
 
     def start_fault_phase(self, faults: Iterable[Fault]) -> None:
-        """Start a fault phase, and schedule each fault at its offset from the current time."""
+        """Start a period of fault injection, and schedule each fault at its offset from the current time."""
         self.is_fault_free = False
         for fault in faults:
             self.call_later(fault.at, partial(self._inject_fault, fault))
@@ -466,7 +461,7 @@ class World:
         fault.inject(self)
 
     def heal(self) -> None:
-        """End the fault phase: undo all faults, repair the network, and restart or resume the nodes."""
+        """End fault injection: undo all faults, repair the network, and restart or resume the nodes."""
         self.log("everything heals")
         self.is_fault_free = True
         self.fault_free_since = self.time.now

@@ -31,4 +31,4 @@ FAULT_SCRIPTS: Final[Mapping[str, Callable[[TargetedFault], FaultScript]]] = {
         leases.late_answers,
     )
 }
-"""All fault scripts, by function name."""
+"""All scripted fault sequences, such as `figure_8`, by function name."""

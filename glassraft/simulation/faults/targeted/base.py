@@ -1,7 +1,7 @@
-"""Execution of targeted faults, whose steps each wait for the most damaging point in time.
+"""The runner for scripted fault sequences, whose steps each wait for the most damaging point in time.
 
-A fault script is a generator that cuts links, holds back messages and crashes nodes. It yields what it waits for:
-a condition or a number of seconds. Everything that it does is possible in a real network, but is too unlikely to
+A fault script is a generator that cuts links, holds back messages and crashes nodes. It yields what it waits for: a
+condition or a number of seconds. Everything that it does is possible in a real network, but is too unlikely to
 occur at random. Only one script runs at a time.
 """
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
 WaitCondition = Callable[[], bool] | float
-"""A fault script's wait condition: a predicate that must become true, or a number of seconds."""
+"""The wait between two steps of a scripted fault sequence: until a predicate is true, or a number of seconds."""
 
 FaultScript = Generator[WaitCondition, None, None]
 
@@ -34,12 +34,12 @@ def has_committed_in_term(leader: "Node") -> bool:
 
 
 class TargetedFault:
-    """A running fault script, with the nodes that it uses and the links and messages that it blocks."""
+    """A scripted fault sequence in progress, with its nodes and the network links and messages that it blocks."""
 
     def __init__(
         self, world: "World", leader: "Node", seed: int, script: Callable[["TargetedFault"], FaultScript]
     ) -> None:
-        """Prepare the script. `seed` determines the roles of the voters other than the leader."""
+        """Prepare a fault script. `seed` shuffles the followers, which decides how the script uses each one."""
         self.world = world
         self.leader = leader
         voters = leader.server.configuration.voters
@@ -72,7 +72,6 @@ class TargetedFault:
 
     @property
     def majority(self) -> int:
-        """Number of voters that form a majority."""
         return self.voter_count // 2 + 1
 
     @property
@@ -103,19 +102,19 @@ class TargetedFault:
         self.cut_links(link for link in links if not any(group.issuperset(link) for group in id_groups))
 
     def cut_links(self, links: "Iterable[Link]") -> None:
-        """Cut the given links, and restore all links that this script cut earlier."""
+        """Cut the given network links, and restore all links that this fault script cut earlier."""
         self.world.network.restore(self._cut_links)
         self._cut_links = list(links)
         self.world.network.cut(self._cut_links)
 
     def hold_messages(self, predicate: "Callable[[Message], bool]") -> "MessageHold":
-        """Hold back matching messages until they are released, at the latest when the script ends."""
+        """Keep matching messages from being delivered until they are released or the fault script ends."""
         held = self.world.network.hold(predicate)
         self._holds.append(held)
         return held
 
     def crash(self, node: "Node", down_s: float) -> None:
-        """Crash a node without aborting the script, as a crash of one of its nodes otherwise would."""
+        """Crash a node as a step of the fault script. Any other crash of one of its nodes aborts the script."""
         del self._incarnations[node]
         self.world.crash(node, down_s, power=False)
 
@@ -136,7 +135,7 @@ class TargetedFault:
         self._run_next_step()
 
     def check_condition(self) -> None:
-        """Resume the script if its condition holds. This is called after every Ready loop iteration."""
+        """Resume the fault script if what it waits for has happened. Called whenever a node has handled inputs."""
         if self._condition is not None and (not self._no_node_has_crashed or self._condition()):
             self._condition = None
             self.world.call_later(0.0, self._run_next_step)  # the node must finish its iteration first
@@ -172,7 +171,7 @@ class TargetedFault:
             self.end()
 
     def end(self) -> None:
-        """Stop the script, restore its links, release its held messages and resume stalled I/O."""
+        """Stop the fault script, restore the network links, deliver the withheld messages and resume stalled I/O."""
         if self._has_ended:
             return
         self._has_ended = True

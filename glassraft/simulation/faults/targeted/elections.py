@@ -33,7 +33,7 @@ def doubled_votes(fault: TargetedFault) -> FaultScript:
 
 
 def longer_log(fault: TargetedFault) -> FaultScript:
-    """Give an isolated leader a longer but older log than its successor, then let it campaign (§5.4.1)."""
+    """Give an isolated leader a longer but older log than the new leader's, then let it campaign (§5.4.1)."""
     leader, others = fault.leader, fault.others
     fault.world.point_clients_at(leader)
     fault.partition_network(others)

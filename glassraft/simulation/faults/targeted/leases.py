@@ -12,7 +12,6 @@ RESTART_DELAY_S: Final = 0.001
 """Downtime in seconds of a node that is restarted immediately."""
 
 ISOLATION_S: Final = 1.5
-"""Seconds for which the old leader stays disconnected."""
 
 
 def forgetful_voters(fault: TargetedFault) -> FaultScript:
@@ -37,7 +36,7 @@ def forgetful_voters(fault: TargetedFault) -> FaultScript:
 
 
 def hand_over_unheard(fault: TargetedFault) -> FaultScript:
-    """Start a leadership transfer, then cut the old leader's incoming links so that it misses the outcome."""
+    """Start a leadership transfer, then block messages to the old leader so that it never learns the outcome."""
     world, leader = fault.world, fault.leader
     world.membership_admin.transfer_leadership(0)
     yield world.client_delay_s() + 0.004
@@ -47,7 +46,7 @@ def hand_over_unheard(fault: TargetedFault) -> FaultScript:
 
 
 def late_answers(fault: TargetedFault) -> FaultScript:
-    """Delay the followers' replies to the leader, then cut the leader's outgoing links."""
+    """Delay the followers' replies to the leader, then block all messages from the leader."""
     world, leader = fault.world, fault.leader
     world.network.lagging_until[leader.id] = world.time.now + 2 * fault.min_election_timeout_s
     yield fault.min_election_timeout_s / 2

@@ -38,10 +38,10 @@ def lost_change(fault: TargetedFault) -> FaultScript:
 
 
 def change_before_the_first_commit(fault: TargetedFault) -> FaultScript:
-    """Reproduce the 2015 Raft membership bug in a cluster of four.
+    """Reproduce the 2015 Raft bug in which a leader changes the membership before its term's first commit.
 
-    The first leader removes a follower, and its successor removes the first leader. Each then has a majority of
-    two, and the two majorities are disjoint.
+    In a cluster of four, the first leader removes a follower, and its successor removes the first leader. Each then
+    has a majority of two, and the two majorities are disjoint.
     """
     leader, others, operator = fault.leader, fault.others, fault.world.membership_admin
     if not _can_remove_servers(fault) or fault.voter_count != 4:

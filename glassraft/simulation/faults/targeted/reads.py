@@ -15,7 +15,7 @@ PROBE_READ_COUNT: Final = 12
 
 
 class _ProbeRead:
-    """The completion of a probe read, which has no client and only triggers the check for stale reads."""
+    """The response handle of a read that has no client and is sent only to detect stale results."""
 
     def __init__(self, world: "World", node: "Node") -> None:
         self._world = world
@@ -23,7 +23,7 @@ class _ProbeRead:
         self._committed_before = world.checks.commit_index
 
     def resolve(self, result: Result) -> None:
-        """Check a confirmed read for staleness. This is called during the node's Ready loop iteration."""
+        """Check that a confirmed read is not stale. The node calls this from within its Raft loop."""
         if isinstance(result, ReadConfirmed):
             self._world.on_read_served(self._node, self._committed_before)
 

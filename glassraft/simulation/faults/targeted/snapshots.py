@@ -9,19 +9,19 @@ from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault
 from glassraft.simulation.world.node import CrashPoint, Node
 
 MAX_DOWNTIME_S: Final = 3.5
-"""Maximum number of seconds for which the lagging node stays down: the length of one fault phase."""
+"""Maximum seconds for which a node is kept down so that it needs a snapshot: the length of one period of faults."""
 
 MAX_KEPT_ENTRIES: Final = 100
-"""Largest `kept_entries` setting for which a node can fall far enough behind to need a snapshot."""
+"""Largest number of log entries kept after compaction at which a node can still lag enough to need a snapshot."""
 
 RESTART_DELAY_S: Final = 0.001
 """Downtime in seconds of a node that is restarted immediately."""
 
 RECEIVER_CRASH_POINTS: Final = ("chunk", "chunk", "place", "install", "installed", "installed")
-"""The effects before which a snapshot's receiver can be crashed. Repeated ones are more likely."""
+"""The steps of receiving a snapshot before which a node can be crashed. Steps listed twice are twice as likely."""
 
 DELAYED_REPLIES_PROBABILITY: Final = 0.6
-"""Probability that `overtaken_snapshot` delays replies to the new leader to keep it from committing."""
+"""Probability that replies to a new leader are delayed, so that it commits nothing while a snapshot is verified."""
 
 
 def cut_at_a_snapshot(fault: TargetedFault) -> FaultScript:
@@ -41,7 +41,7 @@ def cut_at_a_snapshot(fault: TargetedFault) -> FaultScript:
 
 
 def draw_receiver_crash(random: Random) -> CrashPoint:
-    """Draw a crash point between the first chunk of a snapshot and the step after its installation."""
+    """Choose at random when a snapshot's receiver crashes, from the first chunk until just after installation."""
     effect = random.choice(RECEIVER_CRASH_POINTS)
     effects_left = random.choice((0, 0, 2)) if effect == "chunk" else 0
     return CrashPoint(effect, effects_left, round(random.uniform(0.05, 0.5), 3), is_power_failure=random.random() < 0.5)
@@ -94,7 +94,7 @@ def _is_verifying_snapshot(node: Node) -> bool:
 
 
 def _could_advance_commit(message: Message, leader: Node, returning: Node, last_index: int) -> bool:
-    """Return True if a reply could advance the commit index and is not needed to catch `returning` up."""
+    """Return True if a reply could advance the commit index, and the restarted follower can catch up without it."""
     if not isinstance(message, AppendEntriesReply) or message.receiver != leader.id:
         return False
     return message.sender != returning.id or message.match_index > last_index

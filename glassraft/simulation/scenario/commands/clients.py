@@ -38,7 +38,6 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
 
 JOB_OPTIONS: Final = ("attempts", "after", "within", "key", "on_conflict", "partition")
-"""Names of the options that a scenario can set when it submits a job."""
 
 MAX_LISTED_JOBS: Final = 1_000
 
@@ -60,7 +59,7 @@ class ScriptedActor:
     """Operation, arguments, label and sequence number of a submission that is delayed in the network."""
     session_count: int = 1
     is_session_logged: bool = False
-    """Whether the cluster knows the worker's session. A Take request that claims nothing is not logged."""
+    """Whether the worker's session is in the Raft log. A request that claims no jobs is never logged."""
 
     @property
     def session(self) -> str:
@@ -68,16 +67,14 @@ class ScriptedActor:
         return sha256(" ".join([self.name] * self.session_count).encode()).hexdigest()[:32]
 
     def prepare_take_request(self) -> None:
-        """Advance the sequence number for a Take request. Like the real client, replace a session that was never
-        logged.
-        """
+        """Advance the sequence number to claim jobs. As in the real client, a session not yet logged is replaced."""
         if self.sequence_number and not self.is_session_logged:
             self.session_count, self.sequence_number = self.session_count + 1, 0
         self.sequence_number += 1
 
 
 class TranscriptCompletion:
-    """A completion that reports a response to the transcript, and stores a claimed job in `actor` if given."""
+    """A response handle that writes a node's response to the transcript, and stores a claimed job in `actor`."""
 
     def __init__(self, scenario: "Scenario", node: "Node", label: str, actor: ScriptedActor | None = None) -> None:
         self._world = scenario.world
@@ -87,7 +84,7 @@ class TranscriptCompletion:
         self._committed_before = scenario.world.checks.commit_index
 
     def resolve(self, result: Result) -> None:
-        """Report the result of the request. The node calls this once, from its Ready loop."""
+        """Write the response to the transcript. The node calls this once, from its Raft loop."""
         self._world.report_response(self._node, self._label, result, self._committed_before)
         if self._actor is not None and isinstance(result, Applied) and result.outcome.response:
             for job, token in result.outcome.response["jobs"]:
@@ -137,7 +134,7 @@ def deliver_delayed_submission(scenario: "Scenario", args: list[str]) -> None:
 
 
 def _prepare_submission(scenario: "Scenario", name: str, args: list[str]) -> ScriptedActor:
-    """Build a Submit request from `args`, store it as the named client's latest, and return that client."""
+    """Build a job submission from script arguments, store it as the named client's latest, and return the client."""
     client = scenario.person(name)
     client.sequence_number += 1
     names = [each for each in args if "=" not in each]
@@ -210,7 +207,7 @@ def _send_in_session(
     label: str,
     sequence_number: int,
 ) -> None:
-    """Send a request in the client's session, declaring that all lower sequence numbers are finished."""
+    """Send a request in the client's session, declaring that the client will not resend any earlier request."""
     session = client.session
     _send_request(
         scenario,
@@ -293,7 +290,7 @@ def _get_worker_and_job(scenario: "Scenario", args: list[str]) -> tuple[Scripted
 
 
 def _send_worker_request(scenario: "Scenario", args: list[str], op: str, arguments: str) -> None:
-    """Send a worker's request about its job. The fencing token makes it idempotent without a session."""
+    """Send a worker's request about its job. No client session is needed: the fencing token makes it idempotent."""
     label = f"{args[0]}'s {op}"
     _send_request(scenario, args[1], label, lambda completion: CommandRequest(op, arguments, completion))
 

@@ -37,14 +37,14 @@ class ServerWithoutNoop(Server):
     """A server that appends no no-op entry when it is elected, as in the figures of the Raft paper."""
 
     def append_noop(self) -> None:
-        """Do nothing, so that the first entry of the term is a client's command."""
+        """Append no no-op entry, so that the first entry of the term is a client's command."""
 
 
 class LinearBacktrackingRules(Rules):
     """Rules under which the leader decrements nextIndex by one per rejection, as in Figure 2 (§5.3)."""
 
     def conflict(self, log: Log, prev_log: LogPosition) -> LogPosition:
-        """Return a conflict hint that reveals nothing about the follower's log."""
+        """Return no conflict hint, so that the leader can only decrement nextIndex by one."""
         return LogPosition(0, prev_log.index)
 
 
@@ -57,7 +57,7 @@ RAFT_SETTING_OPTIONS: Final[dict[str, tuple[str, Callable[[str, str], Any]]]] = 
     "check_quorum": ("check_quorum", parse_on_off),
     "leases": ("lease_reads", parse_on_off),
 }
-"""Cluster options that map to Raft settings: the name of the setting and the parser for its value."""
+"""Options of the script command `cluster` that change a Raft setting, each with that setting's name and parser."""
 
 OTHER_CLUSTER_OPTIONS: Final = ("leader", "spare", "seed", "broken", "empty_entries", "back_up")
 
@@ -103,7 +103,7 @@ def _build_raft_settings(cluster_options: dict[str, str]) -> Settings:
 
 
 def _build_components(cluster_options: dict[str, str]) -> Components:
-    """Return the real or mutant components, modified by the `empty_entries` and `back_up` options."""
+    """Return the node implementation that the script's options select: broken rule, no-op entries, backtracking."""
     components = (
         MUTANTS[parse_choice(cluster_options["broken"], MUTANTS, "broken rule")].components
         if "broken" in cluster_options

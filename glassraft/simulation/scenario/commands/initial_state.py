@@ -42,15 +42,15 @@ if TYPE_CHECKING:
 
 NODE_STATES: Final = ("leader", "candidate", "follower", "down")
 IMPORTED_JOB_LEASE_MS: Final = 600_000
-"""Job lease of an imported running job, long enough not to expire while the user explores the cluster."""
+"""Lease in ms of a job that is running in the initial state, long enough not to expire while the user explores."""
 
 IMPORTED_TIMESTAMP_MS: Final = 1
-"""Timestamp of imported log entries, chosen to precede everything that happens in the scenario."""
+"""Timestamp of the log entries in the initial state, chosen to precede everything that happens in the scenario."""
 
 
 @dataclass(slots=True)
 class InitialNodeState:
-    """The initial state of one node, as declared by a `given` command. Fields follow Figure 2 of the paper."""
+    """The initial state that a script declares for one node. The fields follow Figure 2 of the Raft paper."""
 
     state: str
     members: tuple[int, ...]
@@ -189,7 +189,7 @@ OPTION_PARSERS: Final[Mapping[str, Callable[[InitialNodeState, str], None]]] = {
     "learners": _make_field_setter("learners", _parse_node_ids),
     "configured": _make_field_setter("configured", _parse_non_negative_int),
 }
-"""Parsers for the options of the `given` command. A script must put `base` before `log`."""
+"""Parsers for the options with which a script declares a node's initial state. `base` must precede `log`."""
 
 
 def _build_request_vote(sender: "Node", to: int, fields: dict[str, str]) -> Message:
@@ -235,19 +235,19 @@ MESSAGE_BUILDERS: Final[Mapping[str, Callable[["Node", int, dict[str, str]], Mes
 
 
 class _InitialStateInstaller:
-    """Installs the declared initial states in the nodes of a scenario."""
+    """The installer that writes a script's declared terms, votes, logs and jobs into the nodes of a scenario."""
 
     def __init__(
         self, scenario: "Scenario", states: Mapping[int, InitialNodeState], jobs: tuple[Sequence[str], Sequence[str]]
     ) -> None:
-        """Prepare the installation. `jobs` holds the task names of the running jobs and of the ready jobs."""
+        """Prepare to install the declared node states. `jobs` holds the task names of running and of ready jobs."""
         self._world, self._states, self._jobs = scenario.world, states, jobs
         self._configurations = {
             (state.configured, state.term_at(state.configured)): state.configuration
             for state in states.values()
             if state.configured
         }
-        """Declared configurations, by the index and term of their log entries."""
+        """The declared cluster memberships, by the index and term of their log entries."""
         founders = Configuration(self._world.initial_members)
         self._base_configuration = next(
             (state.configuration for state in states.values() if not state.configured), founders
@@ -284,7 +284,7 @@ class _InitialStateInstaller:
         return Entry(index, term, "command", text)
 
     def _build_queue_images(self) -> Mapping[int, QueueImage]:
-        """Return the queue's state at each declared commit index, by applying entries to one state machine."""
+        """Return a serialized queue database for each declared commit index, by applying entries to a state machine."""
         commit_indexes = sorted({state.commit for state in self._states.values()})
         queue = QueueDisk(
             lambda name: None,
@@ -326,7 +326,7 @@ class _InitialStateInstaller:
         queue.commit()
 
     def _committed_term(self, index: int) -> int:
-        """Return the term of a committed entry. If every log has compacted it, use the lowest base term."""
+        """Return the term of a committed entry, or the lowest snapshot term if all nodes have compacted it."""
         committed_states = [state for state in self._states.values() if state.commit >= index]
         terms = [term for state in committed_states if (term := state.term_at(index))]
         return terms[0] if terms else min(state.base.term for state in committed_states)
@@ -350,7 +350,7 @@ class _InitialStateInstaller:
         self._world.checks.on_entries_saved(node, entries)
 
     def _seed_invariant_checks(self) -> None:
-        """Register the declared terms, votes, leaders and commits with the invariant checks."""
+        """Tell the invariant checks about the declared terms, votes, leaders and commits, as if they had seen them."""
         checks, newest = self._world.checks, max(state.term for state in self._states.values())
         checks.terms_with_candidate.update(range(newest + 1))
         checks.commit_index = max(state.commit for state in self._states.values())

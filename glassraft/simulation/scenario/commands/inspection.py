@@ -27,7 +27,7 @@ def resume_output(scenario: "Scenario", args: list[str]) -> None:
 
 @scenario_command("logs [n1 n3]")
 def print_logs(scenario: "Scenario", args: list[str]) -> None:
-    """print each node's role, term, commit index and entry terms, after (index@term) if compacted"""
+    """print each node's role, term, commit index and the terms of its log entries, after any snapshot's index@term"""
     for node in _named_or_all_nodes(scenario, args):
         log = node.disk.open()
         terms = [str(log.term_at(index)) for index in range(log.first_index, log.last_index + 1)]
@@ -68,7 +68,7 @@ def print_rejection_counts(scenario: "Scenario", args: list[str]) -> None:
 
 @scenario_command("goal broken 12", "goal leaderless 6")
 def declare_playground_goal(scenario: "Scenario", args: list[str]) -> None:
-    """set a playground goal and move limit: violate an invariant, or reach three leaderless terms in a row"""
+    """challenge the user to violate an invariant, or cause three leaderless terms in a row, in at most N moves"""
     check_arg_count(args, 2, 2)
     parse_choice(args[0], ("broken", "leaderless"), "goal")
     parse_positive_int(args[1], "the number of moves")

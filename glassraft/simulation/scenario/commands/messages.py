@@ -1,4 +1,4 @@
-"""Scenario commands that cut links and that hold, release, drop, duplicate or reorder messages."""
+"""Scenario commands that cut network links, and that withhold, release, drop, duplicate or reorder messages."""
 
 import itertools
 from typing import TYPE_CHECKING
@@ -48,7 +48,7 @@ def heal_links(scenario: "Scenario", args: list[str]) -> None:
 
 
 def _links_between(scenario: "Scenario", args: list[str]) -> list[tuple[int, int]]:
-    """Return both directions of every link between the groups. A single group is paired with all other nodes."""
+    """Return all (sender, receiver) pairs between the node groups. A single group is paired with all other nodes."""
     groups = [_lookup_node_ids(scenario, group.split()) for group in " ".join(args).split("|")]
     if not all(groups):
         raise ScenarioError("there is a node missing beside |")
@@ -60,14 +60,14 @@ def _links_between(scenario: "Scenario", args: list[str]) -> list[tuple[int, int
 
 @scenario_command("hold n1 -> n3 [Kind]")
 def hold_messages(scenario: "Scenario", args: list[str]) -> None:
-    """hold back matching messages from now on; * matches any node"""
+    """withhold matching messages from delivery from now on; * matches any node"""
     check_arg_count(args, 1)
     scenario.world.network.add_hold_filter(" ".join(args), parse_message_filter(scenario, args))
 
 
 @scenario_command("release [n1 -> n3 [Kind [2]]]")
 def release_messages(scenario: "Scenario", args: list[str]) -> None:
-    """deliver held messages and stop holding such messages; 2 selects only the second match"""
+    """deliver withheld messages and stop withholding such messages; 2 selects only the second match"""
     network = scenario.world.network
     matches = _parse_held_filter(scenario, args)
     for name in [" ".join(args)] if args else list(network.hold_filters):
@@ -77,34 +77,34 @@ def release_messages(scenario: "Scenario", args: list[str]) -> None:
 
 @scenario_command("drop [n1 -> n3 [Kind [2]]]")
 def drop_messages(scenario: "Scenario", args: list[str]) -> None:
-    """drop the matching held messages"""
+    """drop the matching messages that `hold` has withheld"""
     with scenario.silence():
         scenario.world.network.drop(_parse_held_filter(scenario, args))
 
 
 @scenario_command("duplicate [n1 -> n3 [Kind [2]]]")
 def duplicate_messages(scenario: "Scenario", args: list[str]) -> None:
-    """duplicate the matching held messages"""
+    """duplicate the matching messages that `hold` has withheld"""
     scenario.world.network.duplicate(_parse_held_filter(scenario, args))
 
 
 @scenario_command("aside n1 -> n3 [Kind [2]]")
 def set_messages_aside(scenario: "Scenario", args: list[str]) -> None:
-    """set held messages aside, so that `flow` does not deliver them"""
+    """exempt the matching withheld messages from delivery by the `flow` command"""
     check_arg_count(args, 1)
     scenario.world.network.set_aside(_parse_held_filter(scenario, args))
 
 
 @scenario_command("flow")
 def deliver_held_messages(scenario: "Scenario", args: list[str]) -> None:
-    """deliver all held messages and those that they cause, except for messages set aside"""
+    """deliver all withheld messages and those that they cause, except any marked with `aside`"""
     check_arg_count(args, 0, 0)
     scenario.world.network.deliver_held()
 
 
 @scenario_command("reorder [n1 -> n3 [Kind]]")
 def reverse_held_messages(scenario: "Scenario", args: list[str]) -> None:
-    """reverse the order of the matching held messages"""
+    """reverse the order of the matching messages that `hold` has withheld"""
     scenario.world.network.reorder(parse_message_filter(scenario, args))
 
 
@@ -127,7 +127,7 @@ def parse_message_filter(scenario: "Scenario", args: list[str]) -> MessageFilter
 
 
 def _parse_held_filter(scenario: "Scenario", args: list[str]) -> MessageFilter:
-    """Parse a filter for held messages, in which a number N after the kind selects only the Nth match."""
+    """Parse a script's filter for withheld messages. A number N after the message type selects only the Nth match."""
     if len(args) != 5:
         return parse_message_filter(scenario, args)
     matches, ordinal = parse_message_filter(scenario, args[:4]), parse_positive_int(args[4], "which of them")

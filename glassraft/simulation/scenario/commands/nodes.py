@@ -56,7 +56,7 @@ def run_for_seconds(scenario: "Scenario", args: list[str]) -> None:
 
 @scenario_command("crash n1 n2", "crash n1 before send [3]")
 def crash_nodes(scenario: "Scenario", args: list[str]) -> None:
-    """kill nodes immediately, or one node just before its next (here third) such effect"""
+    """kill nodes now, or one node just before its next (here third) action of a kind, such as send"""
     check_arg_count(args, 1)
     if "before" in args:
         return _crash_before_effect(scenario, args)
@@ -128,7 +128,7 @@ def set_clock_rate(scenario: "Scenario", args: list[str]) -> None:
 
 @scenario_command("stall n1")
 def stall_disk(scenario: "Scenario", args: list[str]) -> None:
-    """stall the node's queue disk, which blocks queue syncs and making or verifying snapshots"""
+    """stall I/O on the node's queue database, which blocks syncs and making or verifying snapshots"""
     check_arg_count(args, 1)
     for node in scenario.running(args):
         node.is_queue_disk_stalled = True
@@ -153,7 +153,7 @@ def wipe_disk(scenario: "Scenario", args: list[str]) -> None:
 
 
 def _start_as_new_node(scenario: "Scenario", node: "Node") -> None:
-    """Start a wiped node as a newcomer. It stays down if a running node knows that bootstrap is complete."""
+    """Start a node with a wiped disk as if it were new. It stays down if a peer knows that the cluster has formed."""
     world = scenario.world
     replies = [
         bootstrap_reply(other, world.initial_members) for other in world.nodes.values() if other.replica is not None
