@@ -24,10 +24,10 @@ def format_attempts_used(job: Mapping[str, Any]) -> str:
 
 
 def attempt_numbers(events: Sequence[str], failures: int) -> Sequence[int]:
-    """Return the number of the attempt to which each event in a job's history belongs.
+    """Return the attempt number (1 for the first try) of each event in a job's history.
 
-    The oldest events may be missing, so the numbers are derived from `failures`, the job's current failure count.
-    A manual retry restarts the numbering.
+    The oldest events may be missing, so the numbers are derived from `failures`, the job's current failure count. A
+    manual retry restarts the numbering.
     """
     last_retry = max((position for position, event in enumerate(events) if event == "retried"), default=0)
     earlier_failures = 0 if last_retry else failures - sum(event in FAILURE_EVENTS for event in events)

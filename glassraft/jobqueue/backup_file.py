@@ -1,7 +1,7 @@
 """The backup file format: the queue's SQLite database, followed by a JSON trailer with its size and checksum.
 
 SQLite ignores data after its last page, so `sqlite3 FILE` can open a backup directly. A backup contains no votes
-or log entries, and every later release can read it. machine/restoring.py describes how a new cluster adopts one.
+or log entries, and every later release can read it. machine/backup_restore.py describes how one is restored.
 """
 
 import hashlib
@@ -21,7 +21,6 @@ from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.util.fsync import sync_directory, sync_file
 
 BACKUP_FORMAT_VERSION: Final = 1
-"""Version of the backup file format, recorded in the trailer."""
 
 MAX_TRAILER_BYTES: Final = 4_096
 READ_CHUNK_BYTES: Final = 1024 * 1024
@@ -77,7 +76,7 @@ class Backup:
 
 @dataclass(frozen=True, slots=True)
 class AppliedState:
-    """The versions, cluster ID and last applied log entry of the queue in a backup."""
+    """Metadata of the database in a backup: its versions, cluster ID and last applied log entry."""
 
     format: int
     machine_version: int
@@ -89,7 +88,6 @@ class AppliedState:
 
 @contextmanager
 def _translate_errors(path: Path) -> Any:
-    """Convert OS and SQLite errors raised inside the block to `BadBackup`."""
     try:
         yield
     except OSError as error:
@@ -174,7 +172,7 @@ def open_database(path: Path) -> Any:
 
 
 def read_applied_state(connection: sqlite3.Connection, path: Path) -> AppliedState:
-    """Return a backup's `AppliedState`. Raise `BadBackup` if its schema or state machine version is too new."""
+    """Return the metadata of a backup's database. Raise `BadBackup` if a newer Glassraft wrote it."""
     with _translate_errors(path):
         row = connection.execute(_SELECT_APPLIED_STATE).fetchone()
     state = AppliedState(*row)

@@ -13,7 +13,7 @@ SELECT_JOB_STATES: Final = "SELECT id, state FROM jobs WHERE id IN ({}) ORDER BY
 def fetch_job_rows(
     read: Callable[[str, Sequence[int]], sqlite3.Cursor], query: str, jobs: Sequence[int]
 ) -> list[tuple[Any, ...]]:
-    """Run `query` for batches of numeric job IDs and return all rows. `{}` in `query` stands for the IDs."""
+    """Run an SQL query for many job IDs, a group at a time, and return all rows. `{}` in `query` marks the IDs."""
     rows: list[tuple[Any, ...]] = []
     for start in range(0, len(jobs), LOOKUP_BATCH_SIZE):
         batch = list(jobs[start : start + LOOKUP_BATCH_SIZE])

@@ -13,7 +13,7 @@ from glassraft.errors import BadArgument
 from glassraft.util.json_encoder import make_encoder
 
 MAX_NESTING = 100
-"""Maximum nesting depth of a JSON value, so that no parser overflows its stack on a value that another accepted."""
+"""Maximum nesting depth of a JSON value, low enough for every node to parse it without a stack overflow."""
 
 _encode = make_encoder(sort_keys=True, may_be_long=True)
 
@@ -78,7 +78,7 @@ def _check_string_keys(value: Any) -> None:
 
 
 def _exceeds_bracket_count(text: str, count: int) -> bool:
-    """Return True if `text` has more than `count` opening brackets. `str.count` would be as slow as parsing."""
+    """Return True if JSON has over `count` opening brackets. This stops early; `str.count` is as slow as parsing."""
     for bracket in "[{":
         position = text.find(bracket)
         while position >= 0:

@@ -1,7 +1,7 @@
 """Job IDs, which are derived from the log: an integer in the tables, and a short string for users.
 
 The integer is `entry * 1024 + position`, where `entry` is the log index plus the cluster's offset
-(machine/initial_state.py) and `position` is the job's position in its command. IDs therefore increase in
+(machine/cluster_ids.py) and `position` is the job's position in its command. IDs therefore increase in
 submission order. The string is the integer in Crockford's base 32, after a letter that encodes the number of
 digits, so strings sort like integers. Entry 1234, position 0 is "c16j00".
 """
@@ -13,7 +13,7 @@ from functools import lru_cache
 from glassraft.errors import BadArgument
 
 IDS_PER_ENTRY = 1024
-"""Number of job IDs available to one log entry: exactly two base-32 digits."""
+"""Maximum number of job IDs that one log entry can create. The last two base-32 digits of an ID count them."""
 
 MAX_INDEX = 2**53 - 1
 
@@ -26,16 +26,15 @@ _DIGIT_PAIRS = [high + low for high in _BASE32_DIGITS for low in _BASE32_DIGITS]
 _POSITION_BY_DIGITS = {pair: position for position, pair in enumerate(_DIGIT_PAIRS)}
 _TYPO_CORRECTIONS = str.maketrans("OoIiLl", "001111")
 _PREFIX_CACHE_SIZE = 64
-"""Number of entries whose ID prefixes are cached. A larger cache would fragment the heap and slow down allocation."""
+"""Number of job ID prefixes that are cached. A larger cache would fragment the heap and slow down allocation."""
 
 
 def make_id(entry: int, position: int) -> int:
-    """Return the numeric ID of the job at `position` (0 to 1023) in an entry's command."""
+    """Return the numeric ID of the job at `position` (0 to 1023) among the jobs that one log entry creates."""
     return entry * IDS_PER_ENTRY + position
 
 
 def to_text(job: int) -> str:
-    """Return the string form of a numeric job ID."""
     return _entry_prefix(job // IDS_PER_ENTRY) + _DIGIT_PAIRS[job % IDS_PER_ENTRY]
 
 
@@ -54,7 +53,7 @@ def join_ids(jobs: Sequence[int], separator: str) -> str:
 
 @lru_cache(_PREFIX_CACHE_SIZE)
 def _entry_prefix(entry: int) -> str:
-    """Return the prefix that all job IDs of an entry share. It is cached because active jobs need it often."""
+    """Return the string prefix shared by the IDs of all jobs that one log entry creates. Cached for speed."""
     digits = ""
     while entry:
         digits = _DIGIT_PAIRS[entry % IDS_PER_ENTRY] + digits
@@ -76,7 +75,7 @@ def from_text(text: str) -> int:
 
 @lru_cache(_PREFIX_CACHE_SIZE)
 def _parse_entry_prefix(prefix: str) -> int:
-    """Return the entry that a job ID prefix encodes. Raise `BadArgument` or `KeyError` if it is not canonical."""
+    """Return the log entry number in a job ID's prefix. Raise `BadArgument` or `KeyError` if it is misspelt."""
     entry = _parse_leniently(f"{prefix}00") // IDS_PER_ENTRY
     if _entry_prefix(entry) != prefix:
         raise KeyError(prefix)

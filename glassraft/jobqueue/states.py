@@ -71,6 +71,6 @@ class ImpossibleTransition(GlassraftError):
 
 
 def check_transition(event: str, before: str, after: str) -> None:
-    """Raise `ImpossibleTransition` unless `event` may move a job from state `before` to state `after`."""
+    """Raise `ImpossibleTransition` if `event` is not allowed to move a job from state `before` to state `after`."""
     if (event, before, after) not in _ALLOWED_TRANSITIONS:
         raise ImpossibleTransition(f"no transition {event!r} leads from {before!r} to {after!r}")

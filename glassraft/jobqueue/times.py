@@ -23,7 +23,7 @@ _DATE_RE: Final = re.compile(r"(\d{4})-(\d{1,2})-(\d{1,2})(?:(?:\s*T\s*|\s+)(\d{
 
 _YYYYMMDD_RANGE: Final = range(1900_01_01, 2100_12_32)
 MAX_TIMESTAMP_AGE_S: Final = 365 * 86_400.0
-"""Maximum age of a requested time, in seconds. An older timestamp is assumed to be a mistake."""
+"""Seconds by which a job's requested time may lie in the past. An older time is rejected as a mistake."""
 
 
 def parse_duration(text: str) -> float:

@@ -20,22 +20,22 @@ MAX_DURATION_MS: Final = 3_650 * DAY_MS
 """Longest duration that a command can specify: ten years, in milliseconds."""
 MAX_TIMESTAMP_MS: Final = 253_402_300_799_999
 MIN_RETENTION_MS: Final = 600 * SECOND_MS
-"""Minimum time for which a finished job is retained, so that a retried request gets its original response."""
+"""Minimum time to keep a finished job, so that a repeated request about the job gets the same response."""
 WORKER_SILENT_AFTER_MS: Final = 15 * SECOND_MS
-"""Time without contact after which a worker counts as silent. Job lease renewals arrive more often than this."""
+"""Time without contact after which a worker is reported as unresponsive. Job leases are renewed more often."""
 MAX_FENCING_TOKEN: Final = 2**53 - 1
 MAX_NAME_LENGTH: Final = 200
 MAX_PAYLOAD_BYTES: Final = 1024 * 1024
-"""Highest payload limit that a cluster can set. Such a payload still fits in a command after JSON escaping."""
+"""Highest size limit that can be set for a job's arguments or result. This fits in a command after escaping."""
 MAX_PAYLOAD_NESTING: Final = 64
-"""Maximum nesting depth of a payload. It is below `MAX_NESTING`, so a response can always wrap the payload."""
+"""Maximum nesting depth of a job's arguments or result. It is below `MAX_NESTING`, so a response can wrap them."""
 MAX_ERROR_BYTES: Final = 2 * 1024
 MAX_TRACEBACK_BYTES: Final = 16 * 1024
 MAX_PROGRESS_NOTE_LENGTH: Final = 200
 
 
 class TooLarge(BadArgument):
-    """A payload or command exceeds a size limit."""
+    """A job's arguments, a job's result or a whole command exceeds a size limit."""
 
     fault = "too_large"
 
@@ -51,10 +51,10 @@ class Limits:
 
 DEFAULT_LIMITS: Final = Limits()
 MAX_LIMITS: Final = Limits(max_payload_bytes=MAX_PAYLOAD_BYTES)
-"""The most permissive limits, for callers that leave it to the leader to enforce the cluster's own."""
+"""The highest possible size limits, used by clients that do not know the limits configured in the cluster."""
 
 Validator: TypeAlias = Callable[[Any], Any]
-"""A function that returns a field's value as the command stores it, or raises `BadArgument`."""
+"""A function that validates one field of a command and returns its normalised value, or raises `BadArgument`."""
 
 _match_valid_name = re.compile(r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]{1,200}").fullmatch
 
@@ -124,16 +124,14 @@ def name_validator(label: str) -> Callable[[Any], str]:
 
 
 def encode_payload(value: Any, label: str, limits: Limits = MAX_LIMITS) -> str:
-    """Return a payload's canonical JSON. Raise `TooLarge` if it exceeds the limit, or `BadArgument` if it is not
-    JSON.
-    """
+    """Encode a job's arguments or result as JSON. Raise `TooLarge` if too long, or `BadArgument` if not JSON."""
     text = encode_payload_any_size(value, label)
     check_payload_size(text, label, limits)
     return text
 
 
 def encode_payload_any_size(value: Any, label: str) -> str:
-    """Return a payload's canonical JSON. The caller must call `check_payload_size` once it knows the limit."""
+    """Encode a job's arguments or result as JSON, leaving the size check (`check_payload_size`) to the caller."""
     try:
         return canonical(value, MAX_PAYLOAD_NESTING)
     except BadArgument as error:
@@ -141,7 +139,7 @@ def encode_payload_any_size(value: Any, label: str) -> str:
 
 
 def check_payload_size(text: str, label: str, limits: Limits) -> None:
-    """Raise `TooLarge` if a payload's JSON exceeds `limits.max_payload_bytes`."""
+    """Raise `TooLarge` if the JSON of a job's arguments or result exceeds `limits.max_payload_bytes`."""
     if len(text) > limits.max_payload_bytes:
         limit = f"{limits.max_payload_bytes:,}"
         if limits is MAX_LIMITS:

@@ -26,7 +26,7 @@ from glassraft.jobqueue.validators import (
 )
 
 MIN_KEPT_JOBS: Final = 1_000
-"""Lowest value of the `kept_*` settings. Pruning ignores smaller job counts, so it costs small queues nothing."""
+"""Lowest limit that can be set on the finished jobs a queue retains. Smaller queues thus need no such check."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +84,6 @@ SETTING_RANGES: Final[Mapping[str, tuple[int, int]]] = {
     "kept_cancelled": _KEPT_JOBS_RANGE,
     "paused": (0, 1),
 }
-"""Minimum and maximum value of each cluster setting."""
 
 SETTING_DESCRIPTIONS: Final[Mapping[str, str]] = {
     "payload_bytes": "args, kwargs and a result, as JSON each",
@@ -98,7 +97,6 @@ SETTING_DESCRIPTIONS: Final[Mapping[str, str]] = {
     **{f"kept_{state}": f"{state} jobs that one queue keeps" for state in FINISHED},
     "paused": "1: no job starts, and schedules pass over their times",
 }
-"""User-facing description of each cluster setting."""
 
 _VALIDATORS: Final[Mapping[str, Validator]] = {
     name: int_validator(name, *SETTING_RANGES[name]) for name in SETTING_RANGES
@@ -106,7 +104,7 @@ _VALIDATORS: Final[Mapping[str, Validator]] = {
 
 
 def check_set_cluster(settings: Any) -> str:
-    """Validate and encode the arguments of SetCluster. A value of None restores the setting's default."""
+    """Validate and encode a command that changes cluster settings. A value of None restores a setting's default."""
     if not isinstance(settings, Mapping):
         raise BadArgument(f"settings must be an object, not {short_repr(settings)}")
     check_known_keys(settings, _VALIDATORS, "a cluster has no setting")

@@ -43,7 +43,7 @@ from glassraft.jobqueue.validators import (
 MAX_DEPENDENCIES_PER_COMMAND: Final = 10_000
 """Maximum total number of dependencies of the jobs in one command, which bounds the work of applying it."""
 MAX_PENDING_PER_SESSION: Final = 64
-"""Maximum number of a session's commands that may be awaiting a response at the same time."""
+"""Maximum number of commands in one client session that may await a response at the same time."""
 
 # The envelope
 
@@ -51,7 +51,7 @@ MAX_PENDING_PER_SESSION: Final = 64
 def encode_command(
     op: str, arguments: str, timestamp_ms: int, session: str = "", number: int = 0, low: int = 0, version: int = 1
 ) -> str:
-    """Return the JSON of a command, given arguments and a session that the `check_` functions have validated.
+    """Return the JSON under which a command is stored in the log. Its arguments and session must be validated.
 
     `version` is the state machine version that the operation requires.
     """
@@ -114,7 +114,7 @@ _T = TypeVar("_T")
 
 
 def check_submit(items: Sequence[Any], limits: Limits = DEFAULT_LIMITS, by: Sequence[Any] | None = None) -> str:
-    """Validate and encode the arguments of Submit. Raise `BadArgument`, naming the items, if any job is invalid.
+    """Validate and encode a command that submits jobs. Raise `BadArgument`, naming each invalid job.
 
     `by` is the ID and fencing token of the submitting job. The submission succeeds only while that token is valid.
     """
@@ -138,7 +138,7 @@ def _check_jobs(items: Sequence[Any], limits: Limits) -> list[dict[str, Any]]:
 
 
 def check_update(items: Sequence[Any], limits: Limits = DEFAULT_LIMITS) -> str:
-    """Validate and encode the arguments of Update. Each item has a job ID and the fields to change."""
+    """Validate and encode a command that updates jobs. Each item has a job ID and the fields to change."""
     return _encode_arguments({"items": _check_all_items(items, check_job_update, limits)})
 
 
@@ -161,7 +161,7 @@ def _check_all_items(items: Sequence[Any], check: Callable[[Any, Limits], _T], l
 
 
 def check_take(worker: Any, queues: Any, count: Any, lease_ms: Any) -> str:
-    """Validate and encode the arguments of Take, which claims up to `count` jobs from `queues`, in that order."""
+    """Validate and encode a Take command, with which a worker claims up to `count` jobs from `queues`, in order."""
     check_name(worker, "worker")
     if not isinstance(queues, list | tuple) or not 1 <= len(queues) <= MAX_QUEUES_PER_TAKE:
         raise BadArgument(
@@ -181,21 +181,19 @@ def check_take(worker: Any, queues: Any, count: Any, lease_ms: Any) -> str:
 
 
 def add_chosen_jobs(take: str, jobs: Sequence[int]) -> str:
-    """Add to the encoded arguments of a Take the jobs that it should receive if they can still start."""
+    """Add the IDs of the jobs that the leader chose for a worker to the worker's encoded request for jobs."""
     return f'{take[:-1]},"chosen":{canonical([ids.to_text(job) for job in jobs])}}}'
 
 
 def check_extend(worker: Any, items: Any, lease_ms: Any) -> str:
-    """Validate and encode the arguments of Extend. Each item is [id, token], plus optional progress fraction and
-    note.
-    """
+    """Validate and encode a command that extends job leases. Each item is [id, token, fraction done?, note?]."""
     check_name(worker, "worker")
     checked = _check_list_items(items, 2, 4, _check_extend_item, "[id, token, fraction?, note?]")
     return _encode_arguments({"items": checked, "lease_ms": check_lease(lease_ms), "worker": worker})
 
 
 def check_complete(items: Any, limits: Limits = DEFAULT_LIMITS) -> str:
-    """Validate and encode the arguments of Complete. Each item is [id, token, result], plus optional jobs to submit."""
+    """Validate and encode a command that completes jobs. Each item is [id, token, result, jobs to submit?]."""
     check = partial(_check_complete_item, limits=limits)
     checked = _check_list_items(items, 3, 4, check, "[id, token, result, jobs?]")
     if sum(len(item[3]) for item in checked if len(item) > 3) > DEFAULT_LIMITS.max_items:
@@ -204,24 +202,24 @@ def check_complete(items: Any, limits: Limits = DEFAULT_LIMITS) -> str:
 
 
 def check_fail(items: Any) -> str:
-    """Validate and encode the arguments of Fail, truncating long errors and tracebacks."""
+    """Validate and encode a command that reports failed jobs, truncating long errors and tracebacks."""
     shape = "[id, token, error, traceback, retry]"
     return _encode_arguments({"items": _check_list_items(items, 5, 5, _check_fail_item, shape)})
 
 
 def check_release(items: Any) -> str:
-    """Validate and encode the arguments of Release, which returns claimed jobs to the queue."""
+    """Validate and encode a command that returns claimed jobs to the queue."""
     shape = "[id, token, delay_ms, reason?, task_is_unknown?, cancels_itself?]"
     return _encode_arguments({"items": _check_list_items(items, 3, 6, _check_release_item, shape)})
 
 
 def check_cancel(jobs: Any) -> str:
-    """Validate and encode the arguments of Cancel. `jobs` is a list of job IDs or a filter."""
+    """Validate and encode a command that cancels jobs. `jobs` is a list of job IDs or a filter."""
     return _encode_arguments(_check_job_selection("Cancel", jobs))
 
 
 def check_retry(jobs: Any, attempts: Any = None, dependents: Any = True) -> str:
-    """Validate and encode the arguments of Retry. `jobs` is a list of job IDs or a filter.
+    """Validate and encode a command that retries jobs. `jobs` is a list of job IDs or a filter.
 
     Each job is allowed `attempts` attempts, or its original number if that is None. If `dependents` is true, jobs
     that were cancelled because they depend on these jobs are retried too.
@@ -233,7 +231,7 @@ def check_retry(jobs: Any, attempts: Any = None, dependents: Any = True) -> str:
 
 
 def check_purge(jobs: Any) -> str:
-    """Validate and encode the arguments of Purge. `jobs` is a list of job IDs or a filter."""
+    """Validate and encode a command that deletes finished jobs. `jobs` is a list of job IDs or a filter."""
     return _encode_arguments(_check_job_selection("Purge", jobs))
 
 
@@ -246,7 +244,7 @@ def _check_job_selection(op: str, jobs: Any) -> dict[str, Any]:
 
 
 def check_open_batch(name: Any) -> str:
-    """Validate and encode the arguments of OpenBatch. A batch with an empty name is named after its ID."""
+    """Validate and encode a command that creates a named group of jobs. An empty name is replaced by its ID."""
     return canonical({"name": check_name(name, "a batch's name")} if name != "" else {})
 
 
@@ -255,7 +253,7 @@ def check_close_batch(name: Any) -> str:
 
 
 def check_set_queue(queue: Any, settings: Any) -> str:
-    """Validate and encode the arguments of SetQueue. A limit of None removes that limit."""
+    """Validate and encode a command that changes a queue's settings. A limit of None removes that limit."""
     return _encode_arguments({"queue": check_name(queue, "queue"), "set": check_settings(settings)})
 
 
@@ -264,9 +262,7 @@ def check_drop_queue(queue: Any) -> str:
 
 
 def encode_tick(slept_ms: int = 0) -> str:
-    """Encode the arguments of Tick, which only advances cluster time. Job leases ignore `slept_ms` of host
-    suspension.
-    """
+    """Encode a command that only advances time. Job leases do not age by `slept_ms`, when hosts were suspended."""
     return f'{{"slept_ms":{slept_ms}}}' if slept_ms else "{}"
 
 

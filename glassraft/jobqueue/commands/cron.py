@@ -21,13 +21,13 @@ from glassraft.jobqueue.validators import short_repr
 MINUTE: Final = timedelta(minutes=1)
 EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 MAX_YEAR: Final = 9998
-"""Last year that is searched, so that adding a UTC offset cannot overflow `datetime`."""
+"""Last year in which firing times are searched for, so that adding a UTC offset cannot overflow `datetime`."""
 
 MAX_SEARCH_YEARS: Final = 50
 """Years to search for a matching day. The rarest, 29 February on a given weekday, occurs within 40 years."""
 
 MAX_CLOCK_CHANGE: Final = timedelta(hours=3)
-"""Largest backward clock change that is handled. cron(8) assumes the same limit."""
+"""Largest backward clock change, such as the end of summer time, that is handled. cron(8) has the same limit."""
 
 MONTH_NAMES: Final = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
 WEEKDAY_NAMES: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
@@ -77,7 +77,7 @@ class Cron:
         return None if found is None else (found - EPOCH) // timedelta(milliseconds=1)
 
     def _next_by_local_time(self, after: datetime, zone: tzinfo) -> datetime | None:
-        """Return the next firing time, counting each local time once. This relies on `local_to_utc` being monotonic."""
+        """Return the next firing time, counting a repeated local time once. This needs a monotonic `local_to_utc`."""
         local = after.astimezone(zone).replace(tzinfo=None)
         for day in self._matching_days(local.date()):
             earliest = local.time() if day == local.date() else time.min
@@ -121,7 +121,6 @@ class Cron:
                 yield datetime.combine(day, time(hour, minute))
 
     def _matching_days(self, first: date) -> Iterator[date]:
-        """Yield the dates that match the cron expression, starting at `first`."""
         for year in range(first.year, min(first.year + MAX_SEARCH_YEARS, MAX_YEAR) + 1):
             for month in self.months:
                 if (year, month) < (first.year, first.month):

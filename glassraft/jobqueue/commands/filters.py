@@ -1,6 +1,6 @@
 """Validation of the filters with which Cancel, Retry and Purge can select jobs instead of listing their IDs.
 
-machine/jobs/bulk.py processes the matching jobs incrementally.
+machine/jobs/bulk_operations.py processes the matching jobs incrementally.
 """
 
 from collections.abc import Mapping
@@ -22,7 +22,7 @@ STATES_BY_OPERATION: Final[Mapping[str, tuple[str, ...]]] = {
     "Retry": (DEAD, CANCELLED),
     "Purge": FINISHED,
 }
-"""The job states that each bulk operation acts on. Its filter matches no others."""
+"""The job states on which Cancel, Retry and Purge act when they select jobs by filter."""
 
 FILTER_VALIDATORS: Final[Mapping[str, Validator]] = {
     "state": name_validator("state"),

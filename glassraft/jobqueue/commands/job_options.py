@@ -82,7 +82,7 @@ MAX_DEPENDENCIES_PER_JOB: Final = 1_000
 
 
 def _check_dependencies(value: Any) -> Any:
-    """Validate a job's dependencies, which are job IDs or positions of earlier items in the same command."""
+    """Validate a job's dependencies: job IDs, or list positions of jobs that the same command submits earlier."""
     if not isinstance(value, list | tuple) or len(value) > MAX_DEPENDENCIES_PER_JOB:
         raise BadArgument(
             f"after must be a list of up to {MAX_DEPENDENCIES_PER_JOB} ids or positions, not {short_repr(value)}"
@@ -104,7 +104,7 @@ def _check_tags(value: Any) -> Any:
 
 
 def _check_on_dead(value: Any) -> Any:
-    """Validate the job to submit when a job dies: a task name, or a job without dependencies, batch or `on_dead`."""
+    """Validate the handler job that runs if a job fails for good. It may have no dependencies, batch or handler."""
     job = _check_options({"task": value} if isinstance(value, str) else value)
     for option in ("after", "on_dependency", "batch", "on_dead"):
         if option in job:
@@ -113,12 +113,12 @@ def _check_on_dead(value: Any) -> Any:
 
 
 def _check_partition(value: Any) -> Any:
-    """Validate a queue partition name. An empty name selects the default partition."""
+    """Validate the name of a queue partition (a tenant of the queue). An empty name selects the default one."""
     return check_name(value, "partition") if value else None
 
 
 MAX_TRACE_CONTEXT_LENGTH: Final = 1_024
-"""Maximum length of a trace context's JSON. IDs and state need a few hundred characters, and the rest is baggage."""
+"""Maximum JSON length of a job's distributed-tracing context. IDs need a few hundred characters; baggage the rest."""
 
 
 def _check_trace_context(value: Any) -> Any:
@@ -200,11 +200,10 @@ def _check_argument_sizes(checked: Mapping[str, Any], limits: Limits) -> None:
 
 
 UPDATABLE_OPTIONS: Final = ("args", "kwargs", "priority", "delay_ms", "at_ms", "queue")
-"""The job options that an Update command can change."""
 
 
 def check_job_update(item: Any, limits: Limits = DEFAULT_LIMITS) -> dict[str, Any]:
-    """Validate one item of an Update command: a job ID and the options to change."""
+    """Validate a change to one job: its ID and the options to change."""
     if not isinstance(item, Mapping):
         raise BadArgument(f"a change must be an object, not {short_repr(item)}")
     check_known_keys(item, ("job", *UPDATABLE_OPTIONS), "an update has no part")

@@ -1,4 +1,4 @@
-"""The settings of a queue with their validators, and the weighted ordering of a Take request's queues.
+"""The settings of a queue with their validators, and the weighted order in which a worker polls queues.
 
 docs/reference.md shows the same settings.
 """
@@ -46,7 +46,7 @@ _PARTITION_LIMIT_VALIDATORS: Final[Mapping[str, Validator]] = {
 
 
 def _check_partition_overrides(value: Any) -> dict[str, Any]:
-    """Validate limit overrides, keyed by queue partition. None restores a partition's default limits."""
+    """Validate the limits of individual queue partitions (tenants). None restores a partition's default limits."""
     if not isinstance(value, Mapping) or len(value) > MAX_PARTITIONS_PER_COMMAND:
         raise BadArgument(
             f"partitions must be an object of up to {MAX_PARTITIONS_PER_COMMAND:,} names, not {short_repr(value)}"
@@ -76,7 +76,6 @@ SETTING_VALIDATORS: Final[Mapping[str, Validator]] = {
 
 
 def check_settings(settings: Any) -> dict[str, Any]:
-    """Validate any subset of the queue settings and return it as a SetQueue command stores it."""
     if not isinstance(settings, Mapping):
         raise BadArgument(f"settings must be an object, not {short_repr(settings)}")
     check_known_keys(settings, SETTING_VALIDATORS, "a queue has no setting")

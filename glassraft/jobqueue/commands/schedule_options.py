@@ -26,7 +26,7 @@ from glassraft.jobqueue.validators import (
 UTC_ZONE: Final = "UTC"
 OVERLAP_POLICIES: Final = ("skip", "allow", "cancel")
 CATCH_UP_POLICIES: Final = ("one", "none", "all")
-"""Policies for firings that a schedule has missed. The first is the default, as in `OVERLAP_POLICIES`."""
+"""The ways to handle a schedule's missed runs. The first is the default, as it is for overlapping runs."""
 
 SCHEDULE_OPTIONS: Final = ("every_ms", "cron", "zone", "overlap", "catch_up", "job")
 
@@ -34,7 +34,7 @@ MAX_CRON_LENGTH: Final = 200
 
 
 def check_set_schedule(name: Any, schedule: Any, limits: Limits = DEFAULT_LIMITS) -> str:
-    """Validate and encode the arguments of SetSchedule, except for the first due time, which the leader adds."""
+    """Validate and encode a command that creates or replaces a schedule. The leader adds the first due time."""
     check_name(name, "a schedule's name")
     if not isinstance(schedule, Mapping):
         raise BadArgument(f"a schedule must be an object, not {short_repr(schedule)}")
@@ -58,17 +58,17 @@ def check_set_schedule(name: Any, schedule: Any, limits: Limits = DEFAULT_LIMITS
 
 
 def check_schedule_name(name: Any) -> str:
-    """Validate and encode the arguments of DropSchedule or RunSchedule."""
+    """Validate and encode a command whose only argument is a schedule's name: DropSchedule or RunSchedule."""
     return canonical({"name": check_name(name, "a schedule's name")})
 
 
 def encode_fire_schedule(
     name: str, version: int, due_ms: int, next_ms: int | None, for_ms: int | None, rejection: str = ""
 ) -> str:
-    """Encode the arguments of FireSchedule, which advances a schedule's due time from `due_ms` to `next_ms`.
+    """Encode the command that submits a schedule's job and moves its due time from `due_ms` to `next_ms`.
 
-    `for_ms` is the due time in that interval for which a job is submitted, or None to submit no job. `rejection`
-    is the leader's reason, if any, for not allowing a submission.
+    `for_ms` is the due time in that interval for which a job is submitted, or None to submit no job. `rejection` is
+    the leader's reason, if any, for not allowing a submission.
     """
     times = {"name": name, "version": version, "due_ms": due_ms, "next_ms": next_ms, "for_ms": for_ms}
     return canonical({**times, "refused": rejection} if rejection else times)

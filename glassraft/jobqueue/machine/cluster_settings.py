@@ -10,7 +10,7 @@ from glassraft.jobqueue.machine.versions import V3
 
 
 def set_cluster(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Apply SetCluster and return all cluster settings as {"settings"}. A null value restores the default."""
+    """Change cluster-wide settings and return all of them as {"settings"}. A null value restores the default."""
     changes: dict[str, int | None] = arguments["set"]
     defaults = asdict(cluster_settings.DEFAULTS)
     new_values = {name: defaults[name] if value is None else value for name, value in changes.items()}
@@ -25,7 +25,7 @@ def set_cluster(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
 
 
 def set_machine_version(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Apply SetMachineVersion and return {"version"}. The state machine version never decreases."""
+    """Raise the state machine version, which enables newer behaviour, and return {"version"}. It never decreases."""
     if arguments["version"] > store.machine_version:
         store.machine_version = arguments["version"]
         store.write("machine version", [(store.machine_version,)])
@@ -33,5 +33,4 @@ def set_machine_version(store: Store, arguments: dict[str, Any]) -> dict[str, An
 
 
 def encode_version_arguments(version: int) -> str:
-    """Return the JSON arguments of a SetMachineVersion command."""
     return canonical({"version": version})

@@ -1,11 +1,11 @@
-"""The initial state encoded in a cluster ID, so that a node that creates its queue late starts like the others.
+"""Cluster IDs, from which every node derives the same initial state machine version and first job ID.
 
-A cluster ID has the form "3-SEED": the initial state machine version and a random seed. Job IDs start at an
-offset derived from the seed, so a stored job ID never refers to a job of another cluster. Clusters created by
-release ef30842 have IDs without a version. They started at version 2 with an offset of 0.
+A cluster ID has the form "3-SEED": the initial state machine version and a random seed. Job IDs start at an offset
+derived from the seed, so a stored job ID never refers to a job of another cluster. Clusters created by release
+ef30842 have IDs without a version. They started at version 2 with an offset of 0.
 
-A restored cluster has an ID of the form "3.OFFSET-SEED". Its job IDs continue those in the backup, so OFFSET is
-the original cluster's offset, in hexadecimal.
+A restored cluster has an ID of the form "3.OFFSET-SEED". Its job IDs continue those in the backup, so OFFSET is the
+original cluster's offset, in hexadecimal.
 """
 
 import hashlib
@@ -15,7 +15,7 @@ from typing import Final
 from glassraft.jobqueue.machine.versions import V2, VERSION
 
 MIN_JOB_ID_OFFSET: Final = 2**51
-"""Smallest job ID offset, and the width of the range from which offsets are drawn.
+"""Lower bound of the random offset that a cluster adds to its job IDs. The upper bound is twice this.
 
 This leaves room for at least as many log entries again, and gives all job IDs the same length.
 """

@@ -1,4 +1,4 @@
-"""Construction of rejections, for a whole all-or-nothing command or for a single item."""
+"""Error responses of the state machine, either for a whole command or for one of the jobs that it names."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -6,14 +6,14 @@ from typing import Any, Final
 from glassraft.jobqueue.machine.store import Job, Rejection
 
 MAX_REASONS_SHOWN: Final = 5
-"""Maximum number of invalid items whose reasons appear in a rejection's message."""
+"""Maximum number of invalid jobs whose reasons are listed in the error message for a rejected command."""
 MAX_POSITIONS_LISTED: Final = 100
 
 
 def reject_command(
     code_name: str, items: Sequence[Any], invalid: Sequence[tuple[int, str]], first_detail: dict[str, Any]
 ) -> Rejection | None:
-    """Return the rejection of an all-or-nothing command, or None if it has no invalid items.
+    """Return the error that rejects a whole command because some of its jobs are invalid, or None if none is.
 
     `invalid` lists (position, reason) pairs. `first_detail` holds extra details about the first invalid item.
     """
@@ -31,5 +31,5 @@ def reject_command(
 
 
 def reject_item(id_string: str, job: Job | None, code_name: str, message: str) -> dict[str, Any]:
-    """Return the failure response for one job of a command that responds per job. `code_name` names the fault."""
+    """Return the error response for one job of a command that acts on several. `code_name` is the error code."""
     return {"job": id_string, "ok": False, "why": code_name, "message": message, "state": job.state if job else ""}

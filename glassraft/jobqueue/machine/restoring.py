@@ -13,18 +13,17 @@ from glassraft.jobqueue.validators import SECOND_MS
 
 MIN_INDEX_GAP: Final = 2**32
 INDEXES_PER_SECOND: Final = 2**20
-"""Log indexes reserved per second of wall-clock time.
+"""Log indexes by which a restored cluster's first index grows per second of wall-clock time.
 
 No cluster commits at this rate, so a later restore starts beyond any index that an earlier one has reached.
 """
 
 
 class RestoreParameters(NamedTuple):
-    """The values that the nodes of a restored cluster have agreed on."""
+    """The cluster ID, membership and time with which all nodes of a restored cluster start."""
 
     cluster_id: str
     configuration: str
-    """The serialized cluster membership."""
     at_ms: int
     """Time of the restore, in milliseconds since the Unix epoch."""
 
@@ -35,7 +34,7 @@ def restored_start_index(last_index: int, at_ms: int) -> int:
 
 
 def adopt_survivor_queue(connection: sqlite3.Connection, restore: RestoreParameters, node_id: int) -> None:
-    """Assign a surviving node's queue to the new cluster. The caller opens and commits the transaction."""
+    """Move the last surviving node's queue to a new cluster. The caller opens and commits the transaction."""
     (last_index,) = connection.execute("SELECT applied_index FROM applied WHERE one = 1").fetchone()
     connection.execute(
         "UPDATE applied SET cluster_id = ?, node_id = ?, configuration = ?, applied_index = ?",

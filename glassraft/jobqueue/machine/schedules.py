@@ -55,7 +55,7 @@ COUNT_SCHEDULES: Final = "SELECT count(*) FROM schedules"
 
 
 def set_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Apply SetSchedule, which creates or replaces a schedule. Return {"version", "due_ms"}.
+    """Create or replace a periodic job schedule. Return {"version", "due_ms"}.
 
     If the timing is unchanged, so is the next due time. Setting a schedule daily thus does not keep postponing it.
     """
@@ -88,7 +88,7 @@ def set_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Re
 
 
 def _last_job_after_edit(store: Store, existing: Schedule, task: str) -> int | None:
-    """Return the ID of the job with which an edited schedule's next job must not overlap, or None.
+    """Return the ID of an edited schedule's previous job if the next run must not overlap with it, or else None.
 
     A job of a different task is ignored unless it is running. It may wait forever if the task was renamed.
     """
@@ -98,7 +98,7 @@ def _last_job_after_edit(store: Store, existing: Schedule, task: str) -> int | N
 
 
 def drop_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Apply DropSchedule and return {}. The schedule and its history are deleted, but its jobs remain."""
+    """Delete a schedule and its history, but not the jobs that it submitted. Return {}."""
     schedule = find_schedule(store, arguments["name"])
     if schedule is None:
         return _reject_not_found(arguments["name"])
@@ -110,7 +110,7 @@ def drop_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | R
 
 
 def run_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Apply RunSchedule, which fires a schedule immediately without changing its next due time.
+    """Submit a schedule's job immediately, without changing the schedule's next due time.
 
     Return {"event", "job", "reason"}. The event is "fired", "skipped" or "refused".
     """
@@ -121,7 +121,7 @@ def run_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Re
 
 
 def fire_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Apply FireSchedule and respond like `run_schedule`, or with {"event": ""} if the command is outdated."""
+    """Submit a due schedule's job and respond like `run_schedule`, or with {"event": ""} if it has changed."""
     schedule = find_schedule(store, arguments["name"])
     due_ms: int = arguments["due_ms"]
     if schedule is None or not store.rules.firing_is_due(
@@ -145,7 +145,6 @@ def find_schedule(store: Store, name: str) -> Schedule | None:
 
 
 def due_schedules(store: Store, now_ms: int, limit: int) -> list[Schedule]:
-    """Return up to `limit` schedules that are due by `now_ms`, earliest first."""
     return [Schedule._make(row) for row in store.read(SELECT_DUE_SCHEDULES, (now_ms, limit))]
 
 
@@ -171,7 +170,7 @@ def _fire(store: Store, schedule: Schedule, due_ms: int | None, reason: str) -> 
 def _record_firing(
     store: Store, schedule: Schedule, due_ms: int | None, event: str, job: int | None, reason: str
 ) -> dict[str, Any]:
-    """Add the outcome of a firing to the schedule's history, which keeps 50 rows, and return the response."""
+    """Add the outcome of a schedule's run to its history, which keeps the last 50, and return the response."""
     n = schedule.history_n + 1
     store.write("firing", [(schedule.name, n, store.now_ms, due_ms, event, job, reason)])
     if n > MAX_FIRING_HISTORY:

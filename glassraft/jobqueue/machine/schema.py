@@ -22,7 +22,7 @@ KIND_DEADLINE: Final = 1
 KIND_START_TIME: Final = 2
 KIND_CASCADE: Final = 3
 KIND_KEY_EXPIRY: Final = 4
-"""The kinds of timer in the `due` table. Kind 0 is a lease expiry, which is stored in the job's row instead."""
+"""The kinds of timer in the `due` table. Kind 0 is a job lease's expiry, which is stored in the job's row instead."""
 
 TABLES: Final = """
 CREATE TABLE applied (
@@ -305,12 +305,12 @@ CREATE TABLE counts (
 """
 
 INSIDE_ID_RANGE_SQL: Final = "state = 'succeeded' AND prune_ms IS NULL AND NOT linked"
-"""SQL condition for a job that belongs to an ID range and is not its last job (retention/id_ranges.py)."""
+"""SQL condition for a succeeded job whose deletion time is stored with a later job (retention/id_ranges.py)."""
 
 RANGE_PRUNE_MS_SQL: Final = (
     "(SELECT prune_ms FROM jobs AS later NOT INDEXED WHERE id > jobs.id AND prune_ms IS NOT NULL ORDER BY id LIMIT 1)"
 )
-"""SQL expression for the prune time of a job in an ID range, which is stored with the range's last job."""
+"""SQL expression for a succeeded job's deletion time, when consecutive jobs store it only in their last row."""
 
 WRITES: Final[Mapping[str, str]] = {
     "plain job": "INSERT INTO jobs (id, state, queue, task, priority, submitted_ms, at_ms, max_attempts,"
@@ -414,12 +414,12 @@ WRITES: Final[Mapping[str, str]] = {
     "answers below": "DELETE FROM answers WHERE session = ? AND number < ?",
     "answers of": "DELETE FROM answers WHERE session = ?",
 }
-"""The SQL statements with which commands change the tables, keyed by the names that the digest records."""
+"""The SQL statements with which commands change the tables, by name. The names enter the state's hash."""
 
 
 @cache
 def multi_row_insert(name: str, count: int) -> str:
-    """Return a version of the named INSERT statement in `WRITES` that inserts `count` rows.
+    """Return a version of the named INSERT statement in `WRITE_STATEMENTS` that inserts `count` rows.
 
     An error rolls back the whole transaction. To undo only the statement, SQLite would have to copy each page
     that it changes or reuses to a temporary file (sqlite.org/tempfiles.html, "Statement Journal Files").
@@ -435,7 +435,7 @@ JOB_DELETIONS: Final[Mapping[str, str]] = {
     "history gone": "DELETE FROM history WHERE job BETWEEN ? AND ?",
     "tracebacks gone": "DELETE FROM tracebacks WHERE job BETWEEN ? AND ?",
 }
-"""The SQL statements that delete the rows of all jobs between two IDs."""
+"""The SQL statements that delete all data of the jobs in an ID range, one per table."""
 
 
 def create(connection: sqlite3.Connection, cluster_id: str = f"{VERSION}-", node_id: int = 0) -> None:

@@ -19,10 +19,10 @@ from glassraft.util.json_encoder import make_encoder
 MAX_CACHED_SESSIONS: Final = 10_000
 """Maximum number of sessions that are cached in memory. The tables hold all sessions."""
 SESSION_EXPIRY_BATCH_SIZE: Final = 64
-"""Maximum number of sessions that one command checks for expiry, in addition to the timers it handles."""
+"""Maximum number of client sessions that are checked for expiry while one command is applied."""
 
 RESERVED_SESSIONS_DIVISOR: Final = 10
-"""One session in this many is reserved for commands other than Submit, so workers and operators can proceed."""
+"""Share (1/N) of the session limit that job submissions cannot use, so that workers and operators get sessions."""
 
 SELECT_LOWEST_AWAITED: Final = "SELECT low FROM sessions WHERE id = ?"
 SELECT_HIGHEST_NUMBER: Final = "SELECT max(number) FROM answers WHERE session = ?"
@@ -40,7 +40,7 @@ def ttl_ms(session: str) -> int:
 
 
 def command_checksum(op: str, command: str) -> int:
-    """Return a checksum that identifies a retried command, or 0 if the node rewrites part of it on each retry.
+    """Return a checksum to verify that a retry repeats the same command, or 0 if retries may legitimately differ.
 
     The check guards against mistakes and not against attacks, so a CRC is sufficient.
     """
@@ -52,7 +52,10 @@ def command_checksum(op: str, command: str) -> int:
 def look_up_response(
     store: Store, op: str, session: str, number: int, low: int, checksum: int
 ) -> dict[str, Any] | Rejection | None:
-    """Update the session, and return the command's stored response, a rejection, or None if it should run."""
+    """Deduplicate a client's command: return its stored response, a rejection, or None if it is new and should run.
+
+    This also marks the session as used.
+    """
     bounds = _sequence_bounds(store, session)
     if bounds is None:
         return _open_session(store, op, session, number, low)
@@ -92,7 +95,7 @@ def look_up_response(
 
 
 def has_response(store: Store, session: str, number: int) -> bool:
-    """Return whether a sequence number would get a stored response or a rejection instead of running."""
+    """Return whether a client's command would be treated as a duplicate or rejected, instead of being executed."""
     if not session:
         return False
     row = store.read(SELECT_LOWEST_AWAITED, (session,)).fetchone()
@@ -106,7 +109,7 @@ def has_response(store: Store, session: str, number: int) -> bool:
 def store_response(
     store: Store, op: str, session: str, number: int, response: dict[str, Any] | Rejection, checksum: int
 ) -> None:
-    """Store the result of an executed command as [op, response, rejection, log index, checksum]."""
+    """Store a command's result for retries of the command, as [op, response, rejection, log index, checksum]."""
     stored: list[Any] = [op, None, list(response)] if isinstance(response, Rejection) else [op, response, None]
     if store.has_version(V3):
         if op == "Take" and not isinstance(response, Rejection) and not response["jobs"]:
@@ -118,7 +121,7 @@ def store_response(
 
 
 def expire(store: Store) -> None:
-    """Delete the sessions that are due for a check and have expired, and postpone the check of the others.
+    """Delete expired client sessions among those that are due for a check, and reschedule the check for the rest.
 
     Using a session does not change its check time, and so costs no write to the index.
     """
@@ -137,7 +140,7 @@ def expire(store: Store) -> None:
 
 
 def _sequence_bounds(store: Store, session: str) -> tuple[int, int] | None:
-    """Return a session's lowest awaited and highest stored sequence numbers, or None if it does not exist.
+    """Return the lowest sequence number a session's client awaits and the highest executed, or None if unknown.
 
     The result is cached. Nearly every command has its session's newest number, and then needs no query.
     """
@@ -176,7 +179,7 @@ def _open_session(store: Store, op: str, session: str, number: int, low: int) ->
 
 
 def _filter_valid_leases(store: Store, response: dict[str, Any]) -> dict[str, Any]:
-    """Return the stored response of a retried Take without the jobs whose fencing token is not valid any more."""
+    """Return the stored response to a worker's repeated job claim, without the jobs whose leases have ended."""
     leased = []
     for id_string, token in response["jobs"]:
         job = store.job(ids.from_text(id_string))

@@ -5,7 +5,7 @@ reads a clock, an option, the environment, `hash()` or a time zone. A command is
 
 1. Cluster time advances, and a bounded number of timers, expired sessions and old jobs are processed.
 2. The client's session is checked for a stored response, in case the command is a retry.
-3. The function in `OPERATIONS` runs. It writes through `Store`, which maintains the digest.
+3. The function in `COMMAND_HANDLERS` runs. It writes through `Store`, which maintains the digest.
 """
 
 import json
@@ -32,7 +32,7 @@ from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.jobqueue.machine.workflows import batches
 
 LEASE_TICK_MS: Final = 1_000
-"""Maximum milliseconds without a command while jobs are running. A leader change takes longer anyway."""
+"""Longest gap between log entries while jobs run, so that job leases keep ageing. A leader change takes longer."""
 
 
 class UnknownCommand(GlassraftError):
@@ -57,16 +57,16 @@ class Outcome:
     transitions: list[tuple[int, str, str]]
     schedule_events: Sequence[ScheduleEvent] = ()
     events: Sequence[tuple[str, dict[str, Any]]] = ()
-    """Events of batches and bulk operations, as (event name, fields)."""
+    """Events about job batches and bulk operations to write to the event log, as (event name, fields)."""
     rows_read: int = 0
     executed_index: int = 0
-    """Index of the log entry that executed the command. For a retried command, this is an earlier entry."""
+    """Index of the log entry that executed the command. For a duplicate, this is the index of the original."""
     removed: Sequence[tuple[str, Sequence[int]]] = ()
-    """Jobs that were deleted after the transitions, as groups of (state, ascending job IDs)."""
+    """The jobs that this log entry deleted after its state changes, as groups of (state, ascending job IDs)."""
 
 
 def _count_ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
-    """Return the maximum number of IDs that a command needs for the jobs it submits, including `on_dead` jobs."""
+    """Return the most jobs that a command can create, including handlers for dead jobs, so that IDs can be reserved."""
     if op == "Submit":
         return len(arguments["jobs"])
     if op == "Complete":
@@ -75,7 +75,7 @@ def _count_ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
 
 
 def _tick(_store: Store, _arguments: dict[str, Any]) -> dict[str, Any]:
-    """Apply Tick and return {}. The command only advances time, which has already happened."""
+    """Handle a command that only advances time. That happens before every command, so nothing is left to do."""
     return {}
 
 
@@ -111,7 +111,7 @@ OPERATIONS: Final[Mapping[str, _Operation]] = {
 class Capabilities:
     """The operations that a Glassraft release can apply, and the highest state machine version it supports.
 
-    A later version keeps all earlier operations. Version-dependent behaviour checks `Store.has_version`.
+    A later version keeps all earlier operations. Version-dependent behaviour checks `Store.is_version_at_least`.
     """
 
     version: int
@@ -153,7 +153,7 @@ class StateMachine:
 
     @property
     def version(self) -> int:
-        """The active state machine version, which limits the features that a leader may use."""
+        """The state machine version in use, which determines the commands that a leader may propose."""
         return self._store.machine_version
 
     @property
@@ -162,7 +162,6 @@ class StateMachine:
 
     @property
     def applied_index(self) -> int:
-        """Index of the last applied log entry, initially 0."""
         return self._store.index
 
     @property
@@ -171,7 +170,7 @@ class StateMachine:
 
     @property
     def digest(self) -> str:
-        """The SHA-256 hash chain over all writes, in hexadecimal, initially ""."""
+        """Hexadecimal SHA-256 hash chain over all table writes, for comparing replicas. It is initially ""."""
         return self._store.digest
 
     @property
@@ -181,7 +180,7 @@ class StateMachine:
 
     @property
     def lease_now_ms(self) -> int:
-        """Lease time in milliseconds: cluster time minus the gaps at leader changes."""
+        """The clock for job leases, in milliseconds: cluster time minus the periods without a leader."""
         return self._store.lease_now_ms
 
     def apply(self, index: int, term: int, kind: str, command: str) -> Outcome:
@@ -193,14 +192,13 @@ class StateMachine:
         """Apply consecutive log entries, each given as (index, term, kind, command).
 
         Their rows may be buffered, which is cheaper and lets responses be sent before the rows are written. The
-        tables are up to date after `drain` or `flush`.
+        tables are up to date after `write_buffered_rows` or `flush`.
         """
         outcomes = [self._apply(*entry) for entry in entries]
         self._store.drain_if_full()
         return outcomes
 
     def drain(self) -> None:
-        """Write buffered rows to the tables, so that code outside the state machine can read them."""
         self._store.drain()
 
     def _apply(self, index: int, term: int, kind: str, command: str) -> Outcome:
@@ -242,23 +240,22 @@ class StateMachine:
         return sum(count_startable(self._store, queue) for queue in queues)
 
     def is_queue_unrestricted(self, queue: str) -> bool:
-        """Return whether the cluster is unpaused and the queue has no settings that could hold jobs back."""
+        """Return whether ready jobs of a queue can always start: nothing is paused and the queue has no settings."""
         return not self._store.cluster.paused and queue not in self._store.settings
 
     def counts(self) -> dict[str, int]:
-        """Return the number of jobs in each state, over all queues."""
         return self._store.counts.by_state()
 
     def explain_waiting(self, job: int, view: wait_reasons.LeaderView) -> Answer | None:
-        """Explain why a job is or is not waiting. Return None if it does not exist (see `explain_missing_job`)."""
+        """Explain why a job has not started, or report that it has. Return None if the job does not exist."""
         return wait_reasons.explain_waiting(self._store, self.matching, job, view)
 
     def explain_missing_job(self, job: int, last_index: int) -> str:
-        """Explain why no job has this ID, given that the log ends at `last_index`."""
+        """Explain why a job ID was not found, such as that the job was deleted. `last_index` is the end of the log."""
         return wait_reasons.explain_missing_job(self._store, job, last_index)
 
     def has_session_response(self, session: str, number: int) -> bool:
-        """Return whether a session's command would get a stored response or a rejection instead of running."""
+        """Return whether a client's command would be treated as a duplicate or rejected, instead of being executed."""
         return sessions.has_response(self._store, session, number)
 
     def next_firing_ms(self) -> int | None:
@@ -266,7 +263,6 @@ class StateMachine:
         return self._store.next_firing_ms()
 
     def due_schedules(self, now_ms: int, limit: int) -> list[Schedule]:
-        """Return up to `limit` schedules that are due by `now_ms`, earliest first."""
         return schedules.due_schedules(self._store, now_ms, limit)
 
     def next_due_ms(self) -> int | None:
@@ -274,12 +270,12 @@ class StateMachine:
         return self._store.next_due_ms()
 
     def next_tick_ms(self) -> int | None:
-        """Return the cluster time at which to propose a Tick unless another command arrives, or None for never.
+        """Return when the leader must propose a Tick, a command that only advances time, or None if it need not.
 
-        A Tick is needed when a timer is due and when finished jobs should be pruned. While jobs are running, one
-        is also needed soon after each command. Lease time excludes the gap between the last timestamp and a new
+        A Tick is needed when a timer is due and when finished jobs should be pruned. While jobs are running, one is
+        also needed soon after each command. Lease time excludes the gap between the last timestamp and a new
         leader's first, so without regular timestamps no lease would expire under frequent leader changes. The
-        result is cached per log entry, because the leader calls this several times per iteration.
+        result is a cluster time, cached per log entry because the leader calls this several times per iteration.
         """
         if self._tick_cache_index != self._store.index:
             self._tick_cache_index, self._cached_tick_ms = self._store.index, self._find_next_tick_ms()
@@ -297,7 +293,7 @@ class StateMachine:
     # Applying entries
 
     def _apply_noop(self, timestamp_ms: int) -> None:
-        """Apply a new term's no-op entry. Only cluster time advances, because leases do not age without a leader."""
+        """Apply a new leader's no-op entry. Time advances, but job leases do not age by the leaderless period."""
         store = self._store
         if timestamp_ms > store.now_ms:
             if store.now_ms:

@@ -30,10 +30,10 @@ from glassraft.util.json_encoder import make_encoder
 MAX_TRACEBACKS_PER_JOB: Final = 10
 
 MAX_SKIPPED_JOBS: Final = 256
-"""Maximum number of ineligible jobs that a Take skips in one queue."""
+"""Maximum number of ready jobs that a worker's claim skips in one queue, such as jobs past their deadline."""
 
 PAYLOAD_WRITES: Final = ("job arguments", "job result")
-"""Writes of job arguments and results. These long strings enter the digest unescaped, since escaping is slow."""
+"""Names of the SQL statements that write job arguments and results. These are hashed unescaped, for speed."""
 
 _encode = make_encoder()
 
@@ -43,7 +43,7 @@ ScheduleEvent: TypeAlias = tuple[str, int | None, str, str, str]
 
 
 class Rejection(NamedTuple):
-    """The result of a command that only advanced time: a fault name, a message and structured details."""
+    """The error response to a rejected command, which only advanced time: an error code, a message and details."""
 
     code_name: str
     message: str
@@ -112,7 +112,7 @@ _SELECT_ALL_READY: Final = (
     f" UNION ALL SELECT {COLUMNS} FROM jobs INDEXED BY jobs_ready_with"
     " WHERE queue = ? AND state = 'ready' AND partition IS NOT NULL ORDER BY priority DESC, id LIMIT ?"
 )
-"""Query for the ready jobs of a queue in which some jobs have a partition. It merges two indexes lazily."""
+"""SQL for a queue's ready jobs, with or without a partition (tenant). It merges two indexes lazily."""
 
 SELECT_NEXT_LEASE_EXPIRY: Final = (
     "SELECT lease_until_ms FROM jobs INDEXED BY jobs_leased WHERE state = 'running' ORDER BY lease_until_ms, id LIMIT 1"
@@ -129,7 +129,7 @@ class Store:
     """Access to the queue's tables and caches through one connection. The caller owns the transactions."""
 
     rules = QueueRules()
-    """The rules that commands consult. The simulator's mutants replace them."""
+    """The queue's safety rules. The simulator substitutes deliberately broken ones to test its own checks."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
@@ -164,16 +164,16 @@ class Store:
         self.partitions = PartitionCache(connection, self.settings)
         self.rows_read = 0  # by the current Take
         self.links_changed = 0
-        """Number of dependency links that the current command has restored for retried jobs or deleted."""
+        """Number of rows in the `dependencies` table that the current command has deleted or reset for a retry."""
         self.executed_index = 0
-        """Index of the log entry that executed the current command. For a retry, this is an earlier entry."""
+        """Index of the log entry that executed the current command. For a duplicate, this is the original's index."""
         self.session_count: int = connection.execute("SELECT count(*) FROM sessions").fetchone()[0]
         # The lowest awaited and the highest stored sequence number of each cached session.
         self.session_cache: dict[str, tuple[int, int]] = {}
         self.next_session_check_ms: int | None = None
         self.refresh_next_session_check()
         self.batch_count: int = connection.execute("SELECT count(*) FROM batches").fetchone()[0]
-        # Transitions that batches.py has yet to count: the number of jobs per (batch, old state, new state).
+        # Transitions that job_batches.py has yet to count: the number of jobs per (batch, old state, new state).
         self.batch_transitions: dict[tuple[int, str, str], int] = {}
         self._last_position = ids.IDS_PER_ENTRY
         self.transitions: list[tuple[int, str, str]] = []
@@ -188,23 +188,23 @@ class Store:
         self.next_due_ms()
         self.oldest_finished_ms: dict[tuple[str, str], int] = {}  # by (queue, state), for pruning.py
         self.next_prune_ms: int | None = None
-        """Lower bound on the cluster time at which a job's retention next expires, or None if none will."""
+        """Earliest cluster time at which a finished job may be due for deletion, or None if no job will be."""
         self.refresh_next_prune_time()
 
     @property
     def lease_now_ms(self) -> int:
-        """Lease time in milliseconds: cluster time minus the gaps at leader changes."""
+        """The clock for job leases, in milliseconds: cluster time minus the periods without a leader."""
         return self.now_ms - self.lease_gap_ms
 
     def has_version(self, version: int) -> bool:
         return self.machine_version >= version
 
     def new_id(self, position: int = 0) -> int:
-        """Return the ID for the job, batch or bulk operation at `position` in the current command."""
+        """Return the ID for the `position`th job, job batch or bulk operation that the current command creates."""
         return ids.make_id(self._job_id_offset + self.index, position)
 
     def id_to_log_index(self, object_id: int) -> int:
-        """Return the log index that created an ID. For another cluster's ID, the index is outside this log."""
+        """Return the index of the log entry that created a job ID. A foreign ID gives an index outside the log."""
         return object_id // ids.IDS_PER_ENTRY - self._job_id_offset
 
     # Applying one entry
@@ -223,7 +223,7 @@ class Store:
         self.executed_index = index
 
     def finish_entry(self) -> None:
-        """Add the rows that the current log entry wrote, and the current time, to the digest."""
+        """Extend the state machine's hash chain with the current time and the rows that this log entry wrote."""
         record = _encode([self.digest, self.index, self.now_ms, self.lease_gap_ms, self._written])
         self.digest = hashlib.sha256("".join((record, *self._payloads)).encode("ascii")).hexdigest()
         self._written.clear()
@@ -240,7 +240,7 @@ class Store:
         )
 
     def add_lease_gap(self, gap_ms: int) -> None:
-        """Hold lease time back by another `gap_ms` relative to cluster time. Readers see the change immediately."""
+        """Exclude `gap_ms`, such as a leaderless period, from the age of job leases. Readers see this at once."""
         self.lease_gap_ms += gap_ms
         self._connection.execute("UPDATE applied SET lease_gap_ms = ? WHERE one = 1", (self.lease_gap_ms,))
         self.invalidate_next_due_time()
@@ -251,7 +251,7 @@ class Store:
     # Writing
 
     def write(self, name: str, rows: Sequence[tuple[Any, ...]]) -> None:
-        """Run the named statement of `schema.WRITES` once per row, and record it for the digest.
+        """Run the SQL statement `name` once per row, and include the rows in the state machine's hash chain.
 
         The caller must not modify `rows` afterwards.
         """
@@ -282,7 +282,7 @@ class Store:
         token: int | None = None,
         worker: str | None = None,
     ) -> list[int]:
-        """Record that `jobs` move to the state `after`, and return the move's number in each job's history.
+        """Record that `jobs` move to the state `after`, and return the new event's number in each job's history.
 
         The caller then updates the jobs' rows with these numbers. A history keeps the last 50 transitions. Pass
         `token` and `worker` if the transition starts an attempt.
@@ -320,12 +320,12 @@ class Store:
         self.write("history", rows)
 
     def record_batch_transition(self, batch: int, before: str, after: str) -> None:
-        """Record that a job of a batch changed state, so that the batch's counts can be updated later."""
+        """Record a job's state change, so that the counts of its batch (a group of jobs) can be updated later."""
         key = (batch, before, after)
         self.batch_transitions[key] = self.batch_transitions.get(key, 0) + 1
 
     def allocate_extra_id_position(self) -> int:
-        """Return the last free ID position of the current entry, for an extra job such as an `on_dead` job."""
+        """Reserve an ID for a job created as a side effect, counting down from the last ID of the current log entry."""
         self._last_position -= 1
         return self._last_position
 
@@ -351,7 +351,7 @@ class Store:
             self.record_due_time(at_ms)
 
     def schedule_cascade(self, object_id: int, at_ms: int | None = None) -> None:
-        """Schedule a step, by default immediately, for the dependents of a job or batch or for a bulk operation."""
+        """Set a timer (default: now) to update a job's or batch's dependents or to continue a bulk operation."""
         at_ms = self.now_ms if at_ms is None else at_ms
         self.write("due", [(at_ms, KIND_CASCADE, object_id)])
         self.record_due_time(at_ms)
@@ -377,7 +377,7 @@ class Store:
         return self.next_prune_ms is not None and self.next_prune_ms <= self.now_ms
 
     def refresh_next_prune_time(self) -> None:
-        """Cache the time at which the next job may be pruned, so that most commands need no query."""
+        """Cache the time at which the next finished job may be deleted, so that most commands need no query."""
         self.next_prune_ms = self.read(SELECT_NEXT_PRUNE_TIME).fetchone()[0]
 
     # The time of the next timer is cached as a lower bound, and made exact on demand
@@ -388,7 +388,7 @@ class Store:
             self._next_due_ms = at_ms
 
     def invalidate_next_due_time(self) -> None:
-        """Mark the cached next due time as inexact, because a timer or job lease was removed or postponed."""
+        """Discard the cached time of the next timer, because a timer or job lease was removed or postponed."""
         self._is_next_due_exact = False
 
     def next_due_ms(self) -> int | None:
@@ -417,7 +417,6 @@ class Store:
         self._cached_next_firing = None
 
     def next_firing_ms(self) -> int | None:
-        """Return the cluster time at which the next schedule is due, or None if none is."""
         if self._cached_next_firing is None:
             row = self.read(SELECT_NEXT_FIRING).fetchone()
             self._cached_next_firing = (None,) if row is None else row
@@ -434,13 +433,11 @@ class Store:
             self.record_due_time(next_token_ms)
 
     def delete_default_settings(self, queue: str) -> None:
-        """Delete the settings row of a queue whose settings all have their default values."""
         self.settings.pop(queue)
         self.write("queue gone", [(queue,)])
         self._on_settings_changed(queue)
 
     def drop_queue(self, queue: str) -> None:
-        """Delete the settings, partition limits and partition rows of a dropped queue."""
         self.settings.pop(queue, None)
         for name in ("queue gone", "all partition limits gone", "partitions gone"):
             self.write(name, [(queue,)])

@@ -1,9 +1,9 @@
-"""Processing of due timers, in a bounded step before each command.
+"""Timers of the state machine, such as job deadlines. A limited number are handled before each command.
 
 A command handles at most 256 timers, ordered by (time, kind, ID). Job leases expire by lease time. Start times,
-deadlines, unique keys and cascade steps use cluster time. Timers that become due as a result, such as the one
-that cancels the next job of a chain, are handled too. The rest is left for the next command, and the leader
-proposes Ticks while any timer is due.
+deadlines, unique keys and cascade steps use cluster time. Timers that become due as a result, such as the one that
+cancels the next job of a chain, are handled too. The rest is left for the next command, and the leader proposes
+Ticks while any timer is due.
 """
 
 from typing import Final
@@ -47,7 +47,7 @@ def advance(store: Store, ids_needed: int = 0) -> None:
 
 
 def _handle_due_timers(store: Store, budget: int, handled: set[tuple[int, int]]) -> int:
-    """Handle the due timers that this command has not handled yet, and return the remaining budget.
+    """Handle the due timers that this command has not handled yet, and return how many more it may handle.
 
     Each timer fires once per command, so a bulk operation continues with the next command.
     """

@@ -2,7 +2,7 @@
 
 All nodes must apply a command identically, even while some run an older release. New behaviour therefore takes
 effect only after a SetMachineVersion command, which the leader proposes once every member has reported support
-for the version. A new cluster starts at the newest version. Code checks `Store.has_version`.
+for the version. A new cluster starts at the newest version. Code checks `Store.is_version_at_least`.
 """
 
 from typing import Final

@@ -1,8 +1,8 @@
-"""Buffering of the rows that a batch of commands writes, so that one SQL statement can write many of them.
+"""Buffering of table rows across consecutive commands, so that one SQL statement can write many rows.
 
-Running a statement costs more than writing a row. Append-only inserts, and updates of which only the last
-matters, are therefore buffered until the tables are read or the batch ends. The result is the same as if each
-command had written immediately.
+Running a statement costs more than writing a row. Append-only inserts, and updates of which only the last matters,
+are therefore buffered until the tables are read or the batch ends. The result is the same as if each command had
+written immediately.
 """
 
 import sqlite3
@@ -18,7 +18,7 @@ BUFFERED_INSERTS: Final = ("plain job", "job", "job arguments", "history", "due"
 """The INSERT statements that are buffered. Their order relative to each other does not matter."""
 
 MAX_BUFFERED_ROWS: Final = 1_000
-"""Number of buffered rows for one statement at which the buffer is drained after a batch of commands."""
+"""Number of rows buffered for one SQL statement at which the buffer is written out between commands."""
 
 INSERT_BATCH_SIZES: Final = (64, 8, 1)
 """Rows per INSERT statement, tried from largest to smallest. A statement opens each index only once."""
@@ -38,7 +38,7 @@ class WriteBehind:
         self._has_buffered_rows = False
 
     def write(self, name: str, rows: Sequence[Row]) -> None:
-        """Run the named statement of `schema.WRITES` once per row, either immediately or before the next read."""
+        """Run the SQL statement `name` once per row, either immediately or, if buffered, before the next read."""
         buffer = self._inserts.get(name)
         if buffer is not None:
             buffer.extend(rows)
@@ -78,7 +78,7 @@ class WriteBehind:
         return self._connection.execute(query, parameters)
 
     def drain_if_full(self) -> None:
-        """Write the buffered rows if there are enough to use noticeable memory or to delay a loop iteration."""
+        """Write the buffered rows if more would use noticeable memory or take too long to write at once."""
         if self.largest_buffer_size() >= MAX_BUFFERED_ROWS:
             self.drain()
 

@@ -1,1 +1,1 @@
-"""Read-only queries on the queue's tables. Start with reader.py, which uses queues.py, batches.py and schedules.py."""
+"""Read-only queries on the queue's tables. Start with reader.py, which uses the other modules."""

@@ -1,4 +1,4 @@
-"""Queries for batches and for the progress of bulk operations."""
+"""Queries for batches (named groups of jobs) and for the progress of operations on many jobs."""
 
 import sqlite3
 from typing import Any, Final
@@ -21,7 +21,7 @@ SELECT_BULK_OPERATION: Final = (
 
 
 def get_batch(connection: sqlite3.Connection, name: str) -> dict[str, Any] | None:
-    """Return the batch with this name or, failing that, this ID. Return None if there is none.
+    """Return the job batch that has `name` as its name or else as its ID, or None if there is none.
 
     The keys are "id", "name", "opened_ms", "is_open", "is_finished", "jobs" and "counts" (by state), plus
     "closed_ms" and "finished_ms" if they apply.
@@ -36,7 +36,7 @@ def get_batch(connection: sqlite3.Connection, name: str) -> dict[str, Any] | Non
 
 
 def list_batches(connection: sqlite3.Connection, after: str) -> dict[str, Any]:
-    """Return a page of batches, newest first, as {"batches": [...], "next": cursor or ""}."""
+    """Return a page of job batches, newest first, as {"batches": [...], "next": cursor or ""}."""
     below = ids.from_text(after) if after else 2**63 - 1
     found = [Batch._make(row) for row in connection.execute(SELECT_BATCH_PAGE, (below, PAGE_SIZE))]
     return {
@@ -46,19 +46,19 @@ def list_batches(connection: sqlite3.Connection, after: str) -> dict[str, Any]:
 
 
 def get_batch_name(connection: sqlite3.Connection, number: int) -> str:
-    """Return the name of the batch with this numeric ID, or the formatted ID if the batch does not exist."""
+    """Return the name of the job batch with this numeric ID, or the formatted ID if the batch does not exist."""
     row = connection.execute(SELECT_BATCH_BY_ID, (number,)).fetchone()
     return ids.to_text(number) if row is None else str(Batch._make(row).name)
 
 
 def get_batch_id(connection: sqlite3.Connection, name: str) -> int:
-    """Return the numeric ID of the named batch, or 0, which matches no job, if it does not exist."""
+    """Return the numeric ID of the named job batch. For an unknown name, return 0, so that a filter finds no jobs."""
     found = get_batch(connection, name)
     return 0 if found is None else ids.from_text(found["id"])
 
 
 def get_bulk_progress(connection: sqlite3.Connection, id: str) -> dict[str, Any] | None:
-    """Return the progress of a bulk operation, or None if it is unknown. "done" is in thousandths."""
+    """Return the progress ("done", in thousandths) of a bulk cancel, retry or purge, or None if it is unknown."""
     number = ids.from_text(id)
     row = connection.execute(SELECT_BULK_OPERATION, (number,)).fetchone()
     if row is None:
@@ -86,7 +86,7 @@ def get_bulk_progress(connection: sqlite3.Connection, id: str) -> dict[str, Any]
 
 
 def first_job_id_since(connection: sqlite3.Connection, ms: int) -> int:
-    """Binary-search for the job ID below which all jobs were submitted before `ms`. IDs increase with time."""
+    """Binary-search for the first job ID submitted at or after the time `ms`. IDs increase with time."""
     low, high = 0, 2**63 - 1
     while low < high:
         middle = (low + high) // 2

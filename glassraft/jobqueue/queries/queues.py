@@ -1,4 +1,4 @@
-"""Queries for queue settings, and for one queue with its partitions."""
+"""Queries for queue settings, and for one queue with its partitions (tenants)."""
 
 import sqlite3
 from typing import Any, Final
@@ -22,7 +22,7 @@ SELECT_PARTITION_PAGE: Final = (
 
 
 def get_all_settings(connection: sqlite3.Connection) -> dict[str, dict[str, Any]]:
-    """Return the non-default settings of each configured queue, in the format of SetQueue."""
+    """Return the settings of each queue that differ from the defaults, in the format in which they are set."""
     found = {}
     for queue, paused, max_running, *rate, fair, partition_max_running, starts, per_ms in connection.execute(
         SELECT_SETTINGS

@@ -1,7 +1,7 @@
-"""The queries behind Get, List, Stats and the response to a Take request, run on a separate connection.
+"""Read-only SQL queries for job details, job lists and statistics, run on a separate connection.
 
-Every query is read-only and uses an index. A page of a job list examines at most 5,000 rows, so it can be short
-and still have a `next` cursor. A `QueueReader` must be used by one thread at a time.
+Every query uses an index. A page of a job list examines at most 5,000 rows, so it can be short and still have a
+`next` cursor. A `QueueReader` must be used by one thread at a time.
 """
 
 import heapq
@@ -27,7 +27,7 @@ DEFAULT_PAGE_SIZE: Final = 100
 MAX_PAGE_SIZE: Final = 1_000
 MAX_ROWS_SCANNED: Final = 5_000
 MAX_MERGED_SCANS: Final = 64
-"""Maximum number of (state, queue) index scans that a job list merges. Beyond this, it filters a scan of all jobs."""
+"""Maximum number of index scans, one per job state and queue, merged to list jobs. Otherwise all jobs are scanned."""
 ARGUMENTS_PREVIEW_LENGTH: Final = 200
 """Number of characters of a job's JSON arguments that a job list shows."""
 
@@ -95,7 +95,7 @@ _HIDDEN_COLUMNS: Final = ("token", "lease_cap_ms", "started", "history_n", "link
 
 
 class QueueReader:
-    """Read-only queries on the queue's tables, as of the last committed transaction."""
+    """Read-only queries on the queue's tables, as of the last committed SQLite transaction."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
@@ -141,12 +141,11 @@ class QueueReader:
             return response
 
     def _read_result(self, number: int) -> Any:
-        """Return a job's result. A result of None, which is the most common, needs no row."""
+        """Return a job's result, or None if it has no result row. The most common result, None, is not stored."""
         row = self._connection.execute(SELECT_RESULT, (number,)).fetchone()
         return None if row is None else parse(row[0])
 
     def _read_dependencies(self, number: int) -> Sequence[str]:
-        """Return the IDs of the jobs that a job depends on."""
         return [ids.to_text(earlier) for (earlier,) in self._connection.execute(SELECT_DEPENDENCIES, (number,))]
 
     def _read_history(self, job: Mapping[str, Any]) -> list[dict[str, Any]]:
@@ -266,7 +265,7 @@ class QueueReader:
         return heapq.merge(*scans, key=lambda row: -row["id"])
 
     def _task_has_few_jobs(self, task: str, below: int) -> bool:
-        """Return True if one page can examine all of a task's jobs below the given ID."""
+        """Return True if a task has so few jobs below the given ID that one list request can scan them all."""
         return self._connection.execute(SELECT_NTH_JOB_OF_TASK, (task, below, MAX_ROWS_SCANNED)).fetchone() is None
 
     def _query_job_rows(self, query: str, *values: object) -> Iterator[dict[str, Any]]:
@@ -291,32 +290,27 @@ class QueueReader:
         return response
 
     def list_schedules(self, after: str = "") -> dict[str, Any]:
-        """Return a page of schedules in name order, starting after the name `after`."""
         with self.read_transaction():
             return schedules.list_schedules(self._connection, after)
 
     def get_schedule(self, name: str) -> dict[str, Any] | None:
-        """Return a schedule with its firing history, or None if it does not exist."""
         with self.read_transaction():
             return schedules.get_schedule(self._connection, name)
 
     def get_queue(self, name: str, start: str = "") -> dict[str, Any] | None:
-        """Return a queue with a page of its partitions, or None if the queue is unknown."""
         with self.read_transaction():
             return queue_reader.get_queue(self._connection, name, start)
 
     def get_batch(self, name: str) -> dict[str, Any] | None:
-        """Return a batch and its job counts by name or ID, or None if it does not exist."""
+        """Return a batch (a named group of jobs) with its job counts, or None. `name` may also be the batch's ID."""
         with self.read_transaction():
             return batches.get_batch(self._connection, name)
 
     def list_batches(self, after: str = "") -> dict[str, Any]:
-        """Return a page of batches, newest first."""
         with self.read_transaction():
             return batches.list_batches(self._connection, after)
 
     def get_bulk_progress(self, id: str) -> dict[str, Any] | None:
-        """Return the progress of a bulk operation, or None if it is unknown."""
         with self.read_transaction():
             return batches.get_bulk_progress(self._connection, id)
 

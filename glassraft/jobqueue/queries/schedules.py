@@ -1,4 +1,4 @@
-"""The queries behind ListSchedules and GetSchedule. `QueueReader` runs each in a read transaction."""
+"""Queries that list or describe periodic job schedules. `QueueReader` runs each in a read transaction."""
 
 import sqlite3
 from collections.abc import Mapping
@@ -29,7 +29,7 @@ def list_schedules(connection: sqlite3.Connection, after: str) -> dict[str, Any]
 
 
 def get_schedule(connection: sqlite3.Connection, name: str) -> dict[str, Any] | None:
-    """Return a schedule with its last 50 firing events as "history", or None if it does not exist."""
+    """Return a schedule with its last 50 runs, including skipped ones, as "history", or None if it does not exist."""
     found = list(_decode_schedule_rows(connection.execute(SELECT_SCHEDULE, (name,))))
     if not found:
         return None

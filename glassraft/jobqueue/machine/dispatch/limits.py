@@ -1,8 +1,8 @@
-"""Immutable settings of a queue and its partitions: pausing, concurrency limits and rate limits.
+"""Immutable settings of a queue and its partitions (tenants): pausing, concurrency limits and rate limits.
 
 Partitions share default limits, which can be overridden by partition name. A rate limit is a token bucket in
-cluster time, counted in thousandths of a token. Starting a job uses one token, and the bucket refills evenly up
-to the number of starts allowed per period. Arithmetic rounds down, so the rate is never exceeded.
+cluster time, counted in thousandths of a token. Starting a job uses one token, and the bucket refills evenly up to
+the number of starts allowed per period. Arithmetic rounds down, so the rate is never exceeded.
 """
 
 from dataclasses import dataclass, replace
@@ -11,12 +11,12 @@ from typing import Final
 TOKEN_SCALE: Final = 1_000
 UNLIMITED: Final = 2**53
 NO_LIMIT: Final = 0
-"""The value in a partition override that removes a default limit. None keeps the default instead."""
+"""The value that exempts one queue partition (tenant) from a default limit. None keeps the default instead."""
 
 
 @dataclass(frozen=True, slots=True)
 class TokenBucket:
-    """A token bucket for `starts` jobs per `per_ms`. It held `tokens` thousandths at cluster time `tokens_ms`."""
+    """A rate limiter that allows `starts` jobs per `per_ms`. `tokens` is its level, in thousandths, at `tokens_ms`."""
 
     starts: int
     per_ms: int
@@ -57,9 +57,9 @@ def count_allowed_starts(bucket: TokenBucket | None, now_ms: int) -> int:
 
 @dataclass(frozen=True, slots=True)
 class PartitionLimits:
-    """The concurrency and rate limits of one queue partition. None means unlimited.
+    """The concurrency and rate limits of one queue partition (tenant). None means unlimited.
 
-    `since` is the start number (see `Partition`) at which the rate was set and all its buckets were full.
+    `since` is the start number (see `QueuePartition`) at which the rate was set and all its buckets were full.
     """
 
     max_running: int | None = None
@@ -74,7 +74,7 @@ class PartitionLimits:
 
 @dataclass(frozen=True, slots=True)
 class QueueSettings:
-    """One queue's settings, with None for no limit. Its bucket held `tokens` thousandths at time `tokens_ms`."""
+    """One queue's pause flag, limits (None for unlimited) and token bucket (`tokens` thousandths at `tokens_ms`)."""
 
     paused: bool = False
     max_running: int | None = None
@@ -88,13 +88,13 @@ class QueueSettings:
     partition_per_ms: int = 1_000
     partition_since: int = 0
     forgotten: int = 0
-    """The latest start number among the deleted partition rows. A partition without a row counts as served then."""
+    """When a tenant without a stored row counts as last served in round-robin order: the latest among deleted rows."""
     sweep_after: str | None = None
-    """The partition name after which rows still need updating for changed limits, or None if all are current."""
+    """The last queue partition whose row was updated after a change of limits, or None once all rows are updated."""
 
     @property
     def partition_limits(self) -> PartitionLimits:
-        """The default limits, for partitions without an override."""
+        """The limits for each partition (tenant) of the queue that has no limits of its own."""
         return PartitionLimits(
             self.partition_max_running, self.partition_starts, self.partition_per_ms, self.partition_since
         )
@@ -121,14 +121,14 @@ class QueueSettings:
         return None if bucket is None else bucket.next_token_ms(now_ms)
 
     def after_starts(self, jobs: int, now_ms: int) -> "QueueSettings":
-        """Return a copy of the settings with the tokens for `jobs` starts removed from the bucket."""
+        """Return a copy of the settings in which `jobs` job starts have been charged to the rate limit."""
         bucket = self.bucket
         if bucket is None:
             return self
         return replace(self, tokens=bucket.tokens_at(now_ms) - jobs * TOKEN_SCALE, tokens_ms=now_ms)
 
     def with_rate(self, starts: int | None, per_ms: int, now_ms: int) -> "QueueSettings":
-        """Return a copy with a new rate limit. A first bucket starts full, and a changed one gains no tokens."""
+        """Return a copy with a new rate limit. A new token bucket starts full; an existing one gains no tokens."""
         if starts is None:
             return replace(self, starts=None, tokens=0, tokens_ms=now_ms)
         full = starts * TOKEN_SCALE
@@ -139,7 +139,7 @@ class QueueSettings:
 
 @dataclass(frozen=True, slots=True)
 class PartitionOverride:
-    """Limits that override the queue's defaults for one partition. None keeps a default, and `NO_LIMIT` lifts it."""
+    """One queue partition's (tenant's) own limits. None keeps the queue's default, and `NO_LIMIT` removes it."""
 
     max_running: int | None = None
     starts: int | None = None

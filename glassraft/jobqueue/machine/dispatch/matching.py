@@ -1,14 +1,14 @@
-"""The leader's search for ready jobs that suit a worker that supports only some tasks.
+"""The leader's search for ready jobs that a worker can run, for workers that implement only some tasks.
 
-Most workers support every task in their queues, report nothing and receive the next jobs. A worker that receives
-an unknown task reports the tasks it supports, and the leader then proposes its Takes with chosen job IDs. The log
-holds only these few IDs, and other jobs pay nothing. An index by task would slow every submission, and setting
-such jobs aside could move a million rows. If a scan skips many jobs, a cursor lets the next scan resume there.
+Most workers support every task in their queues, report nothing and receive the next jobs. A worker that receives an
+unknown task reports the tasks it supports, and the leader then proposes its Takes with chosen job IDs. The log
+holds only these few IDs, and other jobs pay nothing. An index by task would slow every submission, and setting such
+jobs aside could move a million rows. If a scan skips many jobs, a cursor lets the next scan resume there.
 
 A job that no worker supports is dispatched once and released, which records since when its task has been unknown.
 It then stays ready for a suitable worker. After `unknown_task_for` it is dispatched again, and dies.
 
-All state here is in memory and derived from the tables. `queues.select_chosen_jobs` applies the choice.
+All state here is in memory and derived from the tables. `queues.select_leader_chosen_jobs` applies the choice.
 """
 
 import heapq
@@ -26,11 +26,11 @@ from glassraft.jobqueue.states import READY
 MAX_ROWS_PER_TASK_SCAN: Final = 1_000
 """Maximum number of rows that one scan of a queue reads, which takes about a millisecond."""
 MIN_ROWS_TO_SAVE_CURSOR: Final = 100
-"""Minimum number of scanned rows for which a cursor is saved. Rescanning fewer rows is cheaper."""
+"""Minimum number of rows that a scan must read for its position to be saved. Rescanning fewer is cheaper."""
 MAX_SCAN_CURSORS: Final = 256
-"""Maximum number of saved scan cursors. There is one per queue and set of supported tasks."""
+"""Maximum number of saved positions from which scans resume. There is one per queue and set of worker tasks."""
 MAX_NEWLY_READY_JOBS: Final = 10_000
-"""Maximum number of newly ready jobs tracked between scans. Beyond this, all cursors are discarded."""
+"""Maximum number of jobs tracked as having become ready between scans. Beyond this, all scans start over."""
 
 Position = tuple[int, int]
 """A ready job's position in its queue: (negated priority, job ID)."""
@@ -40,7 +40,6 @@ _READY_QUERIES: Final = (
     f"{_SELECT_PREFIX} jobs_ready WHERE queue = ? AND state = 'ready' AND partition IS NULL",
     f"{_SELECT_PREFIX} jobs_ready_with WHERE queue = ? AND state = 'ready' AND partition IS NOT NULL",
 )
-"""The queries for ready jobs without a partition and for those with one."""
 SELECT_READY_JOB: Final = "SELECT queue, priority, task, unknown_since_ms FROM jobs WHERE id = ? AND state = 'ready'"
 
 ReadyJobRow = tuple[int, int, str, str | None, int | None, int | None]
@@ -56,15 +55,15 @@ class SupportedTasks(NamedTuple):
 
 
 class _TaskFilter(NamedTuple):
-    """A filter for the jobs of one queue: those of `tasks` or, if `unknown_for_ms` is set, of all other tasks."""
+    """A filter for a queue's jobs of the given `tasks`, or for those of all other tasks if `unknown_for_ms` is set."""
 
     queue: str
     tasks: frozenset[str]
     unknown_for_ms: int | None = None
-    """Milliseconds after which a job dies if no worker supports its task. Set only to search for such jobs."""
+    """Time after which a job fails for good if no worker supports its task. If set, the filter finds such jobs."""
 
     def matches_from_ms(self, task: str, unknown_since_ms: int | None) -> float:
-        """Return the cluster time from which a job matches the filter: usually 0 (always) or `math.inf`."""
+        """Return the cluster time from which a job passes the filter: usually 0 (always) or `math.inf` (never)."""
         if (task in self.tasks) is not (self.unknown_for_ms is None):
             return math.inf
         if self.unknown_for_ms is None or unknown_since_ms is None:
@@ -73,7 +72,7 @@ class _TaskFilter(NamedTuple):
 
 
 class _ScanCursor:
-    """A saved scan position. No matching job is ready up to `after`, except the newly ready ones in `early`.
+    """The position `after` at which a scan of ready jobs resumes. Earlier matches are all listed in `newly_ready`.
 
     The cursor expires at the cluster time `until_ms`, when a skipped job may start to match.
     """
@@ -85,7 +84,7 @@ class _ScanCursor:
 
 
 class TaskMatcher:
-    """One node's search for jobs by task. Only the leader uses it, but any node can, since the tables are equal."""
+    """The search for ready jobs whose tasks a worker supports. Every node has one, but only the leader uses it."""
 
     def __init__(self, store: Store) -> None:
         self._store = store
@@ -97,7 +96,7 @@ class TaskMatcher:
         """Whether the last `find_jobs` call stopped early without a result, and should be repeated soon."""
 
     def record_transitions(self, transitions: Sequence[tuple[int, str, str]]) -> None:
-        """Record the jobs that became ready, because they may lie before a saved cursor."""
+        """Record the jobs that became ready, because a scan that resumes at a saved position could miss them."""
         if self._cursors:
             self._newly_ready += [job for job, _, state in transitions if state == READY]
             if len(self._newly_ready) > MAX_NEWLY_READY_JOBS:
@@ -166,7 +165,7 @@ class TaskMatcher:
     def _scan_from_cursor(
         self, task_filter: _TaskFilter, count: int, reserved: Collection[int], in_flight: int
     ) -> list[int]:
-        """Scan a queue's ready jobs for matches, starting at the saved cursor if there is one."""
+        """Scan a queue for ready jobs that match a task filter, resuming at a saved position if there is one."""
         cursor = self._get_cursor(task_filter)
         is_fair = partition_selection.is_fair(self._store, task_filter.queue)
         found: list[tuple[int, str]] = []
@@ -197,7 +196,7 @@ class TaskMatcher:
         return partition_selection.interleave_if_fair(self._store, task_filter.queue, found)[:count]
 
     def _get_cursor(self, task_filter: _TaskFilter) -> _ScanCursor | None:
-        """Return the filter's unexpired cursor, or None if the scan must start at the head of the queue."""
+        """Return the saved scan position for a task filter, or None if the scan must start at the head of the queue."""
         cursor = self._cursors.get(task_filter)
         if cursor is not None and cursor.until_ms <= self._now_ms:
             del self._cursors[task_filter]
@@ -205,7 +204,7 @@ class TaskMatcher:
         return cursor
 
     def _save_cursor(self, task_filter: _TaskFilter, last_skipped: Position, until_ms: float) -> bool:
-        """Save a cursor. Return False if that evicted another, since scans that evict each other would never end."""
+        """Save a scan's position. Return False if that evicted another, since scans that evict each other never end."""
         cursor = self._cursors.pop(task_filter, None) or _ScanCursor(last_skipped)
         is_full = len(self._cursors) >= MAX_SCAN_CURSORS
         if is_full:
@@ -216,12 +215,12 @@ class TaskMatcher:
         return not is_full
 
     def _limit_cursor_lifetime(self, task_filter: _TaskFilter, cursor: _ScanCursor, until_ms: float) -> None:
-        """Make a cursor expire when a skipped job starts to match, but at most 100 times per `unknown_for_ms`."""
+        """Expire a saved scan position when a skipped job starts to match, at most 100 times per `unknown_for_ms`."""
         min_lifetime_ms = (task_filter.unknown_for_ms or 0) / 100
         cursor.until_ms = min(cursor.until_ms, max(until_ms, self._now_ms + min_lifetime_ms))
 
     def _make_partition_check(self, queue: str) -> Callable[[str | None], bool]:
-        """Return a predicate that tests, for one job after another, whether its partition allows another start."""
+        """Return a predicate that admits jobs one by one while the limits of their queue partitions (tenants) allow."""
         store = self._store
         if queue not in store.partitions.partitioned_queues:
             return lambda partition: True
@@ -231,7 +230,7 @@ class TaskMatcher:
     # Reading a queue's rows
 
     def iter_ready_jobs(self, queue: str, tasks: frozenset[str] | None) -> Iterator[ReadyJobRow]:
-        """Yield a queue's ready jobs by priority and ID, omitting those that a cursor shows to be outside `tasks`.
+        """Yield a queue's ready jobs by priority and ID, skipping those already known not to belong to `tasks`.
 
         The round-robin order of a fair queue is ignored.
         """
@@ -257,7 +256,7 @@ class TaskMatcher:
         yield from read(f"{index} AND priority < ? ORDER BY priority DESC, id", (queue, priority))
 
     def _iter_newly_ready(self, queue: str, cursor: _ScanCursor) -> Iterator[ReadyJobRow]:
-        """Yield the jobs that became ready before the cursor, and forget those that have changed since."""
+        """Yield the newly ready jobs that precede a saved scan position, and forget any that have since changed."""
         for position in list(cursor.newly_ready):
             job = self._store.job(position[1])
             if job is None or (job.state, job.queue, -job.priority) != (READY, queue, position[0]):

@@ -1,7 +1,7 @@
-"""In-memory state about queue partitions, and the changes that the current command has made to them.
+"""An in-memory cache about queue partitions (tenants), with the changes that are not yet written to their table.
 
 The cache records which queues are partitioned, their overrides and their numbers of idle partitions. It is loaded
-from the tables when a node starts. partitions.py writes the pending changes to the tables.
+from the tables when a node starts. queue_partitions.py writes the pending changes to the tables.
 """
 
 import sqlite3
@@ -12,10 +12,10 @@ from glassraft.jobqueue.machine.dispatch.limits import PartitionLimits, Partitio
 from glassraft.jobqueue.states import READY, RUNNING
 
 NO_PARTITION: Final = ""
-"""The partition name for jobs without a partition. A partitioned queue treats it like any other partition."""
+"""The name of the default queue partition (tenant), which holds the jobs that were submitted without one."""
 
 MAX_IDLE_BUCKETS: Final = 200_000
-"""Maximum number of idle partitions with non-full token buckets. A queue at this limit stalls until one fills."""
+"""Maximum number of idle tenants whose rate limiters a queue stores. At this limit, no job starts until one refills."""
 
 SELECT_NEXT_OPEN_TIME: Final = (
     "SELECT opens_ms FROM partitions INDEXED BY partitions_to_open"
@@ -28,7 +28,7 @@ SELECT_NEXT_BUCKET_FULL_TIME: Final = (
 
 
 class PartitionChange:
-    """The changes to one queue partition since its row was last updated."""
+    """The changes to the job counts of one queue partition (tenant) since its row was last written."""
 
     __slots__ = ("ready", "running", "served", "started")
 
@@ -37,7 +37,7 @@ class PartitionChange:
         self.running = 0
         self.started = 0
         self.served = 0
-        """The start number of the partition's latest claimed job, or 0 if no job started."""
+        """The round-robin timestamp of the partition's most recently started job, or 0 if no job started."""
 
 
 class PartitionCache:
@@ -50,13 +50,13 @@ class PartitionCache:
         ):
             self.overrides.setdefault(queue, {})[partition] = PartitionOverride(*rest)
         self.partitioned_queues = {queue for queue in settings if self.is_partitioned(queue)}
-        """The queues that are fair or limit their partitions. A Take selects their jobs by partition."""
+        """The queues that serve their partitions (tenants) round-robin or limit them, and so pick jobs by partition."""
         self.sweeping_queues = {queue for queue, each in settings.items() if each.sweep_after is not None}
-        """The queues whose partition limits have changed and whose partition rows are still being updated."""
+        """The queues whose per-tenant limits have changed, and whose partition rows are still being updated."""
         self.queues_with_rows = {
             row[0] for row in connection.execute("SELECT DISTINCT queue FROM partitions ORDER BY queue")
         }
-        """The queues that have partition rows, or have had any since this node started."""
+        """The queues that have rows in the `partitions` table, or have had any since this node started."""
         self.idle_counts: dict[str, int] = dict(
             connection.execute(
                 "SELECT queue, count(*) FROM partitions WHERE full_ms IS NOT NULL GROUP BY queue ORDER BY queue"
@@ -64,10 +64,10 @@ class PartitionCache:
         )
         self.changes: dict[tuple[str, str], PartitionChange] = {}
         self.startable_counts: dict[str, tuple[int, int]] = {}
-        """For each queue, a log index and the number of jobs that its partitions allowed to start at that index."""
+        """For each queue, the cached number of jobs that its per-tenant limits allow to start, with its log index."""
 
     def is_partitioned(self, queue: str) -> bool:
-        """Return whether a queue is fair, has default partition limits or has partition overrides."""
+        """Return whether a queue serves its partitions (tenants) round-robin or has any limits for them."""
         settings = self._settings.get(queue)
         if settings is None:
             return False
@@ -85,15 +85,15 @@ class PartitionCache:
         self.changes = {key: change for key, change in self.changes.items() if key[0] != queue}
 
     def stalled_queues(self) -> Sequence[str]:
-        """Return the queues in which no job may start because they store too many token buckets."""
+        """Return the queues that start no jobs because they store the rate limiters of too many idle tenants."""
         return sorted(filter(self.is_stalled, self.partitioned_queues))
 
     def is_stalled(self, queue: str) -> bool:
-        """Return whether no job of a queue may start because it stores too many token buckets."""
+        """Return whether a queue starts no jobs because it stores the rate limiters of too many idle tenants."""
         return self.idle_counts.get(queue, 0) >= MAX_IDLE_BUCKETS and queue in self.partitioned_queues
 
     def next_due_times(self, read: Callable[..., sqlite3.Cursor], now_ms: int) -> Iterator[int]:
-        """Yield the next cluster times at which a partition opens, a sweep continues or a stalled queue resumes."""
+        """Yield when queue partitions (tenants) next need work: a rate limit refills or new limits are applied."""
         if not self.partitioned_queues and not self.sweeping_queues:
             return
         yield from (row[0] for row in read(SELECT_NEXT_OPEN_TIME))
@@ -111,7 +111,7 @@ class PartitionCache:
         return default if override is None else override.effective_limits(default)
 
     def mark_changed(self, queue: str, partition: str | None) -> PartitionChange | None:
-        """Mark a partition's row for updating and return its pending change, or None if it is not tracked."""
+        """Mark a queue partition's row for updating and return its pending change, or None if it needs no row."""
         if partition is None:
             if queue not in self.partitioned_queues:
                 return None
@@ -122,7 +122,6 @@ class PartitionCache:
         return change
 
     def record_transition(self, queue: str, partition: str | None, before: str, after: str) -> None:
-        """Record that a job of a partition changed state, or was modified without changing state."""
         if partition is None and queue not in self.partitioned_queues:
             return
         if before not in (READY, RUNNING) and after not in (READY, RUNNING):

@@ -1,8 +1,8 @@
-"""Selection of jobs from a partitioned queue, at a cost that depends only on the number of jobs granted.
+"""Selection of jobs from a queue with partitions (tenants), at a cost that depends only on the number selected.
 
-Only open partitions are read, in serving order: by their best job or, in a fair queue, least recently served
-first. A partition supplies one job at a time and then returns to a heap. The rows read are counted, and stay a
-small multiple of the jobs granted, however many jobs are waiting or blocked.
+Only open partitions are read, in serving order: by their best job or, in a fair queue, least recently served first.
+A partition supplies one job at a time and then returns to a heap. The rows read are counted, and stay a small
+multiple of the jobs granted, however many jobs are waiting or blocked.
 """
 
 import heapq
@@ -17,7 +17,7 @@ from glassraft.jobqueue.machine.store import COLUMNS as JOB_COLUMNS
 from glassraft.jobqueue.machine.store import MAX_SKIPPED_JOBS, Job, Store
 
 MAX_PARTITIONS_COUNTED: Final = 32
-"""Maximum number of partitions in which startable jobs are counted. This is enough to wake several workers."""
+"""Maximum number of queue partitions read to count startable jobs. This is enough to wake several workers."""
 
 SELECT_OPEN_BY_PRIORITY: Final = (
     f"SELECT {COLUMNS} FROM partitions INDEXED BY partitions_by_priority"
@@ -38,17 +38,17 @@ SELECT_READY_UNPARTITIONED: Final = (
 
 
 class ScanBudget:
-    """The number of rows that a selection may still skip: expired or unwanted jobs, and outdated partition rows."""
+    """A limit on the rows that one search for jobs may skip: expired or unwanted jobs, and outdated partition rows."""
 
     def __init__(self, job_filter: Callable[[Job], bool] | None = None, *, read_only: bool = False) -> None:
-        """Create a budget. `wanted` filters the jobs. With `read_only`, as for a leader's query, nothing changes."""
+        """`job_filter` selects the wanted jobs. A `read_only` search does not mark outdated rows for updating."""
         self.job_filter = job_filter
         self.read_only = read_only
         self.remaining = MAX_SKIPPED_JOBS
 
 
 class _PartitionCursor:
-    """A Take's position in one open partition: the next job, and the number of jobs that may still start."""
+    """An iterator over the ready jobs of one queue partition (tenant), which stops at the partition's limits."""
 
     def __init__(self, store: Store, row: Partition, budget: ScanBudget) -> None:
         self._jobs = _iter_ready_jobs(store, row, budget)
@@ -69,7 +69,7 @@ class _PartitionCursor:
 
 
 def next_jobs(store: Store, queue: str, count: int, already_taken: int, budget: ScanBudget | None = None) -> list[Job]:
-    """Return up to `count` jobs of a queue in dispatch order, for a Take that has `already_taken` jobs so far."""
+    """Return the next `count` jobs of a queue with tenants, for a worker that has `already_taken` jobs so far."""
     is_fair = store.settings[queue].fair
     budget = budget or ScanBudget()
     rows = _iter_open_partitions(store, queue, is_fair=is_fair)
@@ -115,7 +115,7 @@ def _iter_open_partitions(store: Store, queue: str, *, is_fair: bool) -> Iterato
 
 
 def _iter_ready_jobs(store: Store, row: Partition, budget: ScanBudget) -> Iterator[Job]:
-    """Yield a partition's ready jobs by priority and ID, skipping unwanted jobs and those past their deadline."""
+    """Yield a queue partition's ready jobs by priority and ID, skipping unwanted jobs and those past their deadline."""
     if row.partition == NO_PARTITION:
         rows = store.read(SELECT_READY_UNPARTITIONED, (row.queue,))
     else:
@@ -133,13 +133,12 @@ def _iter_ready_jobs(store: Store, row: Partition, budget: ScanBudget) -> Iterat
 
 
 def is_fair(store: Store, queue: str) -> bool:
-    """Return whether a queue serves its partitions round-robin."""
     settings = store.settings.get(queue)
     return settings is not None and settings.fair
 
 
 def interleave_if_fair(store: Store, queue: str, found: Sequence[tuple[int, str]]) -> list[int]:
-    """Return the IDs from (job ID, partition) pairs: round-robin by partition in a fair queue, else in order."""
+    """Return the IDs from (job ID, tenant) pairs, alternating between tenants if the queue serves them round-robin."""
     if not is_fair(store, queue):
         return [job for job, _ in found]
     jobs: dict[str, list[int]] = {}
@@ -153,7 +152,7 @@ def interleave_if_fair(store: Store, queue: str, found: Sequence[tuple[int, str]
 
 
 def record_starts(store: Store, jobs: Sequence[Job]) -> None:
-    """Mark the partitions of newly claimed jobs as served, in this order, and charge one token per job."""
+    """Charge newly claimed jobs to their tenants' rate limits, and move those tenants to the end of the round-robin."""
     for position, job in enumerate(jobs):
         change = store.partitions.mark_changed(job.queue, job.partition)
         if change is not None:
@@ -162,7 +161,7 @@ def record_starts(store: Store, jobs: Sequence[Job]) -> None:
 
 
 def count_startable(store: Store, queue: str) -> int:
-    """Return how many jobs a queue's partitions allow to start, counting at most `MAX_PARTITIONS_COUNTED` of them."""
+    """Return how many jobs the per-tenant limits of a queue allow to start, reading only the first few tenants."""
     cache = store.partitions
     cached = cache.startable_counts.get(queue)
     if cached is None or cached[0] != store.index:

@@ -1,4 +1,4 @@
-"""The partition settings of the SetQueue command: fairness, default limits and overrides by partition name.
+"""Changes to a queue's settings for its partitions (tenants): round-robin order, default limits and overrides.
 
 New limits apply immediately, because a Take checks them directly. The rows' open flags follow in bounded steps.
 """
@@ -13,13 +13,13 @@ from glassraft.jobqueue.machine.dispatch.limits import NO_LIMIT, PartitionOverri
 from glassraft.jobqueue.machine.store import Rejection, Store
 
 MAX_PARTITION_OVERRIDES: Final = 1_000
-"""Maximum number of partitions with their own limits in one queue. These overrides are held in memory."""
+"""Maximum number of partitions (tenants) of one queue that have their own limits. These are held in memory."""
 
 _QUEUE_WIDE_SETTINGS: Final = ("fair", "partition_max_running", "partition_rate")
 
 
 def check_override_limit(store: Store, queue: str, changes: Mapping[str, Any]) -> Rejection | None:
-    """Return a rejection if the changes would give a queue too many partition overrides, or else None."""
+    """Return a rejection if too many partitions (tenants) of a queue would have their own limits, or else None."""
     named: Mapping[str, Any] = changes.get("partitions", {})
     names = set(store.partitions.overrides.get(queue, ()))
     names.update(name for name, limits in named.items() if limits is not None)
@@ -31,7 +31,6 @@ def check_override_limit(store: Store, queue: str, changes: Mapping[str, Any]) -
 
 
 def apply_changes(store: Store, queue: str, changes: Mapping[str, Any]) -> None:
-    """Apply the partition settings among the changes of a SetQueue command, if there are any."""
     named: Mapping[str, Any] = changes.get("partitions", {})
     if not named and not any(name in changes for name in _QUEUE_WIDE_SETTINGS):
         return
@@ -83,7 +82,7 @@ def _set_override(store: Store, queue: str, partition: str, limits: Mapping[str,
 
 
 def describe_settings(store: Store, queue: str, changes: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a queue's partition settings for a SetQueue response, with only the overrides that it named."""
+    """Return a queue's per-tenant settings for the response to a change, listing only the tenants that it named."""
     settings = store.settings[queue]
     default = settings.partition_limits
     overrides = store.partitions.overrides.get(queue, {})
@@ -97,7 +96,7 @@ def describe_settings(store: Store, queue: str, changes: Mapping[str, Any]) -> d
 
 
 def describe_override(override: PartitionOverride) -> dict[str, Any]:
-    """Return an override in SetQueue's format, in which an absent key keeps the default and null means no limit."""
+    """Return a tenant's own limits as a dict, in which an absent key keeps the default and None means no limit."""
     fields: dict[str, Any] = {}
     if override.max_running is not None:
         fields["max_running"] = override.max_running or None

@@ -1,10 +1,10 @@
-"""The `partitions` table: one row per queue partition, so that a Take reads only those it can serve.
+"""The table with one row per queue partition (tenant), which lets job dispatch skip those that cannot start a job.
 
-A row holds the partition's numbers of ready and running jobs, its best ready job, when it was last served, and
-its token bucket. A partition is "open" if it has a ready job, a free slot and a token. Only open rows are in the
-indexes that a Take reads. Changes are collected in `PartitionCache` and written once per command, after the jobs'
-own rows. Jobs with a partition always have a row. Jobs without one get a row only in a partitioned queue, so that
-ordinary queues pay nothing for this feature.
+A row holds the partition's numbers of ready and running jobs, its best ready job, when it was last served, and its
+token bucket. A partition is "open" if it has a ready job, a free slot and a token. Only open rows are in the
+indexes that a Take reads. Changes are collected in `QueuePartitionCache` and written once per command, after the
+jobs' own rows. Jobs with a partition always have a row. Jobs without one get a row only in a partitioned queue, so
+that ordinary queues pay nothing for this feature.
 """
 
 from dataclasses import replace
@@ -24,15 +24,16 @@ from glassraft.jobqueue.states import READY, RUNNING
 
 PARTITION_OPEN_BATCH_SIZE: Final = 256
 PARTITION_SWEEP_BATCH_SIZE: Final = 256
-"""Maximum number of partition rows that one command updates in a queue whose limits have changed."""
+"""Maximum number of queue partition (tenant) rows that one command updates after a queue's limits change."""
 MAX_IDLE_FAIR_PARTITIONS: Final = 10_000
-"""Maximum number of idle partitions for which a fair queue remembers when they were last served."""
+"""Maximum number of tenants without jobs whose place in a queue's round-robin order is remembered."""
 
 
 class Partition(NamedTuple):
-    """A row of the `partitions` table. `full_ms` is set only if the partition is idle (nothing ready or running).
+    """One tenant of a queue, with its job counts, next job and rate limiter, as stored in the `partitions` table.
 
     `served` is the start number of its latest claimed job: the Take's log index and a position, encoded like an ID.
+    `full_ms` is set only if the partition is idle (nothing ready or running).
     """
 
     queue: str
@@ -74,13 +75,13 @@ SUM_PARTITION_COUNTS: Final = "SELECT total(ready), total(running) FROM partitio
 
 
 def find_partition(store: Store, queue: str, partition: str) -> Partition | None:
-    """Return a partition's row, without the current command's pending changes, or None if it has no row."""
+    """Return a queue partition's stored row, without the current command's pending changes, or None if it has none."""
     row = store.read(SELECT_PARTITION, (queue, partition)).fetchone()
     return None if row is None else Partition._make(row)
 
 
 def count_free_capacity(store: Store, row: Partition, limits: PartitionLimits) -> int:
-    """Return the number of jobs that a partition's own concurrency and rate limits allow to start."""
+    """Return the number of jobs that a queue partition's own concurrency and rate limits allow to start."""
     return min(
         count_free_slots(limits.max_running, row.running),
         count_allowed_starts(token_bucket(store, row, limits), store.now_ms),
@@ -88,14 +89,14 @@ def count_free_capacity(store: Store, row: Partition, limits: PartitionLimits) -
 
 
 class CapacityTracker:
-    """The remaining capacity of partitions while a set of jobs is being selected to start together."""
+    """The number of jobs that each queue partition (tenant) may still start, while a worker's jobs are selected."""
 
     def __init__(self, store: Store) -> None:
         self._store = store
         self._remaining: dict[tuple[str, str], int] = {}
 
     def try_reserve(self, queue: str, partition: str) -> bool:
-        """Reserve capacity for one more job of a partition, and return whether there was any."""
+        """Reserve a start for one more job of a queue partition. Return False if its limits allow no more."""
         key = queue, partition
         if key not in self._remaining:
             row = find_partition(self._store, queue, partition)
@@ -106,7 +107,7 @@ class CapacityTracker:
 
 
 def token_bucket(store: Store, row: Partition, limits: PartitionLimits) -> TokenBucket | None:
-    """Return a partition's token bucket, or None. It is full if no job has started since the rate was set."""
+    """Return a queue partition's rate limiter, or None. It is full if no job has started since the rate was set."""
     if limits.starts is None:
         return None
     if row.tokens_ms == 0 or row.served < limits.since:
@@ -118,7 +119,6 @@ def token_bucket(store: Store, row: Partition, limits: PartitionLimits) -> Token
 
 
 def write_pending_changes(store: Store) -> None:
-    """Update the rows of all partitions whose jobs or limits have changed."""
     changes, store.partitions.changes = store.partitions.changes, {}
     touched: dict[str, int] = {}
     for (queue, partition), change in changes.items():
@@ -157,7 +157,7 @@ def _apply_starts(store: Store, row: Partition, limits: PartitionLimits, change:
 
 
 def _recompute_row(store: Store, row: Partition, limits: PartitionLimits) -> Partition | None:
-    """Return a partition's row with its best job and open flag recomputed, or None if the row can be deleted."""
+    """Recompute a queue partition's next job and whether it may start. Return the row, or None to delete it."""
     bucket = token_bucket(store, row, limits)
     if not row.ready and not row.running:
         full_ms = store.now_ms if bucket is None else max(store.now_ms, bucket.full_at_ms())
@@ -206,7 +206,7 @@ def _replace_row(store: Store, old: Partition | None, new: Partition | None) -> 
 
 
 def advance(store: Store) -> None:
-    """Open partitions whose rate limit allows a start again, and continue sweeps, in bounded steps."""
+    """Unblock queue partitions whose rate limits have refilled, and apply changed limits, a few rows at a time."""
     cache = store.partitions
     for queue, partition in store.read(SELECT_PARTITIONS_TO_OPEN, (store.now_ms, PARTITION_OPEN_BATCH_SIZE)).fetchall():
         cache.mark_changed(queue, partition)
@@ -217,7 +217,7 @@ def advance(store: Store) -> None:
 
 
 def begin_sweep(store: Store, queue: str) -> None:
-    """Start updating a queue's partition rows after its limits changed. The first step runs immediately."""
+    """Start updating a queue's partition (tenant) rows after its limits changed. The first rows are updated at once."""
     cache = store.partitions
     if queue in cache.partitioned_queues and find_partition(store, queue, NO_PARTITION) is None:
         _count_unpartitioned_jobs(store, queue)
@@ -228,7 +228,7 @@ def begin_sweep(store: Store, queue: str) -> None:
 
 
 def sweep(store: Store, queue: str) -> None:
-    """Update the next partition rows of a queue whose limits changed. A Take checks the limits directly anyway."""
+    """Apply a queue's changed limits to its next partition rows. Dispatch enforces the limits in the meantime."""
     settings = store.settings[queue]
     rows = store.read(SELECT_PARTITIONS_AFTER, (queue, settings.sweep_after, PARTITION_SWEEP_BATCH_SIZE)).fetchall()
     for (partition,) in rows:
@@ -240,14 +240,14 @@ def sweep(store: Store, queue: str) -> None:
 
 
 def _schedule_stall_check(store: Store, queue: str) -> None:
-    """If a queue is stalled by too many token buckets, make every node wake when the first bucket is full."""
+    """If a queue is blocked by storing too many rate limiters, set a timer for when the first one can be dropped."""
     if store.partitions.is_stalled(queue) and store.has_version(V3):
         store.record_due_time(store.now_ms)
         store.invalidate_next_due_time()
 
 
 def _count_unpartitioned_jobs(store: Store, queue: str) -> None:
-    """Initialise the counts of `NO_PARTITION` with the queue's jobs that belong to no other partition."""
+    """Initialise the job counts of a queue's default partition, which holds the jobs submitted without a tenant."""
     ready, running = store.read(SUM_PARTITION_COUNTS, (queue,)).fetchone()
     change = store.partitions.mark_changed(queue, NO_PARTITION)
     assert change is not None
@@ -259,7 +259,7 @@ def _count_unpartitioned_jobs(store: Store, queue: str) -> None:
 
 
 def evict_idle_partitions(store: Store, queue: str, limit: int) -> None:
-    """Delete up to `limit` rows of idle partitions whose buckets are full. A fair queue keeps the most recent."""
+    """Delete up to `limit` rows of idle tenants with full token buckets. A round-robin queue keeps the latest."""
     cache = store.partitions
     settings = store.settings.get(queue)
     is_fair = settings is not None and settings.fair

@@ -1,4 +1,4 @@
-"""The SetQueue and DropQueue commands, and the enforcement of a queue's settings for Take requests.
+"""The commands that configure and delete a queue, and the enforcement of its limits when workers claim jobs.
 
 Pausing a queue stops only Take. Limits hold across all workers and leaders, because Take is a replicated command.
 They count valid fencing tokens, so a disconnected worker may still run a job that another has restarted.
@@ -21,7 +21,7 @@ MAX_QUEUES_WITH_SETTINGS: Final = 1_000
 
 
 def set_queue(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Apply SetQueue, which changes the given settings. Return all settings: {"paused", "max_running", ...}."""
+    """Change the given settings of a queue, and return all its settings: {"paused", "max_running", ...}."""
     queue: str = arguments["queue"]
     changes: dict[str, Any] = arguments["set"]
     existing = store.settings.get(queue)
@@ -54,7 +54,7 @@ def _evict_default_settings(store: Store) -> bool:
 
 
 def drop_queue(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Apply DropQueue, which deletes an empty queue with its settings and counts. Return {}."""
+    """Delete an empty queue with its settings and counts. Return {}."""
     queue: str = arguments["queue"]
     held = {state: count for state in STATES if (count := store.counts.count_jobs(queue, state))}
     if held:
@@ -69,7 +69,7 @@ def drop_queue(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Reje
 
 
 def count_within_queue_limits(store: Store, queue: str) -> int:
-    """Return the number of a queue's ready jobs that its own limits allow to start, ignoring partition limits."""
+    """Return how many of a queue's ready jobs its queue-wide limits allow to start, ignoring per-tenant limits."""
     if store.cluster.paused:
         return 0
     ready = store.counts.count_jobs(queue, READY)
@@ -82,7 +82,7 @@ def count_within_queue_limits(store: Store, queue: str) -> int:
 
 
 def count_startable(store: Store, queue: str) -> int:
-    """Return the number of jobs that a Take could claim from a queue. For a partitioned queue it is a lower bound."""
+    """Return the number of jobs that workers could claim from a queue. With per-tenant rules, this is a lower bound."""
     allowed = count_within_queue_limits(store, queue)
     if allowed and queue in store.partitions.partitioned_queues:
         return min(allowed, partition_selection.count_startable(store, queue))
@@ -90,7 +90,7 @@ def count_startable(store: Store, queue: str) -> int:
 
 
 def next_jobs(store: Store, queue: str, wanted: int, already_taken: int) -> list[Job]:
-    """Return up to `wanted` jobs of a queue in dispatch order, for a Take that has `already_taken` jobs so far."""
+    """Return the next `wanted` jobs of a queue, or fewer, for a worker that has claimed `already_taken` jobs so far."""
     count = min(wanted, count_within_queue_limits(store, queue))
     if count <= 0:
         return []
@@ -100,7 +100,7 @@ def next_jobs(store: Store, queue: str, wanted: int, already_taken: int) -> list
 
 
 def select_chosen_jobs(store: Store, queues: Sequence[str], id_strings: Sequence[str]) -> list[Job]:
-    """Return those of the jobs that the leader chose for a worker (matching.py) that may start, in order.
+    """Return the jobs that the leader chose for a worker, in order, without those that may not start any more.
 
     In a partitioned queue, other jobs of the same tasks may have become next in line, and are returned instead.
     """
@@ -122,7 +122,7 @@ def select_chosen_jobs(store: Store, queues: Sequence[str], id_strings: Sequence
 
 
 def _next_jobs_of_same_tasks(store: Store, chosen: Sequence[Job], count: int, already_taken: int) -> list[Job]:
-    """Return the next jobs of a partitioned queue whose tasks are among those of the `chosen` jobs."""
+    """Return the next jobs of a queue with tenants, considering only the tasks that occur among the `chosen` jobs."""
     tasks = {job.task for job in chosen}
     return partition_selection.next_jobs(
         store, chosen[0].queue, count, already_taken, partition_selection.ScanBudget(lambda job: job.task in tasks)
@@ -130,7 +130,7 @@ def _next_jobs_of_same_tasks(store: Store, chosen: Sequence[Job], count: int, al
 
 
 def _filter_by_partition_limits(store: Store, queue: str, jobs: Sequence[Job]) -> list[Job]:
-    """Return the jobs that their partitions' limits allow to start together, in dispatch order."""
+    """Return the jobs that their queue partitions' (tenants') limits allow to start together, in dispatch order."""
     capacity = partitions.CapacityTracker(store)
     found = {job.id: job for job in jobs if capacity.try_reserve(queue, job.partition or NO_PARTITION)}
     return [
@@ -146,7 +146,7 @@ def _is_startable(store: Store, job: Job) -> bool:
 
 
 def record_starts(store: Store, jobs: Sequence[Job]) -> None:
-    """Charge newly claimed jobs to their queues' rate limits, and mark their partitions as served."""
+    """Charge newly claimed jobs to their queues' rate limits, and advance the round-robin order of their tenants."""
     if store.settings:
         for queue, count in sorted(Counter(job.queue for job in jobs).items()):
             settings = store.settings.get(queue)

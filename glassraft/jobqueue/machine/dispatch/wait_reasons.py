@@ -1,7 +1,7 @@
-"""Explanations of why a job is waiting: the conditions that a Take checks, in order, evaluated for one job.
+"""Explanations of why a job has not started, produced by testing each condition for dispatching it in turn.
 
-The conditions use the state machine's own dispatch code, so an explanation cannot disagree with a Take. All
-queries are bounded. Call this module only between commands, on the thread that applies them.
+The conditions use the state machine's own dispatch code, so an explanation cannot disagree with a Take. All queries
+are bounded. Call this module only between commands, on the thread that applies them.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -25,9 +25,9 @@ from glassraft.util.console import escape_line, format_duration_ms, truncate_to_
 MAX_JOBS_AHEAD: Final = 100
 """Maximum number of jobs that are counted ahead of a waiting job. A higher count would not help the reader."""
 MAX_ROWS_SCANNED_AHEAD: Final = 200
-"""Maximum number of rows scanned for jobs ahead, starting at the Takes' cursor. This takes about a millisecond."""
+"""Maximum number of rows scanned to count the jobs ahead of a waiting job. This takes about a millisecond."""
 MAX_JOBS_AHEAD_PARTITIONED: Final = 5
-"""Maximum number of jobs counted ahead in a partitioned queue, in which each costs as much as claiming a job."""
+"""Maximum number of jobs counted ahead of a job in a queue with tenants, where each costs as much as a claim."""
 MAX_ERROR_CHARS: Final = 200
 
 SELECT_FIRST_PENDING_DEPENDENCY: Final = (
@@ -40,22 +40,22 @@ SELECT_BULK_EXISTS: Final = "SELECT 1 FROM bulk WHERE id = ?"
 
 
 class QueueWorkers(NamedTuple):
-    """The workers of one queue, as far as the leader has recently heard from them."""
+    """The workers of one queue, as known to the leader from their recent requests."""
 
     active: Sequence[str] = ()
-    """Names of the workers that request jobs, most recently heard first."""
+    """Names of the workers that are requesting jobs, most recent request first."""
     last_contact_ago_ms: int = 0
     """Milliseconds since the leader last heard from an active worker."""
     tasks: frozenset[str] | None = frozenset()
-    """All tasks that the active workers support, or None if one has not reported its tasks and accepts any."""
+    """The tasks that the active workers can run, or None if one of the workers accepts any task."""
     quiet: Sequence[str] = ()
     """Names of the workers that were instructed to claim no more jobs."""
     silent: Sequence[str] = ()
     """Names of the workers that requested jobs but have been silent for a long time."""
     preferred_queues: Sequence[str] = ()
-    """Queues that an active worker listed before this one in its last request."""
+    """Other queues that an active worker serves in preference to this one."""
     is_complete: bool = True
-    """False while a new leader may not yet have heard from every worker."""
+    """Whether all workers are known. It is False shortly after an election, when some may not have called yet."""
 
     def may_support_task(self, task: str) -> bool:
         return self.tasks is None or task in self.tasks
@@ -65,16 +65,16 @@ class LeaderView(NamedTuple):
     """The leader's information about time, the log and workers that is not in the queue's tables."""
 
     now_ms: int
-    """The current cluster time, used only for wording. A Take uses the time of the last command."""
+    """The current cluster time, used only to phrase durations. Conditions are tested at the last command's time."""
     last_index: int
     """Index of the last log entry, whether or not it has been applied."""
     get_workers: Callable[[str], QueueWorkers]
     has_waiting_take: Callable[[str, str], bool]
-    """A function that returns whether a Take request is waiting for a job of the given queue and task."""
+    """A function that returns whether an idle worker is waiting for a job of the given queue and task."""
 
 
 class _Check(NamedTuple):
-    """A condition for starting a job, and the conclusion to report if it is the first that does not hold."""
+    """One condition for starting a job, with the explanation to show if it is the first unmet condition."""
 
     condition: Condition
     conclusion: str = ""
@@ -82,7 +82,7 @@ class _Check(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class _JobContext:
-    """The job to explain, and the state against which its conditions are evaluated."""
+    """A job whose waiting is being explained, with the tables, workers and leader information needed for that."""
 
     store: Store
     matching: TaskMatcher
@@ -186,7 +186,7 @@ def _shorten_error(error: str) -> str:
 
 
 def _check_job(context: _JobContext) -> Iterator[_Check]:
-    """Yield the conditions on the job itself: its dependencies, start time and deadline."""
+    """Yield whether a job's dependencies, start time and deadline each allow it to start."""
     job, store = context.job, context.store
     if job.state == WAITING:
         values = f"{job.waits_for:,} to go"
@@ -234,7 +234,7 @@ def _describe_delay(context: _JobContext, left: str) -> str:
 
 
 def _check_queue(context: _JobContext) -> Iterator[_Check]:
-    """Yield the conditions on the job's queue, one per limit, mirroring `QueueSettings.count_startable`."""
+    """Yield whether each pause and limit of a job's queue lets it start, mirroring the dispatch code's checks."""
     store, queue = context.store, context.job.queue
     if store.cluster.paused:
         yield _Check(
@@ -261,7 +261,7 @@ def _check_queue(context: _JobContext) -> Iterator[_Check]:
 
 
 def _check_partition(context: _JobContext) -> Iterator[_Check]:
-    """Yield the conditions on the job's partition, mirroring `partitions.count_free_capacity`."""
+    """Yield whether the concurrency and rate limits of a job's queue partition (tenant) allow it to start."""
     store, job = context.store, context.job
     row = partitions.find_partition(store, job.queue, job.partition or NO_PARTITION)
     if job.queue not in store.partitions.partitioned_queues or row is None:
@@ -293,7 +293,7 @@ def _check_rate_limit(context: _JobContext, label: str, name: str, bucket: Token
 
 
 def _check_queue_position(context: _JobContext) -> Iterator[_Check]:
-    """Yield the condition that no job of a supported task is ahead of this job."""
+    """Yield whether a job is next in its queue, ignoring jobs ahead of it that no worker can run."""
     job, workers = context.job, context.workers
     if job.state != READY or not workers.active:
         return
@@ -316,7 +316,7 @@ def _check_queue_position(context: _JobContext) -> Iterator[_Check]:
 
 
 def _find_jobs_ahead(context: _JobContext) -> tuple[Sequence[int], bool]:
-    """Return up to `MAX_JOBS_AHEAD` IDs of jobs that would be claimed first, and whether the scan was truncated."""
+    """Return up to `MAX_JOBS_AHEAD` IDs of jobs that precede a job in its queue, and whether the scan was cut short."""
     job, store, workers = context.job, context.store, context.workers
     if job.queue in store.partitions.partitioned_queues:
         budget = partition_selection.ScanBudget(
@@ -343,7 +343,7 @@ def _find_jobs_ahead(context: _JobContext) -> tuple[Sequence[int], bool]:
 
 
 def _check_workers(context: _JobContext) -> Iterator[_Check]:
-    """Yield the conditions that a worker polls the job's queue, supports its task and is idle."""
+    """Yield whether any worker polls a job's queue, can run its task and is idle."""
     job, workers = context.job, context.workers
     queue = f"queue {job.queue!r}"
     polling = Condition(

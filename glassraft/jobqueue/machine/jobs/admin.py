@@ -26,7 +26,7 @@ from glassraft.jobqueue.machine.workflows.dependencies import (
 from glassraft.jobqueue.states import CANCELLED, FINISHED, NONEXISTENT, READY, RUNNING, SCHEDULED, SUCCEEDED, WAITING
 
 JobAction: TypeAlias = Callable[[str, Job], dict[str, Any]]
-"""A function that acts on one job, given its ID string and its row, and returns the job's response."""
+"""A function that cancels, retries, purges or updates one job and returns the response for that job."""
 
 
 def cancel(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
@@ -83,9 +83,9 @@ def make_retry_action(store: Store, attempts: int | None, *, dependents: bool) -
 
 
 def purge(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Delete the listed finished jobs with their results and histories. Each job's response has the state "".
+    """Delete the listed finished jobs with their results and histories, and return a response for each.
 
-    A job that did not succeed releases its unique key, so that its work can be submitted again.
+    Its state is "". A job that did not succeed releases its unique key, so that its work can be submitted again.
     """
     return _apply_to_jobs(store, arguments["jobs"], make_purge_action(store))
 
@@ -108,7 +108,7 @@ def make_purge_action(store: Store) -> JobAction:
 
 
 def update(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Apply Update, which changes waiting, scheduled or ready jobs. Each job's response has its new state."""
+    """Change the options of jobs that are waiting, scheduled or ready. Each job's response has its new state."""
 
     def update_one(item: dict[str, Any], id_string: str, job: Job) -> dict[str, Any]:
         if job.state not in (WAITING, SCHEDULED, READY):

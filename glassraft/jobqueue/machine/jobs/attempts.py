@@ -38,7 +38,7 @@ DEADLINE_ERROR: Final = "its deadline passed before it could start"
 DEADLINE_AFTER_RELEASE_ERROR: Final = "its deadline passed before it could run again"
 MANUAL_CANCEL_ERROR: Final = "cancelled by hand"
 MAX_TAKE_BYTES: Final = 8 * 1024 * 1024
-"""Maximum total size of the job arguments in a Take response. 1,000 of the largest jobs would be 500 MB."""
+"""Maximum total size of the job arguments sent to a worker at once. 1,000 of the largest jobs would be 500 MB."""
 MAX_NEVER_STARTED: Final = 20
 MAX_RELEASES: Final = 1_000
 
@@ -48,7 +48,7 @@ SELECT_ATTEMPT_OUTCOME: Final = "SELECT after FROM history WHERE job = ? AND tok
 
 
 def take(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Apply Take, which leases up to `count` ready jobs to a worker. Return {"jobs": [[id, token], ...]}.
+    """Lease up to `count` ready jobs to a worker (the Take command). Return {"jobs": [[id, token], ...]}.
 
     Queues are served in the given order, each by priority and then ID, or round-robin by partition if it is fair.
     Pauses and limits apply. If the leader has chosen jobs that the worker supports, the Take gets those that may
@@ -92,7 +92,7 @@ def _lease_expiry_ms(store: Store, job: Job, lease_ms: int, cap_ms: int | None) 
 
 
 def extend(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Apply Extend, which renews job leases and stores progress. A lease never shrinks or exceeds its cap.
+    """Renew job leases and store the jobs' progress. A lease never shrinks or outlasts the job's time limit.
 
     Each item's response has "lease_until_ms" in cluster time, and "cancel_requested" if the job should stop.
     """
@@ -118,7 +118,7 @@ def extend(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
 
 
 def request_cancellation(store: Store, job: Job) -> None:
-    """Request the cancellation of a running job. Its worker is notified in the response to its next Extend.
+    """Request the cancellation of a running job. Its worker is notified when it next renews the job's lease.
 
     The job may still succeed, but any other outcome cancels it. Its lease ends with the grace period at the latest.
     """
@@ -164,7 +164,6 @@ def missed_deadline_outcome(job: Job) -> tuple[str, str | None]:
 
 
 def handle_missed_deadline(store: Store, job: Job) -> None:
-    """Finish a job that is not running because its deadline has passed."""
     finish_without_running(store, job, "deadline_passed", *missed_deadline_outcome(job))
 
 
@@ -172,7 +171,7 @@ def handle_missed_deadline(store: Store, job: Job) -> None:
 
 
 def complete(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Apply Complete, which marks attempts as succeeded. Each item's response has the job's new state.
+    """Mark running jobs as succeeded, and return the new state of each.
 
     An item may submit follow-up jobs. The submission and the completion are atomic.
     """
@@ -206,7 +205,7 @@ def complete(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
 
 
 def _complete_in_bulk(store: Store, items: Sequence[Sequence[Any]], job_ids: Sequence[int]) -> list[dict[str, Any]]:
-    """Complete distinct jobs that submit no follow-up jobs, reading and writing their rows together."""
+    """Mark several jobs as succeeded with shared SQL statements. They must be distinct and submit no follow-up jobs."""
     responses = []
     ended: list[Job] = []
     results = []
@@ -238,7 +237,7 @@ def _mark_succeeded(store: Store, jobs: Sequence[Job], results: Sequence[str]) -
 
 
 def fail(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Apply Fail, which marks attempts as failed. Each item's response has the job's new state."""
+    """Record failed attempts of running jobs, and return the new state of each job."""
     responses = []
     for id_string, token, error, traceback, retry in arguments["items"]:
         job = store.job(ids.from_text(id_string))
@@ -251,7 +250,7 @@ def fail(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
 
 
 def release(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Apply Release, which returns jobs to their queues without counting the attempts.
+    """Return claimed jobs to their queues without using up an attempt.
 
     Each item's response has the job's new state. A job that cancels itself is cancelled with its own reason.
     """
@@ -383,7 +382,7 @@ def _end_attempt(
 
 
 def _on_job_finished(store: Store, job: Job, after: str) -> int:
-    """Update the timers, unique key and dependents of a job that has finished, and return its prune time."""
+    """Update the timers, unique key and dependents of a job that has finished, and return when it may be deleted."""
     prune_ms = prune_time(store, job, after)
     store.record_prune_time(prune_ms)
     store.cancel_timers(job)
@@ -394,7 +393,7 @@ def _on_job_finished(store: Store, job: Job, after: str) -> int:
 
 
 def _submit_on_dead_and_record_error(store: Store, job: Job, n: int, error: str | None) -> str | None:
-    """Submit a dead job's `on_dead` task. If that fails, append the reason to history row `n` and to the error.
+    """Submit a dead job's handler task. If that is rejected, add the reason to the job's error and history event `n`.
 
     Return the error to store with the job.
     """
@@ -414,7 +413,7 @@ def _is_token_valid(store: Store, job: Job, token: int) -> bool:
 
 
 def _repeat_response_or_reject(store: Store, event: str, id_string: str, job: Job | None, token: int) -> dict[str, Any]:
-    """Return the original response if this token's attempt already ended with `event`, or else a rejection."""
+    """Handle a stale fencing token: repeat the original response if the request is a duplicate, or else reject it."""
     if job is not None:
         if (event, job.state, job.token) == ("completed", SUCCEEDED, token):
             return {"job": id_string, "ok": True, "state": SUCCEEDED}
@@ -437,7 +436,7 @@ def _reject_token(id_string: str, job: Job | None, token: int) -> dict[str, Any]
 
 
 def submit_on_dead(store: Store, job: Job) -> str:
-    """Submit a dead job's `on_dead` task, if it has one. Return the reason if that fails, or else ""."""
+    """Submit the handler task (`on_dead`) of a job that failed for good. Return the error message, or ""."""
     if job.on_dead is None:
         return ""
     item: Item = json.loads(job.on_dead)

@@ -21,15 +21,14 @@ from glassraft.jobqueue.machine.workflows.dependencies import is_link_budget_exh
 from glassraft.jobqueue.validators import DAY_MS, MAX_TIMESTAMP_MS
 
 MAX_BULK_OPERATIONS: Final = 1_000
-"""Maximum number of stored bulk operations, whether running or finished."""
+"""Maximum number of bulk cancel, retry or purge operations that are stored, whether running or finished."""
 BULK_RETENTION_MS: Final = DAY_MS
-"""Milliseconds for which a finished bulk operation is retained."""
 MAX_CHANGES_PER_STEP: Final = 64
-"""Maximum number of jobs that one step changes. It is small because concurrent submissions wait for the step."""
+"""Maximum number of jobs that a bulk operation changes at a time. It is small because submissions must wait."""
 MAX_SCANNED_PER_STEP: Final = 1_024
-"""Maximum number of rows that one step of a bulk operation scans."""
+"""Maximum number of rows that a bulk operation scans before it lets other commands run."""
 SCANNED_ROWS_PER_CHANGE: Final = 16
-"""Number of scanned rows that use as much of a step's budget as one changed job."""
+"""Number of scanned rows that count as much as one changed job towards a bulk operation's work limit."""
 
 COUNT_OPERATIONS: Final = "SELECT count(*) FROM bulk"
 SELECT_OPERATION: Final = "SELECT arguments, op, finished_ms, at, looked_at, changed, refused FROM bulk WHERE id = ?"
@@ -65,17 +64,17 @@ class _Progress(NamedTuple):
 
 
 def cancel(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Apply Cancel. With a filter, start a bulk operation and return {"bulk": id}. Else see `admin.cancel`."""
+    """Cancel jobs by ID (`admin.cancel`) or, given a filter, start a bulk operation and return {"bulk": id}."""
     return _start_operation(store, "Cancel", arguments) if "filter" in arguments else admin.cancel(store, arguments)
 
 
 def retry(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Apply Retry. With a filter, start a bulk operation and return {"bulk": id}. Else see `admin.retry`."""
+    """Retry jobs by ID (`admin.retry`) or, given a filter, start a bulk operation and return {"bulk": id}."""
     return _start_operation(store, "Retry", arguments) if "filter" in arguments else admin.retry(store, arguments)
 
 
 def purge(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Apply Purge. With a filter, start a bulk operation and return {"bulk": id}. Else see `admin.purge`."""
+    """Delete jobs by ID (`admin.purge`) or, given a filter, start a bulk operation and return {"bulk": id}."""
     return _start_operation(store, "Purge", arguments) if "filter" in arguments else admin.purge(store, arguments)
 
 
@@ -95,7 +94,7 @@ def _start_operation(store: Store, op: str, arguments: dict[str, Any]) -> dict[s
 
 
 def step(store: Store, bulk_id: int, budget: int) -> int:
-    """Advance a bulk operation by up to `budget` changed jobs, and return the budget used.
+    """Continue a bulk operation for up to `budget` changed jobs, and return how much of `budget` it used.
 
     The next step is scheduled. For a finished operation, that step deletes it after its retention period.
     """
@@ -122,7 +121,7 @@ def step(store: Store, bulk_id: int, budget: int) -> int:
 def _process_next_jobs(
     store: Store, op: str, arguments: dict[str, Any], progress: _Progress, end_id: int, budget: int
 ) -> tuple[_Progress, bool]:
-    """Scan the next jobs and act on matches. Return the progress, and whether all IDs below `end_id` are done."""
+    """Apply a bulk operation to the next matching jobs. Return its progress and whether it has reached `end_id`."""
     job_filter = arguments["filter"]
     states = _target_states(op, job_filter)
     action = _make_job_action(store, op, arguments)
@@ -152,7 +151,7 @@ def _process_next_jobs(
 def _scan_job_ids(
     store: Store, job_filter: dict[str, Any], states: tuple[str, ...], after_id: int, end_id: int, rows: int
 ) -> Iterator[int]:
-    """Return ascending job IDs between `after_id` and `end_id` that include all matches of the filter.
+    """Return candidates for a job filter: ascending IDs between `after_id` and `end_id` that include all matches.
 
     The scans are merged by ID. Scanning one state at a time would miss a job that changes state between steps.
     """

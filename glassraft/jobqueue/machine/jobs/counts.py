@@ -23,7 +23,7 @@ TOTAL_BY_EVENT: Final = {
     "lease_expired": "failed",
     "timed_out": "failed",
 }
-"""The total that each event increments. Totals cover both the queue's lifetime and the last minute."""
+"""The throughput counter that each job event increments, both for the queue's lifetime and for the last minute."""
 
 
 SELECT_ALL_COUNTS: Final = "SELECT queue, what, n, minute, recent, before FROM counts ORDER BY queue, what"
@@ -32,11 +32,11 @@ REPLACE_COUNT: Final = "REPLACE INTO counts (queue, what, n, minute, recent, bef
 _TOTAL_NAMES: Final = frozenset(TOTAL_BY_EVENT.values())
 
 LARGE_COUNT: Final = MIN_KEPT_JOBS
-"""Counts of at least this size are tracked separately, so that the largest are found without a full scan."""
+"""Job count from which a queue is tracked as large, so that queues over a limit are found without a full scan."""
 
 
 class Counts:
-    """Job counts by (queue, state) and event totals by (queue, total name)."""
+    """The number of jobs in each queue by state, and each queue's totals of submitted, completed and failed jobs."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
@@ -58,7 +58,6 @@ class Counts:
                 self._by_state[name] += n
 
     def record_transition(self, queue: str, event: str, before: str, after: str, jobs: int = 1) -> None:
-        """Record that `jobs` jobs of a queue moved from the state `before` to the state `after`."""
         if before:
             self._by_state[before] -= jobs
             self._add((queue, before), -jobs)
@@ -83,7 +82,7 @@ class Counts:
             self._large_keys.add(key)
 
     def _adjust_nonzero_count(self, queue: str, delta: int) -> None:
-        """Adjust the number of non-zero counts of a queue, and forget the queue when there are none."""
+        """Track how many of a queue's counters are non-zero, and forget the queue when all of them are zero."""
         self._nonzero_per_queue[queue] += delta
         if not self._nonzero_per_queue[queue]:
             del self._nonzero_per_queue[queue]
@@ -96,7 +95,7 @@ class Counts:
         return self._counts.get((queue, state), 0)
 
     def find_over_limit(self, limits: Mapping[str, int]) -> list[tuple[str, str]]:
-        """Return each (queue, state) whose count exceeds the state's limit. Limits must be at least `LARGE_COUNT`."""
+        """Return each (queue, job state) with more jobs than its limit. Limits are at least `MIN_LARGE_JOB_COUNT`."""
         self._large_keys = {key for key in self._large_keys if self._counts.get(key, 0) >= LARGE_COUNT}
         counts = self._counts
         return [key for key in self._large_keys if key[1] in limits and counts[key] > limits[key[1]]]
@@ -113,12 +112,12 @@ class Counts:
         return sum([get_count((queue, state), 0) for state in states.UNFINISHED])
 
     def has_queue(self, queue: str) -> bool:
-        """Return whether the queue has been used, that is, whether it has any jobs or totals."""
+        """Return whether a queue has any jobs, or has had any since it was created."""
         return queue in self._nonzero_per_queue
 
     @property
     def queue_count(self) -> int:
-        """The number of queues that have any jobs or totals."""
+        """The number of queues that have, or have had, any jobs."""
         return len(self._nonzero_per_queue)
 
     def by_state(self) -> dict[str, int]:

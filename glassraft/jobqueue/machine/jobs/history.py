@@ -14,7 +14,7 @@ from glassraft.jobqueue.states import NONEXISTENT, READY, RUNNING, SUCCEEDED
 MAX_JOB_HISTORY: Final = 50
 
 DERIVED_EVENTS: Final = ("taken", "completed")
-"""Events that are derived from the job's row, and so get no history row when they happen."""
+"""Job events that are not written to the history table, because they can be reconstructed from the job's row."""
 
 
 def reconstruct_history(job: Mapping[str, Any], rows: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:

@@ -8,7 +8,7 @@ from glassraft.jobqueue.states import READY, WAITING
 
 
 def find_key_conflict(store: Store, job: Job) -> int | None:
-    """Return the ID of another job that holds this job's unique key and so prevents a retry, or None."""
+    """Return the ID of another job with the same deduplication key, which prevents a retry of this job, or None."""
     held = None if job.key is None else unique_keys.find_holder(store, job.queue, job.key)
     return None if held is None or held.job == job.id else held.job
 

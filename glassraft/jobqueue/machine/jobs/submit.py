@@ -30,7 +30,7 @@ PLAIN_JOB_OPTIONS: Final = frozenset(
 
 
 def submit(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Apply Submit and return {"jobs": [id, ...]}, in the order of the items.
+    """Create the submitted jobs and return their IDs, in order, as {"jobs": [id, ...]}.
 
     If an item's unique key is held, its ID is the holder's, and "how" lists "new", "existing" or "replaced" for
     each item. If "by" gives a job and a fencing token, the jobs are created only while that token is valid.
@@ -43,7 +43,7 @@ def submit(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejectio
 
 
 def _check_submitter_token(store: Store, id_string: str, token: int) -> Rejection | None:
-    """Return a rejection if the fencing token of the attempt that submits jobs is not valid, or else None."""
+    """Reject a submission made by a running job whose fencing token is stale. Return None if the token is valid."""
     job = store.job(ids.from_text(id_string))
     state = "" if job is None else job.state
     if job is not None and store.rules.token_is_valid(state, job.token, token):
@@ -55,7 +55,7 @@ def _check_submitter_token(store: Store, id_string: str, token: int) -> Rejectio
 def submit_items(
     store: Store, items: Sequence[Item], position: int = 0, *, check_capacity: bool = True
 ) -> dict[str, Any] | Rejection:
-    """Create jobs and respond like `submit`. The first item gets the ID at `position` in the current command.
+    """Create jobs and return their IDs or a rejection. The IDs start at `position` among the log entry's IDs.
 
     If `check_capacity` is false, even a full queue accepts the jobs.
     """
@@ -73,7 +73,7 @@ def submit_items(
 def _submit_with_relations(
     store: Store, items: Sequence[Item], first_id: int, *, check_capacity: bool
 ) -> dict[str, Any] | Rejection:
-    """Create jobs that may have unique keys, dependencies or a batch."""
+    """Create jobs that need extra checks, because they may have deduplication keys, dependencies or a job batch."""
     job_ids = list(range(first_id, first_id + len(items)))
     if any("key" in item for item in items):
         rejection = _resolve_key_holders(store, items, job_ids)
@@ -184,7 +184,7 @@ def _deadline_ms(store: Store, item: Item) -> int | None:
 def _metadata_columns(
     store: Store, job: int, state: str, item: Item, tags: list[tuple[str, int]], batch_ids: Mapping[str, int]
 ) -> tuple[str | None, str | None, str | None, int | None, str | None, str | None]:
-    """Return a new job's columns from `on_dependency` to `trace`, and append its tag rows to `tags`."""
+    """Return a new job's optional column values, such as its batch and trace, and append its tag rows to `tags`."""
     tags += [(tag, job) for tag in item.get("tags", ())]
     batch = batch_ids[item["batch"]] if "batch" in item else None
     if batch is not None:
@@ -200,7 +200,7 @@ def _metadata_columns(
 
 
 def _resolve_key_holders(store: Store, items: Sequence[Item], job_ids: list[int]) -> Rejection | None:
-    """Replace the ID of each item whose unique key is held with the holder's ID, or return a rejection.
+    """Give each duplicate submission the ID of the job that already has its unique key, or return a rejection.
 
     Within one command, the first item with a key becomes its holder.
     """
@@ -238,7 +238,7 @@ def _would_replace_other_task(store: Store, item: Item, holder: int) -> bool:
 
 
 def _resolve_key_conflicts(store: Store, items: Sequence[Item], job_ids: Sequence[int], first_id: int) -> list[str]:
-    """Resolve the items' key conflicts, and return "new", "existing" or "replaced" for each item."""
+    """Handle duplicates by unique key, and return "new", "existing" or "replaced" for each submitted job."""
     outcomes = []
     seen = set()
     for position, (item, job_id) in enumerate(zip(items, job_ids, strict=True)):
@@ -251,7 +251,7 @@ def _resolve_key_conflicts(store: Store, items: Sequence[Item], job_ids: Sequenc
 
 
 def _replace_key_holder(store: Store, holder: int, item: Item) -> str:
-    """Update the key's holder from the item if it asks for that, and return "replaced" or "existing".
+    """Overwrite a job with its duplicate's options if requested, and return "replaced" or "existing".
 
     Only a job that was never claimed is replaced. A consumer that skips known job IDs would miss the change.
     """

@@ -18,7 +18,7 @@ SELECT_UNIQUE_FOR_MS: Final = "SELECT unique_for_ms FROM jobs WHERE id = ?"
 
 
 class KeyHolder(NamedTuple):
-    """The job that holds a unique key, and the time at which the key expires (None until the job finishes)."""
+    """The job that holds a deduplication key, and when the key expires (None until the job finishes)."""
 
     job: int
     free_ms: int | None
@@ -30,7 +30,7 @@ def find_holder(store: Store, queue: str, key: str) -> KeyHolder | None:
 
 
 def assign(store: Store, queue: str, key: str, job: int) -> None:
-    """Assign a unique key to a job, replacing any previous holder."""
+    """Assign a deduplication key to a job, replacing any job that held it before."""
     current = find_holder(store, queue, key)
     if current is not None:
         _delete_key(store, queue, key, current)
@@ -44,7 +44,7 @@ def move_to_queue(store: Store, job: Job, queue: str) -> None:
 
 
 def on_job_finished(store: Store, job: Job) -> None:
-    """Release a finished job's unique key, immediately or after its `unique_for` period."""
+    """Release a finished job's deduplication key, immediately or after the job's `unique_for` period."""
     if job.key is None:
         return
     unique_for_ms = _unique_for_ms(store, job)
@@ -58,7 +58,7 @@ def on_job_finished(store: Store, job: Job) -> None:
 
 
 def release_for_follow_up(store: Store, job: Job) -> bool:
-    """Release a completing job's key for its follow-up jobs, unless it has `unique_for`. Return True if released."""
+    """Free a completing job's deduplication key for the jobs it submits, unless it has `unique_for`. True if freed."""
     if job.key is None or _unique_for_ms(store, job):
         return False
     store.write("key gone", [(job.queue, job.key, job.id)])
@@ -66,14 +66,13 @@ def release_for_follow_up(store: Store, job: Job) -> bool:
 
 
 def release_early(store: Store, queue: str, key: str, job: int) -> None:
-    """Release a finished job's unique key before its `unique_for` period ends."""
     current = find_holder(store, queue, key)
     if current is not None and current.job == job:
         _delete_key(store, queue, key, current)
 
 
 def reacquire(store: Store, job: Job) -> None:
-    """Undo `release_for_follow_up` when the job's completion is rejected."""
+    """Give a job back the deduplication key that it freed for follow-up jobs, because its completion was rejected."""
     store.write("key", [(job.queue, job.key, job.id, None)])
 
 
@@ -83,7 +82,7 @@ def _unique_for_ms(store: Store, job: Job) -> int | None:
 
 
 def expire(store: Store, at_ms: int, job: int) -> None:
-    """Release the unique key of a finished job whose `unique_for` period ends at `at_ms`."""
+    """Release the deduplication key of a finished job whose `unique_for` period ends at `at_ms`."""
     for queue, key, free_ms in store.read(SELECT_KEYS_OF_JOB, (job,)).fetchall():
         if free_ms == at_ms:
             store.write("key gone", [(queue, key, job)])

@@ -23,7 +23,7 @@ class JobChanges:
     priority: int | None = None
     at_ms: int | None = None
     delay_ms: int | None = None
-    """An alternative to `at_ms`: a delay from the present or, for a waiting job, from its last dependency's end."""
+    """Delay before the job may start, instead of `at_ms`. It counts from now, or from when its dependencies finish."""
     queue: str | None = None
 
 

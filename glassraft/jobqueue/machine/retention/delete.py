@@ -1,4 +1,4 @@
-"""Deletion of finished jobs with all their data. Data that must outlive a job, such as its key, has its own rows."""
+"""Deletion of finished jobs with all their data, except data that must outlive them, such as deduplication keys."""
 
 import json
 from collections.abc import Sequence
@@ -12,7 +12,7 @@ from glassraft.jobqueue.states import NONEXISTENT, SUCCEEDED, check_transition
 
 
 class FinishedJob(NamedTuple):
-    """The job columns needed for deletion. They are few, because a busy queue deletes one job per job finished."""
+    """A finished job to delete. Only a few columns are read, because a busy queue deletes as many jobs as it runs."""
 
     id: int
     state: str
@@ -22,16 +22,16 @@ class FinishedJob(NamedTuple):
     linked: int
     key: str | None
     first: int
-    """The first ID of the ID range that ends with this job. The whole range is deleted together."""
+    """The lowest ID of the consecutive jobs, ending with this one, that are deleted together."""
 
     @classmethod
     def from_job(cls, job: Job) -> Self:
-        """Return the deletion record for a job that is not part of an ID range."""
+        """Return a `FinishedJob` that deletes only this job, and not a range of consecutive jobs."""
         return cls(job.id, job.state, job.queue, job.tags, job.batch, job.linked, job.key, job.id)
 
     @property
     def ids(self) -> range:
-        """The IDs of all jobs that this record deletes."""
+        """The IDs of this job and of the preceding jobs that are deleted together with it."""
         return range(self.first, self.id + 1)
 
 
@@ -39,7 +39,7 @@ COLUMNS: Final = ", ".join((*FinishedJob._fields[:-1], id_ranges.RANGE_START_SQL
 
 
 def delete_jobs(store: Store, jobs: Sequence[FinishedJob], event: str) -> int:
-    """Delete finished jobs with their ID ranges, and return the number deleted. `event` is "purged" or "pruned"."""
+    """Delete finished jobs and the jobs grouped with them, and return the total. `event` is "purged" or "pruned"."""
     groups: dict[tuple[str, str], list[int]] = {}
     for job in jobs:
         groups.setdefault((job.queue, job.state), []).extend(job.ids)

@@ -14,17 +14,17 @@ from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.versions import V3
 
 MAX_ID_RANGE_LENGTH: Final = 32
-"""Maximum number of jobs in an ID range. It bounds the rows read to find where a range starts or ends."""
+"""Maximum number of consecutive jobs that share one deletion time. It bounds the rows read to find such a range."""
 
 RANGE_START_SQL: Final = (
     "(SELECT min(id) FROM jobs AS run WHERE id > coalesce((SELECT id FROM jobs AS earlier"
     f" WHERE id < jobs.id AND NOT ({INSIDE_ID_RANGE_SQL}) ORDER BY id DESC LIMIT 1), 0))"
 )
-"""SQL expression for the first ID of the range that ends with a job, or the job's own ID if it has no range."""
+"""SQL expression for the first of the consecutive job IDs that are deleted with a job, or else the job's own ID."""
 
 
 def merge_prune_times(jobs: Sequence[Job], prune_times: Sequence[int]) -> list[int | None]:
-    """Return the `prune_ms` to store for jobs that succeed together: None for all but the last of each ID range."""
+    """Return the deletion time to store for each succeeded job. Consecutive jobs store it only in their last row."""
     kinds = {
         job.id: (job.queue, prune_ms)
         for job, prune_ms in zip(jobs, prune_times, strict=True)
@@ -37,6 +37,6 @@ def merge_prune_times(jobs: Sequence[Job], prune_times: Sequence[int]) -> list[i
 
 
 def detach_from_ranges(store: Store, jobs: Sequence[int]) -> None:
-    """Remove each of these jobs from its ID range, if it has one. The jobs before it form a range of their own."""
+    """Give each job its own deletion time, splitting the range of consecutive jobs with which it shared one."""
     if store.has_version(V3):
         store.write("job leaves its run", [(job_id,) for job in jobs for job_id in (job - 1, job)])

@@ -21,15 +21,15 @@ from glassraft.jobqueue.validators import MIN_RETENTION_MS
 
 PRUNE_BATCH_SIZE: Final = 1_024
 PRUNE_INTERVAL_COMMANDS: Final = 8
-"""Number of commands between prunings, since deleting rows together is cheaper.
+"""Number of commands between two automatic deletions of old jobs, since deleting rows together is cheaper.
 
 A Tick always prunes, as does a command that submits at least this many jobs.
 """
 SURPLUS_PRUNE_DELAY_MS: Final = 500
-"""Milliseconds by which the pruning of surplus jobs is delayed, so that more can be deleted together."""
+"""Delay before finished jobs beyond a queue's limit are deleted, so that more can be deleted together."""
 MAX_SURPLUS_QUEUES_CHECKED: Final = 256
 MAX_PRUNE_DELAY_MS: Final = 60_000
-"""Maximum milliseconds for which a prunable job remains in a queue that receives no other commands."""
+"""Longest delay before an old finished job is deleted when no other commands arrive to trigger the deletion."""
 
 SELECT_EXPIRED_JOBS: Final = (
     f"SELECT {COLUMNS} FROM jobs INDEXED BY jobs_to_prune WHERE prune_ms <= ? ORDER BY prune_ms, id LIMIT ?"
@@ -46,13 +46,13 @@ SELECT_OLDEST_FINISH_TIME: Final = (
 
 
 def prune_time(store: Store, job: Job, state: str) -> int:
-    """Return the cluster time at which a job that is finishing in `state` may be pruned."""
+    """Return the cluster time at which a job that is finishing in `state` may be deleted."""
     retention_ms = store.cluster.retention_ms[state] if job.retention_ms is None else job.retention_ms
     return store.now_ms + retention_ms
 
 
 def prune(store: Store, submitted: int, *, is_tick: bool) -> None:
-    """Delete old finished jobs: up to `PRUNE_BATCH_SIZE`, or twice the number being submitted if that is more."""
+    """Delete old finished jobs: up to `PRUNE_BATCH_SIZE`, or twice as many as the command submits if that is more."""
     if submitted < PRUNE_INTERVAL_COMMANDS and store.index % PRUNE_INTERVAL_COMMANDS and not is_tick:
         return
     min_budget, delay_ms = (PRUNE_BATCH_SIZE, SURPLUS_PRUNE_DELAY_MS) if store.has_version(V3) else (128, 0)
@@ -72,15 +72,14 @@ def prune(store: Store, submitted: int, *, is_tick: bool) -> None:
 
 
 def _find_surplus_queues(store: Store) -> Sequence[tuple[str, str]]:
-    """Return the (queue, state) pairs that have more finished jobs than the cluster's limit."""
     return sorted(store.counts.find_over_limit(store.cluster.max_kept_jobs))[:MAX_SURPLUS_QUEUES_CHECKED]
 
 
 def next_prune_tick_ms(store: Store) -> int | None:
-    """Return the cluster time at which a Tick is needed just to prune jobs, or None if none is needed.
+    """Return when the leader must propose an empty command (Tick) just to delete old jobs, or None if it need not.
 
-    Without it, a full queue would stay full, since it rejects the commands that would prune it. A small surplus
-    is left to ordinary commands, and causes a Tick only if none arrives.
+    Without it, a full queue would stay full, since it rejects the commands that would prune it. A small surplus is
+    left to ordinary commands, and causes a Tick only if none arrives.
     """
     times = [] if store.next_prune_ms is None else [store.next_prune_ms]
     for key in _find_surplus_queues(store):
@@ -95,7 +94,7 @@ def next_prune_tick_ms(store: Store) -> int | None:
 
 
 def _has_job_finished_by(store: Store, key: tuple[str, str], ms: int) -> bool:
-    """Return whether the oldest prunable job of a (queue, state) pair finished at or before `ms`."""
+    """Return whether the oldest deletable job with a given queue and final state finished at or before `ms`."""
     first_ms = _oldest_finished_ms(store, key)
     if first_ms is not None and first_ms <= ms:
         del store.oldest_finished_ms[key]  # the cached job may have been deleted
@@ -104,10 +103,10 @@ def _has_job_finished_by(store: Store, key: tuple[str, str], ms: int) -> bool:
 
 
 def _oldest_finished_ms(store: Store, key: tuple[str, str]) -> int | None:
-    """Return when the oldest prunable job of a (queue, state) pair finished, or None if all are still needed.
+    """Return when the oldest deletable job with a given queue and final state finished, or None if there is none.
 
-    The leader asks in every iteration, so the result is cached. Deletions can make the cached time too early,
-    which is corrected when that time comes due.
+    The leader asks in every iteration, so the result is cached. Deletions can make the cached time too early, which
+    is corrected when that time comes due.
     """
     if key not in store.oldest_finished_ms:
         queue, state = key
@@ -119,7 +118,7 @@ def _oldest_finished_ms(store: Store, key: tuple[str, str]) -> int | None:
 
 
 def _prune_oldest(store: Store, count: int, query: str, *values: int | str) -> int:
-    """Delete up to `count` jobs that the query finds, counting those in ID ranges. Return the number deleted."""
+    """Delete up to `count` jobs: those that the query finds and those grouped with them. Return the number deleted."""
     jobs = []
     with closing(store.read(query, (*values, count))) as rows:
         for job in map(FinishedJob._make, rows):
@@ -132,7 +131,7 @@ def _prune_oldest(store: Store, count: int, query: str, *values: int | str) -> i
 
 
 def _filter_deletable(store: Store, jobs: list[FinishedJob]) -> list[FinishedJob]:
-    """Return the jobs that have no unfinished dependents, as far as the command's budget of links allows.
+    """Return the jobs on which no unfinished job depends, up to the limit on dependency rows deleted per command.
 
     A job with dependents becomes prunable again when the last one finishes. Later commands prune the rest.
     """

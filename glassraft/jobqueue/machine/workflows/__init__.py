@@ -1,1 +1,4 @@
-"""Job dependencies and batches. Read dependencies.py, cascade.py, batches.py and cycles.py, in that order."""
+"""Job dependencies and batches (named groups of jobs).
+
+Read dependencies.py, outcome_propagation.py, job_batches.py and dependency_cycles.py, in that order.
+"""

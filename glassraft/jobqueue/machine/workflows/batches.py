@@ -16,7 +16,7 @@ from glassraft.jobqueue.validators import DAY_MS
 
 MAX_BATCHES: Final = 100_000
 BATCH_RETENTION_MS: Final = 7 * DAY_MS
-"""Minimum milliseconds for which a finished batch is retained. It also remains while any of its jobs does."""
+"""Minimum time for which a finished batch (a named group of jobs) is kept. It also stays while its jobs do."""
 
 EVENT_OPENED: Final = "opened"
 EVENT_CLOSED: Final = "closed"
@@ -25,7 +25,7 @@ EVENT_PRUNED: Final = "pruned"
 
 
 class Batch(NamedTuple):
-    """A row of the `batches` table."""
+    """A named group of jobs, with its job counts by state, as stored in the `batches` table."""
 
     id: int
     name: str
@@ -54,7 +54,7 @@ class Batch(NamedTuple):
 
     @property
     def is_finished(self) -> bool:
-        """Whether the batch is closed and all its jobs have finished."""
+        """Whether the batch accepts no more jobs and all its jobs have finished."""
         return self.closed_ms is not None and not any(getattr(self, state) for state in UNFINISHED)
 
 
@@ -69,7 +69,7 @@ SELECT_BATCH_BY_NAME: Final = f"SELECT {_COLUMNS} FROM batches INDEXED BY batche
 
 
 def open_batch(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Apply OpenBatch, which creates a batch or finds the open one with that name.
+    """Create a batch (a named group of jobs), or return the existing one if it still accepts jobs.
 
     Return {"batch": id, "name", "how": "new" or "existing"}. A closed batch cannot be reopened, because its
     dependents may already have run.
@@ -91,7 +91,7 @@ def open_batch(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Reje
 
 
 def close_batch(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Apply CloseBatch, after which the batch accepts no jobs. It is idempotent, and returns {"batch", "counts"}."""
+    """Close a job batch, so that it accepts no more jobs. This is idempotent. Return {"batch", "counts"}."""
     batch = find_by_name(store, arguments["name"])
     if batch is None:
         return _reject_not_found(arguments["name"])
@@ -103,19 +103,19 @@ def close_batch(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rej
 
 
 def find_by_id(store: Store, batch_id: int) -> Batch | None:
-    """Return the batch with this ID, or None. Its counts include the current command's transitions."""
+    """Return the job batch with this ID, or None. Its job counts include the changes of the current command."""
     update_counts(store)
     return _query_batch(store, SELECT_BATCH_BY_ID, batch_id)
 
 
 def find_by_name(store: Store, name: str) -> Batch | None:
-    """Return the batch with this name, or None. Its counts include the current command's transitions."""
+    """Return the job batch with this name, or None. Its job counts include the changes of the current command."""
     update_counts(store)
     return _query_batch(store, SELECT_BATCH_BY_NAME, name)
 
 
 def resolve_batch_ids(store: Store, items: Sequence[dict[str, Any]]) -> dict[str, int] | Rejection:
-    """Return the IDs of the batches that the items name, by name, or a rejection if one is missing or closed."""
+    """Map the batch names in submitted jobs to batch IDs, or return a rejection if a batch is missing or closed."""
     named = [(position, item["batch"]) for position, item in enumerate(items) if "batch" in item]
     existing = {name: find_by_name(store, name) for name in dict.fromkeys(name for _, name in named)}
     batch_ids = {name: batch.id for name, batch in existing.items() if batch and batch.closed_ms is None}
@@ -132,7 +132,7 @@ def resolve_batch_ids(store: Store, items: Sequence[dict[str, Any]]) -> dict[str
 
 
 def update_counts(store: Store) -> None:
-    """Apply the job transitions that were recorded since the last call to the counts of their batches."""
+    """Update each job batch's counts with the job state changes recorded since the last call."""
     if not store.batch_transitions:
         return
     moves: dict[int, list[tuple[str, str, int]]] = {}
@@ -158,14 +158,14 @@ def update_counts(store: Store) -> None:
 
 
 def set_retry_dependents(store: Store, batch_id: int, retry_dependents: bool) -> None:
-    """Record whether the dependents that a batch cancelled are retried once it has no dead or cancelled jobs."""
+    """Set whether jobs cancelled by a failure in a batch are retried once all of the batch's failed jobs are."""
     batch = _query_batch(store, SELECT_BATCH_BY_ID, batch_id)
     if batch is not None and batch.linked and bool(batch.brings_back) != retry_dependents:
         store.write("batch brings back", [(int(retry_dependents), batch_id)])
 
 
 def prune(store: Store, batch: Batch, *, is_needed: bool) -> None:
-    """Delete a finished batch that has no jobs or unfinished dependents, once its retention period has expired."""
+    """Delete a finished job batch after its retention period, unless it still has jobs or unfinished dependents."""
     if batch.finished_ms is None or batch.kept or is_needed:
         return
     if store.now_ms < batch.finished_ms + BATCH_RETENTION_MS:
@@ -175,7 +175,7 @@ def prune(store: Store, batch: Batch, *, is_needed: bool) -> None:
 
 
 def _evict_oldest_batch(store: Store) -> bool:
-    """Delete the oldest finished batch without jobs or unfinished dependents. Return False if there is none."""
+    """Delete the oldest finished job batch without jobs or unfinished dependents. Return False if there is none."""
     row = store.read(SELECT_OLDEST_EVICTABLE).fetchone()
     if row is None:
         return False
@@ -190,7 +190,7 @@ def _delete_batch(store: Store, batch_id: int, name: str) -> None:
 
 
 def _write_counts(store: Store, old: Batch, new: Batch) -> Batch:
-    """Write a batch's new counts and return the batch. Schedule a cascade step if dependents or pruning need one."""
+    """Store a job batch's new counts and return it. Set a timer if its dependents or its deletion need attention."""
     finished_ms = old.finished_ms
     if not new.is_finished:
         finished_ms = None

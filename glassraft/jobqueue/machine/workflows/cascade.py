@@ -1,8 +1,8 @@
-"""Propagation of a job's outcome or retry to its dependents, in bounded steps.
+"""Updating the jobs that depend on a job after it finishes or is retried, a limited number at a time.
 
-A cascade timer names a job whose dependency links need processing, and the job's current state decides what
-happens. Dependents are handled in ID order. A cascade timer can also name a batch, which is handled similarly, or
-a bulk operation, which then continues.
+A timer names a job whose dependency links need processing, and the job's current state decides what happens.
+Dependents are handled in ID order. The timer can also name a batch, which is handled similarly, or a bulk
+operation, which then continues.
 """
 
 from typing import Final
@@ -33,7 +33,7 @@ SELECT_DEPENDENTS: Final = (
 
 
 def step(store: Store, object_id: int, budget: int) -> int:
-    """Run a cascade step for a job, batch or bulk operation, and return the budget used.
+    """Update some dependents of a job or job batch, or continue a bulk operation. Return how much of `budget` was used.
 
     For a job or batch, each link costs one unit, and a result below `budget` means that no links remain.
     """
@@ -47,7 +47,7 @@ def step(store: Store, object_id: int, budget: int) -> int:
 
 
 def _step_deleted_job(store: Store, job_id: int, budget: int) -> int:
-    """Release the dependencies of a job that was purged before its cascade ran, so that they can be pruned."""
+    """Allow the deletion of the jobs on which a purged job depended, if the purge came before they were released."""
     held = store.read(SELECT_HELD_DEPENDENCIES, (job_id, budget)).fetchall()
     for (dependency_id,) in held:
         _release_dependency(store, dependency_id, job_id)
@@ -74,7 +74,7 @@ def _step_job(store: Store, job: Job, budget: int) -> int:
 
 
 def _step_batch(store: Store, batch: Batch, budget: int) -> int:
-    """Propagate a batch's state: a failure cancels dependents unless they run anyway, and finishing starts them."""
+    """Start the jobs that depend on a job batch if it has finished, or cancel them if one of its jobs failed."""
     used = 0
     statuses = (
         (LINK_PENDING, LINK_PENDING_RUN_ANYWAY)
@@ -98,7 +98,7 @@ def _step_batch(store: Store, batch: Batch, budget: int) -> int:
 
 
 def _retry_cancelled_dependents(store: Store, dependency_id: int, budget: int) -> int:
-    """Retry the dependents that a job or batch cancelled. Return their number, or `budget` if some remain."""
+    """Retry the jobs that a failed dependency had cancelled. Return their number, or `budget` if more remain."""
     cancelled = store.read(SELECT_DEPENDENTS, (dependency_id, LINK_CANCELLED_DEPENDENT, budget)).fetchall()
     for (dependent_id,) in cancelled:
         if is_link_budget_exhausted(store):
@@ -109,7 +109,7 @@ def _retry_cancelled_dependents(store: Store, dependency_id: int, budget: int) -
 
 
 def _release_dependency(store: Store, dependency_id: int, dependent_id: int) -> None:
-    """Release a finished job's hold on one of its dependencies, which may make the dependency prunable."""
+    """Record that a finished job does not need one of its dependencies any more, which may then be deleted."""
     store.write("dependency let go", [(dependency_id, dependent_id)])
     dependency = store.job(dependency_id)
     if dependency is None:
@@ -129,7 +129,7 @@ def _release_dependency(store: Store, dependency_id: int, dependent_id: int) -> 
 
 
 def _propagate_job_outcome(store: Store, job: Job, dependent_id: int) -> int:
-    """Apply the outcome of a finished job to one dependent, and return the new status of their link."""
+    """Unblock or cancel one job that depends on a finished job, and return the dependency's new status."""
     dependent = store.job(dependent_id)
     if dependent is None or dependent.state != WAITING:
         return LINK_RESOLVED
@@ -139,7 +139,7 @@ def _propagate_job_outcome(store: Store, job: Job, dependent_id: int) -> int:
 
 
 def _propagate_batch_outcome(store: Store, batch: Batch, dependent_id: int, *, runs_anyway: bool) -> int:
-    """Apply a batch's completion or first failure to one dependent, and return the new status of their link."""
+    """Unblock or cancel one job that depends on a finished or failed job batch. Return the dependency's new status."""
     dependent = store.job(dependent_id)
     if dependent is None or dependent.state != WAITING:
         return LINK_RESOLVED

@@ -1,4 +1,4 @@
-"""Detection of dependency cycles, in which a job joins a batch and depends on something that waits for that batch.
+"""Detection of dependency cycles: a job that joins a batch (a group of jobs) must not also wait for that batch.
 
 A job depends only on earlier jobs, so a cycle needs an open batch, whose jobs can be newer than its dependents.
 """
@@ -13,7 +13,7 @@ from glassraft.jobqueue.machine.workflows.dependencies import DependencyLookup
 from glassraft.jobqueue.states import CANCELLED, DEAD, WAITING
 
 MAX_CYCLE_SEARCH_VISITS: Final = 1_000
-"""Maximum number of jobs and batches visited per command. A longer cycle goes undetected, and its jobs wait."""
+"""Maximum number of jobs and job batches that one search for cycles visits. Longer cycles go undetected."""
 
 SELECT_BATCH_MEMBERS: Final = "SELECT id FROM jobs INDEXED BY jobs_by_batch WHERE batch = ? ORDER BY id LIMIT ?"
 
@@ -21,7 +21,7 @@ SELECT_BATCH_MEMBERS: Final = "SELECT id FROM jobs INDEXED BY jobs_by_batch WHER
 def check_for_cycles(
     store: Store, items: Sequence[dict[str, Any]], lookup: DependencyLookup, batch_ids: Mapping[str, int]
 ) -> Rejection | None:
-    """Return a rejection if any item would wait for its own batch, or else None. `batch_ids` maps names to IDs."""
+    """Return a rejection if a submitted job would wait for the batch (group of jobs) that it joins, or else None."""
     candidates = [
         (position, batch_ids[item["batch"]])
         for position, item in enumerate(items)
@@ -39,7 +39,7 @@ def check_for_cycles(
 
 
 class _CycleSearch:
-    """A search of the transitive dependencies of a command's items, which are not yet in the tables."""
+    """A search through the transitive dependencies of jobs that are being submitted and are not yet stored."""
 
     def __init__(
         self, store: Store, items: Sequence[dict[str, Any]], lookup: DependencyLookup, batch_ids: Mapping[str, int]
@@ -54,10 +54,9 @@ class _CycleSearch:
         self._ids_with_dependents = {object_id for after in self._item_dependencies for object_id in after}
         self._remaining_visits = MAX_CYCLE_SEARCH_VISITS
         self._independent_ids: dict[int, set[int]] = {}
-        """For each batch, the jobs and batches that are known not to depend on it."""
+        """For each job batch, the IDs of the jobs and batches that the search has found to be independent of it."""
 
     def depends_on_batch(self, position: int, batch: int) -> bool:
-        """Return whether the item at `position` depends on the batch, directly or transitively."""
         if batch not in self._independent_ids:
             known = batches.find_by_id(self._store, batch)
             self._independent_ids[batch] = set()

@@ -2,7 +2,7 @@
 
 A row of the `dependencies` table links a dependent job to one dependency, which is a job or a whole batch. The
 link's status records whether the dependency's outcome has been processed. `held` is 1 while the dependent is
-unfinished, which protects the dependency from pruning and purging. cascade.py propagates outcomes to dependents.
+unfinished, which protects the dependency from pruning and purging. outcome_propagation.py updates the dependents.
 """
 
 from collections.abc import Sequence
@@ -22,9 +22,9 @@ from glassraft.jobqueue.states import FINISHED, SUCCEEDED
 LINK_PENDING: Final = 0
 LINK_RESOLVED: Final = 1
 LINK_CANCELLED_DEPENDENT: Final = 2
-"""Link status: the dependency died or was cancelled, and that cancelled the dependent."""
+"""Status of a dependency that died or was cancelled, and so caused the job that waited for it to be cancelled."""
 LINK_PENDING_RUN_ANYWAY: Final = 3
-"""Link status for batches only: the dependent waits until the batch finishes, even if some of its jobs fail."""
+"""Status of a dependency on a job batch that must finish but need not succeed before the dependent job runs."""
 
 SELECT_DEPENDENCIES: Final = (
     "SELECT after FROM dependencies INDEXED BY dependencies_of_jobs WHERE job = ? ORDER BY after"
@@ -36,12 +36,12 @@ SELECT_HAS_UNFINISHED_DEPENDENT: Final = (
 RUN_ANYWAY: Final = "run"
 
 MAX_LINK_CHANGES_PER_COMMAND: Final = 10_000
-"""Approximate maximum number of dependency links that one command restores or deletes."""
+"""Approximate maximum number of dependency rows that one command deletes or resets for retried jobs."""
 COUNT_DEPENDENCIES: Final = "SELECT count(*) FROM dependencies INDEXED BY dependencies_of_jobs WHERE job = ?"
 
 
 def is_link_budget_exhausted(store: Store) -> bool:
-    """Return whether the current command has restored or deleted as many dependency links as it may.
+    """Return whether the current command has reached its limit on deleted or reset dependency rows.
 
     The rest is left for later commands, because a long command would delay the leader's heartbeats.
     """
@@ -59,7 +59,7 @@ class Links(NamedTuple):
 
 
 class DependencyLookup:
-    """The dependencies of a command's items. Each is read only once, since many items may name the same ones.
+    """A cache of the jobs and job batches on which newly submitted jobs depend, so that each is read only once.
 
     `job_ids` holds the items' IDs, which other items may refer to by position. `first_id` is the first new ID.
     """
@@ -73,18 +73,17 @@ class DependencyLookup:
             [job_ids[each] if isinstance(each, int) else parsed[each] for each in item.get("after", ())]
             for item in items
         ]
-        """The dependency IDs of each item, in the order submitted."""
+        """The IDs on which each submitted job depends, in submission order."""
         all_named = sorted({number for named in self.ids_by_item for number in named})
         self.states = dict(fetch_job_rows(store.read, SELECT_JOB_STATES, all_named))
         """The state of each dependency that is an existing job."""
         self._batches: dict[int, Batch | None] = {}
 
     def dependency_ids(self, position: int) -> list[int]:
-        """Return the sorted, distinct dependency IDs of the item at `position`."""
+        """Return the sorted, distinct IDs on which the submitted job at `position` depends."""
         return sorted(set(self.ids_by_item[position]))
 
     def batch(self, batch_id: int) -> Batch | None:
-        """Return the batch with this ID, with up-to-date counts, or None if there is none."""
         if self._store.batch_transitions:
             self._batches.clear()
         if batch_id not in self._batches:
@@ -93,7 +92,7 @@ class DependencyLookup:
 
 
 def check_dependencies_exist(items: Sequence[dict[str, Any]], lookup: DependencyLookup) -> Rejection | None:
-    """Return a rejection if an item depends on a job that never existed or was deleted, or else None.
+    """Return a rejection if a submitted job depends on a job that never existed or was deleted, or else None.
 
     An item can refer to another item of the same command only by position.
     """
@@ -109,7 +108,7 @@ def check_dependencies_exist(items: Sequence[dict[str, Any]], lookup: Dependency
 
 
 def build_links(job: int, item: dict[str, Any], lookup: DependencyLookup) -> Links:
-    """Return the dependency links for a job that is about to be inserted. All its dependencies must exist."""
+    """Return the dependency rows for a job that is about to be inserted. All its dependencies must exist."""
     rows = []
     failed_ids = []
     named_batches = []
@@ -138,7 +137,6 @@ def _batch_link_status(batch: Batch, *, runs_anyway: bool) -> int:
 
 
 def insert_links(store: Store, new: Sequence[Links]) -> None:
-    """Write the dependency links of newly inserted jobs."""
     rows = [row for each in new for row in each.rows]
     store.write("dependency", rows)
     id_ranges.detach_from_ranges(
@@ -156,7 +154,7 @@ def insert_links(store: Store, new: Sequence[Links]) -> None:
 
 
 def reset_links_for_retry(store: Store, job: Job) -> int:
-    """Reset the dependency links of a retried job, and return the number of dependencies that it must wait for."""
+    """Reset the dependency rows of a retried job, and return the number of dependencies that it must wait for."""
     waits_for = 0
     rows = []
     dependency_ids = [dependency_id for (dependency_id,) in store.read(SELECT_DEPENDENCIES, (job.id,)).fetchall()]
@@ -171,7 +169,7 @@ def reset_links_for_retry(store: Store, job: Job) -> int:
 
 
 def _link_status_after_retry(store: Store, job: Job, dependency_id: int, state: str | None) -> int:
-    """Return a link's status for a retried job. Failures from before the retry do not cancel the job again."""
+    """Return the status of one dependency of a retried job. Earlier failures do not cancel the job again."""
     if state is not None:
         return LINK_RESOLVED if state in FINISHED else LINK_PENDING
     batch = batches.find_by_id(store, dependency_id)
@@ -181,7 +179,7 @@ def _link_status_after_retry(store: Store, job: Job, dependency_id: int, state: 
 
 
 def charge_deleted_links(store: Store, job: Job | FinishedJob) -> None:
-    """Charge the dependency links of a job that is being deleted to the current command's budget."""
+    """Count a deleted job's dependency rows towards the limit on rows that the current command may change."""
     if job.linked and store.has_version(V3):
         store.links_changed += store.read(COUNT_DEPENDENCIES, (job.id,)).fetchone()[0]
 
