@@ -17,24 +17,24 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 BEST_SAMPLE_TTL_FACTOR = 10
-"""Lifetime of a peer's least delayed clock sample, as a multiple of `sample_ttl_s`.
+"""How long the most accurate reading of a peer's clock is preferred to newer ones, in multiples of `sample_ttl_s`.
 
 A clock that is set back is noticed only after this time. A slow clock is overestimated by a few milliseconds.
 """
 
 
 MAX_TRUSTED_JUMP_MS = 300_000
-"""Largest jump of the median clock, in milliseconds, that is accepted at once. Normal corrections are seconds."""
+"""Largest forward jump of the nodes' median clock that is followed at once. Normal corrections are a few seconds."""
 
 JUMP_CONFIRMATION_S = 60.0
-"""Seconds for which a large forward jump of the median must persist before cluster time follows it.
+"""Seconds for which a large forward jump of the nodes' median clock must persist before cluster time follows it.
 
 A new leader accepts the jump at once, because the cluster may have had no leader for that long.
 """
 
 
 class ClockSample(NamedTuple):
-    """A peer's wall clock minus the local monotonic clock, as measured by the least delayed message."""
+    """A reading of a peer's wall clock, as an offset from the local monotonic clock, from the least delayed message."""
 
     offset_ms: float
     measured_at: float
@@ -43,7 +43,7 @@ class ClockSample(NamedTuple):
 
 
 class ClusterClock:
-    """One node's estimate of cluster time. A peer's clock counts for `sample_ttl_s` after its last message."""
+    """One node's estimate of the median of all nodes' wall clocks. It ignores peers silent for `sample_ttl_s`."""
 
     def __init__(self, node: int, members: Iterable[int], sample_ttl_s: float) -> None:
         self._node = node
@@ -55,12 +55,12 @@ class ClusterClock:
         self._is_starting = True
         self._jump_detected_at: float | None = None
         self.last_jump_ms = 0
-        """Milliseconds by which the last timestamp outran the monotonic clock, after a suspend or clock change."""
+        """Milliseconds by which cluster time jumped at the last timestamp, as after a suspend or clock change."""
         self.unconfirmed_jump_ms = 0.0
-        """Milliseconds by which the median was ahead at the last reading if that jump is unconfirmed, else 0."""
+        """Size in milliseconds of a forward jump of the median clock that is too recent to be trusted, or 0."""
 
     def set_members(self, members: Iterable[int]) -> None:
-        """Set the voters, a majority of whose clocks is needed to compute the median."""
+        """Set the voting members. The median is computed only from the clocks of a majority of them."""
         self._members = frozenset(members)
 
     def add_sample(self, node: int, wall_ms: int, now: float) -> None:
@@ -80,7 +80,7 @@ class ClusterClock:
         self._samples[node] = ClockSample(offset_ms, measured_at, now)
 
     def resume_from(self, timestamp_ms: int, now: float) -> None:
-        """Continue from the last timestamp in the log, as a new leader must."""
+        """Make timestamps continue from the last one in the log, so that time never goes back under a new leader."""
         self._is_starting = True
         if timestamp_ms > self._last_timestamp_ms:
             self._last_timestamp_ms, self._last_timestamp_at = float(timestamp_ms), now
@@ -123,7 +123,7 @@ class ClusterClock:
         return max(min(max(extrapolated_ms, earliest), latest), self._last_timestamp_ms + elapsed_ms / 2)
 
     def _is_unconfirmed_jump(self, ahead_ms: float, now: float) -> bool:
-        """Return True if the median, which is `ahead_ms` ahead, has jumped too far and too recently to follow."""
+        """Return True if the median clock has jumped ahead (by `ahead_ms`) too far and too recently to be trusted."""
         if self._is_starting or ahead_ms <= MAX_TRUSTED_JUMP_MS:
             self._jump_detected_at, self.unconfirmed_jump_ms = None, 0.0
             return False
@@ -134,7 +134,7 @@ class ClusterClock:
         return is_unconfirmed
 
     def _median_bounds(self, now: float, wall_ms: int) -> tuple[float, float] | None:
-        """Return the low and high median of the clocks in milliseconds, or None without a majority of samples."""
+        """Return the low and high median of the nodes' clocks in milliseconds, or None if no majority has reported."""
         offsets = [sample.offset_ms for _, sample in self._recent_samples(now)]
         offsets.append(wall_ms - now * 1000)
         if len(offsets) <= len(self._members) // 2:
@@ -143,7 +143,6 @@ class ClusterClock:
         return offsets[(len(offsets) - 1) // 2] + now * 1000, offsets[len(offsets) // 2] + now * 1000
 
     def _recent_samples(self, now: float) -> list[tuple[int, ClockSample]]:
-        """Return the ID and clock sample of each peer that sent a message recently."""
         return [
             (node, sample)
             for node, sample in tuple(self._samples.items())  # copied, since any thread may read the clock

@@ -27,14 +27,14 @@ class HealthWarning(NamedTuple):
 
 
 class HealthMonitor:
-    """The leader's view of cluster health, updated by the Ready loop.
+    """The leader's periodic check of the nodes' clocks, disks and versions, run by the node's main loop.
 
     Any thread may read `nodes` and `warnings`, because they are replaced and never modified.
     """
 
     def __init__(self) -> None:
         self.nodes: Mapping[str, Mapping[str, Any]] = {}
-        """Per node ID: `machine` (supported state machine version, or 0), `shortage` and `clock_ahead_ms`."""
+        """Per node ID: state machine version or 0 (`machine`), low-disk reason (`shortage`) and `clock_ahead_ms`."""
         self.warnings: tuple[HealthWarning, ...] = ()
         self._next_check_at = 0.0
         self._leader_since: float | None = None
@@ -61,7 +61,7 @@ class HealthMonitor:
         self.warnings = warnings
 
     def reset(self) -> None:
-        """Discard all health information, because this node is not the leader."""
+        """Discard all health information. This is called when the node is not the leader."""
         self.nodes, self.warnings, self._next_check_at = {}, (), 0.0
         self._leader_since = None
 
@@ -156,7 +156,6 @@ def _cluster_paused_warnings(replica: "Replica") -> Iterator[HealthWarning]:
 
 
 def missing_time_zone_message(node: int, zone: str) -> str:
-    """Return the warning for a leader that lacks a schedule's time zone."""
     return (
         f"the system of n{node}, which leads, knows no time zone {zone!r}: install its time zones there (tzdata), "
         "or hand the lead over"

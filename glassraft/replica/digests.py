@@ -1,8 +1,8 @@
-"""Detection of diverged state machines, using the digest that each heartbeat carries.
+"""Detection of diverged state machines, by comparing a hash of their contents (digest) that heartbeats carry.
 
 Applying entries is deterministic, so all nodes have the same digest at the same index. If two differ, one would
-give wrong responses and must stop. The majority decides which: a follower reports a mismatch to its leader, and
-the leader stops if a majority disagrees with it. Otherwise, the follower stops.
+give wrong responses and must stop. The majority decides which: a follower reports a mismatch to its leader, and the
+leader stops if a majority disagrees with it. Otherwise, the follower stops.
 """
 
 from array import array
@@ -13,13 +13,13 @@ from typing import Final, NamedTuple
 from glassraft.errors import GlassraftError
 
 HISTORY_SIZE: Final = 4_096
-"""Number of recent digests that a node retains. Up to twice as many accumulate before they are trimmed."""
+"""Number of recent state machine hashes that a node retains. Up to twice as many accumulate before trimming."""
 
 DIGEST_LENGTH: Final = 64
-"""Length of a digest in characters: a SHA-256 hash in hexadecimal."""
+"""Length of a state machine hash (SHA-256) in hexadecimal characters."""
 
 MISMATCH_GRACE_S: Final = 1.0
-"""Seconds that a mismatched follower keeps running, so that the leader can collect all mismatch reports."""
+"""Seconds that a follower whose state differs from the leader's keeps running, so that all such reports arrive."""
 
 DIVERGENCE_REMEDY: Final = "keep its files, and replace it by a new server"
 
@@ -29,7 +29,7 @@ class StateMachineDiverged(GlassraftError):
 
 
 class DigestMismatch(NamedTuple):
-    """A follower's digest at an index where the leader's digest differs, and the time of detection."""
+    """A follower's state machine hash at a log index where the leader's differs, and the time of detection."""
 
     leader: int
     applied: int
@@ -38,32 +38,32 @@ class DigestMismatch(NamedTuple):
 
 
 class DigestTracker:
-    """A node's recent state machine digests by log index, and the mismatches with its peers."""
+    """A node's recent state machine hashes by log index, and the peers whose hashes differ."""
 
     def __init__(self) -> None:
         self.mismatch: DigestMismatch | None = None
-        """The current mismatch with the leader, if any. It is reported in every AppendEntries reply."""
+        """How this node's state machine hash differs from the leader's, if it does. Sent in AppendEntries replies."""
         # Packed arrays: one object per digest would fragment the heap and slow down each iteration.
         self._indexes = array("q")
         self._digests = bytearray()
         self._mismatched_followers: set[int] = set()
 
     def record(self, index: int, digest: str) -> None:
-        """Record this node's digest after applying the entry at `index`. Indexes must increase."""
+        """Record this node's state machine hash after applying the entry at `index`. Indexes must increase."""
         self._indexes.append(index)
         self._digests += digest.encode().ljust(DIGEST_LENGTH)
         if len(self._indexes) >= 2 * HISTORY_SIZE:
             del self._indexes[:HISTORY_SIZE], self._digests[: HISTORY_SIZE * DIGEST_LENGTH]
 
     def _digest_at(self, index: int) -> str | None:
-        """Return this node's digest at `index`, or None if none was recorded there or it has been discarded."""
+        """Return this node's state machine hash at `index`, or None if none was recorded or it has been discarded."""
         position = bisect_right(self._indexes, index) - 1
         if position < 0 or self._indexes[position] != index:
             return None
         return self._digests[position * DIGEST_LENGTH : (position + 1) * DIGEST_LENGTH].decode().rstrip()
 
     def compare_with_leader(self, leader: int, index: int, digest: str, now: float) -> None:
-        """Compare the leader's digest with ours. Raise `StateMachineDiverged` if a mismatch has persisted."""
+        """Compare the leader's state machine hash with ours. Raise `StateMachineDiverged` if they keep differing."""
         own_digest = self._digest_at(index)
         if own_digest is None:
             return
@@ -78,15 +78,15 @@ class DigestTracker:
             )
 
     def compare_with_follower(self, follower: int, index: int, digest: str) -> Collection[int]:
-        """Record a follower's mismatch report, and return all followers that disagree with this leader."""
+        """Check a follower's reported state machine hash, and return all followers that differ from this leader."""
         if self._digest_at(index) not in (None, digest):
             self._mismatched_followers.add(follower)
         return self._mismatched_followers
 
     def clear_follower_mismatch(self, follower: int) -> None:
-        """Clear the mismatch of a follower that replied without a digest. It may have been replaced."""
+        """Forget that a follower's state differed, once it stops reporting a difference. It may have been replaced."""
         self._mismatched_followers.discard(follower)
 
     def clear_all_follower_mismatches(self) -> None:
-        """Discard the followers' mismatch reports, because this node is not the leader."""
+        """Forget which followers' states differed. This is called when the node is not the leader."""
         self._mismatched_followers.clear()

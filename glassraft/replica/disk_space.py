@@ -11,7 +11,7 @@ MEASURE_INTERVAL_S: Final = 1.0
 """Seconds between disk measurements. Checking more often would not save a disk that fills up faster."""
 
 MIN_UNALLOCATED_DIVISOR: Final = 4
-"""The share (1/N) of the required free space that must be outside the database files, for WALs and snapshots."""
+"""Share (1/N) of the required free space that may not be unused database pages, since WALs and snapshots need it."""
 
 HYSTERESIS_DIVISOR: Final = 8
 """The extra free space (1/N of the minimum) that a low-disk node needs to recover, so its status does not flap."""
@@ -20,7 +20,7 @@ GIB: Final = 1024**3
 
 
 class DiskSpace(NamedTuple):
-    """The used size of the queue file and the free and total size of its disk, in bytes.
+    """The used size of the queue's database and the free and total size of its disk, in bytes.
 
     `reusable` is the free space inside the node's database files, which never shrink and are refilled first.
     """
@@ -37,7 +37,7 @@ def unlimited_space() -> DiskSpace:
 
 
 class DiskSpaceMonitor:
-    """A periodic check of one node's queue size and free disk space. Only the Ready loop may call it."""
+    """A periodic check of one node's database size and free disk space. Only the node's main loop may call it."""
 
     def __init__(
         self, measure: Callable[[], DiskSpace] = unlimited_space, min_free_bytes: int = 0, min_free_percent: int = 0
@@ -48,10 +48,9 @@ class DiskSpaceMonitor:
         self._next_measure_at = 0.0
         self._low_disk_reason = ""
         self.space = unlimited_space()
-        """The most recent disk space measurement."""
 
     def size_limit_reason(self, now: float, max_bytes: int) -> str:
-        """Return a message with a remedy if the queue file exceeds `max_bytes`, otherwise an empty string."""
+        """Return an error message with advice if the queue's database exceeds `max_bytes`, or else ""."""
         self._measure_if_due(now)
         used = self.space.used
         if used <= max_bytes:
@@ -62,7 +61,7 @@ class DiskSpaceMonitor:
         )
 
     def low_disk_reason(self, now: float) -> str:
-        """Return a message with a remedy if the node is low on disk space, otherwise an empty string."""
+        """Return an error message with advice if the node is low on disk space, otherwise an empty string."""
         self._measure_if_due(now)
         return self._low_disk_reason
 

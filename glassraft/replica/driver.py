@@ -1,9 +1,9 @@
-"""Scheduling of the Ready loop on the threads of a real node.
+"""The choice of which thread runs a node's main loop (the Ready loop), and when.
 
 A thread adds its input to the inbox and then runs the loop, unless another thread is already running it. This
 technique is called flat combining. Under load, inputs accumulate while a batch is being written, so batches grow
-automatically. An idle node responds without any thread switch. Only one thread at a time uses the Raft server,
-the disk and the queue, so they need no locks of their own.
+automatically. An idle node responds without any thread switch. Only one thread at a time uses the Raft server, the
+disk and the queue, so they need no locks of their own.
 """
 
 import math
@@ -24,10 +24,10 @@ from glassraft.replica.ready_loop import run_once
 from glassraft.replica.replica import Replica
 
 MAX_ITERATIONS_PER_CALLER = 8
-"""Iterations that a thread runs before it leaves the loop to the timer thread and returns to its caller."""
+"""Maximum iterations of the node's main loop that a request thread runs. The timer thread runs the rest."""
 
 MAX_INPUTS_PER_ITERATION = 2_000
-"""Maximum number of inputs per iteration, so that heartbeats are never delayed for long."""
+"""Maximum number of messages and requests handled per loop iteration, so that heartbeats are never delayed long."""
 
 MAX_SLEEP_S = 3600.0
 
@@ -35,7 +35,7 @@ INSPECT_TIMEOUT_S = 10.0
 
 
 class Driver:
-    """The runner of a replica's Ready loop. It calls `on_failure` once if the loop raises an error."""
+    """The runner of a node's main loop, on one thread at a time. It calls `on_failure` once if the loop raises."""
 
     def __init__(self, replica: Replica, on_failure: Callable[[BaseException], None]) -> None:
         self._replica = replica
@@ -54,12 +54,12 @@ class Driver:
         self._timer = threading.Thread(target=self._run_timer, name="timer", daemon=True)
 
     def start(self) -> None:
-        """Run the first iteration, which records the initial state, and start the timer thread."""
+        """Run the main loop once, which logs the node's initial state, and start the timer thread."""
         self.enqueue(DeadlineReached())
         self._timer.start()
 
     def enqueue(self, item: Input) -> None:
-        """Add an input to the inbox, and run the Ready loop unless another thread is running it.
+        """Queue a message or request for the node's main loop, and run the loop unless another thread is running it.
 
         While earlier proposals are pending, a command waits for the next input, usually a follower's reply.
         Concurrent commands therefore share one iteration, disk sync and message, and a lone command never waits.
@@ -72,7 +72,7 @@ class Driver:
         self._try_run_loop()
 
     def inspect(self, callback: Callable[[Replica], None], timeout_s: float = INSPECT_TIMEOUT_S) -> None:
-        """Call `callback` with the replica inside the Ready loop and wait for it, or raise `TimeoutError`.
+        """Call `callback` with the replica inside the node's main loop and wait for it, or raise `TimeoutError`.
 
         The timer thread runs the loop if it can, so that a stalled disk cannot block the caller past `timeout_s`.
         """
@@ -98,7 +98,7 @@ class Driver:
             raise errors[0]
 
     def stalled_for_s(self) -> float:
-        """Return the seconds for which an iteration has been running or overdue. Never blocks."""
+        """Return the seconds for which the main loop's current iteration has been running or overdue. Never blocks."""
         since = min(self._iteration_started_at, self._deadline)
         return max(0.0, self._replica.clock.monotonic() - since)
 
@@ -113,7 +113,7 @@ class Driver:
             completion.wait(timeout_s)
 
     def shut_down(self) -> None:
-        """Finish the current batch and fail the waiting requests.
+        """Process the inputs that are already queued, and fail the client requests that are still waiting.
 
         The loop keeps running until `stop` is called, so that later requests are rejected instead of ignored.
         """
@@ -124,7 +124,7 @@ class Driver:
         self._try_run_loop()
 
     def stop(self) -> None:
-        """Shut down, then stop the Ready loop and the timer thread."""
+        """Fail the waiting client requests, then stop the node's main loop and the timer thread."""
         self.shut_down()
         with self._loop_lock:
             self._stopped = True
@@ -185,7 +185,7 @@ class Driver:
             self._timer_condition.notify()
 
     def _run_timer(self) -> None:
-        """Run the timer thread, which reports deadlines and runs the loop when another thread delegates it."""
+        """Run the node's main loop whenever a deadline passes or another thread hands the loop to this thread."""
         monotonic = self._replica.clock.monotonic
         while not self._stopped and not self._failed:
             if self._timer_must_run_loop:

@@ -1,4 +1,4 @@
-"""The handler for each type of input, listed in `HANDLERS`.
+"""The functions that handle each type of input to a node: Raft messages, client requests and notifications.
 
 A handler steps the Raft server or updates the replica. ready_loop.py then persists, sends and applies the result.
 """
@@ -51,7 +51,7 @@ from glassraft.replica.replica import QUORUM_TIMEOUT_S, Replica
 from glassraft.util import host_port
 
 JOB_ADDING_OPS = frozenset({"Submit", "RunSchedule"})
-"""Commands that add jobs and therefore need free space. The others finish jobs or free space."""
+"""The commands that add jobs, and so are rejected when disk space is low. The others finish jobs or free space."""
 
 
 def _handle_command(replica: Replica, item: CommandRequest, now: float) -> None:
@@ -74,7 +74,7 @@ def _handle_command(replica: Replica, item: CommandRequest, now: float) -> None:
 
 
 def _no_space_reason(replica: Replica, item: CommandRequest, now: float) -> str:
-    """Return why a leader lacks the space for a command, or "". A retry still gets its stored response."""
+    """Return why a leader rejects a command for lack of disk space, or "". A duplicate is never rejected."""
     if replica.server.role != "leader":
         return ""
     reason = submit_rejection_reason(replica, now)
@@ -147,7 +147,7 @@ def _handle_snapshot_taken(replica: Replica, item: SnapshotTaken, now: float) ->
 
 
 def _forward_to_raft(replica: Replica, event: RaftInput, now: float) -> None:
-    """Pass an input that is already a `RaftInput` to the Raft server unchanged."""
+    """Pass an input to the Raft server unchanged, for input types that the server handles itself."""
     replica.server.step(event, now)
 
 
@@ -168,7 +168,7 @@ def _handle_membership_change(replica: Replica, item: MembershipChangeRequest, n
 
 
 def _check_address_conflict(replica: Replica, server: int, address: Address) -> NotServed | None:
-    """Return a rejection if the node is a member at another address or the address is taken, otherwise None."""
+    """Reject adding a node that is a member at another address, or whose address is in use. Otherwise return None."""
     addresses = {member: replica.addresses.get(member) for member in replica.server.members}
     if server in addresses:
         return None if addresses[server] == address else NotServed("already_member")

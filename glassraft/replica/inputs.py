@@ -1,4 +1,4 @@
-"""The inputs of the Ready loop, and the results that it returns to clients.
+"""The messages, requests and notifications that a node's main loop handles, and the results it returns to clients.
 
 Any thread may enqueue an input with the driver. A client request carries a `Completion`, on which the calling
 thread waits until the loop resolves it. The simulator passes other objects that have the same `resolve` method.
@@ -55,14 +55,14 @@ class NotServed:
 
 @dataclass(frozen=True, slots=True)
 class ReadConfirmed:
-    """The result that allows a linearizable read to be served from the state applied up to `index`."""
+    """Confirmation that a linearizable read may be served, because the log is applied up to `index`."""
 
     index: int
 
 
 @dataclass(frozen=True, slots=True)
 class NoJobsReady:
-    """The result of a Take request whose wait ended without a job becoming available."""
+    """The result for a worker whose request for jobs timed out before any job became available."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,10 +77,10 @@ Result = Applied | NotServed | ReadConfirmed | NoJobsReady | TransferCompleted
 
 
 class Resolvable(Protocol):
-    """An object that receives the result of a request from the Ready loop."""
+    """A future-like object to which the node's main loop delivers the result of a request."""
 
     def resolve(self, result: Result) -> None:
-        """Deliver the result. The Ready loop calls this once, and it must not block."""
+        """Deliver the request's result. The node's main loop calls this once, and it must not block."""
 
 
 class Completion:
@@ -106,7 +106,7 @@ class Completion:
 
 
 class _NullCompletion:
-    """A completion that discards its result, for requests that the node makes itself."""
+    """A future that discards its result, for requests that the node makes itself."""
 
     def resolve(self, result: object) -> None: ...
 
@@ -146,7 +146,7 @@ class MessageLost(NamedTuple):
 
 
 class CommandRequest(NamedTuple):
-    """A validated client command, which the Ready loop timestamps and proposes.
+    """A validated client command, which the leader is to timestamp and propose.
 
     `session` and the sequence `number` identify retries. `low` is the lowest number that still awaits a response.
     """
@@ -214,14 +214,14 @@ class TransferRequest:
 
 @dataclass(frozen=True, slots=True)
 class InspectRequest:
-    """A request to call `callback` with the replica, inside the Ready loop. It must be fast and read-only."""
+    """A request to call `callback` with the replica inside the node's main loop. It must be fast and read-only."""
 
     callback: Callable[["Replica"], Any]
 
 
 @dataclass(frozen=True, slots=True)
 class DeadlineReached:
-    """A notification that the replica's `next_deadline` has been reached."""
+    """A notification that one of the node's timeouts, such as the election timeout, may have expired."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""The interfaces through which the Ready loop reaches storage, the network, clocks and waiting clients.
+"""The interfaces through which a node's main loop reaches storage, the network, clocks and waiting clients.
 
 A real node uses the implementations in `glassraft.storage` and in this package. The simulator has its own.
 """
@@ -21,7 +21,7 @@ class Disk(Protocol):
         """Write the hard state, truncate the log and append the entries. All are durable on return."""
 
     def persisted_input(self, last_log: LogPosition) -> Persisted:
-        """Return the input that notifies the Raft server that a write has become durable."""
+        """Return the event to pass to the Raft server to report that a write has become durable."""
 
     def install(
         self,
@@ -32,10 +32,10 @@ class Disk(Protocol):
         queue_file: str,
         configuration: str,
     ) -> None:
-        """Do the work of `save` and replace the log with a snapshot, in one atomic and durable write."""
+        """Replace the log with a snapshot and save the term, vote and new entries, in one atomic and durable write."""
 
     def compact(self, base: LogPosition) -> None:
-        """Delete the log entries up to `base`. Their effects must already be durable in the queue file."""
+        """Delete the log entries up to `base`. Their effects must already be durable in the queue's database."""
 
 
 class Queue(Protocol):
@@ -44,27 +44,27 @@ class Queue(Protocol):
     machine: StateMachine
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
-        """Apply the entries in order and return one outcome each. Readers see the changes after `commit`."""
+        """Apply log entries in order and return one outcome each. Readers see the changes after `commit`."""
 
     def commit(self) -> None:
-        """Make the applied changes visible to readers. Responses rely on the log for durability, not on this."""
+        """Commit the SQLite transaction, so that readers see the applied entries. The Raft log gives durability."""
 
     def switch_to_file(self, file: str) -> None:
-        """Switch to the queue file of an installed snapshot. This replaces the `machine` object."""
+        """Replace the queue's database, and its state machine object `machine`, with an installed snapshot."""
 
 
 class Snapshots(Protocol):
-    """Snapshot and sync operations on the queue file: a `SnapshotManager` or a simulated one.
+    """The interface for creating and receiving snapshots and for syncing the queue's database, real or simulated.
 
     Only `write` and `install_file` block. The other methods start background work, whose result, if there is one,
     reaches the Ready loop as an input.
     """
 
     last_error: str
-    """The reason why the latest snapshot could not be created, with a remedy, or "" if it succeeded."""
+    """The error message, with advice, from the last attempt to create a snapshot, or "" if that succeeded."""
 
     def sync(self, index: int) -> None:
-        """Start syncing the queue file, which is committed up to `index`. The result is `StateMachineSynced`."""
+        """Start syncing the queue's database, applied up to `index`, to disk. The result is `StateMachineSynced`."""
 
     def create(self) -> None:
         """Start creating a snapshot of the committed queue. The result is `SnapshotTaken` or `SnapshotFailed`."""
@@ -79,17 +79,17 @@ class Snapshots(Protocol):
         """Start verifying a fully received snapshot. The result is `SnapshotVerified` or `SnapshotDamaged`."""
 
     def install_file(self, snapshot: SnapshotMeta) -> tuple[str, str]:
-        """Durably rename a verified snapshot to a queue file. Return its name and encoded configuration."""
+        """Durably rename a verified snapshot to be the queue's database. Return its name and cluster membership."""
 
     def remove_old_files(self) -> None:
-        """Start deleting the queue files that an installed snapshot has replaced."""
+        """Start deleting the old queue databases that an installed snapshot has replaced."""
 
 
 class Network(Protocol):
     """The transport for Raft messages: a `PeerNetwork` or a simulated network."""
 
     def expect_reply(self, arrived: MessageArrived) -> None:
-        """Register an incoming request before it is stepped, so that `send` can route the reply to it."""
+        """Remember an incoming request before the Raft server handles it, so that `send` can route the reply back."""
 
     def send(self, message: Message, metadata: MessageMetadata) -> None:
         """Send a message without blocking. A failed delivery is reported as a `MessageLost` input."""
@@ -109,7 +109,7 @@ class JobNotifier(Protocol):
     """The interface for waking clients that wait for jobs to finish, implemented by `JobWaiters`."""
 
     def events_to_set(self, outcomes: Sequence[Outcome]) -> Sequence[Event]:
-        """Return the events of clients whose jobs finished in `outcomes`. Set them after the queue commits."""
+        """Return the thread events of clients whose jobs finished in `outcomes`. Set them after the SQLite commit."""
 
     def wake_all(self) -> None:
         """Wake every waiting client, because installing a snapshot does not report which jobs finished."""

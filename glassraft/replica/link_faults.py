@@ -1,4 +1,4 @@
-"""Injected delays, message loss and cuts on the links between real nodes, for demonstrations and tests.
+"""Injected delays, message loss and disconnections between real nodes, for demonstrations and tests.
 
 A node applies the faults to the calls that it makes and to their replies. A cut works even if only one end is
 configured, because that end also rejects incoming calls and withholds its replies. A restart clears all faults.
@@ -14,15 +14,14 @@ DIRECTIONS = ("to", "from", "both")
 
 
 class LinkFaults:
-    """The faults injected on the links between one node and its peers."""
+    """The network faults (delay, loss or disconnection) injected between one node and its peers."""
 
     def __init__(self, *, allow_faults: bool = False) -> None:
-        """`allow_faults` is the setting in config.json that permits fault injection."""
         self.allow_faults = allow_faults
         self.outbound: Mapping[int, LinkFault] = {}
-        """The fault on messages to each peer. Peers with a healthy link are omitted."""
+        """The injected delay or loss for messages to each peer. Unaffected peers are omitted."""
         self.inbound: Mapping[int, LinkFault] = {}
-        """The fault on messages from each peer. Peers with a healthy link are omitted."""
+        """The injected delay or loss for messages from each peer. Unaffected peers are omitted."""
         self._lock = threading.Lock()
 
     @property
@@ -41,7 +40,7 @@ class LinkFaults:
     def set(
         self, peers: Collection[int], *, cut: bool, direction: str = "both", delay_ms: int = 0, loss: int = 0
     ) -> None:
-        """Replace the fault on the links to these peers. `direction` is "to", "from" or "both"."""
+        """Set the injected delay, loss or disconnection for these peers. `direction` is "to", "from" or "both"."""
         fault = CUT if cut else LinkFault(delay_ms, loss)
         with self._lock:
             if direction != "from":
@@ -56,7 +55,7 @@ def _with_fault(faults: Mapping[int, LinkFault], peers: Collection[int], fault: 
 
 
 def deliver_with_fault(fault: LinkFault, deliver: Callable[[], None], drop: Callable[[str], None]) -> None:
-    """Call `deliver`, after the fault's delay if any, or call `drop` with a reason. Never blocks."""
+    """Apply a network fault to one message: call `deliver` after its delay, or `drop` with a reason. Never blocks."""
     if random.random() * 100 < fault.loss:
         drop("cut off" if fault.is_cut else "lost on purpose")
     elif fault.delay_ms:

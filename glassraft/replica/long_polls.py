@@ -1,4 +1,4 @@
-"""Long polling for jobs: Take requests wait in the leader's memory and enter the log only when a job exists.
+"""Long polling: a worker's request for jobs (Take) waits on the leader, and enters the log only when a job exists.
 
 The oldest request is served first, and no more are woken than there are ready or pending jobs (pending_jobs.py).
 Disconnected workers are skipped, and a worker that has reported its tasks is matched with jobs of those tasks. A
@@ -19,43 +19,43 @@ from glassraft.replica.inputs import Applied, CommandRequest, NoJobsReady, NotSe
 from glassraft.replica.pending_jobs import PendingJobs
 
 FAILED_SEARCH_TTL_S = 1.0
-"""Seconds to cache a failed search for jobs. It can go stale without a log entry, as when a worker exits."""
+"""Seconds to remember that no ready job suited a worker. This can change with no log entry, as when a worker exits."""
 MAX_FAILED_SEARCHES = 1_000
 
 
 @dataclass(slots=True)
 class _WaitingTake:
-    """A Take request that is waiting for jobs."""
+    """A worker's request for jobs that waits on the leader until one is available."""
 
     take: TakeRequest
     arrival_index: int
     """The last log index when the request arrived. Once it is applied, earlier jobs and responses are visible."""
     may_be_retry: bool
-    """True if the request has not yet been checked for a stored response to an earlier attempt."""
+    """True if the request may be a duplicate, and has not yet been checked for a stored response."""
 
 
 class LongPolls:
-    """The Take requests that wait on a leader, and the jobs reserved for those that are already proposed."""
+    """The workers' requests for jobs that wait on the leader, and the jobs reserved for requests already proposed."""
 
     def __init__(self, machine: StateMachine, now_ms: Callable[[], int]) -> None:
-        """`now_ms` returns the cluster time."""
+        """`now_ms` is a function that returns the current cluster time."""
         self._machine = machine
         self._now_ms = now_ms
         self._waiting: deque[_WaitingTake] = deque()
         self.has_new_requests = False
-        """True if a Take or Submit arrived after the last `wake`. Waking at once puts both in one batch."""
+        """True if a submission or a worker's request is new. Serving it at once replicates both in one round."""
         self._reserved_counts: dict[tuple[tuple[str, ...], bool], int] = {}
-        """Number of reserved jobs, keyed by the queues and by whether specific jobs were chosen."""
+        """Number of jobs reserved for workers, keyed by their queues and by whether specific job IDs were chosen."""
         self._reserved_jobs: set[int] = set()
         self._search_incomplete = False
         """True if a search on behalf of a waiting request stopped before it had examined all ready jobs."""
         self._pending_jobs = PendingJobs(machine)
         self._failed_searches: dict[tuple[tuple[str, ...], frozenset[str]], tuple[int, float]] = {}
-        """Failed searches, keyed by queues and tasks: the applied index at the time, and the expiry time."""
+        """Searches that found no job for a worker, by queues and tasks: the applied index then, and the expiry time."""
 
     @property
     def next_deadline(self) -> float:
-        """The monotonic time at which `wake` must next be called, unless an entry is applied earlier."""
+        """The monotonic time at which waiting requests must next be checked, unless an entry is applied earlier."""
         if not self._waiting:  # fast path: this runs after every iteration
             return math.inf
         if self._search_incomplete:
@@ -64,7 +64,7 @@ class LongPolls:
         return min([each.take.deadline for each in self._waiting if each.arrival_index <= applied], default=math.inf)
 
     def add(self, take: TakeRequest, last_index: int) -> None:
-        """Add a Take request for the next `wake` to consider.
+        """Add a worker's request for jobs to the waiting list, which the next `wake` call serves.
 
         `last_index` is the end of the log. If the request is a retry, its first attempt is at or before that index.
         """
@@ -72,12 +72,12 @@ class LongPolls:
         self.has_new_requests = True
 
     def record_submit(self, arguments: str, index: int) -> None:
-        """Record a Submit appended at `index`, whose jobs may satisfy a waiting request."""
+        """Record a job submission that was appended at log `index`, since its jobs may satisfy a waiting worker."""
         self._pending_jobs.record_submit(arguments, index)
         self.has_new_requests = True
 
     def wake(self, now: float) -> list[CommandRequest]:
-        """Return the Take commands to propose, oldest first, and resolve expired requests with `NoJobsReady`."""
+        """Return a command to propose for each waiting worker that can get jobs, oldest first. End expired waits."""
         self.has_new_requests = False
         if not self._waiting:
             return []
@@ -160,7 +160,7 @@ class LongPolls:
             waiting.take.command.completion.resolve(NotServed(reason))
 
     def _count_reserved(self, queues: Sequence[str], kinds: Sequence[bool] = (False, True)) -> int:
-        """Return an upper bound on the number of jobs in these queues that proposed Takes have reserved."""
+        """Return an upper bound on the jobs in these queues that unapplied commands will give to workers."""
         wanted = set(queues)
         return sum(
             count
@@ -196,11 +196,11 @@ class LongPolls:
             self._recheck_retries(take.command)
 
     def _resume_waiting(self, take: TakeRequest) -> None:
-        """Put a request back at the front of the line, because the pending jobs that it expected did not appear."""
+        """Put a worker's request back at the front of the line, because the jobs predicted for it did not appear."""
         self._waiting.appendleft(_WaitingTake(take, arrival_index=0, may_be_retry=False))
 
     def _recheck_retries(self, finished: CommandRequest) -> None:
-        """Make any waiting retry of a finished Take check again for the stored response.
+        """After a worker's request finishes, make any waiting duplicate of it look for the stored response again.
 
         A retry can wait next to its original if the leader did not notice that the original's connection closed.
         """
@@ -211,12 +211,12 @@ class LongPolls:
 
 
 class _ReservationCompletion:
-    """The completion of a proposed Take, which releases the Take's job reservation when it is resolved."""
+    """A future for a worker's proposed job claim. Resolving it releases the jobs that were reserved for the claim."""
 
     def __init__(
         self, long_polls: LongPolls, take: TakeRequest, count: int, chosen: Sequence[int], *, jobs_were_ready: bool
     ) -> None:
-        """`jobs_were_ready` is False if the reservation relies only on Submits that are not yet applied."""
+        """`jobs_were_ready` is False if the reserved jobs come only from submissions that are not yet applied."""
         self._long_polls = long_polls
         self._take = take
         self._count = count

@@ -46,7 +46,7 @@ def majority_has_space(replica: "Replica", low_nodes: Mapping[int, str], now: fl
 
 
 def handle_low_disk(replica: "Replica", now: float) -> None:
-    """If a majority has space, pause replication to low-disk followers and move leadership off a low disk."""
+    """If a majority has disk space, stop replicating to nodes without it, and transfer leadership if needed."""
     server = replica.server
     low_nodes = low_disk_nodes(replica, now)
     if not low_nodes and not server.flow_control.paused_followers:

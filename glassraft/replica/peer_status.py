@@ -18,8 +18,6 @@ class PeerStatus(NamedTuple):
 
 
 class StatusReportTimer:
-    """The timer that decides when a follower next reports its status to the leader."""
-
     def __init__(self) -> None:
         self._leader = 0
         self._next_report_at = 0.0
@@ -70,6 +68,6 @@ class PeerStatusTable:
         return frozenset(node for node, each in statuses.items() if each is not None and each.cannot_reach_leader)
 
     def common_machine_version(self, nodes: Iterable[int], now: float) -> int:
-        """Return the newest state machine version that all `nodes` support, or 0 if any status is unknown."""
+        """Return the newest state machine version that all `nodes` support, or 0 if any of them has not reported."""
         statuses = [self.get(node, now) for node in nodes]
         return min((each.machine_version if each else 0 for each in statuses), default=0)

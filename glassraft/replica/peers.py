@@ -38,24 +38,24 @@ from glassraft.rpc.raft_codec import MessageContext, Request, encode_request, re
 from glassraft.util.diagnostics import RateLimitedWarning
 
 MAX_CONTROL_MESSAGE_BYTES = 32 * 1024
-"""Maximum total size of the commands in an AppendEntries request that is sent on the control connection."""
+"""Largest AppendEntries payload for the connection that carries heartbeats. Larger ones use a second connection."""
 
 MAX_IN_FLIGHT_BYTES = 80 * 1024
-"""Maximum bytes that may await a reply on the control connection when another message is written.
+"""Maximum unacknowledged bytes on the connection that carries heartbeats. Beyond this, new messages are dropped.
 
 This amount plus the largest control message, which XML escaping can make five times as long, still fits in the
 socket's send buffer (`rpc.sockets.SEND_BUFFER_BYTES`).
 """
 
 REPLY_TIMEOUT_S = 10.0
-"""Seconds without a reply after which the control connection is closed, since the host may be gone."""
+"""Seconds without a reply after which the heartbeat connection to a peer is closed, since the host may be gone."""
 
 BULK_TIMEOUT_S = 30.0
 RECONNECT_DELAYS_S = (0.02, 0.05, 0.1, 0.2)
 CONNECT_TIMEOUT_S = 1.0
 
 AUTH_PROBE_INTERVAL_S = 5.0
-"""Seconds between probes of a peer that rejected this node's secret. A follower makes no other calls."""
+"""Seconds between test calls to a peer that rejected this node's secret. A follower makes no other calls."""
 
 EnqueueInput = Callable[[Input], None]
 REPLY_TYPES: dict[type, type] = {
@@ -67,7 +67,7 @@ REPLY_TYPES: dict[type, type] = {
 
 
 class Peer:
-    """The control connection and the bulk connection to one peer, each with its own thread."""
+    """The two connections to one peer, each with a thread: "control" for small messages and "bulk" for large ones."""
 
     def __init__(
         self,
@@ -90,7 +90,7 @@ class Peer:
         self._stopping = threading.Event()
         self._control = Connection(host, port, connect_timeout_s=CONNECT_TIMEOUT_S, access=access)
         self._control_lock = threading.Lock()
-        """The lock that keeps the in-flight messages consistent with the state of the control connection."""
+        """The lock that keeps the unanswered messages consistent with the connection on which they were sent."""
         self._control_is_up = False
         self._supports_length_prefix = False
         """True if the peer has reported a version that accepts length-prefixed commands in AppendEntries."""
@@ -103,7 +103,7 @@ class Peer:
             fault: RateLimitedWarning(f"n{id} takes this node's calls again")
             for fault in ("unauthorised", "wrong_cluster")
         }
-        """Warnings for the rejections that only an operator can fix, by fault name."""
+        """Rate-limited warnings, by error name, for when the peer rejects this node's secret or cluster ID."""
         self._is_rejected = False
         self._threads = [
             threading.Thread(target=self._run_control_thread, name=f"n{id}-small", daemon=True),
@@ -131,11 +131,11 @@ class Peer:
             self.drop_message(message, metadata, reason)
 
     def drop_message(self, message: Request, metadata: MessageMetadata, reason: str) -> None:
-        """Discard a request and report it to the Ready loop as lost."""
+        """Discard a Raft request and report it to the node's main loop as lost."""
         self._report_lost(message, metadata.id, reason)
 
     def _send_bulk(self, message: Request, metadata: MessageMetadata) -> str:
-        """Pass a request to the bulk thread. Return the reason for a failure, or an empty string."""
+        """Pass a request to the thread that sends large messages. Return the reason for a failure, or ""."""
         if self._bulk_is_busy:
             return "an earlier large message is under way"
         self._bulk_is_busy = True
@@ -143,7 +143,7 @@ class Peer:
         return ""
 
     def _send_control(self, message: Request, metadata: MessageMetadata) -> str:
-        """Write a request to the control connection. Return the reason for a failure, or an empty string."""
+        """Send a request on the connection for small messages. Return the reason for a failure, or an empty string."""
         now = time.monotonic()
         with self._control_lock:
             if not self._control_is_up:
@@ -159,7 +159,7 @@ class Peer:
         return ""
 
     def _oldest_send_time(self, now: float) -> float:
-        """Return when the oldest in-flight message was sent, or `now`. The reader may remove it concurrently."""
+        """Return when the oldest unanswered message was sent, or `now`. Another thread may remove it concurrently."""
         try:
             return self._in_flight[0][2]
         except IndexError:
@@ -207,7 +207,7 @@ class Peer:
         self._stopping.wait(RECONNECT_DELAYS_S[min(failures, len(RECONNECT_DELAYS_S) - 1)])
 
     def _read_replies(self) -> int:
-        """Read replies from the control connection until it breaks, and return how many were read."""
+        """Read replies on the connection for small messages until it breaks, and return how many were read."""
         replies = 0
         while not self._stopping.is_set():
             reason = ""
@@ -265,7 +265,7 @@ class Peer:
     def _call_bulk(
         self, method: str, params: tuple[object, ...], *, timeout_s: float
     ) -> tuple[dict[str, object] | None, str]:
-        """Make a call on the bulk connection. Return `(reply, "")`, or `(None, reason)` if it fails."""
+        """Make an RPC on the connection for large messages. Return `(reply, "")`, or `(None, reason)` if it fails."""
         try:
             self._bulk.connect()
             if self._stopping.is_set():  # stop() may have run before this connection existed
@@ -280,7 +280,7 @@ class Peer:
     # Shared by both threads
 
     def _handle_fault(self, fault: Fault) -> str:
-        """Log a warning if the fault needs an operator's attention, and return the fault's name."""
+        """Log a warning if a peer's RPC error needs an operator's attention, and return the error's name."""
         if fault.name in self._rejection_warnings:
             message = f"n{self.id} at {self._control.address} refuses this node: {fault.message}"
             self._rejection_warnings[fault.name].warn(message)
@@ -318,7 +318,6 @@ def is_bulk(message: Request) -> bool:
 
 
 def metadata_from_context(context: MessageContext) -> MessageMetadata:
-    """Convert the context struct of a Raft RPC or reply to the metadata that the Ready loop uses."""
     status = (
         PeerStatus(context.machine_version, context.low_disk_reason, context.cannot_reach_leader)
         if context.machine_version
@@ -331,7 +330,7 @@ PeerFactory = Callable[[int, Address], Peer]
 
 
 class PeerNetwork:
-    """The connections to all peers of a real node. This class implements the `Network` interface."""
+    """The connections to all peers of a real node, which implement the `Network` interface."""
 
     def __init__(self, make_peer: PeerFactory, links: LinkFaults) -> None:
         self._make_peer = make_peer
@@ -340,7 +339,7 @@ class PeerNetwork:
         self._awaiting_reply: dict[tuple[type, int], deque[MessageArrived]] = {}
 
     def set_peers(self, addresses: Mapping[int, Address]) -> None:
-        """Connect to exactly these peers and disconnect from all others. Called by the Ready loop; never blocks."""
+        """Connect to exactly these peers and disconnect from all others. Called by the main loop; never blocks."""
         known = {id: peer.address for id, peer in self._peers.items()}
         for id in [id for id, address in known.items() if addresses.get(id) != address]:
             threading.Thread(target=self._peers.pop(id).stop, name=f"n{id}-stop", daemon=True).start()
@@ -354,7 +353,7 @@ class PeerNetwork:
             peer.stop()
 
     def expect_reply(self, arrived: MessageArrived) -> None:
-        """Queue a request until its reply is sent. The Raft server replies once to each request, in order."""
+        """Remember an incoming request until its reply is sent. Raft replies once to each request, in order."""
         kind = REPLY_TYPES[type(arrived.message)]
         self._awaiting_reply.setdefault((kind, arrived.message.sender), deque()).append(arrived)
 

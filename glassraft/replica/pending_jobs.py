@@ -1,7 +1,7 @@
-"""Prediction of the jobs that will be ready once the Submits in a leader's log are applied.
+"""Prediction of the jobs that will be ready once the submissions in a leader's log are applied.
 
-This lets a waiting Take follow a Submit into the log immediately, so that both commit together. A prediction can
-be wrong, for example if the Submit is a retry. The Take then finds no job and continues to wait.
+This lets a waiting Take follow a Submit into the log immediately, so that both commit together. A prediction can be
+wrong, for example if the Submit is a retry. The Take then finds no job and continues to wait.
 """
 
 import json
@@ -15,41 +15,38 @@ from glassraft.jobqueue.machine.state_machine import StateMachine
 from glassraft.jobqueue.machine.versions import V3
 
 IMMEDIATE_JOB_OPTIONS: Final = PLAIN_JOB_OPTIONS - {"at_ms"}
-"""The job options that never prevent a job from being ready as soon as it is submitted."""
+"""The job options that cannot delay a job. A job that uses only these is ready as soon as it is submitted."""
 MAX_PARSED_SUBMIT_BYTES: Final = 64 * 1024
-"""Maximum size of a Submit that is parsed to predict its jobs. A larger one is slow in any case."""
+"""Largest job submission that the leader parses to predict its ready jobs. A larger one is slow in any case."""
 
 
 class _PendingSubmit:
-    """A Submit command that is in the log but not yet applied."""
-
     def __init__(self, index: int, arguments: str) -> None:
         self.index = index
         self._arguments = arguments
 
     @cached_property
     def ready_counts(self) -> Counter[str]:
-        """The number of immediately ready jobs per queue. It is computed only if a Take is waiting."""
+        """The number of submitted jobs per queue that will be ready at once. Computed only if a worker is waiting."""
         items = json.loads(self._arguments)["jobs"]
         return Counter(item.get("queue", DEFAULT_QUEUE) for item in items if item.keys() <= IMMEDIATE_JOB_OPTIONS)
 
 
 class PendingJobs:
-    """The jobs of the Submit commands that a leader has appended but not yet applied."""
+    """The submitted jobs that are in the leader's log but not yet applied."""
 
     def __init__(self, machine: StateMachine) -> None:
         self._machine = machine
         self._submits: deque[_PendingSubmit] = deque()
 
     def record_submit(self, arguments: str, index: int) -> None:
-        """Record a Submit command that was appended to the log at `index`."""
         self._discard_applied()
         # Before version 3, a Take that found no job still used up its sequence number.
         if len(arguments) <= MAX_PARSED_SUBMIT_BYTES and self._machine.version >= V3:
             self._submits.append(_PendingSubmit(index, arguments))
 
     def count(self, queues: Iterable[str]) -> int:
-        """Return the number of pending jobs in these queues, ignoring queues that may be paused or limited."""
+        """Count the submitted but unapplied jobs in these queues, ignoring queues that may be paused or limited."""
         self._discard_applied()
         if not self._submits:
             return 0

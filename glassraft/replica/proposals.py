@@ -43,7 +43,7 @@ def encode_command(item: CommandRequest, timestamp_ms: int, machine: StateMachin
 
 
 def propose_waiting_takes(replica: Replica, now: float) -> bool:
-    """On a leader, propose the waiting Take requests that can be served. Return True if there were any."""
+    """On a leader, propose a job claim for each waiting worker that can be served. Return True if there were any."""
     if not replica.server.accepts_proposals or replica.stopping:
         return False
     woken = replica.long_polls.wake(now)
@@ -53,7 +53,7 @@ def propose_waiting_takes(replica: Replica, now: float) -> bool:
 
 
 def propose_due_commands(replica: Replica, now: float) -> bool:
-    """On a leader, propose due Takes, schedules, Ticks or a version upgrade. Return True if there were any."""
+    """On a leader, propose due job claims, scheduled jobs, time updates or a version upgrade. Return True if any."""
     if not replica.server.accepts_proposals or replica.stopping:
         return False
     woken = propose_waiting_takes(replica, now)
@@ -87,7 +87,7 @@ def _propose_version_upgrade(replica: Replica, now: float) -> bool:
 
 
 def _fire_schedules(replica: Replica, now: float) -> bool:
-    """Propose the due schedules once earlier firings are applied. Return True if any were proposed."""
+    """Propose a run of each due schedule, once earlier runs are applied. Return True if any were proposed."""
     machine = replica.queue.machine
     if replica.scheduler.next_firing_ms(machine) is None:
         return False

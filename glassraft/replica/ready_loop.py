@@ -1,10 +1,10 @@
-"""The Ready loop: step the inputs, persist, send, apply, and respond to clients.
+"""A node's main loop (the Ready loop): pass inputs to Raft, persist, send, apply, and respond to clients.
 
-Each iteration passes a batch of inputs to the Raft server and then performs the effects that its `Ready` lists,
-in the order that safety requires (see raft/ready.py). A client gets its response once its command is applied.
+Each iteration passes a batch of inputs to the Raft server and then performs the effects that its `Ready` lists, in
+the order that safety requires (see raft/ready.py). A client gets its response once its command is applied.
 
 The disk, queue, network and clock are injected, so the simulator runs this same code and can crash it between any
-two effects by raising an exception. This module never waits for an input and uses no threads; see driver.py.
+two effects by raising an exception. This module never waits for an input and uses no threads; see loop_driver.py.
 """
 
 import math
@@ -31,23 +31,23 @@ from glassraft.replica.proposals import propose_due_commands, propose_waiting_ta
 from glassraft.replica.replica import QUORUM_TIMEOUT_S, PendingProposal, Replica
 
 QUEUE_COMMIT_INTERVAL_S = 0.1
-"""Seconds for which applied commands are batched into one commit of the queue file. Reads commit at once."""
+"""Seconds for which applied commands are collected in one SQLite transaction. A client's read commits it at once."""
 
 APPLY_TIME_LIMIT_S = 0.05
-"""Seconds after which an iteration stops applying entries: half a heartbeat interval.
+"""Seconds after which one iteration of the main loop stops applying log entries: half a heartbeat interval.
 
 This lets a busy node keep sending messages, and keeps it from treating its leader's old messages as recent.
 """
 
 ENTRIES_PER_CLOCK_CHECK = 4
-"""Entries applied between two checks of the clock. One entry with 1,000 jobs takes up to 0.1 s."""
+"""Log entries applied between two checks of the time limit. One entry with 1,000 jobs takes up to 0.1 s."""
 
 MAX_READY_ROUNDS = 20
-"""Maximum `Ready` batches per iteration. On a busy single-node cluster, each batch can cause another."""
+"""Maximum times that one loop iteration collects Raft's output. On a busy single node, each time can cause more."""
 
 
 def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
-    """Run one iteration: step all inputs, then perform the resulting effects.
+    """Run one iteration of a node's main loop: pass all inputs to Raft, then persist, send and apply the results.
 
     Return True if work remains because the iteration applied a full batch of entries or reached
     `APPLY_TIME_LIMIT_S` or `MAX_READY_ROUNDS`. The caller must then call again, with any new inputs.
@@ -92,14 +92,14 @@ def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
 
 
 def _resume_held_requests(replica: Replica, now: float) -> None:
-    """Serve or redirect the requests that were held during a leadership transfer."""
+    """Serve or redirect the client requests that were postponed during a leadership transfer."""
     held, replica.held_requests = replica.held_requests, []
     for item in held:
         HANDLERS[type(item)](replica, item, now)
 
 
 def _process_ready(replica: Replica, ready: Ready, now: float) -> bool:
-    """Perform the effects of a `Ready` in order. Return False if committed entries remain to be applied."""
+    """Persist, send and apply Raft's output, in that order. Return False if committed entries remain unapplied."""
     if ready.members_changed:
         replica.update_peers(ready.entries)
     _persist_and_send(replica, ready, now)
@@ -153,7 +153,7 @@ def _persist(replica: Replica, ready: Ready) -> None:
 
 
 def _handle_compaction(replica: Replica, ready: Ready) -> None:
-    """Compact the log and start the background syncs and snapshot work that `ready` requests (§7)."""
+    """Compact the log and start the disk syncs and snapshot work that the Raft server's output requests (§7)."""
     if ready.compact_to is not None:
         replica.disk.compact(ready.compact_to)
     if ready.sync_wanted:

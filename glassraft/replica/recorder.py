@@ -103,10 +103,10 @@ MESSAGE_KINDS = tuple(kind.__name__ for kind in EVENT_FIELD_EXTRACTORS)
 
 
 class Recorder:
-    """The translator from Raft messages, trace events and applied entries to entries of the event log.
+    """The writer of a node's Raft messages, state changes and applied entries to its diagnostic event log.
 
-    `term` returns the current term. `incarnation` distinguishes this process from earlier runs of the node, so
-    that message IDs are never reused, even if a crash lost the end of the event log.
+    `term` returns the current term. `incarnation` distinguishes this process from earlier runs of the node, so that
+    message IDs are never reused, even if a crash lost the end of the event log.
     """
 
     def __init__(self, node: int, writer: EventWriter, term: Callable[[], int], incarnation: str = "0") -> None:
@@ -171,7 +171,7 @@ class Recorder:
             self.writer.write(event.event, event.term, event.why, **fields)
 
     def record_applied(self, entries: Sequence[Entry], outcomes: Sequence[Outcome]) -> None:
-        """Record applied entries and their job state changes. All jobs share one event, which is cheaper."""
+        """Log the applied entries and the job state changes that they caused, as one event because that is cheaper."""
         self.counters.finished_jobs.update(
             state for outcome in outcomes for _, _, state in outcome.transitions if state in FINISHED
         )
@@ -187,12 +187,11 @@ class Recorder:
                 self.writer.write(event, self._term(), **fields)
 
     def record_health_warning(self, subject: str, message: str, is_over: bool) -> None:
-        """Record that a health warning has started or ended."""
         self.writer.write("trouble", self._term(), about=subject, text=message, over=is_over)
 
 
 def _encode_job_transitions(outcomes: Sequence[Outcome]) -> list[str]:
-    """Return the job state changes as JSON fragments.
+    """Return the job state changes as JSON fragments for the event log.
 
     They are formatted directly because nothing needs escaping and the encoder would allocate four objects per job.
     """

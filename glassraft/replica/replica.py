@@ -1,4 +1,4 @@
-"""The state of one node. ready_loop.py, handlers.py and proposals.py contain the logic that changes it."""
+"""The state of one node. ready_loop.py, input_handlers.py and proposals.py contain the logic that changes it."""
 
 import math
 from collections.abc import Callable, Mapping, Sequence
@@ -25,7 +25,7 @@ QUORUM_TIMEOUT_S = 5.0
 
 
 class PendingProposal(NamedTuple):
-    """A proposal that is not yet applied: its client's completion and its deadline in monotonic seconds.
+    """A proposal that is not yet applied: the future on which its client waits, and its monotonic deadline.
 
     A deposed leader fails all of its proposals, at the latest in the iteration that overwrites its log. Entries
     that replace them are applied only afterwards, so a client never gets the outcome of a different entry.
@@ -70,7 +70,7 @@ class Replica:
         self.long_polls = LongPolls(queue.machine, self.now_ms)
         self.pending_proposals: dict[int, PendingProposal] = {}
         self.held_requests: list[CommandRequest | TakeRequest | ReadRequest] = []
-        """Requests held during a leadership transfer, so that clients can be redirected to the new leader."""
+        """Client requests postponed during a leadership transfer, so that they can be redirected to the new leader."""
         self.last_tick_index = 0
         self.version_upgrade_index = 0
         self.scheduler = Scheduler()
@@ -97,7 +97,7 @@ class Replica:
 
     @property
     def next_deadline(self) -> float:
-        """The monotonic time by which the Ready loop must next run with a `DeadlineReached` input."""
+        """The monotonic time of the node's earliest timeout, by which its main loop must run again."""
         deadline = min(self.server.next_deadline, self.queue_commit_due)
         if self.pending_proposals:
             deadline = min(deadline, next(iter(self.pending_proposals.values())).deadline)
@@ -118,7 +118,7 @@ class Replica:
         return max(at_ms - self.cluster_clock.read_ms(now, self.clock.wall_ms()), 1) / 1000
 
     def next_tick_ms(self) -> int | None:
-        """Return the cluster time at which to propose a Tick, or None if none is needed or one is pending."""
+        """Return when to propose a command that only advances time, or None if none is needed or one is pending."""
         machine = self.queue.machine
         return machine.next_tick_ms() if self.last_tick_index <= machine.applied_index else None
 
@@ -136,7 +136,7 @@ class Replica:
         return encode_configuration(configuration, self.addresses, timestamp_ms)
 
     def status_for_leader(self, leader: int, now: float) -> PeerStatus | None:
-        """Return the status to attach to a reply to `leader`, or None if one was sent recently."""
+        """Return this node's version and disk status for a reply to `leader`, or None if they were sent recently."""
         if not self.status_timer.is_due(leader, now):
             return None
         self.status_timer.mark_sent(leader, now)
@@ -146,7 +146,7 @@ class Replica:
         )
 
     def update_peers(self, entries: Sequence[Entry] = ()) -> None:
-        """Learn addresses from any configurations in `entries`, then update the peers of the network and clock."""
+        """Record the addresses in configuration entries, then pass the members to the network and cluster clock."""
         for entry in entries:
             if entry.kind == "configuration":
                 self.addresses.update(parse_addresses(entry.command))

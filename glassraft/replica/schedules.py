@@ -1,8 +1,8 @@
-"""The leader's decisions on which periodic schedules to fire. Calendars are consulted only here.
+"""The leader's decisions on which periodic job schedules are due. Only this module computes calendar dates.
 
-The state machine applies a firing only if the schedule's version and due time are unchanged, so proposing one
-twice is harmless. Times missed while there was no leader are handled according to the schedule's `catch_up`
-option. The only input from the operating system is its time zone database.
+The state machine applies a firing only if the schedule's version and due time are unchanged, so proposing one twice
+is harmless. Times missed while there was no leader are handled according to the schedule's `catch_up` option. The
+only input from the operating system is its time zone database.
 """
 
 import json
@@ -21,23 +21,23 @@ from glassraft.jobqueue.machine.schedules import MAX_SCHEDULES, Schedule
 from glassraft.jobqueue.machine.state_machine import StateMachine
 
 FIRING_BATCH_SIZE: Final = 100
-"""Maximum number of schedule firings that a leader proposes before it waits for them to be applied."""
+"""Maximum number of schedule runs that a leader proposes before it waits for them to be applied."""
 
 MAX_CATCH_UP_FIRINGS: Final = 100
-"""Maximum number of missed due times that fire with `catch_up="all"`: the latest ones, one command each."""
+"""Maximum number of a schedule's missed runs that `catch_up="all"` makes up: the latest ones, one command each."""
 
 MISFIRE_GRACE_MS: Final = 10_000
-"""Milliseconds by which a firing may be late without counting as missed. A leader change takes 1 to 2 s."""
+"""Milliseconds by which a schedule's run may be late without counting as missed. A leader change takes 1 to 2 s."""
 
 MISSING_ZONE_RETRY_S: Final = 5.0
-"""Seconds before the leader checks again when every due schedule needs a time zone that its host lacks."""
+"""Seconds before the leader retries due schedules that cannot run because its host lacks their time zones."""
 
 NextDueTime = Callable[[int], int | None]
-"""A function that returns the first due time after a given time (Unix milliseconds), or None if none follows."""
+"""A function that returns a schedule's next due time after a given Unix time in milliseconds, or None."""
 
 
 class Scheduler:
-    """The leader's selection of due schedules, which waits for each batch of firings to be applied."""
+    """The leader's selection of due job schedules. It proposes no more runs until the previous ones are applied."""
 
     def __init__(self) -> None:
         self._last_proposed_index = 0
@@ -45,11 +45,11 @@ class Scheduler:
         self._blocked: tuple[tuple[str, str], ...] = ()
 
     def next_firing_ms(self, machine: StateMachine) -> int | None:
-        """Return the cluster time of the next firing, or None if there is none or a batch is not yet applied."""
+        """Return when a job schedule is next due, or None if none is or earlier runs are not yet applied."""
         return None if self._last_proposed_index > machine.applied_index else machine.next_firing_ms()
 
     def due_firings(self, machine: StateMachine, now: float, now_ms: int, rejection: str = "") -> list[str]:
-        """Return the arguments of one FireSchedule command per due schedule, earliest first.
+        """Return the arguments of the command that runs each due schedule (FireSchedule), earliest first.
 
         A non-empty `rejection` states why no job may be submitted, and is recorded in each schedule's history.
         """
@@ -74,21 +74,21 @@ class Scheduler:
         return self._blocked if first_ms is not None and first_ms <= now_ms else ()
 
     def next_check_delay_s(self, now: float, wait_s: float) -> float:
-        """Return the seconds until the next check: `wait_s`, or longer while backing off for a missing time zone."""
+        """Return the seconds until schedules are next checked: `wait_s`, or longer if a time zone was missing."""
         return max(wait_s, self._retry_at - now)
 
     def mark_proposed(self, last_index: int) -> None:
-        """Record that firings were proposed up to `last_index`. No more are proposed until that is applied."""
+        """Record that schedule runs were proposed up to log index `last_index`. No more follow until it is applied."""
         self._last_proposed_index = last_index
 
     def reset(self) -> None:
-        """Forget the proposed firings, which may be overwritten because this node is not the leader."""
+        """Forget the proposed schedule runs after a loss of leadership, since their entries may be overwritten."""
         self._last_proposed_index = 0
         self._blocked = ()
 
 
 def firing_arguments(schedule: Schedule, now_ms: int, rejection: str = "", *, is_paused: bool = False) -> str | None:
-    """Return the FireSchedule arguments for a due schedule, or None if this host lacks its time zone.
+    """Return the arguments of the command that runs a due schedule, or None if this host lacks its time zone.
 
     Due times are skipped while the whole cluster is paused, as it is after a restore from a backup.
     """
@@ -110,7 +110,7 @@ def firing_arguments(schedule: Schedule, now_ms: int, rejection: str = "", *, is
 
 
 def latest_due_times(next_after: NextDueTime, due_ms: int, now_ms: int, limit: int) -> Sequence[int]:
-    """Return the last `limit` due times from `due_ms` to `now_ms`, searching backwards in a doubling window."""
+    """Return a schedule's last `limit` due times from `due_ms` to `now_ms`, doubling the search window as needed."""
     span_ms = 60_000
     while True:
         start_ms = max(due_ms - 1, now_ms - span_ms)
@@ -121,7 +121,7 @@ def latest_due_times(next_after: NextDueTime, due_ms: int, now_ms: int, limit: i
 
 
 def with_first_due_time(arguments: str, now_ms: int) -> str:
-    """Return the arguments of a SetSchedule command with the schedule's first due time added."""
+    """Return the arguments of a command that creates a schedule, with the schedule's first due time added."""
     schedule: dict[str, Any] = json.loads(arguments)
     get = schedule.get
     due_ms = _due_time_function(get("every_ms"), get("cron"), get("zone"), now_ms)(now_ms)
@@ -156,9 +156,9 @@ def is_known_time_zone(zone: str) -> bool:
 
 
 def _due_time_function(every_ms: int | None, cron: str | None, zone: str | None, from_ms: int) -> NextDueTime:
-    """Return the function that computes due times from a cron expression, or from an interval and `from_ms`.
+    """Return a function that computes a schedule's next due time, from its cron expression or its interval.
 
-    Raise `BadArgument` if this host lacks the time zone.
+    An interval is counted from `from_ms`. Raise `BadArgument` if this host lacks the time zone.
     """
     if every_ms is not None:
         return lambda after_ms: from_ms + ((after_ms - from_ms) // every_ms + 1) * every_ms

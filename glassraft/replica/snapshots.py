@@ -1,4 +1,4 @@
-"""Creating, receiving and verifying snapshots, and syncing the queue file (§7).
+"""Creating, receiving and verifying snapshots, and syncing the queue's database to disk (§7).
 
 Slow operations (sync, create, verify, delete) run one at a time on a background thread while the Ready loop
 continues, and their results reach the loop as inputs. Fast ones (reading or writing a chunk, renaming a file) run
@@ -34,7 +34,7 @@ class _IncomingSnapshot:
 
 
 BackgroundWork = Callable[[], Input | None]
-"""A function to run on the background thread. Its result, unless None, becomes an input of the Ready loop."""
+"""A slow file operation for the background thread. Its result, unless None, is passed to the node's main loop."""
 
 
 class BackgroundThread:
@@ -53,7 +53,7 @@ class BackgroundThread:
         self._thread.start()
 
     def stop(self) -> None:
-        """Finish the submitted work and stop the thread. Call this after the Ready loop has stopped."""
+        """Finish the submitted work and stop the thread. Call this after the node's main loop has stopped."""
         self._work.put(None)
         if self._thread.is_alive():
             self._thread.join(STOP_TIMEOUT_S)
@@ -69,20 +69,19 @@ class BackgroundThread:
 
 
 class SnapshotSource(Protocol):
-    """The queue file from which snapshots are created: a `QueueStore` or a simulated one."""
+    """The queue's database, real or simulated, from which snapshots are created."""
 
     @property
     def path(self) -> Path: ...
 
     def sync(self) -> None:
-        """Make the committed changes to the queue file durable."""
+        """Flush the committed SQLite transactions of the queue's database to disk."""
 
-    def remove_old_files(self) -> None:
-        """Delete the queue files that an installed snapshot has replaced."""
+    def remove_old_files(self) -> None: ...
 
 
 class SnapshotManager:
-    """The file-based implementation of `Snapshots`. It passes slow operations to `run_in_background`."""
+    """The manager of a node's outgoing and incoming snapshot files. Slow operations go to `run_in_background`."""
 
     def __init__(
         self,

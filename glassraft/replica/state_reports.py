@@ -12,7 +12,7 @@ from glassraft.util import host_port
 
 
 def state_response(replica: Replica) -> dict[str, Any]:
-    """Return the response to the State RPC. XML-RPC has no null value, so 0 stands for "no node"."""
+    """Return a node's role, term and log positions for the State RPC. XML-RPC has no null, so 0 means "no node"."""
     server = replica.server
     machine = replica.queue.machine
     return {
@@ -47,7 +47,7 @@ def state_response(replica: Replica) -> dict[str, Any]:
 
 
 def state_event_fields(replica: Replica) -> dict[str, object]:
-    """Return the fields of a `state` event: the node's full state, from which a replay can start."""
+    """Return a node's full state for the event log, so that a reader of that log can start replaying from there."""
     server = replica.server
     return {
         "term": server.current_term,

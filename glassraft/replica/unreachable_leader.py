@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def transfer_if_unreachable(replica: "Replica", now: float) -> None:
-    """Transfer leadership unless a majority of the voters, including this leader, can still connect to it."""
+    """Transfer leadership if the voters that can still connect to this leader, counting itself, are not a majority."""
     blocked = replica.peer_statuses.nodes_unable_to_connect(now)
     voters = replica.server.configuration.voters
     if blocked and not replica.server.rules.is_majority([id for id in voters if id not in blocked], voters):
