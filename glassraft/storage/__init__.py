@@ -1,6 +1,6 @@
 """A node's two SQLite files: the persistent Raft state, and the job queue that results from applying the log.
 
-Reading order: raft_store.py (term, vote, log and membership), queue_store.py (the state machine), identity.py
-(ownership and format checks), node_files.py (opening both files), snapshot_file.py, then restoring.py (backups)
-and recovery.py (loss of a majority). sqlite_files.py has shared helpers.
+Reading order: raft_store.py (term, vote, log and membership), queue_store.py (the state machine), node_identity.py
+(ownership and format checks), node_files.py (opening both files), snapshot_file.py, then backup_restore.py and
+forced_recovery.py (loss of a majority). sqlite_files.py has shared helpers.
 """

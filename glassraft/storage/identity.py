@@ -1,7 +1,7 @@
-"""The cluster, node and initial members that a node's files belong to, and checks shared by all storage code.
+"""The record of which cluster and node a database file belongs to, and checks shared by all storage code.
 
-config.json only bootstraps a cluster. Its values are stored in each node's files, and a later start with
-different values is rejected, because changing the quorum manually can lose committed entries.
+config.json only bootstraps a cluster. Its values are stored in each node's files, and a later start with different
+values is rejected, because changing the quorum manually can lose committed entries.
 """
 
 import json
@@ -29,7 +29,7 @@ class DamagedFile(StorageError):
 
 
 class WrongFile(StorageError):
-    """A node's file is missing or retired, or belongs to another node, cluster, member list or version."""
+    """A node's file is missing, replaced by a recovery, or made for another node, cluster, member list or version."""
 
 
 class DiskFailed(StorageError):
@@ -71,7 +71,7 @@ class Identity:
         return own == others
 
     def check_matches(self, stored: "Identity", path: Path) -> None:
-        """Raise `WrongFile`, with a remedy, if the `stored` identity differs from this configured one.
+        """Raise `WrongFile` if the node, cluster or members `stored` in a file differ from this configured identity.
 
         An empty `self.cluster_id` matches any cluster ID.
         """
@@ -106,7 +106,6 @@ def describe_members(members: Mapping[int, str]) -> str:
 
 
 def parse_members(text: str) -> dict[int, str]:
-    """Parse the JSON produced by `Identity.encode_members`."""
     return {int(id): str(address) for id, address in json.loads(text).items()}
 
 
@@ -121,7 +120,7 @@ def check_sqlite_version() -> None:
 
 
 def read_identity(raft_file: Path) -> Identity | None:
-    """Return the identity stored in a Raft file, or None if the file does not exist.
+    """Return the cluster and node that a Raft database belongs to, or None if the file does not exist.
 
     Raises `StorageError` if the file is unreadable, and `FileInUse` if its node is running.
     """
@@ -134,7 +133,6 @@ def read_identity(raft_file: Path) -> Identity | None:
 
 
 def load_identity(connection: sqlite3.Connection, path: Path) -> Identity:
-    """Return the identity stored in an open Raft file."""
     row = fetch_required_row(connection, path, "SELECT cluster_id, cluster, node_id, members FROM identity")
     (newest,) = fetch_required_row(connection, path, "SELECT max(idx) FROM membership")
     return Identity(row[0], row[1], row[2], {} if newest else parse_members(row[3]))
@@ -197,7 +195,6 @@ def check_header(connection: sqlite3.Connection, path: Path) -> None:
 
 
 def write_header(connection: sqlite3.Connection) -> None:
-    """Write Glassraft's application ID and the current format version to a new database."""
     connection.execute(f"PRAGMA application_id = {APPLICATION_ID}")
     connection.execute(f"PRAGMA user_version = {FORMAT_VERSION}")
 
@@ -217,7 +214,7 @@ DAMAGED_FILE_REMEDY = (
 
 
 class translate_storage_errors:
-    """A context manager that converts SQLite and OS errors to a `StorageError` with the file name and a remedy."""
+    """A context manager that converts SQLite and OS errors to a `StorageError` that names the file and gives advice."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -249,7 +246,6 @@ class translate_storage_errors:
 
 
 PRIMARY_ERROR_CODE_MASK = 0xFF
-"""Mask that extracts the primary error code from an extended SQLite error code."""
 
 DISK_ERROR_CODES = (
     sqlite3.SQLITE_CANTOPEN,

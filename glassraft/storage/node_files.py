@@ -1,7 +1,7 @@
-"""Creating and opening a node's Raft file and queue file together.
+"""Creating and opening a node's two databases together: the Raft file and the job queue file.
 
-A node without files can start only as a new node. If it rejoined as a voter after losing its vote and log, it
-could violate Raft's safety guarantees.
+A node without files can start only as a new node. If it rejoined as a voter after losing its vote and log, it could
+violate Raft's safety guarantees.
 """
 
 from dataclasses import dataclass, replace

@@ -32,10 +32,10 @@ from glassraft.util.fsync import sync_database
 CHECKPOINT_PAGES = 4_000
 
 READER_DRAIN_TIMEOUT_S = 10.0
-"""Seconds to wait for readers before a replaced queue file is deleted. This far exceeds any normal read."""
+"""Seconds to wait for readers before deleting a database that a snapshot replaced. This far exceeds any normal read."""
 
 MAX_READERS = 32
-"""Maximum number of concurrent readers. SQLite retains the peak number of descriptors while the file is open."""
+"""Maximum number of concurrent read connections. SQLite keeps their file descriptors until the file is closed."""
 
 MAX_IDLE_READERS = 8
 """Maximum number of idle read connections to keep for reuse. Each has its own page cache."""
@@ -108,7 +108,7 @@ def read_cluster_id(path: Path) -> str:
 
 
 class QueueStore:
-    """A node's open queue file. One thread at a time may call `apply`; readers use separate connections."""
+    """A node's open job queue database. One thread at a time may call `apply`; readers use separate connections."""
 
     def __init__(self, path: Path, identity: Identity) -> None:
         """Open an existing queue file.
@@ -158,7 +158,7 @@ class QueueStore:
             connection.execute("UPDATE applied SET configuration = ?", (identity.encode_initial_configuration(),))
 
     def check_matches_log(self, log: Log) -> None:
-        """Raise `WrongFile` unless the queue's last applied entry is in `log` or is the log's base."""
+        """Raise `WrongFile` unless the queue's last applied entry is in `log` or is the last compacted entry."""
         applied = LogPosition(self.machine.applied_term, self.machine.applied_index)
         if applied.index < log.base.index:
             raise WrongFile(
@@ -172,8 +172,7 @@ class QueueStore:
             )
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
-        """Apply entries in order and return their outcomes. Only `uncommitted_reader` sees the changes before
-        `commit`.
+        """Apply log entries in an SQLite transaction and return their outcomes. Readers see them after `commit`.
 
         Raises `DiskFailed`, `DamagedFile` or any error of the state machine. The file is then rolled back to the
         last commit, and the node must stop and reopen it.
@@ -202,10 +201,10 @@ class QueueStore:
                 raise
 
     def commit(self) -> None:
-        """Commit the applied entries, which makes them visible to readers. No sync happens and no response waits
-        for it.
+        """Commit the SQLite transaction, without a disk sync, so that readers see the applied entries.
 
-        Many `apply` calls share one commit. A node that crashes before it applies the entries again from the log.
+        No response waits for this, and many `apply` calls share one commit. After a crash, the node applies the
+        uncommitted entries again from the log.
         """
         if self._has_uncommitted_changes:
             with self._rollback_on_error():
@@ -214,7 +213,7 @@ class QueueStore:
                 self._has_uncommitted_changes = False
 
     def rollback(self) -> None:
-        """Restore the file and the in-memory state to the last commit, even if `apply` was interrupted."""
+        """Restore the file and the in-memory state to the last SQLite commit, even if `apply` was interrupted."""
         with translate_storage_errors(self.path):
             self.connection.rollback()
             self.machine.reload()
@@ -231,14 +230,14 @@ class QueueStore:
             return measure_space(self.connection).free
 
     def sync(self) -> None:
-        """Flush all earlier commits to disk. Any thread may call this; it blocks until the disk has finished."""
+        """Flush all committed SQLite transactions to disk, blocking until done. Any thread may call this."""
         with translate_storage_errors(self.path):
             sync_database(self.path)
 
     def switch_to_file(self, file: str) -> None:
-        """Switch to `file`, an installed snapshot in the same directory that supersedes the current queue file.
+        """Replace the queue's database with `file`, an installed snapshot in the same directory.
 
-        Active readers continue on the old file, which `remove_old_files` closes and deletes later.
+        Active readers continue on the old file, which `remove_replaced_databases` closes and deletes later.
         """
         readers, connection = self._readers, self.connection
         self._open(self.path.parent / file)
@@ -257,14 +256,14 @@ class QueueStore:
             remove_database(readers.path)
 
     def uncommitted_reader(self) -> QueueReader:
-        """Return a reader that also sees uncommitted changes. Call only from the thread that applies entries."""
+        """Return a reader that sees the open SQLite transaction. Call only from the thread that applies entries."""
         with self._rollback_on_error():
             self.machine.drain()
         return QueueReader(self.connection)
 
     @contextmanager
     def open_reader(self) -> Iterator[QueueReader]:
-        """Yield a single-threaded reader of the committed queue. Readers and the writer never block each other."""
+        """Yield a single-threaded reader of the last SQLite commit. Readers and the writer never block each other."""
         with translate_storage_errors(self.path):
             readers, connection = self._acquire_reader()
             try:
@@ -282,7 +281,7 @@ class QueueStore:
                 raise DiskFailed(f"{self.path} is closed: this node stops")
 
     def close(self) -> None:
-        """Commit and close the file and all idle readers. If the commit fails, the log restores the changes."""
+        """Commit, then close the database and its idle readers. If the commit fails, the Raft log has the changes."""
         self._readers.close()
         self.remove_old_files()
         with suppress(DiskFailed):

@@ -1,6 +1,7 @@
-"""node-N.raft.db: the persistent state of Figure 2, synced once per batch.
+"""node-N.raft.db: the SQLite database with a node's term, vote and log (the persistent state of Figure 2).
 
-Everything that a `Ready` needs to persist is written in one transaction. The node locks the file exclusively.
+Everything that a `Ready` needs to persist is written in one transaction with one sync. The node locks the file
+exclusively.
 """
 
 import sqlite3
@@ -49,7 +50,7 @@ CHECKPOINT_PAGES = 2_000
 PAGE_BYTES = 4_096
 
 READ_BATCH_BYTES = 4 * 1024 * 1024
-"""Bytes of log to read at a time for a lagging follower or state machine. This exceeds one message or batch."""
+"""Bytes of log to read at a time for a lagging follower or state machine. This is more than either uses at once."""
 
 MAX_INTEGRITY_CHECK_BYTES = 64 * 1024 * 1024
 """Maximum size of a Raft file that gets an integrity check at startup, so that the check takes about a second.
@@ -145,7 +146,7 @@ class RaftStore:
         return LogPosition(*fetch_required_row(self.connection, self.path, "SELECT term, idx FROM snapshot"))
 
     def check_log_start(self) -> None:
-        """Raise `DamagedFile` unless the first log entry directly follows the last compacted entry."""
+        """Raise `DamagedFile` if there is a gap or overlap between the last compacted entry and the first log entry."""
         first = self.connection.execute("SELECT min(idx) FROM log").fetchone()[0]
         base = self.base.index
         if first is not None and first != base + 1:
@@ -235,7 +236,7 @@ class RaftStore:
         queue_file: str,
         configuration: str,
     ) -> None:
-        """Do the work of `save` and, in the same transaction, replace the log with the snapshot in `queue_file` (§7).
+        """Replace the log with the snapshot in `queue_file` and save the term, vote and entries, atomically (§7).
 
         Either everything becomes durable, including the new queue file's name, or nothing does. Raises `DiskFailed`.
         """
@@ -259,7 +260,7 @@ class RaftStore:
         self.queue_file = queue_file
 
     def retire(self, successor: str) -> None:
-        """Record that the cluster at `successor` replaced this node's cluster. The file cannot be reopened."""
+        """Mark the file as unusable for good, because a recovered cluster at `successor` replaced this cluster."""
         self._run_transaction(lambda: recovery.mark_retired(self.connection, successor))
 
     def force_new_cluster(self, identity: Identity, base: LogPosition, queue_file: str) -> None:
@@ -304,8 +305,7 @@ class RaftStore:
                 )
 
     def compact(self, base: LogPosition) -> None:
-        """Discard the log entries up to `base` in one transaction (§7). The queue file must already be synced
-        that far.
+        """Discard the log entries up to `base` in one transaction (§7). Their effects must already be synced to disk.
 
         On `DiskFailed`, nothing was written.
         """
@@ -330,7 +330,7 @@ class RaftStore:
             return measure_space(self.connection).free
 
     def persisted_input(self, last_log: LogPosition) -> Persisted:
-        """Return the `Persisted` input that notifies `Server` of a completed `save`."""
+        """Return the `Persisted` event to pass to the Raft server to report that a `save` has completed."""
         return Persisted(self.hard_state, last_log)
 
     def close(self) -> None:

@@ -26,7 +26,7 @@ RECOVERY_SCHEMA: Final = (
 
 
 class AbandonedNode(NamedTuple):
-    """A node excluded by a forced recovery. It may restart without knowing that its cluster was replaced."""
+    """A node left out of the new cluster by a forced recovery. It may restart unaware that it was replaced."""
 
     cluster_id: str
     node_id: int
@@ -34,20 +34,20 @@ class AbandonedNode(NamedTuple):
 
 
 def mark_retired(connection: sqlite3.Connection, successor: str) -> None:
-    """Mark the Raft file as retired in favour of the cluster at `successor`. Call within a transaction."""
+    """Mark a Raft file as unusable, because the cluster at `successor` replaced its own. Call within a transaction."""
     _make_tables(connection)
     connection.execute("INSERT INTO retired VALUES (?)", (successor,))
 
 
 def check_not_retired(connection: sqlite3.Connection, path: Path, node_id: int) -> None:
-    """Raise `WrongFile` if the node was retired because a recovered cluster replaced its own."""
+    """Raise `WrongFile` if the node may not start, because a recovered cluster has replaced its own."""
     found = _query_if_table_exists(connection, "retired", "SELECT successor FROM retired")
     if found:
         raise WrongFile(f"{path} is retired: {format_retirement_message(node_id, found[0][0])}")
 
 
 def format_retirement_message(node_id: int, successor: str) -> str:
-    """Return the message that explains why a node is retired and how it can join the new cluster."""
+    """Return the message that explains that a node's cluster was replaced, and how the node can join the new one."""
     return (
         f"a majority of its cluster was given up for lost, and {successor} went on as a new cluster. Move the files of "
         f"n{node_id} away (they may hold what is missing there), then let it join: python node.py --id {node_id} "
@@ -62,7 +62,7 @@ def read_abandoned_nodes(connection: sqlite3.Connection) -> list[AbandonedNode]:
 
 
 def copy_queue(queue_file: Path, names: SnapshotPaths, identity: Identity, at_ms: int) -> tuple[LogPosition, str]:
-    """Copy a survivor's queue file for the new cluster. The queue must have applied the whole log.
+    """Copy the surviving node's queue database for the new cluster. The queue must have applied the whole log.
 
     Return the new log's base and the copy's file name. A restart deletes the copy until the Raft file refers to it.
     """

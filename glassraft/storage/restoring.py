@@ -1,6 +1,6 @@
-"""Creating a new node's files from a backup: the queue is copied first, and the rest follows at bootstrap.
+"""Creating a new node's files from a backup: the queue is copied first, and the Raft file once the cluster forms.
 
-node/bootstrap_server.py runs both steps, and jobqueue/machine/restoring.py adapts the queue's contents.
+node/bootstrap_server.py runs both steps, and jobqueue/machine/backup_restore.py adapts the queue's contents.
 """
 
 from contextlib import closing
@@ -38,7 +38,7 @@ class StagedRestore:
             raise
 
     def finish(self, identity: Identity, at_ms: int) -> None:
-        """Install the copy as the queue of a cluster restored at `at_ms`. Creating the Raft file completes the node."""
+        """Make the copied backup the queue of a cluster restored at `at_ms`, then create the node's Raft file."""
         copy = self._copy
         beginning = RestoreParameters(identity.cluster_id, identity.encode_initial_configuration(), at_ms)
         with translate_storage_errors(copy):

@@ -57,7 +57,6 @@ class SnapshotPaths:
 
     @property
     def outgoing(self) -> Path:
-        """The path of the snapshot that is sent to followers."""
         return self._sibling_path("snapshot")
 
     def incoming(self, number: int) -> Path:
@@ -65,12 +64,12 @@ class SnapshotPaths:
         return self._sibling_path(f"incoming.{number}")
 
     def installed(self, index: int) -> Path:
-        """Return the path of the queue file installed from a snapshot whose last included index is `index`."""
+        """Return the path that a snapshot up to log `index` gets when it is installed as the queue's database."""
         return self._sibling_path(f"queue.{index}")
 
 
 def create(queue_file: Path, target: Path) -> CreatedSnapshot:
-    """Copy the committed contents of `queue_file` to `target` without blocking the writer.
+    """Create a snapshot by copying the queue's database to `target`, as last committed, without blocking the writer.
 
     Raises `DiskFailed` or `DamagedFile`, in which case `target` is deleted.
     """
@@ -118,7 +117,7 @@ def write_chunk(path: Path, offset: int, data: bytes) -> None:
 
 
 def verify(path: Path, snapshot: SnapshotMeta, identity: Identity) -> str:
-    """Verify a received snapshot file against its metadata, assign it to this node, and sync it.
+    """Check a received snapshot file against its expected size and hash, write this node's ID into it, and sync it.
 
     Return the snapshot's encoded cluster configuration. Raises `DamagedFile` or `DiskFailed`.
     """
