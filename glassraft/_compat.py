@@ -684,7 +684,8 @@ NAMES = {
     "client.waiting": "LONGEST_POLL_S=MAX_LONG_POLL_S LAST_LOOK_S=MIN_POLL_TIMEOUT_S SHORT_POLL_S=ROUND_ROBIN_CYCLE_S "
     "WAIT_AT_ONCE=WAIT_BATCH_SIZE Waits=WaitMixin as_seconds=timeout_to_seconds value_of=unwrap_result "
     "finished_since=recheck_after_timeout or_not_known=no_quorum_as_timeout why_waiting=describe_wait_reason",
-    "client.worker_api": "FOR_GOOD=PERMANENT_COMPLETION_FAULTS AttemptCalls=WorkerApiMixin refusal=fault_from_item",
+    "client.worker_api": "FOR_GOOD=PERMANENT_COMPLETION_FAULTS AttemptCalls=WorkerApiMixin "
+    "refusal=client.workers:fault_from_item",
     "client.workers": "Taken=ClaimedJobs completed_as_wire=completion_to_wire",
     "client.workflows": "chained=build_chain_specs grouped=build_group_specs",
     "config.model": "warnings_for=collect_warnings",

@@ -6,10 +6,10 @@ batches.py defines the handles that they return.
 import json
 import math
 from collections.abc import Callable, Mapping, Sequence
-from itertools import repeat
 from typing import TYPE_CHECKING, Any, cast
 
 from glassraft.client.batches import Batch, Bulk, filter_to_wire
+from glassraft.client.coalescers import parse_submissions
 from glassraft.client.transport import Transport
 from glassraft.jobqueue.canonical import canonical
 from glassraft.tasks.job import Job
@@ -20,9 +20,7 @@ if TYPE_CHECKING:
 
 def parse_submitted_jobs(response: Mapping[str, Any], queue: "JobQueue") -> Sequence[Job[Any]]:
     """Return handles for the jobs in a SubmitMany response, in order."""
-    jobs = json.loads(response["jobs"])
-    outcomes = json.loads(response["how"]) if "how" in response else repeat("new")
-    return [Job.of(queue, job, outcome) for job, outcome in zip(jobs, outcomes, strict=False)]
+    return [Job.of(queue, job, how) for job, how in parse_submissions(response)]
 
 
 class BulkMixin:

@@ -9,7 +9,7 @@ import json
 import math
 import os
 from collections.abc import Iterable, Mapping, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, ParamSpec, TypeVar, overload
@@ -18,15 +18,15 @@ from glassraft.client.addresses import Nodes, resolve_cluster
 from glassraft.client.batches import filter_to_wire
 from glassraft.client.bulk import BulkMixin, parse_submitted_jobs
 from glassraft.client.cluster_settings import cluster_settings_from_wire, cluster_settings_to_wire
-from glassraft.client.coalescing import RequestCoalescer
+from glassraft.client.coalescers import CompleteCoalescer, SubmitCoalescer, TakeCoalescer
 from glassraft.client.queue_settings import queue_settings_from_wire, queue_settings_to_wire
 from glassraft.client.schedules import Schedules
 from glassraft.client.session import SESSION_TTL_S
 from glassraft.client.session_calls import SessionClient
 from glassraft.client.transport import Transport
 from glassraft.client.waiting import WaitMixin
-from glassraft.client.worker_api import WorkerApiMixin, fault_from_item
-from glassraft.client.workers import Workers
+from glassraft.client.worker_api import WorkerApiMixin
+from glassraft.client.workers import Workers, fault_from_item
 from glassraft.config import DEFAULT_PATH
 from glassraft.embedded.clock import Clock, ManualClock
 from glassraft.errors import (
@@ -101,7 +101,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
     - `StorageError`: An embedded queue could not read or write its file.
     """
 
-    _submit_coalescer: RequestCoalescer[str, Job[Any]] | None = None
+    _submit_coalescer: SubmitCoalescer | None = None
 
     def __init__(
         self,
@@ -132,9 +132,9 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         self._session_client = SessionClient(self._transport, session_ttl_s)
         # Coalesce only for a cluster: an in-process queue may run jobs during a call.
         if isinstance(self._transport, LeaderClient):
-            self._submit_coalescer = RequestCoalescer(self._submit_one, self._submit_encoded)
-            self._complete_coalescer = RequestCoalescer(self._complete_one, self._complete_combined)
-            self._get_take_coalescer = lru_cache(maxsize=MAX_TAKE_COALESCERS)(self._make_take_coalescer)
+            self._submit_coalescer = SubmitCoalescer(self._session_client)
+            self._complete_coalescer = CompleteCoalescer(self._transport)
+            self._get_take_coalescer = lru_cache(MAX_TAKE_COALESCERS)(partial(TakeCoalescer, self._session_client))
         self.schedules = Schedules(self._call_in_session, self._read)
         """Manager for periodic jobs. See `Schedules`."""
         self.workers = Workers(self._transport)
@@ -280,15 +280,10 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         [spec] = add_trace_context([build_job_spec(task, args, kwargs)])
         encoded = encode_job(spec)
         if self._submit_coalescer is None or spec.get("on_conflict", "return") != "return":
-            return self._submit_one(encoded)
-        return self._submit_coalescer.send(encoded, len(encoded))
-
-    def _submit_one(self, job: str) -> Job[Any]:
-        response = self._call_in_session("Submit", job)
+            response = self._call_in_session("Submit", encoded)
+        else:
+            response = self._submit_coalescer.send(encoded, len(encoded))
         return Job.of(self, response["job"], response.get("how", "new"))
-
-    def _submit_encoded(self, jobs: Sequence[str], *by: str | int) -> Sequence[Job[Any]]:
-        return parse_submitted_jobs(self._call_in_session("SubmitMany", "[" + ",".join(jobs) + "]", *by), self)
 
     def submit_many(self, jobs: Iterable[JobSpec], *, by: tuple[str, int] | None = None) -> list[Job[Any]]:
         """Submit several jobs with as few commands as possible.
@@ -319,11 +314,12 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
             raise BadArgument("jobs that come after one another by position must fit into one command")
         for command in commands:
             try:
-                submitted += self._submit_encoded(command, *fencing_params)
+                response = self._call_in_session("SubmitMany", f"[{','.join(command)}]", *fencing_params)
             except GlassraftError as error:
                 if submitted:
                     raise PartlySubmitted(submitted, len(encoded), error) from error
                 raise
+            submitted += parse_submitted_jobs(response, self)
         return submitted
 
     # Inspecting jobs

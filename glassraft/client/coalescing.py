@@ -9,7 +9,8 @@ therefore waits long for another, and each receives its own rejection.
 
 import threading
 import time
-from collections.abc import Callable, Sequence
+from abc import ABC, abstractmethod
+from collections.abc import Sequence
 from copy import copy
 from typing import Final, Generic, TypeVar
 
@@ -49,21 +50,22 @@ class _PendingRequest(Generic[Item, Response]):
         self.error: GlassraftError | None = None
 
 
-class RequestCoalescer(Generic[Item, Response]):
-    """A thread-safe combiner of concurrent calls to one RPC method."""
+class RequestCoalescer(ABC, Generic[Item, Response]):
+    """A thread-safe combiner of concurrent calls to one RPC method. The subclasses are in coalescers.py."""
 
-    def __init__(
-        self,
-        send_one: Callable[[Item], Response],
-        send_many: Callable[[Sequence[Item]], Sequence[Response | GlassraftError | None]],
-    ) -> None:
-        """Create a coalescer that sends a single item with `send_one` and several items with `send_many`.
-
-        `send_many` returns, per item, a response, an error, or None to have the item sent individually. If it
-        raises a `Fault`, it must not have processed any item.
-        """
-        self._send_one, self._send_many = send_one, send_many
+    def __init__(self) -> None:
         init_now_and_after_fork(self)
+
+    @abstractmethod
+    def _send_one(self, item: Item, /) -> Response:
+        """Send a single item and return its response."""
+
+    @abstractmethod
+    def _send_many(self, items: Sequence[Item], /) -> Sequence[Response | GlassraftError | None]:
+        """Send several items in one call, and return for each a response, an error, or None to send it individually.
+
+        If this method raises a `Fault`, it must not have processed any item.
+        """
 
     def init_process_state(self) -> None:
         """Initialise the state, also after a fork, because the parent's waiting threads do not exist in the child."""

@@ -6,29 +6,18 @@ Only Take needs a session. Fencing tokens make the other requests about an attem
 import json
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from functools import partial
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
-from glassraft.client.coalescing import RequestCoalescer
+from glassraft.client.coalescers import CompleteCoalescer, CompleteRequest, TakeCoalescer
 from glassraft.client.queue_settings import queues_to_wire
 from glassraft.client.transport import Transport
-from glassraft.client.workers import ClaimedJobs, completion_to_wire
-from glassraft.errors import GlassraftError
+from glassraft.client.workers import ClaimedJobs, completion_to_wire, parse_claimed_jobs
 from glassraft.jobqueue.canonical import canonical
 from glassraft.rpc.codec import escape_invalid_xml_chars
-from glassraft.rpc.faults import Fault
 from glassraft.tasks.job_specs import JobSpec, duration_to_ms, encode_job, normalise_job_spec, split_into_commands
 
 PERMANENT_COMPLETION_FAULTS: Final = ("bad_argument", "too_large", "batch_closed")
 """Names of the faults that reject a completion permanently, because another attempt would be rejected too."""
-
-
-class _CompleteRequest(NamedTuple):
-    """A successful attempt to report, with its result encoded as JSON."""
-
-    job: str
-    token: int
-    result: str
 
 
 class WorkerApiMixin:
@@ -36,9 +25,9 @@ class WorkerApiMixin:
 
     _transport: Transport
     _call_in_session: Callable[..., dict[str, Any]]
-    _complete_coalescer: RequestCoalescer[_CompleteRequest, str] | None = None
+    _complete_coalescer: CompleteCoalescer | None = None
     """Coalescer for concurrent `complete` calls, or None for an in-process queue."""
-    _get_take_coalescer: Callable[[str, str, int], RequestCoalescer[float, ClaimedJobs]] | None = None
+    _get_take_coalescer: Callable[[str, str, int], TakeCoalescer] | None = None
     """Cached factory of coalescers for concurrent single-job `take` calls, by worker, queues and job lease."""
 
     def take(
@@ -69,35 +58,13 @@ class WorkerApiMixin:
             The claimed jobs, possibly none. Each is a dictionary that includes the job's `id`, `task`, `args` and
             `kwargs`, and the attempt's fencing `token`.
         """
-        params = worker, canonical(queues_to_wire(queues)), duration_to_ms(lease)
-        wait_ms = duration_to_ms(wait)
-        if (
-            self._get_take_coalescer is None or count != 1 or about
-        ):  # A `Worker` already claims for all its slots at once.
-            return self._send_take(*params, count, wait_ms, *_encode_worker_details(about))
-        return self._get_take_coalescer(*params).send(time.monotonic() + wait_ms / 1000, 0)
-
-    def _send_take(self, worker: str, queues: str, lease_ms: int, count: int, wait_ms: int, *about: str) -> ClaimedJobs:
-        params = worker, queues, count, lease_ms, wait_ms, *about
-        response = self._call_in_session("Take", *params, wait_s=wait_ms / 1000)
-        return ClaimedJobs(json.loads(response["jobs"]), is_quiet=response.get("quiet", False))
-
-    def _make_take_coalescer(self, worker: str, queues: str, lease_ms: int) -> RequestCoalescer[float, ClaimedJobs]:
-        """Create a coalescer whose items are wait deadlines. Callers left without a job then long-poll individually."""
-        take = partial(self._send_take, worker, queues, lease_ms)
-
-        def take_many(deadlines: Sequence[float]) -> Sequence[ClaimedJobs | None]:
-            jobs = take(len(deadlines), 0)
-            now = time.monotonic()
-            unserved = [
-                None if deadline > now and not jobs.is_quiet else ClaimedJobs((), is_quiet=jobs.is_quiet)
-                for deadline in deadlines[len(jobs) :]
-            ]
-            return [*(ClaimedJobs([job]) for job in jobs), *unserved]
-
-        return RequestCoalescer(
-            lambda deadline: take(1, duration_to_ms(max(0.0, deadline - time.monotonic()))), take_many
-        )
+        wire_queues = canonical(queues_to_wire(queues))
+        lease_ms, wait_ms = duration_to_ms(lease), duration_to_ms(wait)
+        # A caller that passes `about` is a `Worker`, which already claims jobs for all its slots at once.
+        if self._get_take_coalescer is not None and count == 1 and not about:
+            return self._get_take_coalescer(worker, wire_queues, lease_ms).send(time.monotonic() + wait_ms / 1000, 0)
+        params = worker, wire_queues, count, lease_ms, wait_ms, *_encode_worker_details(about)
+        return parse_claimed_jobs(self._call_in_session("Take", *params, wait_s=wait_ms / 1000))
 
     def extend(
         self,
@@ -140,20 +107,9 @@ class WorkerApiMixin:
         encoded = canonical(result)
         if jobs:
             return str(self._transport.call("Complete", str(job), token, encoded, f"[{jobs}]")["state"])
-        request = _CompleteRequest(str(job), token, encoded)
-        return (
-            self._complete_one(request)
-            if self._complete_coalescer is None
-            else self._complete_coalescer.send(request, len(encoded))
-        )
-
-    def _complete_one(self, request: _CompleteRequest) -> str:
-        return str(self._transport.call("Complete", *request)["state"])
-
-    def _complete_combined(self, items: Sequence[_CompleteRequest]) -> Sequence[str | GlassraftError]:
-        encoded = ",".join(f"[{canonical(request.job)},{request.token},{request.result}]" for request in items)
-        responses = json.loads(self._transport.call("CompleteMany", f"[{encoded}]")["jobs"])
-        return [str(response["state"]) if response["ok"] else fault_from_item(response) for response in responses]
+        if self._complete_coalescer is None:
+            return str(self._transport.call("Complete", str(job), token, encoded)["state"])
+        return self._complete_coalescer.send(CompleteRequest(str(job), token, encoded), len(encoded))
 
     def complete_many(self, items: Iterable[Sequence[Any]]) -> Any:
         """Report that several attempts succeeded, as `complete` does.
@@ -306,8 +262,3 @@ class WorkerApiMixin:
 def _encode_worker_details(about: Mapping[str, Any] | None) -> Sequence[str]:
     """Encode a worker's details as an optional trailing RPC parameter."""
     return (canonical(about),) if about else ()
-
-
-def fault_from_item(response: Mapping[str, Any]) -> Fault:
-    """Build the `Fault` for a rejected item of a per-job response."""
-    return Fault.named(response["why"], response["message"], {"state": response["state"]})

@@ -1,10 +1,11 @@
 """The `Workers` manager, and data types and conversions for the requests that workers send."""
 
 import json
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from glassraft.client.transport import Transport
+from glassraft.rpc.faults import Fault
 from glassraft.tasks.job_specs import job_to_wire, normalise_job_spec
 
 
@@ -59,6 +60,16 @@ class Workers:
             Fault: `not_found` if the leader knows no worker with this name.
         """
         self._transport.call("QuietWorker", worker, False)
+
+
+def parse_claimed_jobs(response: Mapping[str, Any]) -> ClaimedJobs:
+    """Return the jobs in a Take response."""
+    return ClaimedJobs(json.loads(response["jobs"]), is_quiet=response.get("quiet", False))
+
+
+def fault_from_item(response: Mapping[str, Any]) -> Fault:
+    """Build the `Fault` for a rejected item of a per-job response."""
+    return Fault.named(response["why"], response["message"], {"state": response["state"]})
 
 
 def completion_to_wire(item: Sequence[Any]) -> Sequence[Any]:

@@ -18,13 +18,14 @@ from tests.support.forks import in_a_fork
 from tests.support.live_cluster import eventually
 
 
-class Nodes:
+class Nodes(RequestCoalescer[str, str]):
     """A fake server behind a `RequestCoalescer`. The call for "first" blocks until released, so others queue up."""
 
     def __init__(self, refuses: Callable[[str], Exception | None] = lambda text: None) -> None:
+        super().__init__()
         self.calls: list[Sequence[str]] = []
         self.may_go_on = threading.Event()
-        self.calling: RequestCoalescer[str, str] = RequestCoalescer(self.one, self.some)
+        self.calling: RequestCoalescer[str, str] = self
         self._refuses = refuses
 
     def ask(self, text: str) -> str:
@@ -42,6 +43,8 @@ class Nodes:
             if error is not None:
                 raise error
         return [text.upper() for text in texts]
+
+    _send_one, _send_many = one, some
 
     def ask_together(self, *texts: str) -> list[Any]:
         """Send `texts` while the first call is in flight, and return the result or the exception of each."""
@@ -298,7 +301,7 @@ def test_who_gets_no_job_of_those_taken_together_waits_by_himself(is_quiet: bool
             calls.append((method, worker, queues, count))
             return {"jobs": '[{"id":"a1"}]', "quiet": is_quiet}
 
-        queue._call_in_session = take  # type: ignore[method-assign]
+        queue._session_client.call = take  # type: ignore[method-assign]
         assert queue._get_take_coalescer is not None
         now = time.monotonic()
         first, hasty, patient = queue._get_take_coalescer("w", '["default"]', 30_000)._send_many([now, now, now + 60])

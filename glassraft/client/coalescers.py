@@ -1,0 +1,89 @@
+"""The coalescers for Submit, Complete and Take requests.
+
+Each class defines the RPC for one item and the RPC for several. coalescing.py decides which of them to send.
+"""
+
+import json
+import time
+from collections.abc import Mapping, Sequence
+from itertools import repeat
+from typing import Any, NamedTuple
+
+from glassraft.client.coalescing import RequestCoalescer
+from glassraft.client.session_calls import SessionClient
+from glassraft.client.transport import Transport
+from glassraft.client.workers import ClaimedJobs, fault_from_item, parse_claimed_jobs
+from glassraft.errors import GlassraftError
+from glassraft.jobqueue.canonical import canonical
+from glassraft.tasks.job_specs import duration_to_ms
+
+
+class SubmitCoalescer(RequestCoalescer[str, dict[str, Any]]):
+    """A coalescer whose items are encoded jobs. Each caller gets a response in the format of Submit."""
+
+    def __init__(self, session_client: SessionClient) -> None:
+        super().__init__()
+        self._session_client = session_client
+
+    def _send_one(self, job: str) -> dict[str, Any]:
+        return self._session_client.call("Submit", job)
+
+    def _send_many(self, jobs: Sequence[str]) -> Sequence[dict[str, Any]]:
+        response = self._session_client.call("SubmitMany", f"[{','.join(jobs)}]")
+        return [{"job": job, "how": how} for job, how in parse_submissions(response)]
+
+
+def parse_submissions(response: Mapping[str, Any]) -> Sequence[tuple[str, str]]:
+    """Return the ID and the outcome (see `Job.how`) of each job in a SubmitMany response, in order."""
+    outcomes = json.loads(response["how"]) if "how" in response else repeat("new")
+    return list(zip(json.loads(response["jobs"]), outcomes, strict=False))
+
+
+class CompleteRequest(NamedTuple):
+    """A successful attempt to report, with its result encoded as JSON."""
+
+    job: str
+    token: int
+    result: str
+
+
+class CompleteCoalescer(RequestCoalescer[CompleteRequest, str]):
+    """A coalescer whose items are successful attempts. Each caller gets its job's new state."""
+
+    def __init__(self, transport: Transport) -> None:
+        super().__init__()
+        self._transport = transport
+
+    def _send_one(self, request: CompleteRequest) -> str:
+        return str(self._transport.call("Complete", *request)["state"])
+
+    def _send_many(self, requests: Sequence[CompleteRequest]) -> Sequence[str | GlassraftError]:
+        encoded = ",".join(f"[{canonical(request.job)},{request.token},{request.result}]" for request in requests)
+        responses = json.loads(self._transport.call("CompleteMany", f"[{encoded}]")["jobs"])
+        return [str(response["state"]) if response["ok"] else fault_from_item(response) for response in responses]
+
+
+class TakeCoalescer(RequestCoalescer[float, ClaimedJobs]):
+    """A coalescer for callers that claim one job each. Its items are their deadlines, in monotonic seconds."""
+
+    def __init__(self, session_client: SessionClient, worker: str, queues: str, lease_ms: int) -> None:
+        super().__init__()
+        self._session_client = session_client
+        self._worker, self._queues, self._lease_ms = worker, queues, lease_ms
+
+    def _send_one(self, deadline: float) -> ClaimedJobs:
+        return self._take(1, duration_to_ms(max(0.0, deadline - time.monotonic())))
+
+    def _send_many(self, deadlines: Sequence[float]) -> Sequence[ClaimedJobs | None]:
+        """Claim jobs without waiting. Callers that are left without a job then long-poll individually."""
+        jobs = self._take(len(deadlines), 0)
+        now = time.monotonic()
+        unserved = [
+            None if deadline > now and not jobs.is_quiet else ClaimedJobs((), is_quiet=jobs.is_quiet)
+            for deadline in deadlines[len(jobs) :]
+        ]
+        return [*(ClaimedJobs([job]) for job in jobs), *unserved]
+
+    def _take(self, count: int, wait_ms: int) -> ClaimedJobs:
+        params = self._worker, self._queues, count, self._lease_ms, wait_ms
+        return parse_claimed_jobs(self._session_client.call("Take", *params, wait_s=wait_ms / 1000))
