@@ -92,9 +92,12 @@ class Backend:
         """Connect the backend to the node's replica, driver, queue and event writer."""
         self.replica = replica
         self.driver = driver
-        self.enqueue = driver.enqueue
         self.queue = queue
         self.writer = writer
+
+    def enqueue(self, item: Input) -> None:
+        """Add an input to the driver's inbox. The calling thread may run the Ready loop before this returns."""
+        self.driver.enqueue(item)
 
     def inspect(self, callback: Callable[[Replica], T], timeout_s: float = INSPECT_TIMEOUT_S) -> T:
         """Call `callback` with the replica inside the Ready loop and return its result, or raise `TimeoutError`."""
