@@ -9,7 +9,6 @@ import os
 import sqlite3
 import tempfile
 from collections.abc import Mapping
-from concurrent.futures import Future
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
@@ -23,7 +22,7 @@ from glassraft.replica.job_waiters import JobWaiters
 from glassraft.replica.long_polls import LongPolls
 from glassraft.rpc.call_context import CURRENT_CALLER, Caller
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.methods import RpcMethod, as_fault, find_method
+from glassraft.rpc.methods import DeferredResponse, RpcMethod, as_fault, find_method
 from glassraft.service.queue_methods import queue_methods
 from glassraft.service.worker_registry import WorkerRegistry
 from glassraft.storage.identity import (
@@ -104,7 +103,10 @@ class EmbeddedTransport(Caller):
         token = CURRENT_CALLER.set(self)
         try:
             value = find_method(self._methods, method)(*params)
-            return value.result() if isinstance(value, Future) else value
+            if isinstance(value, DeferredResponse):
+                value.start()
+                return value.future.result()
+            return value
         except BadArgument as error:
             raise as_fault(method, error) from None
         except StorageError:

@@ -58,9 +58,6 @@ class ServerConnection(Caller):
         self.is_closing = False  # close after the current call
         self.is_aborted = False
         self._is_reading_request = False
-        self.encode_result: Callable[[Future[Any]], bytes] | None = None
-        """Encodes a completed future as a response body. Set only during calls that any thread may respond to."""
-        self._deferred_response: Future[Any] | None = None
         self._response_pending = threading.Lock()
         self._send_lock = threading.Lock()
 
@@ -94,16 +91,10 @@ class ServerConnection(Caller):
         """Return False if the client has closed the connection or the server is stopping."""
         return not sockets.is_closed_by_peer(self.socket)
 
-    def send_when_done(self, future: Future[Any]) -> None:
-        if self.encode_result is not None:
-            self._response_pending.acquire()
-            self._deferred_response = future
-            future.add_done_callback(partial(self._send_deferred_response, self.encode_result))
-
-    def pop_deferred_response(self, future: Future[Any]) -> bool:
-        """Return True if the thread that completes `future` sends the response. This clears the record of it."""
-        deferred, self._deferred_response = (self._deferred_response, None)  # do not retain the result while idle
-        return deferred is future
+    def send_when_done(self, future: Future[Any], encode: Callable[[Future[Any]], bytes]) -> None:
+        """Make the thread that completes `future` send `encode(future)` as the response to the current call."""
+        self._response_pending.acquire()
+        future.add_done_callback(partial(self._send_deferred_response, encode))
 
     def wait_for_deferred_response(self) -> None:
         """Block until the deferred response is being sent, so that responses keep the order of their requests."""

@@ -9,10 +9,27 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass
-from typing import Any, get_args, get_origin
+from typing import Any, Generic, NamedTuple, TypeVar, get_args, get_origin
 
 from glassraft.errors import BadArgument
 from glassraft.rpc.faults import Fault
+
+T = TypeVar("T")
+
+
+class DeferredResponse(NamedTuple, Generic[T]):
+    """The return value of an RPC method whose response is produced later, possibly by another thread.
+
+    The server first arranges for the response to be sent when `future` completes, and only then calls `start`.
+    The order matters: `start` may complete the future and then keep running the Ready loop for other clients.
+
+    The thread that completes the future also sends the response, because waking the connection's own thread would
+    add a tenth to a command's latency.
+    """
+
+    future: Future[T]
+    start: Callable[[], None]
+    """Starts the work that completes `future`. Nothing happens until it is called."""
 
 
 def _coerce_int(value: Any) -> int | None:
@@ -73,8 +90,8 @@ class RpcMethod:
             tuple(self._python_types[:count]) for count in range(self._required_count, len(self._python_types) + 1)
         }
         """The tuples of argument types that need no conversion or further checks."""
-        self.is_nonblocking = get_origin(signature.return_annotation) is Future
-        """Whether the method returns a `StateSpace` for another thread to complete, and so never blocks."""
+        self.is_nonblocking = get_origin(signature.return_annotation) is DeferredResponse
+        """Whether the method returns a `DeferredResponse`, and so never waits for another thread."""
         self.return_type = _XMLRPC_TYPES[_python_type(signature.return_annotation)].name
 
     def __call__(self, *params: Any) -> Any:
@@ -113,8 +130,8 @@ class RpcMethod:
 
 
 def _python_type(annotation: Any) -> Any:
-    """Reduce an annotation to its runtime type: `dict[str, Any]` to `dict`, and `StateSpace[T]` to the type of `T`."""
-    if get_origin(annotation) is Future:
+    """Reduce an annotation to its runtime type: `dict[str, Any]` to `dict`, and `DeferredResponse[T]` like `T`."""
+    if get_origin(annotation) is DeferredResponse:
         [annotation] = get_args(annotation)
     return get_origin(annotation) or annotation
 

@@ -32,7 +32,7 @@ from glassraft.rpc.faults import Fault
 from glassraft.rpc.handler import RpcRequestHandler
 from glassraft.rpc.http_pages import Pages
 from glassraft.rpc.listeners import accept_backoff, bind_extra_listeners
-from glassraft.rpc.methods import RpcMethod, as_fault, find_method
+from glassraft.rpc.methods import DeferredResponse, RpcMethod, as_fault, find_method
 from glassraft.rpc.selector_loop import SelectorLoop
 from glassraft.rpc.tls import TlsSocket, is_tls_handshake
 from glassraft.util.diagnostics import log_exception, log_warning
@@ -170,7 +170,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         return self.execute_call(data, synchronous=True)
 
     def execute_call(self, body: bytes, synchronous: bool = False) -> bytes:
-        """Execute a call and return the response body, or b"" if another thread will send the response.
+        """Execute a call and return the response body, or b"" if the method returned a `DeferredResponse`.
 
         With `synchronous`, always wait for the result and return it.
         """
@@ -181,21 +181,20 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
             is_large = len(body) >= LARGE_CALL_BYTES and _peek_method_name(body) not in self._priority_methods
             with self._large_decode_lock if is_large else _NO_LOCK:
                 method, params = decode_call(body)
-                if not synchronous:
-                    connection.encode_result = partial(_encode_future, method)
                 value = self._dispatch(method, params)
                 del params
-            if isinstance(value, Future):
-                if connection.pop_deferred_response(value):
+            if isinstance(value, DeferredResponse):
+                if not synchronous:
+                    connection.send_when_done(value.future, partial(_encode_future, method))
+                    value.start()
                     return b""
-                value = value.result()
+                value.start()
+                value = value.future.result()
             response = _encode_result(value)
         except MalformedMessage as error:
             response = encode_fault(Fault.named("malformed", str(error)))
         except Exception as error:  # the caller gets a response whatever the method raises
             response = _encode_error(method, error)
-        finally:
-            connection.encode_result = None
         connection.set_transfer_deadline(len(response))
         return response
 

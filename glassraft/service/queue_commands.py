@@ -7,7 +7,6 @@ command's sequence number, and the lowest number that still awaits a response. S
 import random
 import time
 from collections.abc import Callable, Sequence
-from concurrent.futures import Future
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -21,6 +20,7 @@ from glassraft.replica.inputs import CommandRequest, NoJobsReady, NotServed, Tak
 from glassraft.replica.replica import QUORUM_TIMEOUT_S
 from glassraft.replica.schedules import time_zone
 from glassraft.rpc.call_context import CURRENT_CALLER
+from glassraft.rpc.methods import DeferredResponse
 from glassraft.service.backend import MAX_WAIT_S, QueueBackend, parse_json_param
 from glassraft.service.responses import (
     CommandFuture,
@@ -43,13 +43,12 @@ class QueueCommands:
 
     def _propose_command(
         self, op: str, arguments: str, build_response: ResponseBuilder, session: str = "", number: int = 0, low: int = 0
-    ) -> Future[dict[str, Any]]:
-        """Enqueue a command and return a future for its response, which `build_response` creates."""
+    ) -> DeferredResponse[dict[str, Any]]:
+        """Return a deferred response that enqueues a command when started. `build_response` creates its value."""
         session = commands.check_session(session, number, low)
         completion = CommandFuture(self._backend, build_response)
-        CURRENT_CALLER.get().send_when_done(completion)
-        self._backend.enqueue(CommandRequest(op, arguments, completion, session, number, low))
-        return completion
+        request = CommandRequest(op, arguments, completion, session, number, low)
+        return DeferredResponse(completion, start=partial(self._backend.enqueue, request))
 
     def _validate_with_limits(self, check: Callable[..., str], *params: Any, **options: Any) -> str:
         """Run a validator that needs the payload size limit, and return the encoded command arguments.
@@ -68,7 +67,7 @@ class QueueCommands:
 
     def submit(
         self, session: str, number: int, low: int, job: str, by_job: str = "", by_token: int = 0
-    ) -> Future[dict[str, Any]]:
+    ) -> DeferredResponse[dict[str, Any]]:
         """Submit one job, a JSON object. Returns {"job": ID, "index": log index} once a majority has stored it.
 
         If `by_job` is given, the call fails with `stale_token` unless `by_token` is that job's fencing token.
@@ -79,7 +78,7 @@ class QueueCommands:
 
     def submit_many(
         self, session: str, number: int, low: int, jobs: str, by_job: str = "", by_token: int = 0
-    ) -> Future[dict[str, Any]]:
+    ) -> DeferredResponse[dict[str, Any]]:
         """Submit a JSON list of up to 1,000 jobs atomically. Returns {"jobs": JSON list of IDs, "index": int}."""
         parent = (by_job, by_token) if by_job else None
         arguments = self._validate_with_limits(commands.check_submit, parse_json_param(jobs, "jobs"), by=parent)
@@ -127,7 +126,7 @@ class QueueCommands:
         unwrap_result(self._backend, result)
         return {"jobs": canonical_unchecked(completion.jobs)}
 
-    def extend(self, worker: str, lease_ms: int, items: str, about: str = "{}") -> Future[dict[str, Any]]:
+    def extend(self, worker: str, lease_ms: int, items: str, about: str = "{}") -> DeferredResponse[dict[str, Any]]:
         """Renew job leases for `lease_ms`. Returns {"jobs": JSON list} with one result per item.
 
         `items` is a JSON list of [id, token] or [id, token, fraction, note]. `about` is the same as for Take.
@@ -142,7 +141,7 @@ class QueueCommands:
         if term is not None:
             self._backend.workers.record_contact(term, worker, time.monotonic(), info, queues)
 
-    def complete(self, job: str, token: int, result: str, submit: str = "[]") -> Future[dict[str, Any]]:
+    def complete(self, job: str, token: int, result: str, submit: str = "[]") -> DeferredResponse[dict[str, Any]]:
         """Report that the attempt with this fencing token succeeded. Returns {"state": "succeeded"}.
 
         `result` is any JSON value. `submit` is a JSON list of jobs to submit atomically with the completion.
@@ -151,12 +150,12 @@ class QueueCommands:
         arguments = self._validate_with_limits(commands.check_complete, [item])
         return self._propose_command("Complete", arguments, single_job_response)
 
-    def complete_many(self, items: str) -> Future[dict[str, Any]]:
+    def complete_many(self, items: str) -> DeferredResponse[dict[str, Any]]:
         """Complete a JSON list of [id, token, result]. Returns {"jobs": JSON list} with one result per item."""
         arguments = self._validate_with_limits(commands.check_complete, parse_json_param(items, "items"))
         return self._propose_command("Complete", arguments, default_response)
 
-    def fail(self, job: str, token: int, error: str, traceback: str, retry: bool) -> Future[dict[str, Any]]:
+    def fail(self, job: str, token: int, error: str, traceback: str, retry: bool) -> DeferredResponse[dict[str, Any]]:
         """Report that the attempt with this fencing token failed. Returns the job's new `state`.
 
         The job is retried after its backoff, or becomes dead if `retry` is false or it has no attempts left.
@@ -164,7 +163,7 @@ class QueueCommands:
         arguments = commands.check_fail([[job, token, error, traceback, retry]])
         return self._propose_command("Fail", arguments, single_job_response)
 
-    def fail_many(self, items: str) -> Future[dict[str, Any]]:
+    def fail_many(self, items: str) -> DeferredResponse[dict[str, Any]]:
         """Report failed attempts, a JSON list of [id, token, error, traceback, retry]. Returns a result for each."""
         return self._propose_command("Fail", commands.check_fail(parse_json_param(items, "items")), default_response)
 
@@ -176,7 +175,7 @@ class QueueCommands:
         reason: str = "",
         task_is_unknown: bool = False,
         cancels_itself: bool = False,
-    ) -> Future[dict[str, Any]]:
+    ) -> DeferredResponse[dict[str, Any]]:
         """Return a leased job to its queue, to run after `delay_ms`. This does not use up an attempt.
 
         `task_is_unknown` means that the worker cannot run the job's task. `cancels_itself` cancels the job
@@ -185,7 +184,7 @@ class QueueCommands:
         arguments = commands.check_release([[job, token, delay_ms, reason, task_is_unknown, cancels_itself]])
         return self._propose_command("Release", arguments, single_job_response)
 
-    def release_many(self, items: str) -> Future[dict[str, Any]]:
+    def release_many(self, items: str) -> DeferredResponse[dict[str, Any]]:
         """Release several leased jobs. Returns {"jobs": JSON list} with one result per item.
 
         `items` is a JSON list of [id, token, delay_ms], each optionally followed by Release's other parameters.
@@ -196,7 +195,7 @@ class QueueCommands:
 
     # Manual operations on jobs
 
-    def cancel(self, session: str, number: int, low: int, jobs: str) -> Future[dict[str, Any]]:
+    def cancel(self, session: str, number: int, low: int, jobs: str) -> DeferredResponse[dict[str, Any]]:
         """Cancel jobs. Running jobs are asked to stop, and the others are cancelled at once.
 
         `jobs` is a JSON list of IDs, for which the response is {"jobs": JSON list of results}, or a filter
@@ -207,7 +206,7 @@ class QueueCommands:
 
     def retry(
         self, session: str, number: int, low: int, jobs: str, attempts: int = 0, dependents: bool = True
-    ) -> Future[dict[str, Any]]:
+    ) -> DeferredResponse[dict[str, Any]]:
         """Run dead or cancelled jobs again. `jobs` and the response are the same as for Cancel.
 
         `attempts` is 0 for each job's original limit. `dependents` also revives jobs cancelled because of these.
@@ -215,7 +214,7 @@ class QueueCommands:
         arguments = commands.check_retry(self._parse_job_selection(jobs), attempts or None, dependents)
         return self._propose_command("Retry", arguments, default_response, session, number, low)
 
-    def purge(self, session: str, number: int, low: int, jobs: str) -> Future[dict[str, Any]]:
+    def purge(self, session: str, number: int, low: int, jobs: str) -> DeferredResponse[dict[str, Any]]:
         """Delete finished jobs with their results and histories. `jobs` and the response are as for Cancel."""
         arguments = commands.check_purge(self._parse_job_selection(jobs))
         return self._propose_command("Purge", arguments, default_response, session, number, low)
@@ -227,7 +226,7 @@ class QueueCommands:
             self._require_version_3()
         return selection
 
-    def update(self, session: str, number: int, low: int, changes: str) -> Future[dict[str, Any]]:
+    def update(self, session: str, number: int, low: int, changes: str) -> DeferredResponse[dict[str, Any]]:
         """Modify jobs that are not yet running. Returns {"jobs": JSON list} with one result per job.
 
         `changes` is a JSON list of objects with `job` and any of args, kwargs, priority, delay_ms, at_ms and queue.
@@ -237,19 +236,23 @@ class QueueCommands:
 
     # Queues, schedules, batches and cluster settings
 
-    def set_queue(self, session: str, number: int, low: int, queue: str, settings: str) -> Future[dict[str, Any]]:
+    def set_queue(
+        self, session: str, number: int, low: int, queue: str, settings: str
+    ) -> DeferredResponse[dict[str, Any]]:
         """Change the queue settings named in the JSON object `settings`. Returns {"settings": JSON object}."""
         arguments = commands.check_set_queue(queue, parse_json_param(settings, "settings"))
         return self._propose_command(
             "SetQueue", arguments, lambda _, result: {"settings": canonical_unchecked(result)}, session, number, low
         )
 
-    def drop_queue(self, session: str, number: int, low: int, queue: str) -> Future[dict[str, Any]]:
+    def drop_queue(self, session: str, number: int, low: int, queue: str) -> DeferredResponse[dict[str, Any]]:
         """Delete an empty queue with its settings and counts. The fault is `not_empty` if it has jobs."""
         arguments = commands.check_drop_queue(queue)
         return self._propose_command("DropQueue", arguments, default_response, session, number, low)
 
-    def set_schedule(self, session: str, number: int, low: int, name: str, schedule: str) -> Future[dict[str, Any]]:
+    def set_schedule(
+        self, session: str, number: int, low: int, name: str, schedule: str
+    ) -> DeferredResponse[dict[str, Any]]:
         """Create or replace a periodic schedule. Returns {"schedule": JSON object} with `version` and `due_ms`.
 
         `schedule` is a JSON object with `job`, either `every_ms` or `cron`, and optionally zone, overlap and
@@ -263,17 +266,17 @@ class QueueCommands:
             "SetSchedule", arguments, lambda _, result: {"schedule": canonical_unchecked(result)}, session, number, low
         )
 
-    def drop_schedule(self, session: str, number: int, low: int, name: str) -> Future[dict[str, Any]]:
+    def drop_schedule(self, session: str, number: int, low: int, name: str) -> DeferredResponse[dict[str, Any]]:
         """Delete a schedule and its history. The jobs that it submitted remain."""
         arguments = schedule_options.check_schedule_name(name)
         return self._propose_command("DropSchedule", arguments, default_response, session, number, low)
 
-    def run_schedule(self, session: str, number: int, low: int, name: str) -> Future[dict[str, Any]]:
+    def run_schedule(self, session: str, number: int, low: int, name: str) -> DeferredResponse[dict[str, Any]]:
         """Fire a schedule immediately, without changing its next due time. Returns `event`, `job` and `reason`."""
         arguments = schedule_options.check_schedule_name(name)
         return self._propose_command("RunSchedule", arguments, default_response, session, number, low)
 
-    def open_batch(self, session: str, number: int, low: int, name: str) -> Future[dict[str, Any]]:
+    def open_batch(self, session: str, number: int, low: int, name: str) -> DeferredResponse[dict[str, Any]]:
         """Open a batch of jobs, or find the open batch with this name. Returns its ID as `batch`.
 
         If `name` is empty, a new batch is named after its ID.
@@ -281,12 +284,12 @@ class QueueCommands:
         arguments = commands.check_open_batch(name)
         return self._propose_command("OpenBatch", arguments, default_response, session, number, low)
 
-    def close_batch(self, session: str, number: int, low: int, name: str) -> Future[dict[str, Any]]:
+    def close_batch(self, session: str, number: int, low: int, name: str) -> DeferredResponse[dict[str, Any]]:
         """Close a batch, so that no more jobs can be added. Returns {"batch": ID, "counts": JSON object}."""
         arguments = commands.check_close_batch(name)
         return self._propose_command("CloseBatch", arguments, default_response, session, number, low)
 
-    def set_cluster(self, session: str, number: int, low: int, settings: str) -> Future[dict[str, Any]]:
+    def set_cluster(self, session: str, number: int, low: int, settings: str) -> DeferredResponse[dict[str, Any]]:
         """Change the cluster settings named in the JSON object `settings`, and return all current settings.
 
         A null value restores the default.

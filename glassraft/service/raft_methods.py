@@ -1,18 +1,19 @@
 """The server side of the Raft RPCs: RequestVote, AppendEntries, InstallSnapshot and TimeoutNow.
 
-Each method decodes its parameters into a message, enqueues it for the Ready loop and returns a future for the
-reply. The loop completes it once the necessary state is on disk. replica/peers.py is the client side.
+Each method decodes its parameters into a message and returns a `DeferredResponse`, which enqueues the message for
+the Ready loop. The loop replies once the necessary state is on disk. replica/peers.py is the client side.
 """
 
 from collections.abc import Sequence
 from concurrent.futures import Future
+from functools import partial
 from typing import Any
 
 from glassraft.raft.messages import Message
 from glassraft.replica.inputs import MessageArrived, MessageLost, MessageMetadata
 from glassraft.replica.peers import metadata_from_context
-from glassraft.rpc.call_context import CURRENT_CALLER
 from glassraft.rpc.faults import Fault
+from glassraft.rpc.methods import DeferredResponse
 from glassraft.rpc.raft_codec import MessageContext, Reply, decode_request, reply_to_struct
 from glassraft.service.backend import Backend
 
@@ -25,7 +26,7 @@ class RaftMethods:
 
     def request_vote(
         self, term: int, candidateId: int, lastLogIndex: int, lastLogTerm: int, context: dict[str, Any]
-    ) -> Future[dict[str, Any]]:
+    ) -> DeferredResponse[dict[str, Any]]:
         """Request this node's vote for a candidate (§5.2). The reply includes `term` and `voteGranted`.
 
         `context` identifies the message, its sender and the cluster, and can mark a pre-vote. See docs/wire.md.
@@ -41,7 +42,7 @@ class RaftMethods:
         entries: str,
         leaderCommit: int,
         context: dict[str, Any],
-    ) -> Future[dict[str, Any]]:
+    ) -> DeferredResponse[dict[str, Any]]:
         """Replicate a leader's log entries, or send a heartbeat if there are none (§5.3).
 
         `entries` is a JSON list of [index, term, kind, command]. The reply includes `term` and `success`.
@@ -60,7 +61,7 @@ class RaftMethods:
         data: bytes,
         done: bool,
         context: dict[str, Any],
-    ) -> Future[dict[str, Any]]:
+    ) -> DeferredResponse[dict[str, Any]]:
         """Send a chunk of the leader's snapshot to a follower that needs entries that were compacted (§7).
 
         The reply includes `term`, the next `offset` that the follower needs, and `installed`.
@@ -68,11 +69,11 @@ class RaftMethods:
         params = (term, leaderId, lastIncludedIndex, lastIncludedTerm, offset, data, done, context)
         return self._handle_rpc("InstallSnapshot", params)
 
-    def timeout_now(self, term: int, leaderId: int, context: dict[str, Any]) -> Future[dict[str, Any]]:
+    def timeout_now(self, term: int, leaderId: int, context: dict[str, Any]) -> DeferredResponse[dict[str, Any]]:
         """Make this node start an election at once, to transfer leadership to it (diss. §3.10). Returns `term`."""
         return self._handle_rpc("TimeoutNow", (term, leaderId, context))
 
-    def _handle_rpc(self, method: str, params: Sequence[Any]) -> Future[dict[str, Any]]:
+    def _handle_rpc(self, method: str, params: Sequence[Any]) -> DeferredResponse[dict[str, Any]]:
         message, context = decode_request(method, params, self._backend.id)
         if context.cluster != self._backend.cluster_id:
             raise Fault.named("wrong_cluster", f"n{self._backend.id} belongs to another cluster than n{context.sender}")
@@ -93,9 +94,8 @@ class RaftMethods:
             else:
                 future.set_result(reply_to_struct(reply, self._reply_context(metadata)))
 
-        CURRENT_CALLER.get().send_when_done(future)
-        self._backend.enqueue(MessageArrived(message, metadata_from_context(context), respond))
-        return future
+        arrived = MessageArrived(message, metadata_from_context(context), respond)
+        return DeferredResponse(future, start=partial(self._backend.enqueue, arrived))
 
     def _cut_off_fault(self, peer: int) -> Fault:
         return Fault.named("cut_off", f"n{self._backend.id} is cut off from n{peer}")

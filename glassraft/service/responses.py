@@ -19,7 +19,7 @@ ResponseBuilder = Callable[[int, dict[str, Any]], dict[str, Any]]
 
 
 class CommandFuture(Future[dict[str, Any]]):
-    """The future returned by a command's RPC method, which the Ready loop completes with a response or fault."""
+    """The future of a command's `DeferredResponse`, which the Ready loop completes with a response or fault."""
 
     def __init__(self, backend: QueueBackend, build_response: ResponseBuilder) -> None:
         super().__init__()

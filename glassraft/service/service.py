@@ -1,7 +1,7 @@
 """The table of a node's RPC methods, which node.py registers, and the methods for monitoring tools.
 
-A typical method validates its arguments and enqueues an input for the Ready loop. It then waits for the result or
-returns a future that the loop completes (see rpc/call_context.py). docs/wire.md specifies the protocol.
+A typical method validates its arguments and creates an input for the Ready loop. It then either enqueues the input
+and waits for the result, or returns a `DeferredResponse` (see rpc/methods.py). docs/wire.md specifies the protocol.
 """
 
 import os
@@ -23,7 +23,7 @@ from glassraft.replica.state_reports import state_response
 from glassraft.rpc.authorization import AccessPolicy
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.http_pages import Pages
-from glassraft.rpc.methods import as_fault
+from glassraft.rpc.methods import DeferredResponse, as_fault
 from glassraft.service.administration import AdminMethods
 from glassraft.service.backend import MAX_PAGE_BYTES, Backend
 from glassraft.service.backups import BackupMethods
@@ -157,13 +157,17 @@ class Service:
             except Exception as error:
                 self._log_call(name, started_at, error)
                 raise
-            if isinstance(value, CommandFuture):
-                value.add_done_callback(partial(self._log_call, name, started_at))
-            else:
-                self._log_call(name, started_at)
+            if isinstance(value, DeferredResponse):
+                return DeferredResponse(value.future, start=partial(self._start_and_log, name, started_at, value))
+            self._log_call(name, started_at)
             return value
 
         return wrapper
+
+    def _start_and_log(self, name: str, started_at: float, deferred: DeferredResponse[Any]) -> None:
+        """Start a deferred call. Its logging callback is added last, so that it never delays the response."""
+        deferred.start()
+        deferred.future.add_done_callback(partial(self._log_call, name, started_at))
 
     def _log_call(self, name: str, started_at: float, result: Future[Any] | Exception | None = None) -> None:
         """Log a finished call. `started_at` is a `perf_counter` value; `result` is its future or exception."""

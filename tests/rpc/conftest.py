@@ -13,6 +13,7 @@ from glassraft.errors import BadArgument
 from glassraft.rpc.call_context import CURRENT_CALLER, Caller
 from glassraft.rpc.client import Connection
 from glassraft.rpc.faults import Fault
+from glassraft.rpc.methods import DeferredResponse
 from glassraft.rpc.server import RpcServer, ServerLimits
 
 PATIENCE_S = 20.0
@@ -44,15 +45,13 @@ class Promise:
         self.callers: list[Caller] = []
         self.threads: list[str] = []
 
-    def give(self) -> Future[str]:
+    def give(self) -> DeferredResponse[str]:
         """Return a future for the test to resolve."""
         answer: Future[str] = Future()
         self.answers.append(answer)
         self.callers.append(CURRENT_CALLER.get())
         self.threads.append(threading.current_thread().name)
-        CURRENT_CALLER.get().send_when_done(answer)
-        self.entered.release()
-        return answer
+        return DeferredResponse(answer, start=self.entered.release)
 
 
 def echo(value: str) -> str:
@@ -99,7 +98,7 @@ def refuse(kind: str) -> str:
     raise ZeroDivisionError("nobody foresaw this")
 
 
-def short_refuse(kind: str) -> Future[str]:
+def short_refuse(kind: str) -> DeferredResponse[str]:
     """Raise the error that `kind` selects, from a non-blocking method."""
     refuse(kind)
     raise AssertionError

@@ -503,8 +503,7 @@ def test_a_later_answer_gets_out_where_the_server_stops_while_it_is_promised(ser
     client = raw(served.port)
     client.send(promise_call())
     assert was_promised.wait(PATIENCE_S)
-    # Wait until the method has returned.
-    eventually(lambda: promise.callers[0].encode_result is None)  # type: ignore[attr-defined]
+    promise.callers[0].join(0.2)  # type: ignore[attr-defined]  # its thread would exit by now if it did not wait
     promise.answers[0].set_result("at last")
     assert b"at last" in client.read_all()
 

@@ -9,6 +9,7 @@ import pytest
 from glassraft.replica.driver import Driver
 from glassraft.rpc.call_context import CURRENT_CALLER, Caller
 from glassraft.rpc.faults import Fault
+from glassraft.rpc.methods import DeferredResponse
 from glassraft.service.service import Service
 from tests.replica.fakes import Bench
 
@@ -32,15 +33,16 @@ class Client(Caller):
         before = CURRENT_CALLER.set(self)
         try:
             value = self.methods[method](*params)
-            return value.result(timeout=20) if isinstance(value, Future) else value
+            if isinstance(value, DeferredResponse):
+                value.future.add_done_callback(self._send)
+                value.start()
+                return value.future.result(timeout=20)
+            return value
         finally:
             CURRENT_CALLER.reset(before)
 
     def is_connected(self) -> bool:
         return self.alive
-
-    def send_when_done(self, future: Future[Any]) -> None:
-        future.add_done_callback(self._send)
 
     def _send(self, answer: Future[Any]) -> None:
         if self.error is not None:

@@ -462,13 +462,15 @@ def test_over_a_link_that_is_cut_one_way_the_other_way_passes(follower: Desk) ->
     reply, origin = AppendEntriesReply(1, 2, 1, True, 1), MessageMetadata("n1-7", 1, 1)
     calls = follower.service.raft_methods
     _, params = encode_request(AppendEntries(2, 1, 1, LogPosition(1, 1), (), 1, 2), context())
-    answer = calls.append_entries(*params)  # the request is accepted, but the reply will be dropped
+    answer, start = calls.append_entries(*params)  # it is taken, and its answer kept back
+    start()
     brought.pop().respond(reply, origin)
     with named("cut_off"):
         answer.result(0)
     assert brought == [MessageLost(reply, "n1-7", "cut off")]
     follower.call("SetLinks", "[2]", False, "to")
-    answer = calls.append_entries(*params)
+    answer, start = calls.append_entries(*params)
+    start()
     brought.pop().respond(reply, origin)
     assert answer.result(0)["success"] is True
     follower.call("SetLinks", "[2]", True, "from")
