@@ -103,9 +103,7 @@ def build_parser() -> argparse.ArgumentParser:
         parents=[build_global_parser()],
     )
     root.add_argument("--version", action=VersionAction, nargs=0, help="say which version and build this is")
-    # With SUPPRESS, a command's defaults do not overwrite global options given before the command name.
-    shared = build_global_parser(argument_default=argparse.SUPPRESS)
-    commands = CommandRegistry(root.add_subparsers(metavar="COMMAND", required=True), shared)
+    commands = CommandRegistry(root.add_subparsers(metavar="COMMAND", required=True))
     for module in COMMAND_MODULES:
         module.add_commands(commands)
     root.set_defaults(parser=build_parser)  # used by the `completion` command

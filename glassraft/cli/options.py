@@ -25,6 +25,11 @@ CommandHandler = Callable[[argparse.Namespace], int | None]
 _POSITIONAL_MARKER: Final = "\0"
 """A prefix that hides the arguments after `--` from option parsing. No real argument can contain it."""
 
+_NEVER_ABBREVIATED: Final = (("--timeout", "patience"), ("--concurrency", "concurrency"))
+"""The name and destination of options that must be typed in full, because they were added after a release in which
+abbreviations such as `--t` and `--con` already stood for other options.
+"""
+
 
 class OneLineErrorParser(argparse.ArgumentParser):
     """An argument parser that reports errors in one line and allows options between positional arguments."""
@@ -62,7 +67,18 @@ class OneLineErrorParser(argparse.ArgumentParser):
                 else ""
             )
             getattr(parsed, "command", self).error(f"unrecognized arguments: {' '.join(unrecognised)}{hint}")
+        if "timeout" in parsed and "has_timeout_flag" in parsed:
+            # The user may mean the job's timeout or the client's, so neither is a safe guess.
+            self.error(
+                f"--timeout belongs behind the command: {parsed.command.prog} --timeout ... "
+                "(use --patience to limit the wait for a leader)"
+            )
         return parsed
+
+    def _get_option_tuples(self, option_string: str) -> Any:
+        """Return the options that an abbreviation matches, each as a tuple that starts with its action and name."""
+        matches = super()._get_option_tuples(option_string)
+        return [match for match in matches if (match[1], match[0].dest) not in _NEVER_ABBREVIATED]
 
     def _reject_misplaced_option(
         self, arguments: Sequence[str], commands: Mapping[str, argparse.ArgumentParser]
@@ -100,15 +116,21 @@ def _strip_positional_marker(value: Any) -> Any:
 class CommandRegistry:
     """A builder for subcommands, which adds the global options to each."""
 
-    def __init__(self, subparsers: Any, global_options: argparse.ArgumentParser) -> None:
+    def __init__(self, subparsers: Any) -> None:
         self._subparsers = subparsers
-        self._global_options = global_options
 
-    def add(self, name: str, handler: CommandHandler, summary: str) -> argparse.ArgumentParser:
-        """Add a command that calls `handler` with the parsed arguments, and return the command's parser."""
+    def add(
+        self, name: str, handler: CommandHandler, summary: str, *, has_job_timeout: bool = False
+    ) -> argparse.ArgumentParser:
+        """Add a command that calls `handler` with the parsed arguments, and return the command's parser.
+
+        `has_job_timeout` is for a command that defines its own --timeout. The global option is then only --patience.
+        """
+        # With SUPPRESS, a command's defaults do not overwrite global options given before the command name.
+        global_options = build_global_parser(has_job_timeout=has_job_timeout, argument_default=argparse.SUPPRESS)
         parser: argparse.ArgumentParser = self._subparsers.add_parser(
             name,
-            parents=[self._global_options],
+            parents=[global_options],
             help=summary,
             description=summary[0].upper() + summary[1:] + ".",
             epilog=exit_codes.HELP_EPILOG,
@@ -120,10 +142,10 @@ class CommandRegistry:
     def add_group(self, name: str, handler: CommandHandler, summary: str) -> "CommandRegistry":
         """Add a command with subcommands. `handler` runs if no subcommand is given."""
         parser = self.add(name, handler, summary)
-        return CommandRegistry(parser.add_subparsers(metavar="COMMAND", title="commands"), self._global_options)
+        return CommandRegistry(parser.add_subparsers(metavar="COMMAND", title="commands"))
 
 
-def build_global_parser(**defaults: Any) -> argparse.ArgumentParser:
+def build_global_parser(*, has_job_timeout: bool = False, **defaults: Any) -> argparse.ArgumentParser:
     """Build a parser for the options that all commands accept. If an option is repeated, the last one wins."""
     parser = argparse.ArgumentParser(add_help=False, **defaults)
     parser.add_argument(
@@ -133,8 +155,26 @@ def build_global_parser(**defaults: Any) -> argparse.ArgumentParser:
         help=f"the cluster's config.json, or any of its nodes' addresses ({CLUSTER_ENV_VAR})",
     )
     parser.add_argument("--json", action="store_true", help="answer in JSON, for programs")
-    parser.add_argument("--patience", type=parse_duration, metavar="S", help="how long to look for a leader (15 s)")
+    parser.add_argument(
+        *(["--patience"] if has_job_timeout else ["--timeout", "--patience"]),
+        action=_ClientTimeoutAction,
+        dest="patience",
+        type=parse_duration,
+        metavar="S",
+        help=f"how long each request may wait for a leader (default: {DEFAULT_TIMEOUT_S:g} s)",
+    )
     return parser
+
+
+class _ClientTimeoutAction(argparse.Action):
+    """An action that stores the client's timeout, and sets `has_timeout_flag` if it was given as --timeout."""
+
+    def __call__(
+        self, parser: argparse.ArgumentParser, namespace: argparse.Namespace, value: Any, flag: str | None = None
+    ) -> None:
+        setattr(namespace, self.dest, value)
+        if flag == "--timeout":
+            namespace.has_timeout_flag = True
 
 
 def open_queue(options: argparse.Namespace) -> JobQueue:

@@ -24,8 +24,10 @@ from glassraft.jobqueue import ids
 from glassraft.rpc.faults import Fault
 from glassraft.tasks.job import JobId, Progress, parse_job_progress
 from glassraft.tasks.job_specs import Duration, JobSpec
+from glassraft.util.keyword_aliases import alias_of, resolve_aliases
 
 if TYPE_CHECKING:
+    from glassraft.client.backup import ProgressCallback
     from glassraft.jobqueue.backup_file import Backup
     from glassraft.tasks.registry import Submittable
 
@@ -188,19 +190,25 @@ class AsyncJobQueue(AsyncBulkMixin):
         """Async version of `JobQueue.why`."""
         return await self.call(lambda: self.sync.why(job))
 
-    async def list(self, *, stale: bool = False, **wanted: Any) -> dict[str, Any]:
+    @resolve_aliases
+    async def list(
+        self, *, stale: bool = False, full: bool = False, whole: bool = alias_of("full"), **wanted: Any
+    ) -> dict[str, Any]:
         """Async version of `JobQueue.list`."""
-        return await self.call(lambda: self.sync.list(stale=stale, **wanted))
+        return await self.call(lambda: self.sync.list(stale=stale, full=full, **wanted))
 
     async def stats(self, *, stale: bool = False) -> dict[str, Any]:
         """Async version of `JobQueue.stats`."""
         return await self.call(lambda: self.sync.stats(stale=stale))
 
-    async def wait(self, jobs: Iterable[str], timeout_s: Duration | None = None) -> dict[str, dict[str, Any]]:
+    @resolve_aliases
+    async def wait(
+        self, jobs: Iterable[str], timeout: Duration | None = None, *, timeout_s: Duration | None = alias_of("timeout")
+    ) -> dict[str, dict[str, Any]]:
         """Async version of `JobQueue.wait`."""
         waiting = dict.fromkeys(ids.to_text(ids.from_text(job)) for job in jobs)
         finished: dict[str, dict[str, Any]] = {}
-        async for outcomes in self._iter_outcomes(waiting, timeout_to_seconds(timeout_s)):
+        async for outcomes in self._iter_outcomes(waiting, timeout_to_seconds(timeout)):
             finished |= {outcome["id"]: outcome for outcome in outcomes}
         return finished
 
@@ -217,14 +225,17 @@ class AsyncJobQueue(AsyncBulkMixin):
         if waiting:
             raise NotFinished(f"{len(waiting)} jobs have not finished within {timeout:g} s; they go on")
 
-    async def result(self, job: str, timeout_s: Duration | None = None) -> Any:
+    @resolve_aliases
+    async def result(
+        self, job: str, timeout: Duration | None = None, *, timeout_s: Duration | None = alias_of("timeout")
+    ) -> Any:
         """Async version of `JobQueue.result`."""
-        timeout_s = timeout_to_seconds(timeout_s)
-        with no_quorum_as_timeout(f"job {job} has finished", timeout_s):
-            finished = await self.wait([job], timeout_s)
+        timeout = timeout_to_seconds(timeout)
+        with no_quorum_as_timeout(f"job {job} has finished", timeout):
+            finished = await self.wait([job], timeout)
         for outcome in finished.values():
             return unwrap_result(outcome)
-        return unwrap_result(await self.call(lambda: recheck_after_timeout(self.sync, job, timeout_s)))
+        return unwrap_result(await self.call(lambda: recheck_after_timeout(self.sync, job, timeout)))
 
     async def _iter_outcomes(
         self, waiting: dict[str, None], timeout_s: float | None
@@ -294,9 +305,16 @@ class AsyncJobQueue(AsyncBulkMixin):
         """Async version of `JobQueue.get_cluster`."""
         return await self.call(lambda: self.sync.get_cluster(stale=stale))
 
-    async def backup(self, path: str | os.PathLike[str]) -> "Backup":
-        """Async version of `JobQueue.backup`, without the progress callback."""
-        return await self.call(lambda: self.sync.backup(path))
+    @resolve_aliases
+    async def backup(
+        self,
+        path: str | os.PathLike[str],
+        progress: "ProgressCallback | None" = None,
+        *,
+        tell: "ProgressCallback | None" = alias_of("progress"),
+    ) -> "Backup":
+        """Async version of `JobQueue.backup`. `progress` is called in a thread of the pool."""
+        return await self.call(lambda: self.sync.backup(path, progress))
 
     async def call(self, call: Callable[[], R]) -> R:
         """Run a blocking function in the client's thread pool and return its result.

@@ -57,6 +57,7 @@ from glassraft.tasks.job_specs import (
     split_into_commands,
 )
 from glassraft.tasks.tracing import add_trace_context
+from glassraft.util.keyword_aliases import alias_of, resolve_aliases
 
 if TYPE_CHECKING:
     from glassraft.client.backup import ProgressCallback
@@ -370,20 +371,26 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         conditions = [Condition(each["words"], each.get("holds"), each["values"]) for each in result["conditions"]]
         return Answer(result["question"], tuple(conditions), result["conclusion"])
 
-    def list(self, *, stale: bool = False, **wanted: Any) -> dict[str, Any]:
+    @resolve_aliases
+    def list(
+        self, *, stale: bool = False, full: bool = False, whole: bool = alias_of("full"), **wanted: Any
+    ) -> dict[str, Any]:
         """Return one page of jobs, newest first.
 
         Args:
             stale: Allow a possibly outdated response from any node, as in `get`.
+            full: Return each job as `get` does, instead of a summary.
+            whole: Alias of `full`.
             **wanted: Filters and paging options. `state`, `queue`, `task`, `tag`, `batch` (a name) and
                 `partition` each match one value. `since` and `before` bound the submission time. `limit` is the
                 page size (default 100, at most 1,000), and `after` is the cursor from the previous page.
-                `whole=True` returns each job as `get` does instead of a summary.
 
         Returns:
             A dictionary with `jobs` and the cursor `next`, which is empty on the last page. Any page may be
             shorter than `limit`.
         """
+        if full:  # Older nodes reject this key, even if it is false.
+            wanted["whole"] = full
         response = self._read("List", canonical(filter_to_wire(wanted)), stale)
         return _add_staleness({"jobs": json.loads(response["jobs"]), "next": response["next"]}, response)
 
@@ -574,14 +581,22 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         result: dict[str, Any] = json.loads(self._read("GetCluster", stale)["cluster"])
         return result | {"settings": cluster_settings_from_wire(result["settings"])}
 
-    def backup(self, path: str | os.PathLike[str], tell: "ProgressCallback" = lambda come, size: None) -> "Backup":
+    @resolve_aliases
+    def backup(
+        self,
+        path: str | os.PathLike[str],
+        progress: "ProgressCallback | None" = None,
+        *,
+        tell: "ProgressCallback | None" = alias_of("progress"),
+    ) -> "Backup":
         """Write a backup of all committed state to a local file while the cluster keeps running.
 
         The file is written atomically. This method is not available for embedded and inline queues.
 
         Args:
             path: The destination. An existing backup is replaced, but any other existing file is not.
-            tell: Progress callback, called with the number of bytes received and the total number of bytes.
+            progress: A function that is called with the number of bytes received and the total number of bytes.
+            tell: Alias of `progress`.
 
         Returns:
             The backup's metadata, including its path, size and SHA-256 checksum.
@@ -593,7 +608,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         # Imported lazily because it needs SQLite, which a cluster client otherwise does not.
         from glassraft.client.backup import download_backup
 
-        return download_backup(self._transport, Path(path), tell)
+        return download_backup(self._transport, Path(path), progress or (lambda received, size: None))
 
     def update(self, job: str, **changes: Any) -> str:
         """Change a job that is waiting, scheduled or ready.

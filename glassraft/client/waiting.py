@@ -21,6 +21,7 @@ from glassraft.jobqueue.validators import DEFAULT_LIMITS
 from glassraft.tasks.current import lend_slot, record_awaited_jobs
 from glassraft.tasks.job import Job
 from glassraft.tasks.job_specs import Duration, duration_to_ms
+from glassraft.util.keyword_aliases import alias_of, resolve_aliases
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
@@ -44,7 +45,10 @@ class WaitMixin:
     _transport: Transport
     _call_in_session: Callable[..., dict[str, Any]]
 
-    def wait(self, jobs: Iterable[str], timeout_s: Duration | None = None) -> dict[str, dict[str, Any]]:
+    @resolve_aliases
+    def wait(
+        self, jobs: Iterable[str], timeout: Duration | None = None, *, timeout_s: Duration | None = alias_of("timeout")
+    ) -> dict[str, dict[str, Any]]:
         """Wait until all the given jobs have finished or the timeout expires.
 
         If a task calls this method, the awaited jobs are raised to the highest priority, and the worker may run
@@ -52,7 +56,8 @@ class WaitMixin:
 
         Args:
             jobs: IDs of the jobs.
-            timeout_s: Seconds or another duration to wait, or None to wait indefinitely.
+            timeout: Seconds or another duration to wait, or None to wait indefinitely.
+            timeout_s: Alias of `timeout`.
 
         Returns:
             The outcome of each finished job by ID, as a dictionary of `id`, `state`, and `result` or `error`.
@@ -62,7 +67,7 @@ class WaitMixin:
             Fault: `not_found` if one of the jobs does not exist.
         """
         waiting = dict.fromkeys(ids.to_text(ids.from_text(job)) for job in jobs)
-        finishing = self.finishing(waiting, timeout_to_seconds(timeout_s))
+        finishing = self.finishing(waiting, timeout_to_seconds(timeout))
         return {outcome["id"]: outcome for outcomes in finishing for outcome in outcomes}
 
     def as_finished(self, jobs: Iterable[Job[R]], timeout: Duration | None = None) -> Iterator[Job[R]]:
@@ -152,24 +157,28 @@ class WaitMixin:
         outcomes: Sequence[dict[str, Any]] = json.loads(response["jobs"])
         return outcomes
 
-    def result(self, job: str, timeout_s: Duration | None = None) -> Any:
+    @resolve_aliases
+    def result(
+        self, job: str, timeout: Duration | None = None, *, timeout_s: Duration | None = alias_of("timeout")
+    ) -> Any:
         """Wait for a job to finish and return its result.
 
         Args:
             job: ID of the job.
-            timeout_s: Seconds or another duration to wait, or None to wait indefinitely. The job keeps running
+            timeout: Seconds or another duration to wait, or None to wait indefinitely. The job keeps running
                 after a timeout.
+            timeout_s: Alias of `timeout`.
 
         Raises:
             JobFailed: The job is dead or was cancelled.
             NotFinished: The timeout expired before the job was seen to finish.
             Fault: `not_found` if the job does not exist.
         """
-        timeout_s = timeout_to_seconds(timeout_s)
-        with no_quorum_as_timeout(f"job {job} has finished", timeout_s):
-            finished = self.wait([job], timeout_s)
+        timeout = timeout_to_seconds(timeout)
+        with no_quorum_as_timeout(f"job {job} has finished", timeout):
+            finished = self.wait([job], timeout)
         outcome = next(iter(finished.values()), None)
-        return unwrap_result(outcome or recheck_after_timeout(cast("JobQueue", self), job, timeout_s))
+        return unwrap_result(outcome or recheck_after_timeout(cast("JobQueue", self), job, timeout))
 
 
 def timeout_to_seconds(timeout: Duration | None) -> float | None:

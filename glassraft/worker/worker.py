@@ -29,6 +29,7 @@ from glassraft.tasks.invocation import AttemptOutcome
 from glassraft.tasks.registry import Task
 from glassraft.util import dask_cluster
 from glassraft.util.console import ensure_standard_streams
+from glassraft.util.keyword_aliases import alias_of, resolve_aliases
 from glassraft.worker.attempts import AbortReason, Attempt, HeldAttempts
 from glassraft.worker.executors.base import ProcessSetup, Runner
 from glassraft.worker.executors.external import DaskRunner, ExecutorRunner, check_executor
@@ -81,7 +82,7 @@ class Worker:
 
         if __name__ == "__main__":
             with JobQueue("localhost:7401") as queue:
-                Worker(queue, slots=4).run()
+                Worker(queue, concurrency=4).run()
 
     Attributes:
         name: The worker's unique name.
@@ -89,13 +90,14 @@ class Worker:
         slots: The number of jobs that the worker runs concurrently.
     """
 
+    @resolve_aliases
     def __init__(
         self,
         queue: WorkerQueue,
-        known: Mapping[str, Task[..., Any]] = registry.TASKS,
+        tasks: Mapping[str, Task[..., Any]] = registry.TASKS,
         *,
         queues: QueueSelection | None = None,
-        slots: int = 0,
+        concurrency: int = 0,
         name: str = "",
         lease_s: float = LEASE_S,
         executor: str | Executor | None = None,
@@ -106,6 +108,8 @@ class Worker:
         initializer: Callable[[], object] | None = None,
         max_jobs_per_process: int = 0,
         max_memory: int = 0,
+        known: Mapping[str, Task[..., Any]] = alias_of("tasks"),
+        slots: int = alias_of("concurrency"),
     ) -> None:
         """Configure the worker. It claims no jobs until `run` is called.
 
@@ -114,11 +118,11 @@ class Worker:
 
         Args:
             queue: The `JobQueue` to claim jobs from.
-            known: The tasks that the worker can run, by name. Defaults to all tasks registered with `@task`.
+            tasks: The tasks that the worker can run, by name. Defaults to all tasks registered with `@task`.
             queues: The names of the queues to serve, in order of priority, or a mapping from names to weights,
                 from which a random order is drawn for each claim. Defaults to "default" and the queues that the
                 tasks specify, with equal weights.
-            slots: The number of jobs to run concurrently, sync and async together, or 0 for one per CPU.
+            concurrency: The number of jobs to run concurrently, sync and async together, or 0 for one per CPU.
             name: A name that is unique among workers. Defaults to the host name and process ID.
             lease_s: Lease duration in seconds for jobs that specify none. If the worker dies, its jobs become
                 available to other workers when their leases expire.
@@ -137,6 +141,8 @@ class Worker:
                 Useful for tasks that leak. Requires the "processes" executor.
             max_memory: The memory use in bytes above which a child process is replaced after a job, or 0 for no
                 limit. Requires the "processes" executor, and is not supported on Windows.
+            known: Alias of `tasks`.
+            slots: Alias of `concurrency`.
 
         Raises:
             BadArgument: An argument is invalid, or the executor's processes cannot import the hooks or any of the
@@ -145,22 +151,22 @@ class Worker:
         """
         if not hasattr(queue, "take"):
             raise BadArgument(f"a worker takes jobs from a queue: Worker(JobQueue({queue!r}))")
-        if slots < 0:
-            raise BadArgument(f"a worker's slots must be 0 (one a processor) or more, not {slots}")
+        if concurrency < 0:
+            raise BadArgument(f"a worker's slots must be 0 (one a processor) or more, not {concurrency}")
         self._is_reimported = is_import_in_job_process()
         self.name = check_name(name or _default_worker_name(), "a worker's name")
         if queues is None:
-            queues = _default_queues(known.values())
+            queues = _default_queues(tasks.values())
         elif isinstance(queues, str):
             queues = [queues]
         self.queues = [check_name(each, "queue") for each in queues]
         if not self.queues:
             raise BadArgument("a worker takes from one queue at least: name it")
         weighted = dict(queues) if isinstance(queues, Mapping) else self.queues
-        self.slots = slots or os.cpu_count() or 1
+        self.slots = concurrency or os.cpu_count() or 1
         self._incarnation = secrets.token_hex(4)
         self._created_at = time.time()
-        self._tasks = dict(known)
+        self._tasks = dict(tasks)
         self._missing_tasks: set[str] = set()
         """Names of tasks that this worker failed to find, including registered tasks that a child process lacks."""
         self._stopping = threading.Event()
@@ -168,7 +174,7 @@ class Worker:
         self._stopped = threading.Event()
         self._thread_error: BaseException | None = None
         nodes, cluster = getattr(queue, "nodes", None), getattr(queue, "cluster", None)
-        unimportable = find_unimportable_tasks(known.values())
+        unimportable = find_unimportable_tasks(tasks.values())
         if executor is None:
             executor = THREADS if nodes == () or unimportable else PROCESSES
         elif executor == PROCESSES or str(executor).startswith(dask_cluster.SCHEME):
@@ -189,7 +195,7 @@ class Worker:
         hooks = Hooks(before, after, on_failure, around)
         recycle_policy = RecyclePolicy(max_jobs_per_process, max_memory)
         recycle_policy.check(has_processes=executor == PROCESSES)
-        setup = ProcessSetup(registry.modules_of(known.values()), hooks, initializer, cluster, recycle_policy)
+        setup = ProcessSetup(registry.modules_of(tasks.values()), hooks, initializer, cluster, recycle_policy)
         self._runner = self._create_runner(executor, setup)
 
     def _exclude_unimportable(self, unimportable: Collection[str]) -> None:

@@ -95,7 +95,7 @@ def iter_matching_jobs(
 def _fetch_full_page(queue: JobQueue, *, stale: bool, **filters: Any) -> Mapping[str, Any]:
     """Fetch a page of jobs with all of their fields."""
     try:
-        return queue.list(stale=stale, whole=True, **filters)
+        return queue.list(stale=stale, full=True, **filters)
     except Fault as fault:
         if fault.name != "bad_argument" or '"whole"' not in fault.message:
             raise

@@ -66,7 +66,8 @@ def _build_config_arguments(command_path: Sequence[str], options: argparse.Names
     """Return the --config arguments for a script. Raise `BadArgument` for options that it does not accept."""
     command = " ".join(command_path)
     if options.json or options.patience is not None:
-        raise BadArgument(f"{command} takes no {'--json' if options.json else '--patience'}")
+        timeout_flag = "--timeout" if "has_timeout_flag" in options else "--patience"
+        raise BadArgument(f"{command} takes no {'--json' if options.json else timeout_flag}")
     cluster = options.cluster
     if cluster is None and command_path[-1] in MEMBERSHIP_COMMANDS:
         cluster = os.environ.get(CLUSTER_ENV_VAR) or None

@@ -34,7 +34,11 @@ def add_commands(commands: CommandRegistry) -> None:
     parser = commands.add("worker", _run_worker, "run jobs here until stopped")
     add_tasks_option(parser)
     parser.add_argument(
-        "--slots", type=int, metavar="N", help="jobs at a time; 0: one a processor (config.json's, or 2)"
+        "--concurrency",
+        "--slots",
+        type=int,
+        metavar="N",
+        help="number of jobs to run at a time, or 0 for one per CPU (default: worker.slots in config.json, or 2)",
     )
     parser.add_argument(
         "--executor",
@@ -81,9 +85,9 @@ def _run_tasks(options: argparse.Namespace) -> None:
 def _run_worker(options: argparse.Namespace) -> None:
     load_tasks(options)
     config = args.selected_config_path(options)
-    slots = options.slots
-    if slots is None:
-        slots = load(config).worker.slots if config else WorkerSettings().slots
+    concurrency = options.concurrency
+    if concurrency is None:
+        concurrency = load(config).worker.slots if config else WorkerSettings().slots
     if not TASKS:
         raise BadArgument(f"this program knows no tasks: name a module with --tasks or {TASKS_VARIABLE}")
     log = partial(log_to_stdout, options.log_level)
@@ -92,7 +96,7 @@ def _run_worker(options: argparse.Namespace) -> None:
         worker = Worker(
             queue,
             queues=None if options.queues is None else parse_queues_option(options.queues),
-            slots=slots,
+            concurrency=concurrency,
             name=options.name,
             executor=options.executor,
             initializer=log,
@@ -101,8 +105,8 @@ def _run_worker(options: argparse.Namespace) -> None:
         )
         if options.supervised:
             stop_with_parent(worker.stop_now)
-        concurrency = "1 job" if worker.slots == 1 else f"{worker.slots} jobs"
-        print(f"worker {worker.name} runs {concurrency} at a time from {', '.join(worker.queues)}", flush=True)
+        capacity = "1 job" if worker.slots == 1 else f"{worker.slots} jobs"
+        print(f"worker {worker.name} runs {capacity} at a time from {', '.join(worker.queues)}", flush=True)
         worker.run(_grace_period_s(options))
 
 

@@ -22,7 +22,7 @@ _SCHEDULE_OPTIONS: Final = (
 def add_commands(commands: CommandRegistry) -> None:
     summary = "submit jobs again and again: add, list, show, drop or run schedules"
     add = commands.add_group("schedules", _run_list, summary).add
-    parser = add("add", _run_add, "make a schedule, or change the one of this name")
+    parser = add("add", _run_add, "make a schedule, or change the one of this name", has_job_timeout=True)
     parser.add_argument("name", metavar="NAME")
     add_task_call_arguments(parser)
     times = parser.add_mutually_exclusive_group(required=True)

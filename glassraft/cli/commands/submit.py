@@ -27,7 +27,9 @@ JOB_OPTIONS: Final = (
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    parser = commands.add("submit", _run_submit, "submit a job; prints its id, or with --wait its result")
+    parser = commands.add(
+        "submit", _run_submit, "submit a job; prints its id, or with --wait its result", has_job_timeout=True
+    )
     add_task_call_arguments(parser, nargs="?")
     file_options = parser.add_argument_group("many jobs from a file, instead of one task")
     file_options.add_argument(

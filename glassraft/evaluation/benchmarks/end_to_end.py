@@ -33,11 +33,11 @@ WARM_UP_ROUNDS = 8
 START_TIMEOUT_S = 60.0
 POLL_INTERVAL_S = 0.05
 
-THROUGHPUT_WORKER_OPTIONS = ("--executor", "threads", "--slots", "64")
-"""Worker options for the throughput test: threads, which run no-op jobs faster than processes, and 64 jobs at once."""
+THROUGHPUT_WORKER_OPTIONS = ("--executor", "threads", "--concurrency", "64")
+"""Worker options for throughput. Threads run no-op jobs faster than processes, and one Take request can claim 64."""
 
-START_DELAY_WORKER_OPTIONS = ("--slots", "1")
-"""Worker options for measuring the delay until a job starts: one job at a time, in a child process."""
+START_DELAY_WORKER_OPTIONS = ("--concurrency", "1")
+"""Worker options for measuring the start delay: one slot, with the default process executor."""
 
 
 def measure_throughput(runs: int, jobs: int, advance: ProgressCallback, workers: int = WORKERS) -> list[float]:

@@ -189,7 +189,7 @@ def run_benchmark(jobs: int, seed: int) -> ExactlyOnceResult:
         queue = stack.enter_context(JobQueue(cluster.config.path, timeout_s=SUBMIT_TIMEOUT_S))
         store = stack.enter_context(EffectStore(cluster.directory / "sink.db"))
         store.create_tables()
-        workers = stack.enter_context(WorkerProcesses(cluster, WORKERS, ("--slots", str(SLOTS))))
+        workers = stack.enter_context(WorkerProcesses(cluster, WORKERS, ("--concurrency", str(SLOTS))))
         submitter = Submitter(queue, str(cluster.directory / "sink.db"), jobs)
         started_at = time.monotonic()
         with ProcessKiller(cluster, workers, random.Random(seed)) as killer:

@@ -89,7 +89,7 @@ class KillLoop:
 @contextlib.contextmanager
 def background_worker(queue: JobQueue) -> Iterator[None]:
     """Run a worker with a process executor in a background thread, for the duration of the block."""
-    worker = Worker(queue, WORKER_TASKS, slots=SLOTS, lease_s=LEASE_S)
+    worker = Worker(queue, WORKER_TASKS, concurrency=SLOTS, lease_s=LEASE_S)
     thread = threading.Thread(target=worker.run, args=(STOP_GRACE_S,), name="worker", daemon=True)
     thread.start()
     try:

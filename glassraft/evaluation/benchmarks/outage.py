@@ -40,7 +40,7 @@ def run_benchmark(down_s: float, advance: ProgressCallback) -> list[Mapping[str,
 
     Raises `GlassraftError` if the jobs do not start, or if the cluster does not recover.
     """
-    with cluster_with_workers(NODES, WORKERS, ("--slots", str(SLOTS))) as (cluster, queue):
+    with cluster_with_workers(NODES, WORKERS, ("--concurrency", str(SLOTS))) as (cluster, queue):
         job_duration_s = RUN_BEFORE_OUTAGE_S + down_s + RUN_AFTER_OUTAGE_S
         specs = [{"task": SLEEP_TASK, "args": [job_duration_s], "lease": LEASE_S}] * (WORKERS * SLOTS)
         jobs = queue.submit_many(specs)

@@ -73,7 +73,7 @@ class _LibraryWorker:
     def __init__(self, queue: _CountingQueue) -> None:
         self._completed = queue.completed
         self._worker = Worker(
-            queue, {no_op.name: no_op}, queues=[QUEUE_NAME], slots=WORKER_CONCURRENCY, executor=THREADS
+            queue, {no_op.name: no_op}, queues=[QUEUE_NAME], concurrency=WORKER_CONCURRENCY, executor=THREADS
         )
         self._thread = threading.Thread(target=self._worker.run)
         self._thread.start()

@@ -72,7 +72,7 @@ class FaultTestbed:
     def __enter__(self) -> Self:
         with contextlib.ExitStack() as stack:
             stack.enter_context(self.cluster)
-            self.workers = stack.enter_context(WorkerProcesses(self.cluster, WORKER_COUNT, ("--slots", "2")))
+            self.workers = stack.enter_context(WorkerProcesses(self.cluster, WORKER_COUNT, ("--concurrency", "2")))
             self._exit_stack = stack.pop_all()
         return self
 
