@@ -15,6 +15,7 @@ module work with any queue, including a cluster.
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from glassraft.api_types import JobDetails
 from glassraft.client.client import JobQueue
 from glassraft.client.inline import run_ready
 from glassraft.embedded.clock import ManualClock
@@ -48,7 +49,7 @@ def drain(queue: JobQueue | None = None) -> Sequence[Job[Any]]:
 
 def submitted(
     task: Submittable[Any, Any] | str, queue: JobQueue | None = None
-) -> Iterator[tuple[Job[Any], Mapping[str, Any]]]:
+) -> Iterator[tuple[Job[Any], JobDetails]]:
     """Iterate over all stored jobs of a task, in any state, newest first.
 
     Args:
@@ -117,5 +118,5 @@ def _encode_arguments(task: Submittable[Any, Any], args: Sequence[Any], kwargs: 
     return canonical(task.arguments(args, kwargs))
 
 
-def _format_arguments(details: Mapping[str, Any]) -> Sequence[str]:
+def _format_arguments(details: JobDetails) -> Sequence[str]:
     return [*map(repr, details["args"]), *(f"{name}={value!r}" for name, value in details["kwargs"].items())]

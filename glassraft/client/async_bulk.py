@@ -9,6 +9,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, ParamSpec, TypeVar, overload
 
+from glassraft.api_types import BatchDetails, BatchPage, BulkDetails
 from glassraft.client import workflows
 from glassraft.client.batches import (
     Batch,
@@ -76,7 +77,7 @@ class AsyncBatch(str):
         """Async version of `Batch.close`."""
         return await self._queue.call(self._batch.close)
 
-    async def refresh(self, timeout: float = math.inf) -> dict[str, Any]:
+    async def refresh(self, timeout: float = math.inf) -> BatchDetails:
         """Async version of `Batch.refresh`."""
         return await self._queue.call(lambda: self._batch.refresh(timeout))
 
@@ -92,8 +93,7 @@ class AsyncBatch(str):
             for call_timeout_s, pause_s in poll_schedule(timeout):
                 status = await self.refresh(call_timeout_s)
                 if status["is_finished"]:
-                    counts: dict[str, int] = status["counts"]
-                    return counts
+                    return status["counts"]
                 await asyncio.sleep(pause_s)  # Sleeping on a pool thread would block other calls.
         raise batch_timeout_error(self, timeout)
 
@@ -117,7 +117,7 @@ class AsyncBulk(str):
         """The bulk operation's ID as a plain string."""
         return str(self)
 
-    async def refresh(self, timeout: float = math.inf) -> dict[str, Any]:
+    async def refresh(self, timeout: float = math.inf) -> BulkDetails:
         """Async version of `Bulk.refresh`."""
         return await self._queue.call(lambda: self._bulk.refresh(timeout))
 
@@ -177,7 +177,7 @@ class AsyncBulkMixin(ABC):
         """Return an `AsyncBulk` handle, like `JobQueue.bulk`. Not a coroutine."""
         return AsyncBulk.of(self, self.sync.bulk(id))
 
-    async def get_bulk(self, bulk: str) -> dict[str, Any]:
+    async def get_bulk(self, bulk: str) -> BulkDetails:
         """Async version of `JobQueue.get_bulk`, without the `timeout` parameter."""
         return await self.call(lambda: self.sync.get_bulk(bulk))
 
@@ -189,11 +189,11 @@ class AsyncBulkMixin(ABC):
         """Async version of `JobQueue.close_batch`."""
         return await self.call(lambda: self.sync.close_batch(name))
 
-    async def get_batch(self, name: str, *, stale: bool = False) -> dict[str, Any]:
+    async def get_batch(self, name: str, *, stale: bool = False) -> BatchDetails:
         """Async version of `JobQueue.get_batch`, without the `timeout` parameter."""
         return await self.call(lambda: self.sync.get_batch(name, stale=stale))
 
-    async def list_batches(self, after: str = "", *, stale: bool = False) -> dict[str, Any]:
+    async def list_batches(self, after: str = "", *, stale: bool = False) -> BatchPage:
         """Async version of `JobQueue.list_batches`."""
         return await self.call(lambda: self.sync.list_batches(after, stale=stale))
 

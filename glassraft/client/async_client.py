@@ -9,8 +9,20 @@ import os
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
-from typing import TYPE_CHECKING, Any, Final, Generic, ParamSpec, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Final, Generic, Literal, ParamSpec, TypeVar, overload
 
+from glassraft.api_types import (
+    ClusterDetails,
+    ClusterSettings,
+    FullJobPage,
+    JobActionResult,
+    JobDetails,
+    JobOutcome,
+    JobPage,
+    QueueDetails,
+    QueueSettings,
+    Stats,
+)
 from glassraft.client.addresses import Nodes
 from glassraft.client.async_bulk import AsyncBulkMixin
 from glassraft.client.async_managers import AsyncSchedules, AsyncWorkers
@@ -60,14 +72,14 @@ class AsyncJob(JobId, Generic[R_co]):
     @property
     async def state(self) -> str:
         """Async version of `Job.state`. Use it as `await job.state`."""
-        return str((await self.refresh())["state"])
+        return (await self.refresh())["state"]
 
     @property
     async def progress(self) -> Progress | None:
         """Async version of `Job.progress`. Use it as `await job.progress`."""
         return parse_job_progress(await self.refresh())
 
-    async def refresh(self) -> dict[str, Any]:
+    async def refresh(self) -> JobDetails:
         """Async version of `Job.refresh`."""
         return await self._queue.get(self)
 
@@ -182,7 +194,7 @@ class AsyncJobQueue(AsyncBulkMixin):
         """Return an `AsyncJob` handle, like `JobQueue.job`. Not a coroutine."""
         return AsyncJob.of(self, id)
 
-    async def get(self, job: str, *, stale: bool = False) -> dict[str, Any]:
+    async def get(self, job: str, *, stale: bool = False) -> JobDetails:
         """Async version of `JobQueue.get`."""
         return await self.call(lambda: self.sync.get(job, stale=stale))
 
@@ -190,24 +202,32 @@ class AsyncJobQueue(AsyncBulkMixin):
         """Async version of `JobQueue.why`."""
         return await self.call(lambda: self.sync.why(job))
 
+    @overload
+    async def list(self, *, stale: bool = False, full: Literal[True], **wanted: Any) -> FullJobPage: ...
+    @overload
+    async def list(self, *, stale: bool = False, whole: Literal[True], **wanted: Any) -> FullJobPage: ...
+    @overload
+    async def list(self, *, stale: bool = False, full: Literal[False] = False, **wanted: Any) -> JobPage: ...
+    @overload
+    async def list(self, *, stale: bool = False, full: bool, **wanted: Any) -> JobPage | FullJobPage: ...
     @resolve_aliases
     async def list(
         self, *, stale: bool = False, full: bool = False, whole: bool = alias_of("full"), **wanted: Any
-    ) -> dict[str, Any]:
+    ) -> JobPage | FullJobPage:
         """Async version of `JobQueue.list`."""
         return await self.call(lambda: self.sync.list(stale=stale, full=full, **wanted))
 
-    async def stats(self, *, stale: bool = False) -> dict[str, Any]:
+    async def stats(self, *, stale: bool = False) -> Stats:
         """Async version of `JobQueue.stats`."""
         return await self.call(lambda: self.sync.stats(stale=stale))
 
     @resolve_aliases
     async def wait(
         self, jobs: Iterable[str], timeout: Duration | None = None, *, timeout_s: Duration | None = alias_of("timeout")
-    ) -> dict[str, dict[str, Any]]:
+    ) -> dict[str, JobOutcome]:
         """Async version of `JobQueue.wait`."""
         waiting = dict.fromkeys(ids.to_text(ids.from_text(job)) for job in jobs)
-        finished: dict[str, dict[str, Any]] = {}
+        finished: dict[str, JobOutcome] = {}
         async for outcomes in self._iter_outcomes(waiting, timeout_to_seconds(timeout)):
             finished |= {outcome["id"]: outcome for outcome in outcomes}
         return finished
@@ -239,7 +259,7 @@ class AsyncJobQueue(AsyncBulkMixin):
 
     async def _iter_outcomes(
         self, waiting: dict[str, None], timeout_s: float | None
-    ) -> AsyncIterator[Sequence[dict[str, Any]]]:
+    ) -> AsyncIterator[Sequence[JobOutcome]]:
         """Yield job outcomes and remove those jobs from `waiting`, until it is empty or the timeout expires."""
         steps = self.sync.finishing(waiting, timeout_s, self._poll_duration_s)
         self._waiter_count += 1
@@ -259,7 +279,7 @@ class AsyncJobQueue(AsyncBulkMixin):
         """Async version of `JobQueue.cancel`."""
         return await self.call(lambda: self.sync.cancel(job))
 
-    async def cancel_many(self, jobs: Iterable[str]) -> Sequence[dict[str, Any]]:
+    async def cancel_many(self, jobs: Iterable[str]) -> Sequence[JobActionResult]:
         """Async version of `JobQueue.cancel_many`."""
         return await self.call(lambda: self.sync.cancel_many(jobs))
 
@@ -269,7 +289,7 @@ class AsyncJobQueue(AsyncBulkMixin):
 
     async def retry_many(
         self, jobs: Iterable[str], attempts: int = 0, *, dependents: bool = True
-    ) -> Sequence[dict[str, Any]]:
+    ) -> Sequence[JobActionResult]:
         """Async version of `JobQueue.retry_many`."""
         return await self.call(lambda: self.sync.retry_many(jobs, attempts, dependents=dependents))
 
@@ -277,7 +297,7 @@ class AsyncJobQueue(AsyncBulkMixin):
         """Async version of `JobQueue.purge`."""
         await self.call(lambda: self.sync.purge(job))
 
-    async def purge_many(self, jobs: Iterable[str]) -> Sequence[dict[str, Any]]:
+    async def purge_many(self, jobs: Iterable[str]) -> Sequence[JobActionResult]:
         """Async version of `JobQueue.purge_many`."""
         return await self.call(lambda: self.sync.purge_many(jobs))
 
@@ -285,7 +305,7 @@ class AsyncJobQueue(AsyncBulkMixin):
         """Async version of `JobQueue.update`."""
         return await self.call(lambda: self.sync.update(job, **changes))
 
-    async def get_queue(self, queue: str, start: str = "", *, stale: bool = False) -> dict[str, Any]:
+    async def get_queue(self, queue: str, start: str = "", *, stale: bool = False) -> QueueDetails:
         """Async version of `JobQueue.get_queue`."""
         return await self.call(lambda: self.sync.get_queue(queue, start, stale=stale))
 
@@ -293,15 +313,15 @@ class AsyncJobQueue(AsyncBulkMixin):
         """Async version of `JobQueue.drop_queue`."""
         await self.call(lambda: self.sync.drop_queue(queue))
 
-    async def set_queue(self, queue: str, **settings: Any) -> dict[str, Any]:
+    async def set_queue(self, queue: str, **settings: Any) -> QueueSettings:
         """Async version of `JobQueue.set_queue`."""
         return await self.call(lambda: self.sync.set_queue(queue, **settings))
 
-    async def set_cluster(self, **settings: Any) -> dict[str, Any]:
+    async def set_cluster(self, **settings: Any) -> ClusterSettings:
         """Async version of `JobQueue.set_cluster`."""
         return await self.call(lambda: self.sync.set_cluster(**settings))
 
-    async def get_cluster(self, *, stale: bool = False) -> dict[str, Any]:
+    async def get_cluster(self, *, stale: bool = False) -> ClusterDetails:
         """Async version of `JobQueue.get_cluster`."""
         return await self.call(lambda: self.sync.get_cluster(stale=stale))
 

@@ -3,6 +3,7 @@
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
+from glassraft.api_types import ScheduleDetails, ScheduleRun, ScheduleSummary, ScheduleVersion, WorkerDetails
 from glassraft.client.schedules import Schedules
 from glassraft.client.workers import Workers
 
@@ -25,7 +26,7 @@ class AsyncSchedules:
     def __init__(self, sync: Schedules, call: ThreadPoolRunner) -> None:
         self._sync, self._call = sync, call
 
-    async def set(self, name: str, task: "str | Submittable[..., Any]", *args: Any, **options: Any) -> dict[str, Any]:
+    async def set(self, name: str, task: "str | Submittable[..., Any]", *args: Any, **options: Any) -> ScheduleVersion:
         """Async version of `Schedules.set`."""
         return await self._call(lambda: self._sync.set(name, task, *args, **options))
 
@@ -33,15 +34,15 @@ class AsyncSchedules:
         """Async version of `Schedules.drop`."""
         await self._call(lambda: self._sync.drop(name))
 
-    async def run(self, name: str) -> dict[str, Any]:
+    async def run(self, name: str) -> ScheduleRun:
         """Async version of `Schedules.run`."""
         return await self._call(lambda: self._sync.run(name))
 
-    async def list(self, *, stale: bool = False) -> Sequence[dict[str, Any]]:
+    async def list(self, *, stale: bool = False) -> Sequence[ScheduleSummary]:
         """Async version of `Schedules.list`."""
         return await self._call(lambda: self._sync.list(stale=stale))
 
-    async def get(self, name: str, *, stale: bool = False) -> dict[str, Any]:
+    async def get(self, name: str, *, stale: bool = False) -> ScheduleDetails:
         """Async version of `Schedules.get`."""
         return await self._call(lambda: self._sync.get(name, stale=stale))
 
@@ -52,7 +53,7 @@ class AsyncWorkers:
     def __init__(self, sync: Workers, call: ThreadPoolRunner) -> None:
         self._sync, self._call = sync, call
 
-    async def list(self) -> Sequence[dict[str, Any]]:
+    async def list(self) -> Sequence[WorkerDetails]:
         """Async version of `Workers.list`."""
         return await self._call(self._sync.list)
 

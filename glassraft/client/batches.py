@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, ParamSpec, TypeVar, overload
 
+from glassraft.api_types import BatchDetails, BulkDetails
 from glassraft.client.waiting import MIN_POLL_TIMEOUT_S, no_quorum_as_timeout, timeout_to_seconds
 from glassraft.errors import NotFinished
 from glassraft.tasks.job import Job
@@ -108,7 +109,7 @@ class Batch(str):
         """Close the batch to new jobs, so that it can finish, and return its job counts by state."""
         return self._queue.close_batch(self.name)
 
-    def refresh(self, timeout: float = math.inf) -> dict[str, Any]:
+    def refresh(self, timeout: float = math.inf) -> BatchDetails:
         """Fetch the batch's current details, as `JobQueue.get_batch` does.
 
         Args:
@@ -119,8 +120,7 @@ class Batch(str):
     @property
     def counts(self) -> dict[str, int]:
         """The number of the batch's jobs in each state. Each access queries the queue."""
-        counts: dict[str, int] = self.refresh()["counts"]
-        return counts
+        return self.refresh()["counts"]
 
     def wait(self, timeout: Duration | None = None) -> dict[str, int]:
         """Wait until the batch is closed and all its jobs have finished, successfully or not.
@@ -138,8 +138,7 @@ class Batch(str):
         with no_quorum_as_timeout(f"batch {self.name} is over", timeout):
             for status in poll_with_backoff(self.refresh, timeout):
                 if status["is_finished"]:
-                    counts: dict[str, int] = status["counts"]
-                    return counts
+                    return status["counts"]
         raise batch_timeout_error(self, timeout)
 
 
@@ -188,7 +187,7 @@ class Bulk(str):
         """The bulk operation's ID as a plain string."""
         return str(self)
 
-    def refresh(self, timeout: float = math.inf) -> dict[str, Any]:
+    def refresh(self, timeout: float = math.inf) -> BulkDetails:
         """Fetch the bulk operation's current details, as `JobQueue.get_bulk` does.
 
         Args:
@@ -218,7 +217,7 @@ class Bulk(str):
         raise bulk_timeout_error(self, timeout)
 
 
-def parse_bulk_progress(status: Mapping[str, Any]) -> BulkProgress:
+def parse_bulk_progress(status: BulkDetails) -> BulkProgress:
     """Convert a GetBulk response to a `BulkProgress`."""
     return BulkProgress(status["is_done"], status["done"] / 1_000, status["changed"], status["refused"])
 

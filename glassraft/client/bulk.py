@@ -8,6 +8,7 @@ import math
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
+from glassraft.api_types import BatchDetails, BatchPage, BulkDetails
 from glassraft.client.batches import Batch, Bulk, filter_to_wire
 from glassraft.client.coalescers import parse_submissions
 from glassraft.client.transport import Transport
@@ -116,7 +117,7 @@ class BulkMixin:
         """
         return Bulk.of(cast("JobQueue", self), id)
 
-    def get_bulk(self, bulk: str, *, timeout: float = math.inf) -> dict[str, Any]:
+    def get_bulk(self, bulk: str, *, timeout: float = math.inf) -> BulkDetails:
         """Return a bulk operation's details, including its filter and progress.
 
         Args:
@@ -126,7 +127,7 @@ class BulkMixin:
         Raises:
             Fault: `not_found` if the operation does not exist or finished more than a day ago.
         """
-        details: dict[str, Any] = json.loads(self._read("GetBulk", str(bulk), max_timeout_s=timeout)["bulk"])
+        details: BulkDetails = json.loads(self._read("GetBulk", str(bulk), max_timeout_s=timeout)["bulk"])
         return details
 
     # Batches
@@ -160,7 +161,7 @@ class BulkMixin:
         counts: dict[str, int] = json.loads(self._call_in_session("CloseBatch", name)["counts"])
         return counts
 
-    def get_batch(self, name: str, *, stale: bool = False, timeout: float = math.inf) -> dict[str, Any]:
+    def get_batch(self, name: str, *, stale: bool = False, timeout: float = math.inf) -> BatchDetails:
         """Return a batch's details, including its job counts and whether it is open or finished.
 
         Args:
@@ -172,10 +173,10 @@ class BulkMixin:
             Fault: `not_found` if the batch does not exist.
         """
         response = self._read("GetBatch", str(name), stale, max_timeout_s=timeout)
-        details: dict[str, Any] = json.loads(response["batch"])
+        details: BatchDetails = json.loads(response["batch"])
         return details
 
-    def list_batches(self, after: str = "", *, stale: bool = False) -> dict[str, Any]:
+    def list_batches(self, after: str = "", *, stale: bool = False) -> BatchPage:
         """Return one page of up to 1,000 batches, newest first.
 
         Args:

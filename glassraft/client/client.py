@@ -12,8 +12,19 @@ from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache, partial
 from itertools import islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, ParamSpec, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Final, Literal, ParamSpec, TypeVar, overload
 
+from glassraft.api_types import (
+    ClusterDetails,
+    ClusterSettings,
+    FullJobPage,
+    JobActionResult,
+    JobDetails,
+    JobPage,
+    QueueDetails,
+    QueueSettings,
+    Stats,
+)
 from glassraft.client.addresses import Nodes, resolve_cluster
 from glassraft.client.batches import filter_to_wire
 from glassraft.client.bulk import BulkMixin, parse_submitted_jobs
@@ -72,6 +83,7 @@ MAX_TAKE_COALESCERS: Final = 64
 
 P = ParamSpec("P")
 R = TypeVar("R")
+ReadResult = TypeVar("ReadResult", JobDetails, JobPage, Stats)
 
 
 class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
@@ -333,7 +345,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         """
         return Job.of(self, id)
 
-    def get(self, job: str, *, stale: bool = False) -> dict[str, Any]:
+    def get(self, job: str, *, stale: bool = False) -> JobDetails:
         """Return a job's details, including its state, arguments, result and history.
 
         Args:
@@ -345,7 +357,8 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
             Fault: `not_found` if the job does not exist.
         """
         response = self._read("Get", str(job), stale)
-        return _add_staleness(json.loads(response["job"]), response)
+        details: JobDetails = json.loads(response["job"])
+        return _add_staleness(details, response)
 
     def why(self, job: str) -> Answer:
         """Explain why a job is not running yet.
@@ -371,10 +384,18 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         conditions = [Condition(each["words"], each.get("holds"), each["values"]) for each in result["conditions"]]
         return Answer(result["question"], tuple(conditions), result["conclusion"])
 
+    @overload
+    def list(self, *, stale: bool = False, full: Literal[True], **wanted: Any) -> FullJobPage: ...
+    @overload
+    def list(self, *, stale: bool = False, whole: Literal[True], **wanted: Any) -> FullJobPage: ...
+    @overload
+    def list(self, *, stale: bool = False, full: Literal[False] = False, **wanted: Any) -> JobPage: ...
+    @overload
+    def list(self, *, stale: bool = False, full: bool, **wanted: Any) -> JobPage | FullJobPage: ...
     @resolve_aliases
     def list(
         self, *, stale: bool = False, full: bool = False, whole: bool = alias_of("full"), **wanted: Any
-    ) -> dict[str, Any]:
+    ) -> JobPage | FullJobPage:
         """Return one page of jobs, newest first.
 
         Args:
@@ -392,16 +413,18 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         if full:  # Older nodes reject this key, even if it is false.
             wanted["whole"] = full
         response = self._read("List", canonical(filter_to_wire(wanted)), stale)
-        return _add_staleness({"jobs": json.loads(response["jobs"]), "next": response["next"]}, response)
+        page: JobPage = {"jobs": json.loads(response["jobs"]), "next": response["next"]}
+        return _add_staleness(page, response)
 
-    def stats(self, *, stale: bool = False) -> dict[str, Any]:
+    def stats(self, *, stale: bool = False) -> Stats:
         """Return job counts by queue and state, with totals and recent rates.
 
         Args:
             stale: Allow a possibly outdated response from any node, as in `get`.
         """
         response = self._read("Stats", stale)
-        return _add_staleness(json.loads(response["stats"]), response)
+        stats: Stats = json.loads(response["stats"])
+        return _add_staleness(stats, response)
 
     # Managing jobs, queues and the cluster
 
@@ -420,9 +443,9 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         Raises:
             Fault: `wrong_state` if the job has succeeded or is dead, or `not_found` if it does not exist.
         """
-        return str(_unwrap_single_result(self.cancel_many([job]))["state"])
+        return _unwrap_single_result(self.cancel_many([job]))["state"]
 
-    def cancel_many(self, jobs: Iterable[str]) -> Sequence[dict[str, Any]]:
+    def cancel_many(self, jobs: Iterable[str]) -> Sequence[JobActionResult]:
         """Cancel several jobs as `cancel` does, up to 1,000 per command.
 
         Args:
@@ -449,11 +472,11 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
             Fault: `wrong_state` if the job is neither dead nor cancelled, `not_found` if it does not exist,
                 `key_held` if another job holds its key, or `full` if its queue is full.
         """
-        return str(_unwrap_single_result(self.retry_many([job], attempts, dependents=dependents))["state"])
+        return _unwrap_single_result(self.retry_many([job], attempts, dependents=dependents))["state"]
 
     def retry_many(
         self, jobs: Iterable[str], attempts: int = 0, *, dependents: bool = True
-    ) -> Sequence[dict[str, Any]]:
+    ) -> Sequence[JobActionResult]:
         """Run several dead or cancelled jobs again, as `retry` does.
 
         Args:
@@ -478,7 +501,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         """
         _unwrap_single_result(self.purge_many([job]))
 
-    def purge_many(self, jobs: Iterable[str]) -> Sequence[dict[str, Any]]:
+    def purge_many(self, jobs: Iterable[str]) -> Sequence[JobActionResult]:
         """Delete several finished jobs, as `purge` does.
 
         Args:
@@ -489,7 +512,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         """
         return self._apply_to_jobs("Purge", jobs)
 
-    def set_queue(self, queue: str, **settings: Any) -> dict[str, Any]:
+    def set_queue(self, queue: str, **settings: Any) -> QueueSettings:
         """Change the given settings of a queue and leave the others as they are.
 
         Limits apply across all workers. Setting a limit to None removes it. The settings are:
@@ -515,9 +538,10 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
             Fault: `full` if more than 1,000 queues would have settings, or the queue more than 1,000 overrides.
         """
         response = self._call_in_session("SetQueue", queue, canonical(queue_settings_to_wire(settings)))
-        return queue_settings_from_wire(json.loads(response["settings"]))
+        current: QueueSettings = json.loads(response["settings"])
+        return queue_settings_from_wire(current)
 
-    def get_queue(self, queue: str, start: str = "", *, stale: bool = False) -> dict[str, Any]:
+    def get_queue(self, queue: str, start: str = "", *, stale: bool = False) -> QueueDetails:
         """Return a queue's job counts, settings and active partitions.
 
         Args:
@@ -532,9 +556,10 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         Raises:
             Fault: `not_found` if the queue does not exist.
         """
-        result: dict[str, Any] = json.loads(self._read("GetQueue", queue, start, stale)["queue"])
-        exceptions = {partition: queue_settings_from_wire(limits) for partition, limits in result["exceptions"].items()}
-        return result | {"settings": queue_settings_from_wire(result["settings"]), "exceptions": exceptions}
+        details: QueueDetails = json.loads(self._read("GetQueue", queue, start, stale)["queue"])
+        details["settings"] = queue_settings_from_wire(details["settings"])
+        details["exceptions"] = {name: queue_settings_from_wire(each) for name, each in details["exceptions"].items()}
+        return details
 
     def drop_queue(self, queue: str) -> None:
         """Delete an empty queue, including its settings and counters.
@@ -547,7 +572,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         """
         self._call_in_session("DropQueue", queue)
 
-    def set_cluster(self, **settings: Any) -> dict[str, Any]:
+    def set_cluster(self, **settings: Any) -> ClusterSettings:
         """Change the given cluster-wide settings and leave the others as they are.
 
         Passing None restores a setting's default. docs/reference.md lists the defaults and ranges. The settings are:
@@ -572,14 +597,15 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         response = self._call_in_session("SetCluster", canonical(cluster_settings_to_wire(settings)))
         return cluster_settings_from_wire(json.loads(response["settings"]))
 
-    def get_cluster(self, *, stale: bool = False) -> dict[str, Any]:
+    def get_cluster(self, *, stale: bool = False) -> ClusterDetails:
         """Return the cluster's settings (with durations in seconds), state machine version and node health.
 
         Args:
             stale: Allow a possibly outdated response from any node. Only the leader reports node health.
         """
-        result: dict[str, Any] = json.loads(self._read("GetCluster", stale)["cluster"])
-        return result | {"settings": cluster_settings_from_wire(result["settings"])}
+        details: ClusterDetails = json.loads(self._read("GetCluster", stale)["cluster"])
+        details["settings"] = cluster_settings_from_wire(details["settings"])
+        return details
 
     @resolve_aliases
     def backup(
@@ -626,11 +652,11 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
                 if its key is taken in the new queue, or `full` if the new queue is full.
         """
         wire = canonical([{"job": job, **job_to_wire(changes)}])
-        return str(_unwrap_single_result(json.loads(self._call_in_session("Update", wire)["jobs"]))["state"])
+        return _unwrap_single_result(json.loads(self._call_in_session("Update", wire)["jobs"]))["state"]
 
-    def _apply_to_jobs(self, method: str, jobs: Iterable[str], *params: Any) -> Sequence[dict[str, Any]]:
+    def _apply_to_jobs(self, method: str, jobs: Iterable[str], *params: Any) -> Sequence[JobActionResult]:
         pending = dict(enumerate(jobs))
-        responses: dict[int, dict[str, Any]] = {}
+        responses: dict[int, JobActionResult] = {}
         while pending:
             positions = list(islice(pending, DEFAULT_LIMITS.max_items))
             response = self._call_in_session(method, canonical([pending[position] for position in positions]), *params)
@@ -658,12 +684,14 @@ def _make_transport(nodes: Nodes | Transport | ClusterEndpoints | None, timeout_
     return LeaderClient(cluster.addresses, timeout_s=timeout_s, access=cluster.access)
 
 
-def _add_staleness(result: dict[str, Any], response: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the result with the response's `stale_ms` added, if it has one."""
-    return result | {"stale_ms": response["stale_ms"]} if "stale_ms" in response else result
+def _add_staleness(result: ReadResult, response: Mapping[str, Any]) -> ReadResult:
+    """Add the response's `stale_ms` to the result, if it has one, and return the result."""
+    if "stale_ms" in response:
+        result["stale_ms"] = response["stale_ms"]
+    return result
 
 
-def _unwrap_single_result(responses: Sequence[dict[str, Any]]) -> dict[str, Any]:
+def _unwrap_single_result(responses: Sequence[JobActionResult]) -> JobActionResult:
     """Return the only item of a per-job response, or raise its `Fault` if the job was rejected."""
     [response] = responses
     if not response["ok"]:

@@ -4,8 +4,9 @@ The nodes validate the values (see jobqueue/commands/cluster_settings.py).
 """
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, cast
 
+from glassraft.api_types import ClusterSettings
 from glassraft.jobqueue.commands.cluster_settings import SETTING_RANGES
 from glassraft.tasks.job_specs import time_option_to_ms
 
@@ -27,9 +28,10 @@ def cluster_settings_to_wire(settings: Mapping[str, Any]) -> dict[str, Any]:
     return wire
 
 
-def cluster_settings_from_wire(settings: Mapping[str, int]) -> dict[str, float]:
+def cluster_settings_from_wire(settings: Mapping[str, Any]) -> ClusterSettings:
     """Convert the durations in a node's cluster settings to seconds, and drop their `_ms` suffix."""
-    return {
+    converted = {
         name.removesuffix(_MS_SUFFIX): value / 1_000 if name.endswith(_MS_SUFFIX) else value
         for name, value in settings.items()
     }
+    return cast(ClusterSettings, converted)

@@ -7,6 +7,7 @@ dependencies behave normally. Unlike in a worker, a running job cannot time out 
 from collections.abc import Sequence
 from typing import Any, Final
 
+from glassraft.api_types import ClaimedJob
 from glassraft.client.client import JobQueue
 from glassraft.client.transport import Transport
 from glassraft.client.worker_api import PERMANENT_COMPLETION_FAULTS
@@ -43,7 +44,7 @@ def run_ready(queue: JobQueue) -> Sequence[str]:
 class _InlineChannel(NullChannel):
     """A worker channel that writes a job's progress directly to the queue."""
 
-    def __init__(self, queue: JobQueue, job: dict[str, Any]) -> None:
+    def __init__(self, queue: JobQueue, job: ClaimedJob) -> None:
         self.queue: JobQueue = queue
         self._job = job
 
@@ -57,13 +58,13 @@ class _InlineChannel(NullChannel):
             run_ready(self.queue)
 
 
-def _claim_next_job(queue: JobQueue) -> dict[str, Any] | None:
+def _claim_next_job(queue: JobQueue) -> ClaimedJob | None:
     names = [name for name, counts in queue.stats()["queues"].items() if counts.get(READY)]
     claimed = queue.take(INLINE_WORKER_NAME, names, 1, lease=LEASE_S) if names else ()
     return claimed[0] if claimed else None
 
 
-def report_success(queue: JobQueue, job: dict[str, Any], result: Any, submit: Sequence[JobSpec]) -> None:
+def report_success(queue: JobQueue, job: ClaimedJob, result: Any, submit: Sequence[JobSpec]) -> None:
     """Complete the job, or fail the attempt if the queue rejects its result or its follow-up jobs."""
     try:
         queue.complete(job["id"], job["token"], result, submit)
@@ -74,7 +75,7 @@ def report_success(queue: JobQueue, job: dict[str, Any], result: Any, submit: Se
         queue.fail(job["id"], job["token"], f"complete was refused: {error}", retry=not is_permanent)
 
 
-def report_unsuccessful_attempt(queue: JobQueue, job: dict[str, Any], outcome: AttemptOutcome) -> None:
+def report_unsuccessful_attempt(queue: JobQueue, job: ClaimedJob, outcome: AttemptOutcome) -> None:
     """Report an attempt that snoozed, cancelled its job or failed."""
     if outcome.snooze_s is not None:
         queue.release(job["id"], job["token"], outcome.snooze_s, outcome.error)

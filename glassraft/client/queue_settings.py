@@ -1,8 +1,9 @@
 """Conversion of queue settings between the API, with rates in seconds, and the wire format, in milliseconds."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import Any, Final, TypeVar, cast
 
+from glassraft.api_types import PartitionLimits, QueueSettings
 from glassraft.errors import BadArgument
 from glassraft.tasks.job_specs import duration_to_ms
 
@@ -19,10 +20,13 @@ class WireRate(list[int]):
 RATE_SETTINGS: Final = ("rate", "partition_rate")
 
 
-def queue_settings_from_wire(settings: Mapping[str, Any]) -> dict[str, Any]:
+Settings = TypeVar("Settings", QueueSettings, PartitionLimits)
+
+
+def queue_settings_from_wire(settings: Settings) -> Settings:
     """Wrap the rates in a node's queue settings in `WireRate`, so that they can be passed back unchanged."""
     converted: dict[str, Any] = {
-        name: WireRate(value) if name in RATE_SETTINGS and value is not None else value
+        name: WireRate(value) if name in RATE_SETTINGS and isinstance(value, list) else value
         for name, value in settings.items()
     }
     if "partitions" in converted:
@@ -30,7 +34,7 @@ def queue_settings_from_wire(settings: Mapping[str, Any]) -> dict[str, Any]:
             partition: limits and queue_settings_from_wire(limits)
             for partition, limits in converted["partitions"].items()
         }
-    return converted
+    return cast(Settings, converted)
 
 
 def queue_settings_to_wire(settings: Mapping[str, Any]) -> dict[str, Any]:

@@ -4,6 +4,7 @@ import json
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+from glassraft.api_types import ScheduleDetails, ScheduleRun, ScheduleSummary, ScheduleVersion
 from glassraft.jobqueue.canonical import canonical
 from glassraft.tasks.job_specs import Duration, build_job_spec, job_to_wire, time_option_to_ms
 
@@ -53,7 +54,7 @@ class Schedules:
         overlap: str | None = None,
         catch_up: str | None = None,
         **options: Any,
-    ) -> dict[str, Any]:
+    ) -> ScheduleVersion:
         """Create or replace a schedule that submits a job periodically.
 
         If a schedule with this name exists and its timing is unchanged, it keeps its next due time. An
@@ -92,8 +93,8 @@ class Schedules:
         }
         given = {key: value for key, value in schedule.items() if value is not None}
         response = self._send_command("SetSchedule", name, canonical(given))
-        details: dict[str, Any] = json.loads(response["schedule"])
-        return details
+        version: ScheduleVersion = json.loads(response["schedule"])
+        return version
 
     def drop(self, name: str) -> None:
         """Delete a schedule and its history. Jobs that it has submitted are not affected.
@@ -106,7 +107,7 @@ class Schedules:
         """
         self._send_command("DropSchedule", name)
 
-    def run(self, name: str) -> dict[str, Any]:
+    def run(self, name: str) -> ScheduleRun:
         """Fire a schedule immediately, without changing its next due time. Its `overlap` policy applies.
 
         Args:
@@ -120,15 +121,15 @@ class Schedules:
             Fault: `not_found` if the schedule does not exist.
         """
         response = self._send_command("RunSchedule", name)
-        return {key: response[key] for key in ("event", "job", "reason")}
+        return {"event": response["event"], "job": response["job"], "reason": response["reason"]}
 
-    def list(self, *, stale: bool = False) -> Sequence[dict[str, Any]]:
+    def list(self, *, stale: bool = False) -> Sequence[ScheduleSummary]:
         """Return a summary of every schedule, sorted by name.
 
         Args:
             stale: Allow a possibly outdated response from any node, as in `JobQueue.get`.
         """
-        schedules: list[dict[str, Any]] = []
+        schedules: list[ScheduleSummary] = []
         after = ""
         while True:
             response = self._read("ListSchedules", after, stale)
@@ -137,7 +138,7 @@ class Schedules:
             if not after:
                 return schedules
 
-    def get(self, name: str, *, stale: bool = False) -> dict[str, Any]:
+    def get(self, name: str, *, stale: bool = False) -> ScheduleDetails:
         """Return a schedule's details, including its job and the outcomes of its last 50 runs.
 
         Args:
@@ -147,5 +148,5 @@ class Schedules:
         Raises:
             Fault: `not_found` if the schedule does not exist.
         """
-        details: dict[str, Any] = json.loads(self._read("GetSchedule", name, stale)["schedule"])
+        details: ScheduleDetails = json.loads(self._read("GetSchedule", name, stale)["schedule"])
         return details

@@ -7,10 +7,11 @@ not respond.
 import json
 import time
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 
+from glassraft.api_types import JobDetails, JobOutcome
 from glassraft.client.transport import Transport
 from glassraft.errors import GlassraftError, JobFailed, NoQuorum, NotFinished
 from glassraft.jobqueue import ids
@@ -48,7 +49,7 @@ class WaitMixin:
     @resolve_aliases
     def wait(
         self, jobs: Iterable[str], timeout: Duration | None = None, *, timeout_s: Duration | None = alias_of("timeout")
-    ) -> dict[str, dict[str, Any]]:
+    ) -> dict[str, JobOutcome]:
         """Wait until all the given jobs have finished or the timeout expires.
 
         If a task calls this method, the awaited jobs are raised to the highest priority, and the worker may run
@@ -91,7 +92,7 @@ class WaitMixin:
 
     def finishing(
         self, waiting: dict[str, None], timeout_s: float | None, poll_s: float | Callable[[], float] = MAX_LONG_POLL_S
-    ) -> Iterator[Sequence[dict[str, Any]]]:
+    ) -> Iterator[Sequence[JobOutcome]]:
         """Poll for finished jobs. This is the low-level generator behind `wait` and `as_finished`.
 
         Jobs are polled round-robin, up to 100 per request. After the timeout, every remaining job is checked once
@@ -144,7 +145,7 @@ class WaitMixin:
             with suppress(GlassraftError):  # The Wait request reports any real problem.
                 self._call_in_session("Update", canonical(updates))
 
-    def _poll_outcomes(self, jobs: Sequence[str], wait_s: float, remaining_s: float) -> Sequence[dict[str, Any]]:
+    def _poll_outcomes(self, jobs: Sequence[str], wait_s: float, remaining_s: float) -> Sequence[JobOutcome]:
         """Send one Wait request, and return the outcomes of as many finished jobs as fit into the response.
 
         The call's timeout lets a new leader repeat the full `wait_s`, even if that exceeds `remaining_s`.
@@ -154,7 +155,7 @@ class WaitMixin:
             response = self._transport.call(
                 "Wait", canonical(jobs), duration_to_ms(wait_s), timeout_s=timeout_s, wait_s=wait_s, changes=False
             )
-        outcomes: Sequence[dict[str, Any]] = json.loads(response["jobs"])
+        outcomes: Sequence[JobOutcome] = json.loads(response["jobs"])
         return outcomes
 
     @resolve_aliases
@@ -186,14 +187,14 @@ def timeout_to_seconds(timeout: Duration | None) -> float | None:
     return timeout if timeout is None or isinstance(timeout, int | float) else duration_to_ms(timeout) / 1_000
 
 
-def unwrap_result(outcome: Mapping[str, Any]) -> Any:
+def unwrap_result(outcome: JobOutcome | JobDetails) -> Any:
     """Return the result in a job's outcome, or raise `JobFailed` if the job did not succeed."""
     if outcome["state"] == SUCCEEDED:
         return outcome["result"]
     raise JobFailed(outcome["id"], outcome["state"], outcome.get("error", ""))
 
 
-def recheck_after_timeout(queue: "JobQueue", job: str, timeout_s: float | None) -> Mapping[str, Any]:
+def recheck_after_timeout(queue: "JobQueue", job: str, timeout_s: float | None) -> JobDetails:
     """Fetch a job once more after a wait has timed out, and return its details if it has finished.
 
     Otherwise raise `NotFinished` with the reason why the job is waiting, or with its last error.

@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final
 
+from glassraft.api_types import JobActionResult, LeaseRenewal, UnknownTaskAdvice
 from glassraft.client.coalescers import CompleteCoalescer, CompleteRequest, TakeCoalescer
 from glassraft.client.queue_settings import queues_to_wire
 from glassraft.client.transport import Transport
@@ -73,7 +74,7 @@ class WorkerApiMixin:
         *,
         lease: float = 30.0,
         about: Mapping[str, Any] | None = None,
-    ) -> Any:
+    ) -> Sequence[LeaseRenewal]:
         """Extend the leases of running jobs, and optionally report their progress.
 
         Args:
@@ -111,7 +112,7 @@ class WorkerApiMixin:
             return str(self._transport.call("Complete", str(job), token, encoded)["state"])
         return self._complete_coalescer.send(CompleteRequest(str(job), token, encoded), len(encoded))
 
-    def complete_many(self, items: Iterable[Sequence[Any]]) -> Any:
+    def complete_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
         """Report that several attempts succeeded, as `complete` does.
 
         Args:
@@ -123,7 +124,7 @@ class WorkerApiMixin:
         """
         return self._call_in_chunks("CompleteMany", (completion_to_wire(item) for item in items))
 
-    def fail_many(self, items: Iterable[Sequence[Any]]) -> Any:
+    def fail_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
         """Report that several attempts failed, as `fail` does.
 
         Args:
@@ -138,7 +139,7 @@ class WorkerApiMixin:
         )
         return self._call_in_chunks("FailMany", wire)
 
-    def release_many(self, items: Iterable[Sequence[Any]]) -> Any:
+    def release_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
         """Release several claimed jobs, as `release` does.
 
         Args:
@@ -156,8 +157,8 @@ class WorkerApiMixin:
 
     def _call_in_chunks(
         self, method: str, items: Iterable[Sequence[Any]], *params: Any, about: Sequence[str] = ()
-    ) -> Sequence[dict[str, Any]]:
-        responses: list[dict[str, Any]] = []
+    ) -> Sequence[Any]:
+        responses: list[Any] = []
         for chunk in split_into_commands(canonical(tuple(item)) for item in items):
             response = self._transport.call(method, *params, f"[{','.join(chunk)}]", *about)
             responses += json.loads(response["jobs"])
@@ -210,7 +211,7 @@ class WorkerApiMixin:
             )["state"]
         )
 
-    def tell_unknown(self, worker: str, tasks: Iterable[str], queue: str, task: str) -> Mapping[str, bool]:
+    def tell_unknown(self, worker: str, tasks: Iterable[str], queue: str, task: str) -> UnknownTaskAdvice:
         """Report a worker's registered tasks to the leader after the worker claimed a job that it cannot run.
 
         From then on, the worker receives only jobs of these tasks and of tasks that no worker knows.
@@ -230,7 +231,8 @@ class WorkerApiMixin:
             Fault: `unknown_method` if the nodes are too old for this call.
         """
         params = (worker, canonical(sorted(tasks)), queue, task)
-        return dict(self._transport.call("TellTasks", *params))
+        advice: UnknownTaskAdvice = self._transport.call("TellTasks", *params)
+        return advice
 
     def tell_end(self, worker: str, life: str) -> None:
         """Notify the leader that a worker is exiting, so that it is no longer listed and no job waits for it.

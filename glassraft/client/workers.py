@@ -4,19 +4,20 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from glassraft.api_types import ClaimedJob, WorkerDetails
 from glassraft.client.transport import Transport
 from glassraft.rpc.faults import Fault
 from glassraft.tasks.job_specs import job_to_wire, normalise_job_spec
 
 
-class ClaimedJobs(list[dict[str, Any]]):
+class ClaimedJobs(list[ClaimedJob]):
     """The list of jobs returned by `JobQueue.take`.
 
     Attributes:
         is_quiet: Whether the worker has been asked to stop claiming jobs (see `Workers.quiet`).
     """
 
-    def __init__(self, jobs: Iterable[dict[str, Any]], *, is_quiet: bool = False) -> None:
+    def __init__(self, jobs: Iterable[ClaimedJob], *, is_quiet: bool = False) -> None:
         super().__init__(jobs)
         self.is_quiet = is_quiet
 
@@ -30,13 +31,13 @@ class Workers:
     def __init__(self, calls: Transport) -> None:
         self._transport = calls
 
-    def list(self) -> Sequence[dict[str, Any]]:
+    def list(self) -> Sequence[WorkerDetails]:
         """Return the workers that contacted the leader in the last five minutes, sorted by name.
 
         Each dictionary includes the worker's name, its queues and the details that it reported. The list is kept
         only in the leader's memory, so it may be incomplete for a few seconds after a leader change.
         """
-        workers: Sequence[dict[str, Any]] = json.loads(self._transport.call("ListWorkers", changes=False)["workers"])
+        workers: Sequence[WorkerDetails] = json.loads(self._transport.call("ListWorkers", changes=False)["workers"])
         return workers
 
     def quiet(self, worker: str) -> None:

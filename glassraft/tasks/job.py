@@ -4,8 +4,9 @@ A handle is a string that holds the job's ID. It caches no state, so each proper
 job queries the queue.
 """
 
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Generic, NamedTuple, Self, TypeVar
+from typing import TYPE_CHECKING, Generic, NamedTuple, Self, TypeVar
+
+from glassraft.api_types import JobDetails
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
@@ -26,7 +27,7 @@ class Progress(NamedTuple):
     note: str
 
 
-def parse_job_progress(details: Mapping[str, Any]) -> Progress | None:
+def parse_job_progress(details: JobDetails) -> Progress | None:
     """Extract the progress from a job's details, or return None if the job has reported none."""
     if "fraction" not in details and "note" not in details:
         return None
@@ -96,14 +97,14 @@ class Job(JobId, Generic[R_co]):
         An unfinished job is `"waiting"`, `"scheduled"`, `"ready"` or `"running"`. A finished job is
         `"succeeded"`, `"dead"` or `"cancelled"`.
         """
-        return str(self.refresh()["state"])
+        return self.refresh()["state"]
 
     @property
     def progress(self) -> Progress | None:
         """The progress that the job last reported, or None. Each access queries the queue."""
         return parse_job_progress(self.refresh())
 
-    def refresh(self) -> dict[str, Any]:
+    def refresh(self) -> JobDetails:
         """Fetch the job's current details and history, as `JobQueue.get` does."""
         return self._queue.get(self)
 

@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
+from glassraft.api_types import ClaimedJob
 from glassraft.errors import GlassraftError
 from glassraft.jobqueue.validators import DEFAULT_LIMITS
 from glassraft.worker.attempts import Attempt, HeldAttempts
@@ -85,7 +86,7 @@ class JobFetcher:
             LOG.warning(_DEADLOCK_WARNING, len(self._held))
             self._warn_deadlock_at = now + DEADLOCK_WARNING_INTERVAL_S
 
-    def _claim_jobs(self, count: int) -> Sequence[Mapping[str, Any]]:
+    def _claim_jobs(self, count: int) -> Sequence[ClaimedJob]:
         claimed = self._queue.take(
             self._worker_name, self._queues, count, lease=self._lease_s, wait=TAKE_WAIT_S, about=self._describe_worker()
         )

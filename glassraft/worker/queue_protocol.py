@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, Protocol, TypeAlias
 
+from glassraft.api_types import ClaimedJob, JobActionResult, LeaseRenewal, UnknownTaskAdvice
 from glassraft.errors import GlassraftError
 
 LOG: Final = logging.getLogger("glassraft.worker")
@@ -26,7 +27,7 @@ class WorkerQueue(Protocol):
 
     def take(
         self, worker: str, queues: QueueSelection, count: int, *, lease: float, wait: float, about: Mapping[str, Any]
-    ) -> Sequence[dict[str, Any]]:
+    ) -> Sequence[ClaimedJob]:
         """Claim up to `count` jobs, waiting up to `wait` seconds for the first.
 
         The result has an attribute `is_quiet`, which is true if the worker should stop claiming jobs for now.
@@ -34,22 +35,22 @@ class WorkerQueue(Protocol):
 
     def extend(
         self, worker: str, items: Iterable[Sequence[Any]], *, lease: float, about: Mapping[str, Any]
-    ) -> Sequence[Mapping[str, Any]]:
+    ) -> Sequence[LeaseRenewal]:
         """Renew job leases, given as (job, token) or (job, token, fraction, note).
 
         Return one response per item, with the key "ok", and "cancel_requested" if the job should stop.
         """
 
-    def complete_many(self, items: Iterable[Sequence[Any]]) -> Sequence[Mapping[str, Any]]:
+    def complete_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
         """Report successful attempts as (job, token, result, submit), atomically creating the jobs in `submit`."""
 
-    def fail_many(self, items: Iterable[Sequence[Any]]) -> Sequence[Mapping[str, Any]]:
+    def fail_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
         """Report failed attempts as (job, token, error, traceback, retry)."""
 
-    def release_many(self, items: Iterable[Sequence[Any]]) -> Sequence[Mapping[str, Any]]:
+    def release_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
         """Release jobs to the queue, given as (job, token, delay, reason, task_is_unknown, cancels_itself)."""
 
-    def tell_unknown(self, worker: str, tasks: Iterable[str], queue: str, task: str) -> Mapping[str, bool]:
+    def tell_unknown(self, worker: str, tasks: Iterable[str], queue: str, task: str) -> UnknownTaskAdvice:
         """Report that the worker can run `tasks` but not `task`.
 
         In the response, `others` is true if another worker of `queue` may know the task, and `at_once` is true if

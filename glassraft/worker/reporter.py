@@ -6,11 +6,12 @@ Reports are idempotent, so a request is retried until it succeeds.
 
 import logging
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from queue import Empty, SimpleQueue
 from typing import Any, Final
 
+from glassraft.api_types import JobActionResult
 from glassraft.client.worker_api import PERMANENT_COMPLETION_FAULTS
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.rpc.faults import Fault
@@ -114,7 +115,7 @@ class Reporter:
                     self._handle_response(report, response)
                 return None
 
-    def _call_queue(self, kind: str, reports: Sequence[Report]) -> Sequence[Mapping[str, Any]]:
+    def _call_queue(self, kind: str, reports: Sequence[Report]) -> Sequence[JobActionResult]:
         items = [report.request_item for report in reports]
         if kind == COMPLETE:
             return self._queue.complete_many(items)
@@ -132,7 +133,7 @@ class Reporter:
         reason = error.name if isinstance(error, Fault) else "bad_argument"
         self._handle_rejected_report(report, str(error), reason)
 
-    def _handle_response(self, report: Report, response: Mapping[str, Any]) -> None:
+    def _handle_response(self, report: Report, response: JobActionResult) -> None:
         job = report.attempt.job
         if response["ok"]:
             log_message, level = report.log_message, logging.INFO

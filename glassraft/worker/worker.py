@@ -18,6 +18,7 @@ from functools import partial
 from itertools import count
 from typing import Any, Final
 
+from glassraft.api_types import UnknownTaskAdvice
 from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.jobqueue.attempt_count import format_current_attempt
@@ -430,7 +431,7 @@ class Worker:
         """Release a job whose task is unknown here, without a delay if the job will not return to this worker."""
         job = attempt.job
         self._missing_tasks.add(job["task"])
-        response: Mapping[str, bool] = {}
+        response: UnknownTaskAdvice = {"others": False, "at_once": False}
         # on an error (from older nodes, for example), act as if this were the only worker
         with suppress(GlassraftError):
             names = self._tasks.keys() - self._missing_tasks

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, TypeVar
 
 from glassraft import __version__
+from glassraft.api_types import NodeHealth, Stats, WorkerDetails
 from glassraft.auth.accounts import AccountsFile
 from glassraft.auth.credentials import load_user_credentials
 from glassraft.cli import exit_codes
@@ -307,7 +308,7 @@ def _member_ids(states: Mapping[int, Mapping[str, Any]]) -> set[int]:
 
 
 def check_leader_contact(
-    config: Config, states: Mapping[int, Mapping[str, Any]], nodes: Mapping[str, Mapping[str, Any]]
+    config: Config, states: Mapping[int, Mapping[str, Any]], nodes: Mapping[str, NodeHealth]
 ) -> Iterator[Finding]:
     """Report the members that have no contact with the leader, except those that other checks have reported."""
     already_reported = {id for id in config.members() if id not in states or not states[id]["leader_id"]}
@@ -323,7 +324,7 @@ def check_leader_reachable(config: Config, states: Mapping[int, Mapping[str, Any
         yield Finding(f"n{leader}", "leads, and cannot be called", UNREACHABLE_LEADER_REMEDY)
 
 
-def check_unserved_queues(stats: Mapping[str, Any], workers: Sequence[Mapping[str, Any]]) -> Iterator[Finding]:
+def check_unserved_queues(stats: Stats, workers: Sequence[WorkerDetails]) -> Iterator[Finding]:
     """Report the queues that have long-waiting jobs and no active worker."""
     served = {queue for worker in workers if not worker["quiet"] for queue in worker["queues"]}
     idle = {queue: s for queue, s in _find_long_waiting_queues(stats).items() if queue not in served}
@@ -338,7 +339,7 @@ def check_unserved_queues(stats: Mapping[str, Any], workers: Sequence[Mapping[st
         yield Finding("workers", f"{len(workers)} heard of, and no queue waits for one")
 
 
-def _find_long_waiting_queues(stats: Mapping[str, Any]) -> Mapping[str, float]:
+def _find_long_waiting_queues(stats: Stats) -> Mapping[str, float]:
     """Return the age in seconds of the oldest ready job, for each queue in which it exceeds `LONG_WAIT_S`."""
     return {queue: ms / 1_000 for queue, ms in stats["oldest_ready_ms"].items() if ms > LONG_WAIT_S * 1_000}
 

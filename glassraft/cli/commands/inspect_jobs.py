@@ -8,6 +8,7 @@ from dataclasses import asdict
 from functools import partial
 from typing import Any, Final
 
+from glassraft.api_types import FullJobPage, JobOutcome
 from glassraft.cli import exit_codes
 from glassraft.cli import options as args
 from glassraft.cli.format import jobs as display
@@ -92,15 +93,16 @@ def iter_matching_jobs(
             return
 
 
-def _fetch_full_page(queue: JobQueue, *, stale: bool, **filters: Any) -> Mapping[str, Any]:
+def _fetch_full_page(queue: JobQueue, *, stale: bool, **filters: Any) -> FullJobPage:
     """Fetch a page of jobs with all of their fields."""
     try:
-        return queue.list(stale=stale, full=True, **filters)
+        page: FullJobPage = queue.list(stale=stale, full=True, **filters)
     except Fault as fault:
         if fault.name != "bad_argument" or '"whole"' not in fault.message:
             raise
-    response = queue.list(stale=stale, **filters)  # nodes of release ef30842 return details only per job
-    return {**response, "jobs": [queue.get(job["id"], stale=stale) for job in response["jobs"]]}
+        summaries = queue.list(stale=stale, **filters)  # nodes of release ef30842 return details only per job
+        page = {"jobs": [queue.get(job["id"], stale=stale) for job in summaries["jobs"]], "next": summaries["next"]}
+    return page
 
 
 def _run_show(options: argparse.Namespace) -> None:
@@ -134,7 +136,7 @@ def _run_wait(options: argparse.Namespace) -> int:
     return 0 if all(each["state"] == SUCCEEDED for each in outcomes) else exit_codes.JOB_FAILED
 
 
-def wait_for_jobs(queue: JobQueue, jobs: Sequence[str], within_s: float | None) -> dict[str, dict[str, Any]]:
+def wait_for_jobs(queue: JobQueue, jobs: Sequence[str], within_s: float | None) -> dict[str, JobOutcome]:
     """Wait for jobs like `JobQueue.wait`, and explain once why the first is unfinished if the wait is long.
 
     On Ctrl-C, print a reminder that the jobs continue.

@@ -1,9 +1,9 @@
 """The commands that modify jobs: `cancel`, `retry`, `purge` and `update`."""
 
 import argparse
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Sequence
 
+from glassraft.api_types import JobActionResult
 from glassraft.cli import exit_codes
 from glassraft.cli import options as args
 from glassraft.cli.commands import bulk
@@ -63,7 +63,7 @@ def _run_purge(options: argparse.Namespace) -> int:
         return _print_action_results(options, queue.purge_many(options.ids))
 
 
-def _print_action_results(options: argparse.Namespace, responses: Sequence[Mapping[str, Any]]) -> int:
+def _print_action_results(options: argparse.Namespace, responses: Sequence[JobActionResult]) -> int:
     print_result(options, responses, jobs.format_action_results)
     return 0 if all(response["ok"] for response in responses) else exit_codes.REJECTED
 

@@ -4,10 +4,10 @@ import argparse
 import json
 import sys
 import time
-from collections.abc import Mapping
 from itertools import count
-from typing import Any, Final
+from typing import Final
 
+from glassraft.api_types import Stats
 from glassraft.cli import options as args
 from glassraft.cli.commands.inspect_jobs import add_filter_options, iter_matching_jobs
 from glassraft.cli.commands.workers import fetch_workers
@@ -40,16 +40,14 @@ def _run_watch(options: argparse.Namespace) -> None:
     if options.every <= 0:
         raise BadArgument("--every must be more than 0 seconds")
     with args.open_queue(options) as queue:
-        previous: Mapping[str, Any] | None = None
+        previous: Stats | None = None
         for iteration in range(options.times) if options.times else count():
             if iteration:
                 time.sleep(options.every)
             previous = _refresh_screen(queue, previous, options)
 
 
-def _refresh_screen(
-    queue: JobQueue, previous: Mapping[str, Any] | None, options: argparse.Namespace
-) -> Mapping[str, Any] | None:
+def _refresh_screen(queue: JobQueue, previous: Stats | None, options: argparse.Namespace) -> Stats | None:
     """Poll and print the statistics, and return them. Without a quorum, print the error and return `previous`."""
     try:
         stats, workers = queue.stats(), fetch_workers(queue)

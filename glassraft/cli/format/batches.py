@@ -1,22 +1,23 @@
 """Pure functions that format batches and bulk operations."""
 
-from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Sequence
+from typing import Final
 
+from glassraft.api_types import BatchDetails, BulkDetails
 from glassraft.cli.format import jobs
 from glassraft.jobqueue.states import STATES
 
 _OPERATION_LABELS: Final = {"Cancel": "cancelled or told to stop", "Retry": "retried", "Purge": "purged"}
 
 
-def format_bulk_progress(status: Mapping[str, Any]) -> str:
+def format_bulk_progress(status: BulkDetails) -> str:
     """Format the progress or final result of a bulk operation."""
     summary = f"{status['changed']:,} jobs {_OPERATION_LABELS[status['op']]}"
     rejected = f"; {status['refused']:,} could not be" if status["refused"] else ""
     return summary + ("" if status["is_done"] else " so far") + rejected
 
 
-def format_batch_list(listed: Sequence[Mapping[str, Any]]) -> str:
+def format_batch_list(listed: Sequence[BatchDetails]) -> str:
     if not listed:
         return "no batches"
     rows = [
@@ -33,12 +34,13 @@ def format_batch_list(listed: Sequence[Mapping[str, Any]]) -> str:
     return jobs.format_table(["NAME", "ID", "IS", "JOBS", "OF THEM", "OPENED"], rows)
 
 
-def format_batch_details(status: Mapping[str, Any]) -> str:
-    times = [
-        f"  {name:<10} {jobs.format_timestamp(status[f'{name}_ms'])}"
-        for name in ("opened", "closed", "finished")
-        if f"{name}_ms" in status
-    ]
+def format_batch_details(status: BatchDetails) -> str:
+    timestamps = {
+        "opened": status["opened_ms"],
+        "closed": status.get("closed_ms"),
+        "finished": status.get("finished_ms"),
+    }
+    times = [f"  {name:<10} {jobs.format_timestamp(ms)}" for name, ms in timestamps.items() if ms is not None]
     return "\n".join(
         [
             f"{status['name']}  {status['id']}  {_format_batch_state(status)}",
@@ -48,11 +50,11 @@ def format_batch_details(status: Mapping[str, Any]) -> str:
     )
 
 
-def _format_batch_state(status: Mapping[str, Any]) -> str:
+def _format_batch_state(status: BatchDetails) -> str:
     if status["is_open"]:
         return "open"
     return "finished" if status["is_finished"] else "closed"
 
 
-def _format_job_counts(status: Mapping[str, Any]) -> str:
+def _format_job_counts(status: BatchDetails) -> str:
     return ", ".join(f"{status['counts'][state]} {state}" for state in STATES if status["counts"][state])

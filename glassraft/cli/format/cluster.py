@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from glassraft.api_types import ClusterDetails, NodeHealth
 from glassraft.cli.format.jobs import format_table
 from glassraft.client.cluster_settings import DURATION_SETTINGS
 from glassraft.jobqueue.commands.cluster_settings import SETTING_DESCRIPTIONS
@@ -10,13 +11,13 @@ from glassraft.jobqueue.commands.cluster_settings import SETTING_DESCRIPTIONS
 SIZE_SETTINGS: Final = ("payload_bytes", "max_bytes")
 
 
-def format_settings(values: Mapping[str, float]) -> str:
+def format_settings(values: Mapping[str, Any]) -> str:
     meaning = {name.removesuffix("_ms"): text for name, text in SETTING_DESCRIPTIONS.items()}
     rows = [[name, format_setting_value(name, value), meaning.get(name, "")] for name, value in values.items()]
     return format_table(["SETTING", "VALUE", ""], rows)
 
 
-def format_cluster_status(status: Mapping[str, Any]) -> str:
+def format_cluster_status(status: ClusterDetails) -> str:
     """Format the cluster's health warnings, each node's status as the leader sees it, and the settings."""
     parts = [f"warning: {text}" for text in status["troubles"]]
     if status["nodes"]:
@@ -25,7 +26,7 @@ def format_cluster_status(status: Mapping[str, Any]) -> str:
     return "\n".join([*parts, f"machine version {status['machine_version']}", "", format_settings(status["settings"])])
 
 
-def _format_node_cells(node_status: Mapping[str, Any]) -> Sequence[str]:
+def _format_node_cells(node_status: NodeHealth) -> Sequence[str]:
     ahead_ms = node_status["clock_ahead_ms"]
     if not node_status["machine"]:
         return ("not heard", "", "")

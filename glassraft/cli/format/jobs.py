@@ -10,6 +10,7 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from glassraft.api_types import JobActionResult, JobDetails, JobOutcome, Stats
 from glassraft.jobqueue import attempt_count
 from glassraft.jobqueue.states import READY, RUNNING, STATES
 from glassraft.jobqueue.validators import WORKER_SILENT_AFTER_MS
@@ -99,17 +100,18 @@ def _decode_utf16_escapes(escapes: str) -> str:
     return bytes.fromhex(escapes.replace("\\u", "")).decode("utf-16-be", "surrogatepass")
 
 
-def format_job_details(details: Mapping[str, Any]) -> str:
+def format_job_details(details: JobDetails) -> str:
     """Format all fields of a job, with its history and last traceback."""
     history = details["history"]
+    fields: Mapping[str, Any] = details
     lines = [f"{details['id']}  {details['state']}"]
     for key in (*sorted({*details, "tries"} - _FIELDS_SHOWN_SEPARATELY), "result", "error"):
         if key in _TIMESTAMP_FIELDS and key in details:
-            lines.append(format_field(key.removesuffix("_ms"), format_timestamp(details[key])))
+            lines.append(format_field(key.removesuffix("_ms"), format_timestamp(fields[key])))
         elif key == "tries":
             lines.append(format_field(key, attempt_count.format_attempts_used(details)))
-        elif key in details and (details[key] or key not in _FIELDS_HIDDEN_IF_EMPTY):
-            lines.append(format_field(key, format_value(details[key])))
+        elif key in details and (fields[key] or key not in _FIELDS_HIDDEN_IF_EMPTY):
+            lines.append(format_field(key, format_value(fields[key])))
     lines += _format_timings(details)
     lines.append("history")
     numbers = attempt_count.attempt_numbers([row["event"] for row in history], details["failures"])
@@ -130,7 +132,7 @@ def format_job_details(details: Mapping[str, Any]) -> str:
     return "\n".join(lines + ([console.escape_multiline(tracebacks[-1]).rstrip()] if tracebacks else []))
 
 
-def _format_timings(details: Mapping[str, Any]) -> list[str]:
+def _format_timings(details: JobDetails) -> list[str]:
     """Format the last attempt's queueing time and run time, and the job's total time."""
     rows = details["history"]
     taken = [row["ms"] for row in rows if row["event"] == "taken"]
@@ -166,7 +168,7 @@ _TIMESTAMP_FIELDS: Final = (
 )
 
 
-def format_outcomes(finished: Sequence[Mapping[str, Any]]) -> str:
+def format_outcomes(finished: Sequence[JobOutcome]) -> str:
     """Format the state and the result or error of each finished job."""
     return "\n".join(
         f"{each['id']}  {each['state']}  {format_value_inline(each['result'] if 'result' in each else each['error'])}"
@@ -174,25 +176,25 @@ def format_outcomes(finished: Sequence[Mapping[str, Any]]) -> str:
     )
 
 
-def format_action_results(responses: Sequence[Mapping[str, Any]]) -> str:
+def format_action_results(responses: Sequence[JobActionResult]) -> str:
     """Format the per-job responses to a cancel, retry or purge request."""
     return "\n".join(_format_action_result(response) for response in responses)
 
 
-def _format_action_result(response: Mapping[str, Any]) -> str:
+def _format_action_result(response: JobActionResult) -> str:
     if not response["ok"]:
         return str(response["message"])
     stop_note = ", and told to stop" if response.get("cancel_requested") else ""
     return f"{response['job']}  {response['state'] or 'purged'}{stop_note}"
 
 
-def format_stats(statistics: Mapping[str, Any]) -> str:
+def format_stats(statistics: Stats) -> str:
     """Format the cluster's health warnings and the job counts by queue and state."""
     warnings = "".join(f"warning: {text}\n" for text in statistics.get("troubles", ()))
     return warnings + _format_job_counts(statistics)
 
 
-def _format_job_counts(statistics: Mapping[str, Any]) -> str:
+def _format_job_counts(statistics: Stats) -> str:
     if not statistics["queues"]:
         return "no jobs yet"
     used = [state for state in STATES if statistics["states"][state]]
@@ -209,9 +211,7 @@ def _format_job_counts(statistics: Mapping[str, Any]) -> str:
     return text
 
 
-def format_watch_screen(
-    current: Mapping[str, Any], previous: Mapping[str, Any] | None, worker_list: Sequence[Mapping[str, Any]]
-) -> str:
+def format_watch_screen(current: Stats, previous: Stats | None, worker_list: Sequence[Mapping[str, Any]]) -> str:
     """Format one screen of `watch`: the queues, their rates since the previous poll, and the workers.
 
     The first screen shows the rates of the last minute.

@@ -9,12 +9,14 @@ import re
 import shutil
 import sys
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Final, TypeVar
 
 from glassraft.util import console
 
+T = TypeVar("T")
 
-def print_result(options: argparse.Namespace, value: Any, as_text: Callable[[Any], str]) -> None:
+
+def print_result(options: argparse.Namespace, value: T, as_text: Callable[[T], str]) -> None:
     """Print `value` as JSON if --json was given, and otherwise as formatted by `as_text`."""
     if options.json:
         print(json.dumps(value, indent=2))

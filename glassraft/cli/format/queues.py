@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from glassraft.api_types import QueueDetails
 from glassraft.cli.format.jobs import format_table
 from glassraft.jobqueue.states import READY, RUNNING, SCHEDULED, STATES
 
@@ -22,7 +23,7 @@ def format_queue_settings(queue: Mapping[str, Any]) -> str:
     return "\n".join([*lines, *_format_partition_overrides(queue.get("partitions", {}))])
 
 
-def format_queue_details(queue: Mapping[str, Any]) -> str:
+def format_queue_details(queue: QueueDetails) -> str:
     """Format a queue's job counts, its limits and the partitions that have ready or running jobs."""
     jobs = [f"{queue['jobs'][state]:,} {state}" for state in STATES if state in queue["jobs"]]
     lines = [queue["queue"], f"  jobs      {', '.join(jobs) or 'none'}"]

@@ -3,10 +3,11 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from glassraft.api_types import ScheduleDetails, ScheduleRun, ScheduleSummary
 from glassraft.cli.format import jobs
 
 
-def format_schedule_list(listed: Sequence[Mapping[str, Any]]) -> str:
+def format_schedule_list(listed: Sequence[ScheduleSummary]) -> str:
     rows = [
         [
             each["name"],
@@ -24,12 +25,13 @@ def format_schedule_list(listed: Sequence[Mapping[str, Any]]) -> str:
     return jobs.format_table(["NAME", "TIMES", "NEXT", "LAST JOB", "QUEUE", "TASK"], rows) + warnings
 
 
-def format_schedule_details(details: Mapping[str, Any]) -> str:
+def format_schedule_details(details: ScheduleDetails) -> str:
     """Format a schedule's settings, job options and history."""
     lines = [f"{details['name']}  {format_recurrence(details)}", jobs.format_field("next", _format_next_due(details))]
     lines += [jobs.format_field("cannot fire", details["held"])] if "held" in details else []
     lines += [jobs.format_field(key, details[key]) for key in ("overlap", "catch_up", "last_job") if key in details]
-    for key, value in sorted(details["job"].items()):
+    job_options: Mapping[str, Any] = details["job"]
+    for key, value in sorted(job_options.items()):
         text = f"{value / 1_000:g} s" if key.endswith("_ms") else jobs.format_value(value)
         lines.append(jobs.format_field(key.removesuffix("_ms"), text))
     lines.append("history")
@@ -58,7 +60,7 @@ def format_set_confirmation(response: Mapping[str, Any]) -> str:
     return f"next due {_format_next_due(response)}"
 
 
-def format_firing_result(response: Mapping[str, Any]) -> str:
+def format_firing_result(response: ScheduleRun) -> str:
     """Format the result of firing a schedule manually."""
     return "  ".join(part for part in (response["event"], response["job"], response["reason"]) if part)
 

@@ -9,8 +9,9 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from functools import partial
 from random import Random
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
+from glassraft.api_types import QueueSettings
 from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError, OutcomeUnknown
 from glassraft.evaluation.harness.audit import SubmissionLog
@@ -152,14 +153,19 @@ class Workload:
 def read_register(queue: JobQueue, key: str) -> int:
     """Read the queue setting that serves as a register for the linearizability check, or 0 if it was never written."""
     try:
-        settings: dict[str, Any] = queue.get_queue(key)["settings"]
+        settings = queue.get_queue(key)["settings"]
     except Fault as fault:
         if fault.name != "not_found":
             raise
         return 0
-    return int(settings["max_running"])
+    return _register_value(settings)
 
 
 def write_register(queue: JobQueue, key: str, value: int) -> int:
     """Write the queue setting that serves as a register for the linearizability check, and return the stored value."""
-    return int(queue.set_queue(key, max_running=value)["max_running"])
+    return _register_value(queue.set_queue(key, max_running=value))
+
+
+def _register_value(settings: QueueSettings) -> int:
+    assert settings["max_running"] is not None, "the workload never removes the limit"
+    return settings["max_running"]
