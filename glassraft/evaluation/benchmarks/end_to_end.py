@@ -34,7 +34,7 @@ START_TIMEOUT_S = 60.0
 POLL_INTERVAL_S = 0.05
 
 THROUGHPUT_WORKER_OPTIONS = ("--executor", "threads", "--concurrency", "64")
-"""Worker options for throughput. Threads run no-op jobs faster than processes, and one Take request can claim 64."""
+"""Worker options for the throughput test: threads, which run no-op jobs faster than processes, and 64 jobs at once."""
 
 START_DELAY_WORKER_OPTIONS = ("--concurrency", "1")
 """Worker options for measuring the start delay: one slot, with the default process executor."""
