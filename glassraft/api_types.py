@@ -14,42 +14,42 @@ from typing import Any, NotRequired, Required, TypedDict
 
 class _MaybeStale(TypedDict):
     stale_ms: NotRequired[int]
-    """Time since the responding follower was last up to date. Present only in a stale read."""
+    """Milliseconds since the responding follower was last up to date. Present only in a read with `stale=True`."""
 
 
 _Transition = TypedDict("_Transition", {"from": str, "to": str})  # `from` is a keyword.
 
 
 class HistoryEvent(_Transition):
-    """One change of a job. `from` and `to` are its states before and after; `from` is "" for the submission."""
+    """One state change in a job's history, with the states `from` and `to`. `from` is "" for the submission."""
 
     n: int
     """Position in the job's history, starting at 1."""
     ms: int
     """Timestamp of the event."""
     event: str
-    """What happened, such as "submitted", "taken" or "failed"."""
+    """Kind of change, such as "submitted", "taken" or "failed"."""
     attempt: int
     """Number of the job's latest attempt, or 0 before the first."""
     token: int
-    """Fencing token of that attempt, or 0."""
+    """Fencing token of the job's latest attempt, or 0 before the first."""
     worker: NotRequired[str]
     """Name of the worker that ran the attempt."""
     error: NotRequired[str]
-    """Error message or reason."""
+    """Error message of a failed attempt, or the reason for a cancellation or release."""
     traceback: NotRequired[str]
-    """Formatted traceback. Only the job's last 10 are kept."""
+    """Formatted traceback of a failed attempt. Only the job's last 10 are kept."""
 
 
 class _JobBase(TypedDict):
     id: str
     """ID of the job."""
     queue: str
-    """Name of its queue."""
+    """Name of the job's queue."""
     task: str
-    """Name of its task."""
+    """Name of the task that the job runs."""
     priority: int
-    """From -1000 to 1000. Higher priorities run first."""
+    """Priority of the job, from -1000 to 1000. Higher priorities run first."""
     submitted_ms: int
     """Timestamp of the submission."""
     attempt: int
@@ -62,81 +62,81 @@ class _JobBase(TypedDict):
 
 class _JobStatus(_JobBase):
     state: str
-    """One of "waiting", "scheduled", "ready", "running", "succeeded", "dead" or "cancelled"."""
+    """State of the job: "waiting", "scheduled", "ready", "running", "succeeded", "dead" or "cancelled"."""
     at_ms: int
     """Timestamp at which the job becomes or became due."""
     attempts_allowed: NotRequired[int]
-    """Limit that a manual retry set in place of `max_attempts`."""
+    """Number of attempts that a manual retry allowed, which replaces `max_attempts`."""
     worker: NotRequired[str]
     """Name of the worker that claimed the job last."""
     fraction: NotRequired[float]
-    """Reported progress, from 0 to 1."""
+    """Progress that the task last reported, from 0 to 1."""
     note: NotRequired[str]
-    """Reported progress message."""
+    """Progress message that the task last reported."""
     error: NotRequired[str]
     """Latest error, or the reason for cancellation. Absent once the job has succeeded."""
     finished_ms: NotRequired[int]
     """Timestamp at which the job finished."""
     tags: NotRequired[list[str]]
-    """Its tags, sorted."""
+    """The job's tags, sorted."""
     batch: NotRequired[str]
-    """Name of its batch."""
+    """Name of the batch (named set of jobs) that contains the job."""
     partition: NotRequired[str]
-    """Name of its queue partition."""
+    """Name of the job's partition (such as a tenant) within its queue."""
 
 
 class JobSummary(_JobStatus):
-    """A job as `JobQueue.list` returns it by default."""
+    """A job's status without its result and history, as `JobQueue.list` returns it by default."""
 
     arguments: str
-    """The first 200 characters of its arguments as JSON, for display."""
+    """The first 200 characters of the job's arguments as JSON, for display."""
 
 
 class JobDetails(_JobStatus, _MaybeStale):
-    """A job as `JobQueue.get` and `Job.refresh` return it. An option that was not set is absent."""
+    """A job's status, arguments, options and history, as `JobQueue.get` returns them. Unset options are absent."""
 
     args: list[Any]
     """Positional arguments for the task."""
     kwargs: dict[str, Any]
     """Keyword arguments for the task."""
     history: list[HistoryEvent]
-    """Its last 50 events, oldest first."""
+    """The job's last 50 state changes, oldest first."""
     never_started: int
-    """Number of consecutive claims that expired before the job started."""
+    """Number of consecutive times that a worker claimed the job but its lease expired before the job started."""
     releases: int
-    """Number of consecutive attempts that ended with a release."""
+    """Number of consecutive times that a worker returned the job to its queue without finishing it."""
     waits_for: int
-    """Number of dependencies that it is still waiting for."""
+    """Number of dependencies that the job is still waiting for."""
     result: NotRequired[Any]
     """The task's return value, if the job has succeeded."""
     token: NotRequired[int]
     """Fencing token of the running attempt."""
     taken_ms: NotRequired[int]
-    """Timestamp of the latest claim."""
+    """Timestamp at which a worker last claimed the job."""
     lease_until_ms: NotRequired[int]
     """Timestamp at which the running attempt's lease expires."""
     cancel_requested_ms: NotRequired[int]
     """Timestamp at which the running job was asked to stop."""
     unknown_since_ms: NotRequired[int]
-    """Timestamp since which workers have released the job because they do not know its task."""
+    """Timestamp since which workers have kept returning the job because they do not know its task."""
     prune_ms: NotRequired[int]
     """Timestamp from which the finished job may be deleted."""
     after: NotRequired[list[str]]
-    """IDs of the jobs and batches that it depends on."""
+    """IDs of the jobs and batches that this job depends on."""
     on_dependency: NotRequired[str]
-    """Either "cancel" or "run": what happens if a dependency does not succeed."""
+    """Action on the job if a dependency does not succeed: "cancel" or "run"."""
     delay_ms: NotRequired[int]
-    """Delay that starts when its last dependency finishes."""
+    """Delay between the end of the job's last dependency and its earliest start."""
     deadline_ms: NotRequired[int]
     """Timestamp from which no attempt may start."""
     timeout_ms: NotRequired[int]
     """Maximum duration of one attempt."""
     lease_ms: NotRequired[int]
-    """Duration of its leases."""
+    """Duration for which an unresponsive worker keeps the job (its lease)."""
     backoff_base_ms: NotRequired[int]
     """Delay before the first retry."""
     backoff_factor: NotRequired[int]
-    """Growth of the delay per failure, in thousandths."""
+    """Factor by which the retry delay grows with each failure, in thousandths."""
     backoff_cap_ms: NotRequired[int]
     """Maximum delay before a retry."""
     backoff_delays: NotRequired[str]
@@ -144,40 +144,40 @@ class JobDetails(_JobStatus, _MaybeStale):
     key: NotRequired[str]
     """Name that makes the job unique within its queue."""
     unique_for_ms: NotRequired[int]
-    """Duration for which the job keeps its key after finishing."""
+    """Duration for which the job's unique key keeps blocking duplicates after the job has finished."""
     retention_ms: NotRequired[int]
     """Duration for which the finished job is kept."""
     on_dead: NotRequired["OnDeadJob"]
-    """The job that is submitted if this one dies."""
+    """The job that is submitted if this one fails permanently."""
     trace: NotRequired[dict[str, str]]
-    """Trace context in which the task runs."""
+    """OpenTelemetry trace context in which the task runs."""
 
 
 class JobPage(_MaybeStale):
-    """The result of `JobQueue.list`."""
+    """One page of job summaries, as `JobQueue.list` returns it."""
 
     jobs: list[JobSummary]
     """The jobs, newest first."""
     next: str
-    """Value of `after` for the next page, or "" on the last page."""
+    """Cursor to pass as `after` to get the next page, or "" on the last page."""
 
 
 class FullJobPage(_MaybeStale):
-    """The result of `JobQueue.list` with `full=True`."""
+    """One page of jobs with all their details, as `JobQueue.list` returns it with `full=True`."""
 
     jobs: list[JobDetails]
     """The jobs, newest first."""
     next: str
-    """Value of `after` for the next page, or "" on the last page."""
+    """Cursor to pass as `after` to get the next page, or "" on the last page."""
 
 
 class JobOutcome(TypedDict):
-    """A finished job, as `JobQueue.wait` returns it."""
+    """The final state and the result or error of a finished job, as `JobQueue.wait` returns them."""
 
     id: str
     """ID of the job."""
     state: str
-    """One of "succeeded", "dead" or "cancelled"."""
+    """Final state of the job: "succeeded", "dead" or "cancelled"."""
     result: NotRequired[Any]
     """The task's return value, if the job succeeded."""
     error: NotRequired[str]
@@ -190,9 +190,9 @@ class _ItemResult(TypedDict):
     ok: bool
     """Whether the request was accepted for this job."""
     why: NotRequired[str]
-    """Name of the fault, if `ok` is False."""
+    """Name of the fault that rejected the request for this job, if `ok` is False."""
     message: NotRequired[str]
-    """Explanation of the fault, if `ok` is False."""
+    """Explanation of why the request was rejected for this job, if `ok` is False."""
     cancel_requested: NotRequired[bool]
     """True if the job is running and has been asked to stop."""
 
@@ -201,23 +201,23 @@ class JobActionResult(_ItemResult):
     """The result for one job of `JobQueue.cancel_many`, `retry_many`, `complete_many` and similar methods."""
 
     state: str
-    """The job's state afterwards, or "" if the job does not exist."""
+    """The job's state after the request, or "" if the job does not exist."""
 
 
 # Job templates
 
 
 class BackoffOptions(TypedDict, total=False):
-    """The `backoff` option in wire format."""
+    """A job's retry delays (its `backoff` option), as the nodes store them."""
 
     base_ms: int
     """Delay before the first retry."""
     factor: int
-    """Growth of the delay per failure, in thousandths."""
+    """Factor by which the retry delay grows with each failure, in thousandths."""
     cap_ms: int
     """Maximum delay before a retry."""
     delays_ms: list[int]
-    """Exact delays, used instead of the other keys. The last one repeats."""
+    """Exact retry delays, used instead of exponential backoff. The last one repeats."""
 
 
 class _JobTemplate(TypedDict, total=False):
@@ -226,7 +226,7 @@ class _JobTemplate(TypedDict, total=False):
     queue: str
     """Name of the queue."""
     priority: int
-    """From -1000 to 1000. Higher priorities run first."""
+    """Priority of the job, from -1000 to 1000. Higher priorities run first."""
     delay_ms: int
     """Delay between the submission and the earliest start."""
     start_within_ms: int
@@ -238,28 +238,28 @@ class _JobTemplate(TypedDict, total=False):
     backoff: BackoffOptions
     """Delays before retries."""
     lease_ms: int
-    """Duration of the job's leases."""
+    """Duration for which an unresponsive worker keeps the job (its lease)."""
     key: str
     """Name that makes the job unique within its queue."""
     unique_for_ms: int
-    """Duration for which the job keeps its key after finishing."""
+    """Duration for which the job's unique key keeps blocking duplicates after the job has finished."""
     on_conflict: str
-    """One of "return", "replace" or "refuse": what happens if another job holds the key."""
+    """Action if another job has the same unique key: "return", "replace" or "refuse"."""
     partition: str
-    """Name of the queue partition."""
+    """Name of the job's partition (such as a tenant) within its queue."""
     retention_ms: int
     """Duration for which the finished job is kept."""
     tags: list[str]
     """The job's tags, sorted."""
     trace: dict[str, str]
-    """Trace context in which the task runs."""
+    """OpenTelemetry trace context in which the task runs."""
 
 
 class OnDeadJob(_JobTemplate, total=False):
-    """A job that is submitted when another one dies. An option that was not set is absent."""
+    """A job that is submitted when another one fails permanently. An option that was not set is absent."""
 
     args: str
-    """Positional arguments that follow the dead job's ID, as a JSON array."""
+    """Positional arguments that the task receives after the failed job's ID, as a JSON array."""
     kwargs: str
     """Keyword arguments, as a JSON object."""
     at_ms: int
@@ -276,51 +276,51 @@ class ScheduleJob(_JobTemplate, total=False):
     kwargs: dict[str, Any]
     """Keyword arguments for the task."""
     after: list[str]
-    """IDs of the jobs and batches that it depends on."""
+    """IDs of the jobs and batches that each submitted job depends on."""
     on_dependency: str
-    """Either "cancel" or "run": what happens if a dependency does not succeed."""
+    """Action on the job if a dependency does not succeed: "cancel" or "run"."""
     batch: str
-    """Name of the batch that it is added to."""
+    """Name of the batch (named set of jobs) that each submitted job is added to."""
     on_dead: OnDeadJob
-    """The job that is submitted if this one dies."""
+    """The job that is submitted if this one fails permanently."""
 
 
 # Queues and the cluster
 
 
 class PartitionLimits(TypedDict, total=False):
-    """The limits of one queue partition. If a key is absent, the queue's default for partitions applies."""
+    """The limits of one partition (tenant) of a queue. If a key is absent, the queue's default for them applies."""
 
     max_running: int | None
     """Maximum number of running jobs, or None for no limit."""
     rate: list[int] | None
-    """Rate limit as `[starts, milliseconds]`, or None for no limit."""
+    """Rate limit as `[number of job starts, period in milliseconds]`, or None for no limit."""
 
 
 class QueueSettings(TypedDict, total=False):
-    """A queue's settings. `JobQueue.set_queue` returns all of them, and reads omit those that have their default."""
+    """A queue's settings. `JobQueue.set_queue` returns all; other methods omit those that have their default."""
 
     paused: bool
-    """Whether workers get no jobs from the queue."""
+    """Whether the queue is paused, so that workers get no jobs from it."""
     max_running: int | None
     """Maximum number of running jobs, or None for no limit."""
     rate: list[int] | None
-    """Rate limit as `[starts, milliseconds]`, or None for no limit."""
+    """Rate limit as `[number of job starts, period in milliseconds]`, or None for no limit."""
     fair: bool
-    """Whether partitions are served round-robin."""
+    """Whether the queue's partitions (tenants) are served round-robin."""
     partition_max_running: int | None
-    """Default `max_running` of each partition."""
+    """Default limit on the running jobs of each partition (tenant) of the queue."""
     partition_rate: list[int] | None
-    """Default `rate` of each partition."""
+    """Default rate limit of each partition (tenant) of the queue."""
     partitions: dict[str, PartitionLimits | None]
-    """Only the overrides that this `set_queue` call named, with None for a removed one."""
+    """Limits of the individual partitions (tenants) that this `set_queue` call named; None if they were removed."""
 
 
 class PartitionCounts(TypedDict):
-    """The job counts of one queue partition."""
+    """The job counts of one partition (tenant) of a queue."""
 
     partition: str
-    """Name of the partition, or "" for the jobs that have none."""
+    """Name of the queue partition (tenant), or "" for the jobs that have none."""
     ready: int
     """Number of ready jobs."""
     running: int
@@ -328,33 +328,33 @@ class PartitionCounts(TypedDict):
 
 
 class QueueDetails(TypedDict):
-    """The result of `JobQueue.get_queue`."""
+    """A queue's job counts, settings and active partitions (tenants), as `JobQueue.get_queue` returns them."""
 
     queue: str
     """Name of the queue."""
     jobs: dict[str, int]
-    """Its job counts, as in `Stats["queues"]`."""
+    """The queue's nonzero job counts by state, and its totals "submitted", "completed" and "failed"."""
     settings: QueueSettings
     """The settings that differ from their defaults."""
     exceptions: dict[str, PartitionLimits]
-    """Overrides by partition name."""
+    """Limits that override the queue's defaults for individual partitions (tenants), by partition name."""
     partitions: list[PartitionCounts]
-    """A page of the partitions that have ready or running jobs, sorted by name."""
+    """One page of the queue's partitions (tenants) that have ready or running jobs, sorted by name."""
     next: str
-    """Value of `start` for the next page, or "" on the last page."""
+    """Cursor to pass as `start` to get the next page of partitions, or "" on the last page."""
 
 
 class Stats(_MaybeStale):
-    """The result of `JobQueue.stats`."""
+    """Job counts and rates for all queues, as `JobQueue.stats` returns them."""
 
     queues: dict[str, dict[str, int]]
     """Per queue, the nonzero job counts by state, and the totals "submitted", "completed" and "failed"."""
     states: dict[str, int]
     """Number of jobs in each state, over all queues."""
     rates: dict[str, dict[str, float]]
-    """Per recently active queue, the growth of its totals per second over the last minute."""
+    """Per recently active queue, the jobs submitted, completed and failed per second over the last minute."""
     oldest_ready_ms: dict[str, int]
-    """Per queue with ready jobs, the longest time that one has been ready."""
+    """Per queue with ready jobs, how long its oldest ready job has waited for a worker."""
     settings: dict[str, QueueSettings]
     """Per configured queue, the settings that differ from their defaults."""
     troubles: list[str]
@@ -362,7 +362,7 @@ class Stats(_MaybeStale):
     now_ms: int
     """Timestamp of these statistics."""
     applied_index: int
-    """Index of the last log entry that they include."""
+    """Index of the last Raft log entry that these statistics include."""
 
 
 class ClusterSettings(TypedDict):
@@ -395,29 +395,29 @@ class ClusterSettings(TypedDict):
     kept_cancelled: int
     """Maximum number of cancelled jobs kept per queue."""
     paused: int
-    """1 if no job may start, otherwise 0."""
+    """1 if the whole cluster is paused, so that no job may start, otherwise 0."""
 
 
 class NodeHealth(TypedDict):
-    """The leader's view of one node."""
+    """One node's version, disk space and clock offset, as the leader sees them."""
 
     machine: int
     """Highest state machine version that the node supports, or 0 if it has not responded recently."""
     shortage: str
-    """Why the node has no space for new jobs, or ""."""
+    """Why the node has no disk space for new jobs, or "" if it has enough."""
     clock_ahead_ms: int | None
-    """How far its clock is ahead of the median of all nodes, or None if that is unknown."""
+    """How far the node's clock is ahead of the median of all nodes, or None if that is unknown."""
 
 
 class ClusterDetails(TypedDict):
-    """The result of `JobQueue.get_cluster`."""
+    """The cluster's settings, version and node health, as `JobQueue.get_cluster` returns them."""
 
     settings: ClusterSettings
     """The cluster-wide settings."""
     machine_version: int
     """State machine version that the cluster uses."""
     nodes: dict[str, NodeHealth]
-    """Health by node ID. Empty unless a cluster's leader responds."""
+    """Health of each node, by ID. Empty unless the response comes from a cluster's leader."""
     troubles: list[str]
     """The leader's health warnings."""
 
@@ -426,69 +426,69 @@ class ClusterDetails(TypedDict):
 
 
 class BatchDetails(TypedDict):
-    """The result of `JobQueue.get_batch` and `Batch.refresh`."""
+    """The status and job counts of a batch (named set of jobs), as `JobQueue.get_batch` returns them."""
 
     id: str
     """ID of the batch."""
     name: str
     """Name of the batch."""
     is_open: bool
-    """Whether jobs can still be added."""
+    """Whether jobs can still be added to the batch."""
     is_finished: bool
     """Whether the batch is closed and all its jobs have finished."""
     jobs: int
-    """Number of jobs that were ever added."""
+    """Number of jobs that were ever added to the batch."""
     counts: dict[str, int]
     """Number of jobs in each state. A deleted job counts under its last state."""
     opened_ms: int
     """Timestamp at which the batch was opened."""
     closed_ms: NotRequired[int]
-    """Timestamp at which it was closed."""
+    """Timestamp at which the batch was closed to new jobs."""
     finished_ms: NotRequired[int]
-    """Timestamp at which it finished."""
+    """Timestamp at which the batch finished."""
 
 
 class BatchPage(TypedDict):
-    """The result of `JobQueue.list_batches`."""
+    """One page of job batches, as `JobQueue.list_batches` returns it."""
 
     batches: list[BatchDetails]
     """The batches, newest first."""
     next: str
-    """Value of `after` for the next page, or "" on the last page."""
+    """Cursor to pass as `after` to get the next page, or "" on the last page."""
 
 
 class JobFilter(TypedDict, total=False):
-    """The filter of a bulk operation. A job must match every key that is present."""
+    """The filter that selects the jobs to cancel, retry or purge. A job must match every key that is present."""
 
     state: str
-    """State of the job."""
+    """State that a job must be in."""
     queue: str
-    """Name of its queue."""
+    """Name of the queue that a job must belong to."""
     task: str
-    """Name of its task."""
+    """Name of the task that a job must run."""
     tag: str
-    """One of its tags."""
+    """A tag that a job must have."""
     batch: str
-    """Name of its batch."""
+    """Name of the batch that a job must belong to."""
     partition: str
-    """Name of its queue partition."""
+    """Name of the queue partition (tenant) that a job must belong to."""
     before_ms: int
-    """Timestamp before which it was submitted."""
+    """Timestamp before which a job must have been submitted."""
 
 
 class BulkDetails(TypedDict):
-    """The result of `JobQueue.get_bulk` and `Bulk.refresh`."""
+    """The status of an operation that cancels, retries or purges all matching jobs, from `JobQueue.get_bulk`."""
 
     id: str
     """ID of the bulk operation."""
     op: str
-    """One of "Cancel", "Retry" or "Purge"."""
+    """Action of the operation on the matching jobs: "Cancel", "Retry" or "Purge"."""
     filter: JobFilter
-    """The filter that selects its jobs."""
+    """The filter that selects the operation's jobs."""
     is_done: bool
     """Whether the operation has finished."""
     done: int
-    """Progress in thousandths."""
+    """Progress of the operation, from 0 to 1000."""
     looked_at: int
     """Number of jobs examined so far."""
     changed: int
@@ -498,14 +498,14 @@ class BulkDetails(TypedDict):
     began_ms: int
     """Timestamp at which the operation started."""
     finished_ms: NotRequired[int]
-    """Timestamp at which it finished."""
+    """Timestamp at which the operation finished."""
 
 
 # Schedules
 
 
 class ScheduleVersion(TypedDict):
-    """The result of `Schedules.set`."""
+    """The version and next due time of a schedule that was just saved, as `Schedules.set` returns them."""
 
     version: int
     """A number that increases each time the schedule is set."""
@@ -514,10 +514,10 @@ class ScheduleVersion(TypedDict):
 
 
 class ScheduleRun(TypedDict):
-    """The result of `Schedules.run`."""
+    """The outcome of running a schedule manually, as `Schedules.run` returns it."""
 
     event: str
-    """One of "fired", "skipped" or "refused"."""
+    """Outcome of the run: "fired" if a job was submitted, otherwise "skipped" or "refused"."""
     job: str
     """ID of the submitted job, or ""."""
     reason: str
@@ -532,7 +532,7 @@ class ScheduleEvent(TypedDict):
     ms: int
     """Timestamp of the run."""
     event: str
-    """One of "fired", "skipped" or "refused"."""
+    """Outcome of the run: "fired" if a job was submitted, otherwise "skipped" or "refused"."""
     due_ms: NotRequired[int]
     """Timestamp at which the run was due. Absent for a manual run."""
     job: NotRequired[str]
@@ -547,9 +547,9 @@ class _ScheduleBase(TypedDict):
     version: int
     """A number that increases each time the schedule is set."""
     overlap: str
-    """One of "skip", "allow" or "cancel": what happens if the previous job is unfinished."""
+    """Action if the schedule's previous job is unfinished: "skip", "allow" or "cancel"."""
     catch_up: str
-    """One of "one", "none" or "all": how many jobs are submitted for missed runs."""
+    """How many jobs are submitted for runs that the schedule missed: "one", "none" or "all"."""
     every_ms: NotRequired[int]
     """Interval between runs. A schedule has either this or `cron`."""
     cron: NotRequired[str]
@@ -559,27 +559,27 @@ class _ScheduleBase(TypedDict):
     due_ms: NotRequired[int]
     """Timestamp of the next run, if there is one."""
     last_job: NotRequired[str]
-    """ID of the job that it submitted last."""
+    """ID of the job that the schedule submitted last."""
     held: NotRequired[str]
     """A warning that the schedule cannot run because the leader lacks its time zone."""
 
 
 class ScheduleSummary(_ScheduleBase):
-    """A schedule as `Schedules.list` returns it."""
+    """A schedule's timing, task and queue, without its history, as `Schedules.list` returns them."""
 
     task: str
-    """Name of its job's task."""
+    """Name of the task that the schedule's jobs run."""
     queue: str
-    """Name of its job's queue."""
+    """Name of the queue that the schedule submits to."""
 
 
 class ScheduleDetails(_ScheduleBase):
-    """The result of `Schedules.get`."""
+    """A schedule's timing, job and recent runs, as `Schedules.get` returns them."""
 
     job: ScheduleJob
-    """The job that it submits."""
+    """The job that the schedule submits."""
     history: list[ScheduleEvent]
-    """Its last 50 runs, oldest first."""
+    """The schedule's last 50 runs, oldest first."""
 
 
 # Workers
@@ -591,27 +591,27 @@ class WorkerDetails(TypedDict):
     worker: str
     """Name of the worker."""
     queues: list[str]
-    """Names of the queues that it serves."""
+    """Names of the queues that the worker serves."""
     quiet: bool
-    """Whether it has been asked to stop claiming jobs."""
+    """Whether the worker has been asked to stop claiming jobs."""
     seen_ms: int
-    """Time since it last contacted the leader."""
+    """Milliseconds since the worker last contacted the leader."""
     host: NotRequired[str]
-    """Name of its host."""
+    """Name of the worker's host."""
     pid: NotRequired[int]
-    """Its process ID."""
+    """The worker's process ID."""
     slots: NotRequired[int]
-    """Number of jobs that it can run concurrently."""
+    """Number of jobs that the worker can run concurrently."""
     running: NotRequired[int]
-    """Number of jobs that it is running."""
+    """Number of jobs that the worker is running."""
     executor: NotRequired[str]
-    """Where it runs jobs, such as "processes" or "threads"."""
+    """The backend in which the worker runs jobs, such as "processes" or "threads"."""
     life: NotRequired[str]
-    """ID of its incarnation, which changes at each start."""
+    """A random ID that changes each time the worker starts."""
 
 
 class ClaimedJob(_JobBase):
-    """A job as `JobQueue.take` returns it. Its `max_attempts` reflects any manual retry."""
+    """A job that a worker has claimed with `JobQueue.take`. Its `max_attempts` reflects any manual retry."""
 
     token: int
     """Fencing token of this attempt."""
@@ -620,23 +620,23 @@ class ClaimedJob(_JobBase):
     kwargs: dict[str, Any]
     """Keyword arguments for the task."""
     after: list[str]
-    """IDs of the jobs and batches that it depended on."""
+    """IDs of the jobs and batches that this job depended on."""
     releases: int
-    """Number of consecutive attempts that ended with a release."""
+    """Number of consecutive times that a worker returned the job to its queue without finishing it."""
     lease_until_ms: int
     """Timestamp at which the lease expires."""
     lease_ms: int | None
-    """The job's own lease duration, or None."""
+    """Lease duration that the job specifies, or None if the worker's setting applies."""
     timeout_ms: int | None
     """Maximum duration of the attempt, or None."""
     deadline_ms: int | None
     """Timestamp from which no attempt may start, or None."""
     trace: NotRequired[dict[str, str]]
-    """Trace context in which the task runs."""
+    """OpenTelemetry trace context in which the task runs."""
 
 
 class LeaseRenewal(_ItemResult):
-    """The result for one job of `JobQueue.extend`."""
+    """The outcome of renewing one job's lease with `JobQueue.extend`."""
 
     lease_until_ms: NotRequired[int]
     """Timestamp at which the renewed lease expires, if `ok` is True."""
@@ -645,9 +645,9 @@ class LeaseRenewal(_ItemResult):
 
 
 class UnknownTaskAdvice(TypedDict):
-    """The result of `JobQueue.tell_unknown`."""
+    """The leader's advice to a worker that claimed a job whose task it does not know (`JobQueue.tell_unknown`)."""
 
     others: bool
     """Whether another worker may know the task."""
     at_once: bool
-    """Whether the job can be released without a delay."""
+    """Whether the worker can return the job to its queue without a delay, since it will not get the job again."""

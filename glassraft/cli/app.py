@@ -61,14 +61,13 @@ class VersionAction(argparse.Action):
     """A `--version` action that computes the build ID only when the option is used."""
 
     def __call__(self, parser: argparse.ArgumentParser, *_: object) -> None:
-        """Print the version and exit."""
         print(f"glassraft {glassraft.__version__}, build {compute_build_id()}")
         parser.exit()
 
 
 @console.cli_entry_point
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run one command with the registered tasks, and return its exit status.
+    """Run the command that the command line names, and return its exit status.
 
     Args:
         arguments: The command-line arguments, or None to use `sys.argv`.
@@ -95,7 +94,6 @@ def _run_command(arguments: Sequence[str] | None) -> int:
 
 
 def build_parser() -> argparse.ArgumentParser:
-    """Build the argument parser for all commands."""
     root = OneLineErrorParser(
         description="Submit jobs to a Glassraft cluster, see what becomes of them, and run them.",
         epilog=exit_codes.HELP_EPILOG,

@@ -1,4 +1,4 @@
-"""Parsing of job files for `submit --from`. All jobs pass the nodes' validation before any is submitted.
+"""Parsing of job files for `submit --from`. Every job is validated as a node would before the first is submitted.
 
 Each line is a job in the format of `JobQueue.submit_many` or of `export --full`.
 """
@@ -79,7 +79,7 @@ def parse_jobs(
 
 
 def _reorder_exported_jobs(entries: Iterable[tuple[int, Any]]) -> Iterable[tuple[int, Any]]:
-    """Sort `export` output oldest first and turn IDs in `after` into positions. Return other input unchanged."""
+    """Sort exported jobs oldest first, and turn dependency IDs into file positions. Return other input unchanged."""
     values = list(entries)
     if not all(isinstance(value, Mapping) and {"id", "submitted_ms"} <= value.keys() for _, value in values):
         return values
@@ -119,14 +119,14 @@ def _parse_job(value: Any, defaults: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def _normalise_field(name: str, value: Any) -> Any:
-    """Normalise a name, or convert a float such as 5.0 (as data tools write integers) to an int."""
+    """Normalise a job field: a name, or a float such as 5.0 (as data tools write integers), which becomes an int."""
     if name in _NAME_FIELDS and isinstance(value, str):
         return normalise_name(value)
     return int(value) if isinstance(value, float) and value.is_integer() else value
 
 
 def _convert_exported_job(exported: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Convert a job from `export --full` to a submission, without its batch, past times and finished dependencies."""
+    """Make an exported job submittable again, by dropping its batch, its past times and finished dependencies."""
     if "args" not in exported:
         raise BadArgument("`export` printed this job without its arguments; export --full has them")
     is_waiting = exported.get("state") == WAITING

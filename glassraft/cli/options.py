@@ -26,7 +26,7 @@ _POSITIONAL_MARKER: Final = "\0"
 """A prefix that hides the arguments after `--` from option parsing. No real argument can contain it."""
 
 _NEVER_ABBREVIATED: Final = (("--timeout", "patience"), ("--concurrency", "concurrency"))
-"""The name and destination of options that must be typed in full, because they were added after a release in which
+"""Options that must be typed in full, as (name, destination). They were added after a release in which
 abbreviations such as `--t` and `--con` already stood for other options.
 """
 
@@ -83,7 +83,7 @@ class OneLineErrorParser(argparse.ArgumentParser):
     def _reject_misplaced_option(
         self, arguments: Sequence[str], commands: Mapping[str, argparse.ArgumentParser]
     ) -> None:
-        """Reject a command's option that precedes the command. Otherwise argparse reads its value as the command."""
+        """Reject a subcommand's option that precedes the subcommand, or argparse would take its value for the name."""
         values_to_skip = 0
         for text in arguments:
             name, has_value, _ = text.partition("=")
@@ -167,7 +167,7 @@ def build_global_parser(*, has_job_timeout: bool = False, **defaults: Any) -> ar
 
 
 class _ClientTimeoutAction(argparse.Action):
-    """An action that stores the client's timeout, and sets `has_timeout_flag` if it was given as --timeout."""
+    """An argparse action that stores the request timeout, and records whether it was spelt --timeout or --patience."""
 
     def __call__(
         self, parser: argparse.ArgumentParser, namespace: argparse.Namespace, value: Any, flag: str | None = None
@@ -184,7 +184,7 @@ def open_queue(options: argparse.Namespace) -> JobQueue:
 
 
 def selected_cluster(options: argparse.Namespace) -> str | Path:
-    """Return the config path or node addresses from --cluster, the environment or the checkout, in that order."""
+    """Return the config path or node addresses from --cluster, else the environment, else the source tree."""
     return options.cluster or default_cluster_location()
 
 
@@ -224,7 +224,6 @@ def specified_options(options: argparse.Namespace, names: Sequence[str]) -> dict
 
 
 def add_ids_argument(parser: argparse.ArgumentParser) -> None:
-    """Add a positional argument for one or more job IDs."""
     parser.add_argument("ids", nargs="+", metavar="ID")
 
 
@@ -234,12 +233,12 @@ def add_within_option(parser: argparse.ArgumentParser) -> None:
 
 
 def add_stale_option(parser: argparse.ArgumentParser) -> None:
-    """Add --stale, which lets any node serve a read."""
+    """Add --stale, which lets any node answer a read from its local, possibly outdated state."""
     parser.add_argument("--stale", action="store_true", help="take any node's word, also without a quorum")
 
 
 def allows_stale_reads(options: argparse.Namespace) -> bool:
-    """Return True if --stale was given. The option does not exist if a group's subcommand is omitted."""
+    """Return True if --stale was given. The attribute is missing if a command such as `queues` has no subcommand."""
     return getattr(options, "stale", False)
 
 

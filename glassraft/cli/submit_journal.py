@@ -20,21 +20,21 @@ from glassraft.rpc.faults import Fault
 from glassraft.rpc.leader_search import AMBIGUOUS_ON_RETRY_FAULTS
 
 SESSION_TTL_S: Final = 6 * 3_600
-"""Seconds for which the nodes can deduplicate a resent command. Kept short because sessions are limited."""
+"""Seconds for which the nodes can deduplicate a resent submission. Kept short because sessions are limited."""
 MAX_RESEND_AGE_S: Final = SESSION_TTL_S - 600
 
 JOURNAL_SUFFIX: Final = ".submitting"
 
 _SCHEMA: Final = """CREATE TABLE IF NOT EXISTS commands (
     n INTEGER PRIMARY KEY, session TEXT, number INTEGER, sent_s REAL, jobs INTEGER, digest TEXT, text TEXT, ids TEXT)"""
-"""The journal's schema, with one row per command. Row 0 represents the skipped jobs.
+"""SQL that creates the journal's table, with one row per submission request. Row 0 represents the skipped jobs.
 
 `digest` covers the cluster and all jobs so far. `text` is the request, kept until the response `ids` arrives.
 """
 
 
 class InFlightCommand(NamedTuple):
-    """A command that was sent and whose response has not arrived."""
+    """A request to submit jobs that was sent and whose response has not arrived."""
 
     row_id: int
     session: str
@@ -45,7 +45,7 @@ class InFlightCommand(NamedTuple):
 
 
 class SubmitJournal:
-    """The submission record for one job file and cluster. Held in memory if its file is unwritable or locked."""
+    """A record of which jobs of a file are submitted. It stays in memory if its own file is unwritable or locked."""
 
     def __init__(self, path: Path, cluster: str) -> None:
         self.path = path
@@ -61,7 +61,7 @@ class SubmitJournal:
         self._session = Session(SESSION_TTL_S).id
         self._sequence_number = 0
         self.duplicate_key_count = 0
-        """The number of jobs in this run whose key was already held by an existing job."""
+        """The number of jobs in this run that were not created because an existing job had their unique key."""
 
     def _open(self, path: Path | str) -> None:
         self._db = sqlite3.connect(path, timeout=0, isolation_level=None)
@@ -83,7 +83,7 @@ class SubmitJournal:
             self.path.unlink(missing_ok=True)
 
     def clear(self) -> None:
-        """Delete all rows once every job is submitted. Another process may open the file before it is removed."""
+        """Empty the journal once all jobs are submitted, since another process may open it before it is deleted."""
         self._db.execute("DELETE FROM commands")
 
     @property
@@ -100,16 +100,16 @@ class SubmitJournal:
 
     @property
     def in_flight(self) -> InFlightCommand | None:
-        """The last command sent, if its response never arrived."""
+        """The last submission request that was sent, if its response never arrived."""
         columns = "n, session, number, sent_s, jobs, text"
         row = self._db.execute(f"SELECT {columns} FROM commands WHERE ids IS NULL").fetchone()
         return row and InFlightCommand(*row)
 
     def resume(self, queue: JobQueue, jobs: Sequence[str], skip: int | None) -> None:
-        """Resume an earlier submission, resolving any command in flight, or start after the first `skip` jobs.
+        """Resume an interrupted submission, resending any unanswered request, or start after the first `skip` jobs.
 
-        Unless `skip` is given, raise `BadArgument` if the jobs differ from the recorded ones or the last
-        command's outcome cannot be determined any more. Errors of `JobQueue.submit_many` propagate.
+        Unless `skip` is given, raise `BadArgument` if the jobs differ from the recorded ones or the last request's
+        outcome cannot be determined any more. Errors of `JobQueue.submit_many` propagate.
         """
         (skipped,) = self._db.execute("SELECT total(jobs) FROM commands WHERE n = 0").fetchone()
         try:
@@ -126,7 +126,7 @@ class SubmitJournal:
             self._insert_row(0, 0, jobs[:skip], None, ids="[]")
 
     def _resolve_in_flight(self, queue: JobQueue, jobs: Sequence[str]) -> None:
-        """Check that `jobs` match the journal, then resend the command in flight, if any."""
+        """Check that `jobs` match the journal, then resend the last request if it was never answered."""
         last = self._db.execute("SELECT digest FROM commands ORDER BY n DESC LIMIT 1").fetchone()
         command = self.in_flight
         recorded = jobs[: self.submitted_count + (command.job_count if command else 0)]
@@ -197,7 +197,7 @@ class SubmitJournal:
         self._db.execute("DELETE FROM commands WHERE n = ?", (command.row_id,))
 
     def _update_digest(self, jobs: Sequence[str]) -> str:
-        """Add `jobs` to the running digest of the cluster and all earlier jobs, and return the digest."""
+        """Add `jobs` to the SHA-256 hash of the cluster ID and all earlier jobs, and return the hash."""
         for job in jobs:
             self._digest.update(job.encode() + b"\n")
         return self._digest.hexdigest()

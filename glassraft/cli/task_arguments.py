@@ -87,7 +87,6 @@ def _matches_json_types(value: Any, json_types: JsonTypes) -> bool:
 
 
 def _annotation_json_types(annotation: Any) -> JsonTypes:
-    """Return the JSON types that match a type annotation."""
     origin, inner = typing.get_origin(annotation), typing.get_args(annotation)
     if origin in (typing.Union, types.UnionType):
         return frozenset(kind for each in inner for kind in _annotation_json_types(each))

@@ -64,7 +64,7 @@ def check_task_call(name: str, arguments: Sequence[Any], kwargs: Mapping[str, An
 
 
 def warn_about_unknown_tasks(tasks: Collection[str]) -> None:
-    """Warn about tasks that are not registered here, because the job options in their `@task` do not apply."""
+    """Warn about tasks that this process has not imported, because the defaults in their `@task` cannot apply."""
     unknown = sorted(set(tasks) - TASKS.keys())
     if unknown:
         subject = f"the task {unknown[0]!r} is" if len(unknown) == 1 else f"{len(unknown)} of the tasks are"

@@ -25,7 +25,7 @@ def add_tasks_option(parser: argparse.ArgumentParser) -> None:
 
 
 def load_tasks(options: argparse.Namespace) -> None:
-    """Import the task modules, raising `BadArgument` on failure. --unchecked ignores GLASSRAFT_TASKS."""
+    """Import the modules named by --tasks or, without --unchecked, GLASSRAFT_TASKS. Raise `BadArgument` on failure."""
     from_environment = "" if getattr(options, "unchecked", False) else os.environ.get(TASKS_VARIABLE, "")
     modules: Sequence[str] = options.tasks or from_environment.split(",")
     for module in filter(None, map(str.strip, modules)):

@@ -43,7 +43,7 @@ def _host_and_port(match: re.Match[str]) -> tuple[str, int]:
 
 
 def default_cluster_location() -> str | Path:
-    """Return `GLASSRAFT_CLUSTER`, or else the checkout's config.json. Raise `BadArgument` if neither exists."""
+    """Return `GLASSRAFT_CLUSTER` or the path of the source tree's config.json. Raise `BadArgument` without either."""
     text = os.environ.get(CLUSTER_ENV_VAR)
     if text:
         return text
@@ -56,7 +56,7 @@ def default_cluster_location() -> str | Path:
 
 
 def resolve_cluster(nodes: Nodes | None) -> ClusterEndpoints:
-    """Return a cluster's addresses and credentials, or raise `BadArgument` or `ConfigError`. None is the default."""
+    """Look up the addresses and credentials of a cluster (None: the default). Raise `BadArgument` or `ConfigError`."""
     nodes = default_cluster_location() if nodes is None else nodes
     if isinstance(nodes, str) and not _match_addresses(nodes):
         nodes = Path(nodes)

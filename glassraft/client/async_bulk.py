@@ -1,4 +1,4 @@
-"""Asyncio versions of batches, bulk operations and workflows.
+"""Asyncio wrappers for job batches, workflows, and bulk operations on all jobs that match a filter.
 
 They wrap batches.py, bulk.py and workflows.py, and keep the same names.
 """
@@ -33,7 +33,7 @@ R = TypeVar("R")
 
 
 class AsyncBatch(str):
-    """Async version of `Batch`. Use it as `async with await queue.batch("invoices") as batch`."""
+    """An asyncio handle for a named set of jobs, like `Batch`. Use `async with await queue.batch(name) as batch`."""
 
     __slots__ = ("_batch", "_queue", "name")
     _queue: "AsyncBulkMixin"
@@ -42,7 +42,7 @@ class AsyncBatch(str):
 
     @classmethod
     def of(cls, queue: "AsyncBulkMixin", batch: Batch) -> "AsyncBatch":
-        """Async counterpart of `Batch.of`: wrap the synchronous `batch` for use through `queue`. Not a coroutine."""
+        """Wrap the synchronous handle `batch` so that it can be used through an asyncio client. Not a coroutine."""
         handle = cls(batch)
         handle._queue, handle._batch, handle.name = queue, batch, batch.name
         return handle
@@ -66,28 +66,28 @@ class AsyncBatch(str):
         self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
     ) -> "AsyncJob[Any]": ...
     async def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> "AsyncJob[Any]":
-        """Async version of `Batch.submit`."""
+        """Submit one job to the batch and return the job. See `Batch.submit`."""
         return self._queue.job(await self._queue.call(lambda: self._batch.submit(task, *args, **kwargs)))
 
     async def submit_many(self, jobs: Iterable[JobSpec]) -> "list[AsyncJob[Any]]":
-        """Async version of `Batch.submit_many`."""
+        """Submit several jobs to the batch and return them in order. See `Batch.submit_many`."""
         return _to_async_jobs(self._queue, await self._queue.call(lambda: self._batch.submit_many(jobs)))
 
     async def close(self) -> dict[str, int]:
-        """Async version of `Batch.close`."""
+        """Close the batch to new jobs, so that it can finish, and return its job counts. See `Batch.close`."""
         return await self._queue.call(self._batch.close)
 
     async def refresh(self, timeout: float = math.inf) -> BatchDetails:
-        """Async version of `Batch.refresh`."""
+        """Fetch the batch's current details, including its job counts. See `Batch.refresh`."""
         return await self._queue.call(lambda: self._batch.refresh(timeout))
 
     @property
     async def counts(self) -> dict[str, int]:
-        """Async version of `Batch.counts`. Use it as `await batch.counts`."""
+        """The number of the batch's jobs in each state, like `Batch.counts`. Use `await batch.counts`."""
         return await self._queue.call(lambda: self._batch.counts)
 
     async def wait(self, timeout: Duration | None = None) -> dict[str, int]:
-        """Async version of `Batch.wait`."""
+        """Wait until the batch is closed and all its jobs have finished; return its job counts. See `Batch.wait`."""
         timeout = timeout_to_seconds(timeout)
         with no_quorum_as_timeout(f"batch {self.name} is over", timeout):
             for call_timeout_s, pause_s in poll_schedule(timeout):
@@ -99,7 +99,7 @@ class AsyncBatch(str):
 
 
 class AsyncBulk(str):
-    """Async version of `Bulk`."""
+    """An asyncio handle for an operation that cancels, retries or purges all matching jobs, like `Bulk`."""
 
     __slots__ = ("_bulk", "_queue")
     _queue: "AsyncBulkMixin"
@@ -107,7 +107,7 @@ class AsyncBulk(str):
 
     @classmethod
     def of(cls, queue: "AsyncBulkMixin", bulk: Bulk) -> "AsyncBulk":
-        """Async counterpart of `Bulk.of`: wrap the synchronous `bulk` for use through `queue`. Not a coroutine."""
+        """Wrap the synchronous handle `bulk` so that it can be used through an asyncio client. Not a coroutine."""
         handle = cls(bulk)
         handle._queue, handle._bulk = queue, bulk
         return handle
@@ -118,16 +118,16 @@ class AsyncBulk(str):
         return str(self)
 
     async def refresh(self, timeout: float = math.inf) -> BulkDetails:
-        """Async version of `Bulk.refresh`."""
+        """Fetch the bulk operation's current details, including its filter and progress. See `Bulk.refresh`."""
         return await self._queue.call(lambda: self._bulk.refresh(timeout))
 
     @property
     async def progress(self) -> BulkProgress:
-        """Async version of `Bulk.progress`. Use it as `await bulk.progress`."""
+        """The bulk operation's current progress, like `Bulk.progress`. Use `await bulk.progress`."""
         return await self._queue.call(lambda: self._bulk.progress)
 
     async def wait(self, timeout: Duration | None = None) -> BulkProgress:
-        """Async version of `Bulk.wait`."""
+        """Wait for the bulk operation to finish and return its final progress. See `Bulk.wait`."""
         timeout = timeout_to_seconds(timeout)
         with no_quorum_as_timeout(f"the operation {self} is done", timeout):
             for call_timeout_s, pause_s in poll_schedule(timeout):
@@ -139,7 +139,7 @@ class AsyncBulk(str):
 
 
 class AsyncGroup(NamedTuple):
-    """Async version of `Group` and `Mapped`. `batch` is set by `AsyncJobQueue.map` and is None for a group."""
+    """The jobs submitted by `AsyncJobQueue.group` or `map`, like `Group` and `Mapped`. Only `map` sets `batch`."""
 
     jobs: "Sequence[AsyncJob[Any]]"
     then: "AsyncJob[Any] | None"
@@ -160,49 +160,49 @@ class AsyncBulkMixin(ABC):
         """Return an `AsyncJob` handle for a job ID."""
 
     async def cancel_where(self, **wanted: Any) -> AsyncBulk:
-        """Async version of `JobQueue.cancel_where`."""
+        """Start cancelling all existing jobs that match a filter. See `JobQueue.cancel_where`."""
         return AsyncBulk.of(self, await self.call(lambda: self.sync.cancel_where(**wanted)))
 
     async def retry_where(self, *, attempts: int = 0, dependents: bool = True, **wanted: Any) -> AsyncBulk:
-        """Async version of `JobQueue.retry_where`."""
+        """Start retrying all dead and cancelled jobs that match a filter. See `JobQueue.retry_where`."""
         return AsyncBulk.of(
             self, await self.call(lambda: self.sync.retry_where(attempts=attempts, dependents=dependents, **wanted))
         )
 
     async def purge_where(self, **wanted: Any) -> AsyncBulk:
-        """Async version of `JobQueue.purge_where`."""
+        """Start deleting all finished jobs that match a filter. See `JobQueue.purge_where`."""
         return AsyncBulk.of(self, await self.call(lambda: self.sync.purge_where(**wanted)))
 
     def bulk(self, id: str) -> AsyncBulk:
-        """Return an `AsyncBulk` handle, like `JobQueue.bulk`. Not a coroutine."""
+        """Return a handle for the bulk operation with this ID. Not a coroutine. See `JobQueue.bulk`."""
         return AsyncBulk.of(self, self.sync.bulk(id))
 
     async def get_bulk(self, bulk: str) -> BulkDetails:
-        """Async version of `JobQueue.get_bulk`, without the `timeout` parameter."""
+        """Return a bulk operation's filter and progress, like `JobQueue.get_bulk` but without `timeout`."""
         return await self.call(lambda: self.sync.get_bulk(bulk))
 
     async def batch(self, name: str = "") -> AsyncBatch:
-        """Async version of `JobQueue.batch`."""
+        """Open a new batch of jobs, or return the open batch that has the given name. See `JobQueue.batch`."""
         return AsyncBatch.of(self, await self.call(lambda: self.sync.batch(name)))
 
     async def close_batch(self, name: str) -> dict[str, int]:
-        """Async version of `JobQueue.close_batch`."""
+        """Close a batch to new jobs, so that it can finish, and return its job counts. See `JobQueue.close_batch`."""
         return await self.call(lambda: self.sync.close_batch(name))
 
     async def get_batch(self, name: str, *, stale: bool = False) -> BatchDetails:
-        """Async version of `JobQueue.get_batch`, without the `timeout` parameter."""
+        """Return a job batch's status and job counts, like `JobQueue.get_batch` but without `timeout`."""
         return await self.call(lambda: self.sync.get_batch(name, stale=stale))
 
     async def list_batches(self, after: str = "", *, stale: bool = False) -> BatchPage:
-        """Async version of `JobQueue.list_batches`."""
+        """Return one page of up to 1,000 job batches, newest first. See `JobQueue.list_batches`."""
         return await self.call(lambda: self.sync.list_batches(after, stale=stale))
 
     async def chain(self, *jobs: JobSpec) -> "Sequence[AsyncJob[Any]]":
-        """Async version of `glassraft.chain` that submits to this queue."""
+        """Submit jobs to this queue that run one after another. See `glassraft.chain`."""
         return _to_async_jobs(self, await self.call(lambda: workflows.chain(*jobs, queue=self.sync)))
 
     async def group(self, *jobs: JobSpec, then: JobSpec | None = None) -> AsyncGroup:
-        """Async version of `glassraft.group` that submits to this queue."""
+        """Submit jobs that run in parallel, and optionally one that runs after them. See `glassraft.group`."""
         submitted = await self.call(lambda: workflows.group(*jobs, then=then, queue=self.sync))
         return AsyncGroup(
             _to_async_jobs(self, submitted.jobs), None if submitted.then is None else self.job(submitted.then)
@@ -211,13 +211,13 @@ class AsyncBulkMixin(ABC):
     async def map(
         self, task: "Submittable[Any, R]", items: Iterable[Any], *, then: JobSpec | None = None, name: str = ""
     ) -> AsyncGroup:
-        """Async version of `glassraft.map` that submits to this queue and returns an `AsyncGroup`."""
+        """Submit one job per item in a batch, and optionally one that runs after them. See `glassraft.map`."""
         submitted = await self.call(lambda: workflows.map(task, items, then=then, name=name, queue=self.sync))
         last = None if submitted.then is None else self.job(submitted.then)
         return AsyncGroup(_to_async_jobs(self, submitted.jobs), last, AsyncBatch.of(self, submitted.batch))
 
     async def on_success(self, jobs: str | Iterable[str], then: JobSpec) -> "AsyncJob[Any]":
-        """Async version of `glassraft.on_success` that submits to this queue."""
+        """Submit a job that runs after existing jobs or batches have succeeded. See `glassraft.on_success`."""
         return self.job(await self.call(lambda: workflows.on_success(jobs, then, queue=self.sync)))
 
 

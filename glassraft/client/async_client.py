@@ -48,22 +48,22 @@ R = TypeVar("R")
 R_co = TypeVar("R_co", covariant=True)
 
 THREAD_POOL_SIZE: Final = 32
-"""Size of each of the two thread pools: one for ordinary calls and one for waiting on jobs."""
+"""Threads in each of the asyncio client's two pools: one for ordinary calls and one for waiting on jobs."""
 
 MAX_POLL_S: Final = 1.0
 MIN_POLL_S: Final = 0.05
-"""Lower bound in seconds on a long poll. Polls get shorter as waiters outnumber the threads."""
+"""Minimum seconds of a long poll for finished jobs. Polls get shorter as waiting coroutines outnumber the threads."""
 
 
 class AsyncJob(JobId, Generic[R_co]):
-    """Async version of `Job`. Its `state` and `progress` properties must be awaited too."""
+    """An asyncio handle for a submitted job, like `Job`. Its `state` and `progress` must be awaited too."""
 
     __slots__ = ("_queue",)
     _queue: "AsyncJobQueue"
 
     @classmethod
     def of(cls, queue: "AsyncJobQueue", id: str) -> "AsyncJob[R_co]":
-        """Create a handle for job `id` on `queue`, like `Job.of`. If `id` is a job handle, its `how` is copied."""
+        """Create a handle for a job ID, like `Job.of`. If `id` is itself a handle, copy its `how` attribute."""
         job: AsyncJob[R_co] = cls(id)
         job._queue = queue
         job.how = id.how if isinstance(id, JobId) else ""
@@ -71,33 +71,33 @@ class AsyncJob(JobId, Generic[R_co]):
 
     @property
     async def state(self) -> str:
-        """Async version of `Job.state`. Use it as `await job.state`."""
+        """The job's current state, such as `"running"`, like `Job.state`. Use `await job.state`."""
         return (await self.refresh())["state"]
 
     @property
     async def progress(self) -> Progress | None:
-        """Async version of `Job.progress`. Use it as `await job.progress`."""
+        """The progress that the job last reported, or None, like `Job.progress`. Use `await job.progress`."""
         return parse_job_progress(await self.refresh())
 
     async def refresh(self) -> JobDetails:
-        """Async version of `Job.refresh`."""
+        """Fetch the job's current details and history. See `Job.refresh`."""
         return await self._queue.get(self)
 
     async def wait(self, timeout: Duration | None = None) -> bool:
-        """Async version of `Job.wait`."""
+        """Wait for the job to finish, and return False if the timeout expires first. See `Job.wait`."""
         return bool(await self._queue.wait([self], timeout))
 
     async def result(self, timeout: Duration | None = None) -> R_co:
-        """Async version of `Job.result`."""
+        """Wait for the job to finish and return its result. See `Job.result`."""
         value: R_co = await self._queue.result(self, timeout)
         return value
 
     async def cancel(self) -> str:
-        """Async version of `Job.cancel`."""
+        """Cancel the job, or ask it to stop if it is running, and return its state. See `Job.cancel`."""
         return await self._queue.cancel(self)
 
     async def retry(self, attempts: int = 0) -> str:
-        """Async version of `Job.retry`."""
+        """Run the dead or cancelled job again and return its new state. See `Job.retry`."""
         return await self._queue.retry(self, attempts)
 
 
@@ -138,18 +138,18 @@ class AsyncJobQueue(AsyncBulkMixin):
         self._waiter_count = 0
         self._is_closed = False
         self.schedules = AsyncSchedules(self.sync.schedules, self.call)
-        """Async version of `JobQueue.schedules`."""
+        """Asyncio manager for periodic jobs, like `JobQueue.schedules`."""
         self.workers = AsyncWorkers(self.sync.workers, self.call)
-        """Async version of `JobQueue.workers`."""
+        """Asyncio manager for listing, pausing and resuming workers, like `JobQueue.workers`."""
 
     @classmethod
     def embedded(cls, path: str | os.PathLike[str] | None = None, *, clock: Clock | None = None) -> "AsyncJobQueue":
-        """Open an embedded queue, like `JobQueue.embedded`. Not a coroutine."""
+        """Open a queue in this process, backed by one SQLite file. Not a coroutine. See `JobQueue.embedded`."""
         return cls._wrap_owned_queue(JobQueue.embedded(path, clock=clock))
 
     @classmethod
     def inline(cls) -> "AsyncJobQueue":
-        """Create an inline queue, like `JobQueue.inline`, whose jobs run in the thread pool. Not a coroutine."""
+        """Create a test queue that runs jobs at once, in the thread pool. Not a coroutine. See `JobQueue.inline`."""
         return cls._wrap_owned_queue(JobQueue.inline())
 
     @classmethod
@@ -165,7 +165,7 @@ class AsyncJobQueue(AsyncBulkMixin):
         await self.close()
 
     async def close(self) -> None:
-        """Async version of `JobQueue.close`. It also stops the thread pools, so the client cannot be reused."""
+        """Close the connections like `JobQueue.close`, and stop the thread pools. The client cannot be reused."""
         self._is_closed = True
         if not self._is_borrowed:
             await asyncio.to_thread(self.sync.close)
@@ -181,25 +181,25 @@ class AsyncJobQueue(AsyncBulkMixin):
         self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
     ) -> AsyncJob[Any]: ...
     async def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> AsyncJob[Any]:
-        """Async version of `JobQueue.submit`."""
+        """Submit one job and return its handle. See `JobQueue.submit`."""
         return self.job(await self.call(lambda: self.sync.submit(task, *args, **kwargs)))
 
     async def submit_many(self, jobs: Iterable[JobSpec], *, by: tuple[str, int] | None = None) -> list[AsyncJob[Any]]:
-        """Async version of `JobQueue.submit_many`."""
+        """Submit several jobs in as few requests as possible and return them. See `JobQueue.submit_many`."""
         return [self.job(job) for job in await self.call(lambda: self.sync.submit_many(jobs, by=by))]
 
     # Inspecting jobs
 
     def job(self, id: str) -> AsyncJob[Any]:
-        """Return an `AsyncJob` handle, like `JobQueue.job`. Not a coroutine."""
+        """Return a handle for a job ID without checking that the job exists. Not a coroutine. See `JobQueue.job`."""
         return AsyncJob.of(self, id)
 
     async def get(self, job: str, *, stale: bool = False) -> JobDetails:
-        """Async version of `JobQueue.get`."""
+        """Return a job's details, including its state, arguments, result and history. See `JobQueue.get`."""
         return await self.call(lambda: self.sync.get(job, stale=stale))
 
     async def why(self, job: str) -> Answer:
-        """Async version of `JobQueue.why`."""
+        """Explain why a job is not running yet. See `JobQueue.why`."""
         return await self.call(lambda: self.sync.why(job))
 
     @overload
@@ -214,18 +214,18 @@ class AsyncJobQueue(AsyncBulkMixin):
     async def list(
         self, *, stale: bool = False, full: bool = False, whole: bool = alias_of("full"), **wanted: Any
     ) -> JobPage | FullJobPage:
-        """Async version of `JobQueue.list`."""
+        """Return one page of the jobs that match a filter, newest first. See `JobQueue.list`."""
         return await self.call(lambda: self.sync.list(stale=stale, full=full, **wanted))
 
     async def stats(self, *, stale: bool = False) -> Stats:
-        """Async version of `JobQueue.stats`."""
+        """Return job counts by queue and state, with totals and recent rates. See `JobQueue.stats`."""
         return await self.call(lambda: self.sync.stats(stale=stale))
 
     @resolve_aliases
     async def wait(
         self, jobs: Iterable[str], timeout: Duration | None = None, *, timeout_s: Duration | None = alias_of("timeout")
     ) -> dict[str, JobOutcome]:
-        """Async version of `JobQueue.wait`."""
+        """Wait until all the given jobs have finished or the timeout expires. See `JobQueue.wait`."""
         waiting = dict.fromkeys(ids.to_text(ids.from_text(job)) for job in jobs)
         finished: dict[str, JobOutcome] = {}
         async for outcomes in self._iter_outcomes(waiting, timeout_to_seconds(timeout)):
@@ -235,7 +235,7 @@ class AsyncJobQueue(AsyncBulkMixin):
     async def as_finished(
         self, jobs: Iterable[AsyncJob[R]], timeout: Duration | None = None
     ) -> AsyncIterator[AsyncJob[R]]:
-        """Async version of `JobQueue.as_finished`. Iterate over it with `async for`."""
+        """Yield each of the given jobs as soon as it finishes, for `async for`. See `JobQueue.as_finished`."""
         timeout = timeout_to_seconds(timeout)
         jobs_by_id = {ids.to_text(ids.from_text(job)): job for job in jobs}
         waiting = dict.fromkeys(jobs_by_id)
@@ -249,7 +249,7 @@ class AsyncJobQueue(AsyncBulkMixin):
     async def result(
         self, job: str, timeout: Duration | None = None, *, timeout_s: Duration | None = alias_of("timeout")
     ) -> Any:
-        """Async version of `JobQueue.result`."""
+        """Wait for a job to finish and return its result. See `JobQueue.result`."""
         timeout = timeout_to_seconds(timeout)
         with no_quorum_as_timeout(f"job {job} has finished", timeout):
             finished = await self.wait([job], timeout)
@@ -260,7 +260,7 @@ class AsyncJobQueue(AsyncBulkMixin):
     async def _iter_outcomes(
         self, waiting: dict[str, None], timeout_s: float | None
     ) -> AsyncIterator[Sequence[JobOutcome]]:
-        """Yield job outcomes and remove those jobs from `waiting`, until it is empty or the timeout expires."""
+        """Yield the outcomes of jobs as they finish, removing them from `waiting`, until done or timed out."""
         steps = self.sync.finishing(waiting, timeout_s, self._poll_duration_s)
         self._waiter_count += 1
         try:
@@ -270,59 +270,59 @@ class AsyncJobQueue(AsyncBulkMixin):
             self._waiter_count -= 1
 
     def _poll_duration_s(self) -> float:
-        """Return a long-poll duration short enough for every waiter to get a thread within about `MAX_POLL_S`."""
+        """Return a long-poll duration short enough for every waiting coroutine to get a thread in about a second."""
         return max(MIN_POLL_S, MAX_POLL_S * min(1.0, THREAD_POOL_SIZE / max(1, self._waiter_count)))
 
     # Managing jobs, queues and the cluster
 
     async def cancel(self, job: str) -> str:
-        """Async version of `JobQueue.cancel`."""
+        """Cancel a job, or ask it to stop if it is running, and return its state. See `JobQueue.cancel`."""
         return await self.call(lambda: self.sync.cancel(job))
 
     async def cancel_many(self, jobs: Iterable[str]) -> Sequence[JobActionResult]:
-        """Async version of `JobQueue.cancel_many`."""
+        """Cancel several jobs and return a result for each. See `JobQueue.cancel_many`."""
         return await self.call(lambda: self.sync.cancel_many(jobs))
 
     async def retry(self, job: str, attempts: int = 0, *, dependents: bool = True) -> str:
-        """Async version of `JobQueue.retry`."""
+        """Run a dead or cancelled job again and return its new state. See `JobQueue.retry`."""
         return await self.call(lambda: self.sync.retry(job, attempts, dependents=dependents))
 
     async def retry_many(
         self, jobs: Iterable[str], attempts: int = 0, *, dependents: bool = True
     ) -> Sequence[JobActionResult]:
-        """Async version of `JobQueue.retry_many`."""
+        """Run several dead or cancelled jobs again and return a result for each. See `JobQueue.retry_many`."""
         return await self.call(lambda: self.sync.retry_many(jobs, attempts, dependents=dependents))
 
     async def purge(self, job: str) -> None:
-        """Async version of `JobQueue.purge`."""
+        """Delete a finished job, including its result and history. See `JobQueue.purge`."""
         await self.call(lambda: self.sync.purge(job))
 
     async def purge_many(self, jobs: Iterable[str]) -> Sequence[JobActionResult]:
-        """Async version of `JobQueue.purge_many`."""
+        """Delete several finished jobs and return a result for each. See `JobQueue.purge_many`."""
         return await self.call(lambda: self.sync.purge_many(jobs))
 
     async def update(self, job: str, **changes: Any) -> str:
-        """Async version of `JobQueue.update`."""
+        """Change the arguments, priority, queue or start time of a job that is yet to run. See `JobQueue.update`."""
         return await self.call(lambda: self.sync.update(job, **changes))
 
     async def get_queue(self, queue: str, start: str = "", *, stale: bool = False) -> QueueDetails:
-        """Async version of `JobQueue.get_queue`."""
+        """Return a queue's job counts, settings and active partitions (tenants). See `JobQueue.get_queue`."""
         return await self.call(lambda: self.sync.get_queue(queue, start, stale=stale))
 
     async def drop_queue(self, queue: str) -> None:
-        """Async version of `JobQueue.drop_queue`."""
+        """Delete an empty queue, including its settings and counters. See `JobQueue.drop_queue`."""
         await self.call(lambda: self.sync.drop_queue(queue))
 
     async def set_queue(self, queue: str, **settings: Any) -> QueueSettings:
-        """Async version of `JobQueue.set_queue`."""
+        """Change the given settings of a queue, such as its limits, and return them all. See `JobQueue.set_queue`."""
         return await self.call(lambda: self.sync.set_queue(queue, **settings))
 
     async def set_cluster(self, **settings: Any) -> ClusterSettings:
-        """Async version of `JobQueue.set_cluster`."""
+        """Change the given cluster-wide settings and return them all. See `JobQueue.set_cluster`."""
         return await self.call(lambda: self.sync.set_cluster(**settings))
 
     async def get_cluster(self, *, stale: bool = False) -> ClusterDetails:
-        """Async version of `JobQueue.get_cluster`."""
+        """Return the cluster's settings, state machine version and node health. See `JobQueue.get_cluster`."""
         return await self.call(lambda: self.sync.get_cluster(stale=stale))
 
     @resolve_aliases
@@ -333,7 +333,7 @@ class AsyncJobQueue(AsyncBulkMixin):
         *,
         tell: "ProgressCallback | None" = alias_of("progress"),
     ) -> "Backup":
-        """Async version of `JobQueue.backup`. `progress` is called in a thread of the pool."""
+        """Write a backup of the cluster to a local file, like `JobQueue.backup`. A pool thread calls `progress`."""
         return await self.call(lambda: self.sync.backup(path, progress))
 
     async def call(self, call: Callable[[], R]) -> R:

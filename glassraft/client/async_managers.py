@@ -1,4 +1,4 @@
-"""Asyncio versions of the `Schedules` and `Workers` managers."""
+"""Asyncio wrappers that manage periodic jobs (`Schedules`) and workers (`Workers`)."""
 
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
@@ -14,53 +14,53 @@ R = TypeVar("R")
 
 
 class ThreadPoolRunner(Protocol):
-    """The signature of `AsyncJobQueue.call`."""
+    """A callable that runs a blocking function in a thread pool, such as `AsyncJobQueue.call`."""
 
     def __call__(self, call: Callable[[], R], /) -> Awaitable[R]:
         """Run a blocking function in a thread pool and return an awaitable for its result."""
 
 
 class AsyncSchedules:
-    """Async version of `Schedules`, available as `AsyncJobQueue.schedules`."""
+    """An asyncio manager for periodic jobs, available as `AsyncJobQueue.schedules`. See `Schedules`."""
 
     def __init__(self, sync: Schedules, call: ThreadPoolRunner) -> None:
         self._sync, self._call = sync, call
 
     async def set(self, name: str, task: "str | Submittable[..., Any]", *args: Any, **options: Any) -> ScheduleVersion:
-        """Async version of `Schedules.set`."""
+        """Create or replace a schedule that submits a job periodically. See `Schedules.set`."""
         return await self._call(lambda: self._sync.set(name, task, *args, **options))
 
     async def drop(self, name: str) -> None:
-        """Async version of `Schedules.drop`."""
+        """Delete a schedule and its history, but not the jobs that it has submitted. See `Schedules.drop`."""
         await self._call(lambda: self._sync.drop(name))
 
     async def run(self, name: str) -> ScheduleRun:
-        """Async version of `Schedules.run`."""
+        """Submit a schedule's job immediately, without changing its next due time. See `Schedules.run`."""
         return await self._call(lambda: self._sync.run(name))
 
     async def list(self, *, stale: bool = False) -> Sequence[ScheduleSummary]:
-        """Async version of `Schedules.list`."""
+        """Return a summary of every schedule, sorted by name. See `Schedules.list`."""
         return await self._call(lambda: self._sync.list(stale=stale))
 
     async def get(self, name: str, *, stale: bool = False) -> ScheduleDetails:
-        """Async version of `Schedules.get`."""
+        """Return a schedule's details, including its job and its last 50 runs. See `Schedules.get`."""
         return await self._call(lambda: self._sync.get(name, stale=stale))
 
 
 class AsyncWorkers:
-    """Async version of `Workers`, available as `AsyncJobQueue.workers`."""
+    """An asyncio manager that lists, pauses and resumes workers, as `AsyncJobQueue.workers`. See `Workers`."""
 
     def __init__(self, sync: Workers, call: ThreadPoolRunner) -> None:
         self._sync, self._call = sync, call
 
     async def list(self) -> Sequence[WorkerDetails]:
-        """Async version of `Workers.list`."""
+        """Return the workers that contacted the leader in the last five minutes. See `Workers.list`."""
         return await self._call(self._sync.list)
 
     async def quiet(self, worker: str) -> None:
-        """Async version of `Workers.quiet`."""
+        """Stop a worker from claiming new jobs. Its running jobs continue. See `Workers.quiet`."""
         await self._call(lambda: self._sync.quiet(worker))
 
     async def resume(self, worker: str) -> None:
-        """Async version of `Workers.resume`."""
+        """Let a worker that was paused with `quiet` claim jobs again. See `Workers.resume`."""
         await self._call(lambda: self._sync.resume(worker))

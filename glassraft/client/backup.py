@@ -19,7 +19,7 @@ MAX_DOWNLOAD_ATTEMPTS: Final = 3
 """Maximum number of download attempts. If the node that made the backup stops, another node must make a new one."""
 
 CHUNK_WAIT_S: Final = 10.0
-"""Seconds allowed for reading one chunk, in addition to the client's normal timeout."""
+"""Seconds allowed for downloading one chunk of a backup, in addition to the client's normal timeout."""
 
 ProgressCallback = Callable[[int, int], None]
 """A callback that receives the number of bytes downloaded and the total number of bytes."""

@@ -1,6 +1,6 @@
-"""The `Batch` and `Bulk` handles, and the polling that their `wait` methods use.
+"""Handles for a named set of jobs (`Batch`) and for an operation on all jobs that match a filter (`Bulk`).
 
-Like a `Job`, each handle is a string that holds its ID and queries the queue on demand.
+Like a `Job`, each handle is a string that holds its ID and queries the queue on demand. `wait` polls.
 """
 
 import math
@@ -218,7 +218,7 @@ class Bulk(str):
 
 
 def parse_bulk_progress(status: BulkDetails) -> BulkProgress:
-    """Convert a GetBulk response to a `BulkProgress`."""
+    """Extract a bulk operation's progress (fraction done and job counts) from a GetBulk response."""
     return BulkProgress(status["is_done"], status["done"] / 1_000, status["changed"], status["refused"])
 
 
@@ -247,7 +247,7 @@ def poll_with_backoff(fetch: Callable[[float], T], timeout: float | None) -> Ite
 
 
 def poll_schedule(timeout: float | None) -> Iterator[tuple[float, float]]:
-    """Yield each poll's call timeout and the pause after it, in seconds. Pauses double, and the last is 0."""
+    """Yield, for each poll, its RPC timeout and the pause after it, in seconds. Pauses double; the last is 0."""
     deadline = math.inf if timeout is None else time.monotonic() + timeout
     pause_s = INITIAL_POLL_INTERVAL_S
     while (remaining_s := deadline - time.monotonic()) > 0:

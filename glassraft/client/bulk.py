@@ -32,11 +32,10 @@ class BulkMixin:
     _read: Callable[..., dict[str, Any]]
 
     def submit_command(self, jobs: str, session: str, number: int) -> Sequence[Job[Any]]:
-        """Send one SubmitMany command under a session that the caller manages.
+        """Submit jobs in one request, with a session ID and a sequence number that the caller manages.
 
-        This low-level method makes a submission resumable. While the session is alive, repeating the call with
-        the same arguments returns the same jobs, even from another process. Send one command at a time per
-        session.
+        This low-level method makes a submission resumable. While the session is alive, repeating the call with the
+        same arguments returns the same jobs, even from another process. Send one command at a time per session.
 
         Args:
             jobs: A JSON array of up to 1,000 jobs in wire format (see docs/wire.md).
@@ -47,8 +46,8 @@ class BulkMixin:
             The submitted jobs, in order.
 
         Raises:
-            Fault: `session_expired` if the session is unknown and `number` is above 1, `stale_number` if the
-                number is outdated or belongs to another command, or any fault of `submit`.
+            Fault: `session_expired` if the session is unknown and `number` is above 1, `stale_number` if the number
+                is outdated or belongs to another command, or any fault of `submit`.
         """
         response = self._transport.call("SubmitMany", session, number, number, jobs)
         return parse_submitted_jobs(response, cast("JobQueue", self))

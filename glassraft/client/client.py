@@ -79,7 +79,7 @@ __all__ = ["JobFailed", "JobQueue", "NoCluster", "NoQuorum", "NotFinished", "Out
 
 DEFAULT_TIMEOUT_S: Final = 15.0
 MAX_TAKE_COALESCERS: Final = 64
-"""Maximum number of cached Take coalescers, one per combination of worker, queues and job lease."""
+"""Maximum number of cached combiners of concurrent job claims: one per worker, queue list and lease duration."""
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -151,7 +151,7 @@ class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
         self.schedules = Schedules(self._call_in_session, self._read)
         """Manager for periodic jobs. See `Schedules`."""
         self.workers = Workers(self._transport)
-        """Manager for listing, quieting and resuming workers. See `Workers`."""
+        """Manager for listing, pausing and resuming workers. See `Workers`."""
 
     @classmethod
     def from_config(cls, path: str | os.PathLike[str] = DEFAULT_PATH, **options: Any) -> "JobQueue":
@@ -685,14 +685,14 @@ def _make_transport(nodes: Nodes | Transport | ClusterEndpoints | None, timeout_
 
 
 def _add_staleness(result: ReadResult, response: Mapping[str, Any]) -> ReadResult:
-    """Add the response's `stale_ms` to the result, if it has one, and return the result."""
+    """Copy `stale_ms`, the age of a follower's data, from the response into the result, and return the result."""
     if "stale_ms" in response:
         result["stale_ms"] = response["stale_ms"]
     return result
 
 
 def _unwrap_single_result(responses: Sequence[JobActionResult]) -> JobActionResult:
-    """Return the only item of a per-job response, or raise its `Fault` if the job was rejected."""
+    """Return the only result of a request about one job, or raise a `Fault` if the request was rejected for it."""
     [response] = responses
     if not response["ok"]:
         raise fault_from_item(response)

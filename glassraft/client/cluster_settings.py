@@ -18,7 +18,7 @@ DURATION_SETTINGS: Final = frozenset(
 
 
 def cluster_settings_to_wire(settings: Mapping[str, Any]) -> dict[str, Any]:
-    """Convert durations to milliseconds, keeping None, which restores a default. May raise `BadArgument`."""
+    """Convert the durations in cluster settings to milliseconds, or raise `BadArgument`. None (reset) is kept."""
     wire = {}
     for name, value in settings.items():
         if name in DURATION_SETTINGS:

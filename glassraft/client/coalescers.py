@@ -1,4 +1,4 @@
-"""The coalescers for Submit, Complete and Take requests.
+"""Classes that combine concurrent requests to submit, complete or claim jobs into one RPC.
 
 Each class defines the RPC for one item and the RPC for several. coalescing.py decides which of them to send.
 """
@@ -19,7 +19,7 @@ from glassraft.tasks.job_specs import duration_to_ms
 
 
 class SubmitCoalescer(RequestCoalescer[str, dict[str, Any]]):
-    """A coalescer whose items are encoded jobs. Each caller gets a response in the format of Submit."""
+    """A combiner of concurrent job submissions into one SubmitMany RPC. Each caller gets a Submit response."""
 
     def __init__(self, session_client: SessionClient) -> None:
         super().__init__()
@@ -34,13 +34,13 @@ class SubmitCoalescer(RequestCoalescer[str, dict[str, Any]]):
 
 
 def parse_submissions(response: Mapping[str, Any]) -> Sequence[tuple[str, str]]:
-    """Return the ID and the outcome (see `Job.how`) of each job in a SubmitMany response, in order."""
+    """Return each job's ID and whether it is "new", "existing" or "replaced", from a SubmitMany response."""
     outcomes = json.loads(response["how"]) if "how" in response else repeat("new")
     return list(zip(json.loads(response["jobs"]), outcomes, strict=False))
 
 
 class CompleteRequest(NamedTuple):
-    """A successful attempt to report, with its result encoded as JSON."""
+    """A request to mark a job as succeeded, with the attempt's fencing token and its result as JSON."""
 
     job: str
     token: int
@@ -48,7 +48,7 @@ class CompleteRequest(NamedTuple):
 
 
 class CompleteCoalescer(RequestCoalescer[CompleteRequest, str]):
-    """A coalescer whose items are successful attempts. Each caller gets its job's new state."""
+    """A combiner of concurrent job completions into one CompleteMany RPC. Each caller gets its job's new state."""
 
     def __init__(self, transport: Transport) -> None:
         super().__init__()
@@ -64,7 +64,7 @@ class CompleteCoalescer(RequestCoalescer[CompleteRequest, str]):
 
 
 class TakeCoalescer(RequestCoalescer[float, ClaimedJobs]):
-    """A coalescer for callers that claim one job each. Its items are their deadlines, in monotonic seconds."""
+    """A combiner of concurrent single-job claims into one Take RPC. Each item is a caller's monotonic deadline."""
 
     def __init__(self, session_client: SessionClient, worker: str, queues: str, lease_ms: int) -> None:
         super().__init__()
@@ -75,7 +75,7 @@ class TakeCoalescer(RequestCoalescer[float, ClaimedJobs]):
         return self._take(1, duration_to_ms(max(0.0, deadline - time.monotonic())))
 
     def _send_many(self, deadlines: Sequence[float]) -> Sequence[ClaimedJobs | None]:
-        """Claim jobs without waiting. Callers that are left without a job then long-poll individually."""
+        """Claim one job per caller without waiting. Callers that are left without a job then long-poll alone."""
         jobs = self._take(len(deadlines), 0)
         now = time.monotonic()
         unserved = [

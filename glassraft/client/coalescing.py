@@ -23,21 +23,21 @@ MAX_COMBINED_BYTES: Final = 256 * 1024
 """Maximum size of a combined call. Small calls limit how many requests one rejection or lost response affects."""
 
 WAIT_TIMEOUT_S: Final = 0.2
-"""Seconds that a request waits for other calls, and that coalescing is suspended after a timeout or rejection."""
+"""Seconds that a request waits to be combined with others. After a timeout or rejection, combining pauses as long."""
 
 LINGER_FRACTION: Final = 0.25
-"""Fraction of the previous call's duration for which the next sender waits for that call's threads to return.
+"""How long a combined call waits for the previous call's threads to join it, as a fraction of that call's duration.
 Otherwise the threads would split into two alternating groups and need twice as many calls.
 """
 MAX_LINGER_S: Final = 0.005
-"""Maximum number of seconds that a sender waits for the previous call's threads to return."""
+"""Maximum seconds that a combined call is delayed so that the previous call's threads can add their next requests."""
 
 Item = TypeVar("Item")
 Response = TypeVar("Response")
 
 
 class _PendingRequest(Generic[Item, Response]):
-    """One thread's pending request. The thread blocks on `gate` until it has a response or becomes the sender."""
+    """One thread's queued request. The thread blocks on `gate` until it has a response or must send the call."""
 
     __slots__ = ("error", "gate", "is_sender", "item", "response", "size")
 
@@ -58,17 +58,17 @@ class RequestCoalescer(ABC, Generic[Item, Response]):
 
     @abstractmethod
     def _send_one(self, item: Item, /) -> Response:
-        """Send a single item and return its response."""
+        """Send one caller's request in an RPC of its own, and return the response."""
 
     @abstractmethod
     def _send_many(self, items: Sequence[Item], /) -> Sequence[Response | GlassraftError | None]:
-        """Send several items in one call, and return for each a response, an error, or None to send it individually.
+        """Send several requests in one RPC. Return for each a response, an error, or None if it must be sent alone.
 
         If this method raises a `Fault`, it must not have processed any item.
         """
 
     def init_process_state(self) -> None:
-        """Initialise the state, also after a fork, because the parent's waiting threads do not exist in the child."""
+        """Create the lock and the request queue, also after a fork: the child lacks the parent's waiting threads."""
         self._lock = threading.Lock()
         self._waiting: list[_PendingRequest[Item, Response]] = []
         self._is_call_in_flight = False
@@ -79,7 +79,7 @@ class RequestCoalescer(ABC, Generic[Item, Response]):
         self._suspended_until = 0.0
 
     def send(self, item: Item, size: int) -> Response:
-        """Send an item of `size` bytes, possibly combined with others, and return its response or raise its error."""
+        """Send a request of `size` bytes, possibly combined with others. Return its response or raise its error."""
         if size > MAX_COMBINED_BYTES // 2 or time.monotonic() < self._suspended_until:
             return self._send_one(item)
         request: _PendingRequest[Item, Response] = _PendingRequest(item, size)
@@ -99,7 +99,7 @@ class RequestCoalescer(ABC, Generic[Item, Response]):
         return self._send_one(item) if request.response is None else request.response
 
     def _wait_until_dequeued(self, request: _PendingRequest[Item, Response]) -> bool:
-        """Wait until the request has been sent or its thread becomes the sender. Return False on timeout."""
+        """Wait until another thread has sent the request or this one must send it. Return False on timeout."""
         try:
             if request.gate.acquire(timeout=WAIT_TIMEOUT_S):
                 return True
@@ -122,7 +122,7 @@ class RequestCoalescer(ABC, Generic[Item, Response]):
             return True
 
     def _collect_requests(self, sender: _PendingRequest[Item, Response]) -> Sequence[_PendingRequest[Item, Response]]:
-        """Linger for the expected requests, then dequeue those that fit into one call with the sender's."""
+        """Wait briefly for other threads' requests, then dequeue those that fit into one RPC with `sender`'s."""
         if self._expected_count > 1 and (linger_s := self._linger_until - time.monotonic()) > 0:
             with self._lock:
                 self._all_arrived.clear()
@@ -172,7 +172,7 @@ class RequestCoalescer(ABC, Generic[Item, Response]):
             self._finish_call(requests)
 
     def _finish_call(self, requests: Sequence[_PendingRequest[Item, Response]]) -> None:
-        """Wake the threads of the completed requests, and make the first queued thread the next sender."""
+        """Wake the threads whose requests were answered, and let the first queued thread send the next RPC."""
         with self._lock:
             self._expected_count = len(requests) + len(self._waiting)
             next_sender = self._waiting.pop(0) if self._waiting else None

@@ -25,7 +25,7 @@ from glassraft.tasks.job_specs import JobSpec
 
 INLINE_WORKER_NAME: Final = "in this thread"
 LEASE_S: Final = HOUR_MS / SECOND_MS
-"""Duration of an inline job's lease in seconds. It is the maximum, because no thread renews the lease."""
+"""Seconds of the lease on a job that runs in the calling thread: the maximum, because nothing renews it."""
 
 
 def run_ready(queue: JobQueue) -> Sequence[str]:
@@ -42,7 +42,7 @@ def run_ready(queue: JobQueue) -> Sequence[str]:
 
 
 class _InlineChannel(NullChannel):
-    """A worker channel that writes a job's progress directly to the queue."""
+    """The stand-in for a worker of a job that runs in the calling thread. It writes progress directly to the queue."""
 
     def __init__(self, queue: JobQueue, job: ClaimedJob) -> None:
         self.queue: JobQueue = queue
@@ -65,7 +65,7 @@ def _claim_next_job(queue: JobQueue) -> ClaimedJob | None:
 
 
 def report_success(queue: JobQueue, job: ClaimedJob, result: Any, submit: Sequence[JobSpec]) -> None:
-    """Complete the job, or fail the attempt if the queue rejects its result or its follow-up jobs."""
+    """Mark a job as succeeded, or fail the attempt if the queue rejects its result or its follow-up jobs."""
     try:
         queue.complete(job["id"], job["token"], result, submit)
     except GlassraftError as error:
@@ -76,7 +76,7 @@ def report_success(queue: JobQueue, job: ClaimedJob, result: Any, submit: Sequen
 
 
 def report_unsuccessful_attempt(queue: JobQueue, job: ClaimedJob, outcome: AttemptOutcome) -> None:
-    """Report an attempt that snoozed, cancelled its job or failed."""
+    """Report to the queue that a task failed, postponed its job (`Snooze`) or cancelled it."""
     if outcome.snooze_s is not None:
         queue.release(job["id"], job["token"], outcome.snooze_s, outcome.error)
     elif outcome.cancel:
@@ -105,7 +105,7 @@ class InlineJobQueue(JobQueue):
     """
 
     def __init__(self, transport: Transport, clock: ManualClock) -> None:
-        """Wrap an embedded transport, which must use `clock` as its time source."""
+        """Wrap the transport of an in-process queue, which must use `clock` as its time source."""
         super().__init__(transport)
         self._plain_client = JobQueue(transport)
         self._clock = clock

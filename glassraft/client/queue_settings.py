@@ -9,7 +9,7 @@ from glassraft.tasks.job_specs import duration_to_ms
 
 
 def queues_to_wire(queues: Sequence[str] | Mapping[str, int]) -> Sequence[str] | Mapping[str, int]:
-    """Return a Take request's queues as a JSON-serializable list of names or dictionary of weights."""
+    """Convert the queues that a worker claims from to a JSON-serializable list of names or dictionary of weights."""
     return dict(queues) if isinstance(queues, Mapping) else list(queues)
 
 
@@ -24,7 +24,7 @@ Settings = TypeVar("Settings", QueueSettings, PartitionLimits)
 
 
 def queue_settings_from_wire(settings: Settings) -> Settings:
-    """Wrap the rates in a node's queue settings in `WireRate`, so that they can be passed back unchanged."""
+    """Mark the rate limits received from a node as being in milliseconds, so that `set_queue` keeps them unchanged."""
     converted: dict[str, Any] = {
         name: WireRate(value) if name in RATE_SETTINGS and isinstance(value, list) else value
         for name, value in settings.items()

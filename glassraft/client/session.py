@@ -29,13 +29,13 @@ class Session:
         self._outstanding: set[int] = set()
         self._lock = threading.RLock()
         self._changed = threading.Condition(self._lock)
-        """Condition used only to wait and notify. `with` statements use `_lock` directly, because `Condition` is
-        written in Python, and an interrupt just after it acquires the lock would leave the lock held.
+        """Signals a freed sequence number. `with` statements use `_lock` directly, because `Condition` is written
+        in Python, and an interrupt just after it acquires the lock would leave the lock held.
         """
 
     @contextmanager
     def reserve_number(self, timeout_s: float) -> Iterator[tuple[int, int] | None]:
-        """Reserve a sequence number and yield it with the lowest outstanding one, or None on timeout or session end."""
+        """Yield a new sequence number and the lowest unanswered one, or None after a timeout or the session's end."""
         number, reservation = 0, None
         try:
             with self._lock:

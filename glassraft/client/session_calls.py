@@ -31,7 +31,7 @@ class SessionClient:
         init_now_and_after_fork(self)
 
     def init_process_state(self) -> None:
-        """Create new sessions, also after a fork: processes that shared one would get each other's responses."""
+        """Start new client sessions, also after a fork: processes sharing one would get each other's responses."""
         self._lock = threading.Lock()
         self._shared_session = Session(self._ttl_s)
         self._local = threading.local()
@@ -74,7 +74,7 @@ class SessionClient:
                 return response
 
     def _session_for(self, method: str) -> Session:
-        """Return the shared session, or a per-thread one for Take requests, whose long polls would block others."""
+        """Return the session for an RPC: the shared one, or one per thread for Take, whose long polls block others."""
         if method == "Take":
             session: Session | None = getattr(self._local, "takes", None)
             if session is None or session.has_ended:

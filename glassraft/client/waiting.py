@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 R = TypeVar("R")
 
 MAX_LONG_POLL_S: Final = 20.0
-"""Maximum duration of one Wait request in seconds, so that the client notices a leader that has disappeared."""
+"""Maximum seconds of one long poll for finished jobs, so that the client notices a leader that has disappeared."""
 
 MIN_POLL_TIMEOUT_S: Final = 1.0
 """Minimum number of seconds that a poll may take to get a response, even after the caller's timeout."""
@@ -138,7 +138,7 @@ class WaitMixin:
     def _boost_priority(self, jobs: Sequence[str]) -> None:
         """Give the highest priority to jobs that the current task is waiting for.
 
-        Otherwise the slot that the task lends out could go to more tasks that only wait.
+        Otherwise the worker slot that the waiting task frees could go to more tasks that only wait.
         """
         for start in range(0, len(jobs), DEFAULT_LIMITS.max_items):
             updates = [{"job": job, "priority": MAX_PRIORITY} for job in jobs[start : start + DEFAULT_LIMITS.max_items]]
@@ -213,7 +213,7 @@ def recheck_after_timeout(queue: "JobQueue", job: str, timeout_s: float | None) 
 
 @contextmanager
 def no_quorum_as_timeout(condition: str, timeout_s: float | None) -> Iterator[None]:
-    """Convert a `NoQuorum` raised after the timeout into `NotFinished`. `condition` describes what was awaited."""
+    """Convert a `NoQuorum` raised after a wait's timeout into `NotFinished`. `condition` names what was awaited."""
     started = time.monotonic()
     try:
         yield

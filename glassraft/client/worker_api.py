@@ -18,7 +18,7 @@ from glassraft.rpc.codec import escape_invalid_xml_chars
 from glassraft.tasks.job_specs import JobSpec, duration_to_ms, encode_job, normalise_job_spec, split_into_commands
 
 PERMANENT_COMPLETION_FAULTS: Final = ("bad_argument", "too_large", "batch_closed")
-"""Names of the faults that reject a completion permanently, because another attempt would be rejected too."""
+"""Faults in response to a job's success report that make the job dead, since a retry would be rejected too."""
 
 
 class WorkerApiMixin:
@@ -27,9 +27,9 @@ class WorkerApiMixin:
     _transport: Transport
     _call_in_session: Callable[..., dict[str, Any]]
     _complete_coalescer: CompleteCoalescer | None = None
-    """Coalescer for concurrent `complete` calls, or None for an in-process queue."""
+    """Combiner of concurrent `complete` calls into one RPC, or None for an in-process queue."""
     _get_take_coalescer: Callable[[str, str, int], TakeCoalescer] | None = None
-    """Cached factory of coalescers for concurrent single-job `take` calls, by worker, queues and job lease."""
+    """Function that returns the combiner of concurrent single-job claims for a worker, its queues and its lease."""
 
     def take(
         self,

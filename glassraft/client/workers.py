@@ -1,4 +1,4 @@
-"""The `Workers` manager, and data types and conversions for the requests that workers send."""
+"""`Workers`, which lists, pauses and resumes workers, and conversions for the requests that workers send."""
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
@@ -23,7 +23,7 @@ class ClaimedJobs(list[ClaimedJob]):
 
 
 class Workers:
-    """A manager for listing, quieting and resuming workers, available as `JobQueue.workers`.
+    """A manager for listing, pausing (`quiet`) and resuming workers, available as `JobQueue.workers`.
 
     Its methods can raise the errors listed on `JobQueue`.
     """
@@ -52,7 +52,7 @@ class Workers:
         self._transport.call("QuietWorker", worker, True)
 
     def resume(self, worker: str) -> None:
-        """Let a quiet worker claim jobs again. The worker notices within about two seconds.
+        """Let a worker that was paused with `quiet` claim jobs again. The worker notices within about two seconds.
 
         Args:
             worker: Name of the worker.
@@ -64,17 +64,16 @@ class Workers:
 
 
 def parse_claimed_jobs(response: Mapping[str, Any]) -> ClaimedJobs:
-    """Return the jobs in a Take response."""
     return ClaimedJobs(json.loads(response["jobs"]), is_quiet=response.get("quiet", False))
 
 
 def fault_from_item(response: Mapping[str, Any]) -> Fault:
-    """Build the `Fault` for a rejected item of a per-job response."""
+    """Build the `Fault` for one job that was rejected in a request about several jobs."""
     return Fault.named(response["why"], response["message"], {"state": response["state"]})
 
 
 def completion_to_wire(item: Sequence[Any]) -> Sequence[Any]:
-    """Convert one `complete_many` item to wire format: `(job, token, result)`, plus any follow-up jobs."""
+    """Convert a job's success report to wire format: `(job, token, result)`, plus any follow-up jobs."""
     job, token, result, *submit = item
     jobs = [job_to_wire(normalise_job_spec(each)) for each in (submit[0] if submit else ())]
     return (job, token, result, jobs) if jobs else (job, token, result)

@@ -1,4 +1,4 @@
-"""Workflows: `chain`, `group`, `map`, `on_success` and `on_failure`.
+"""Functions that submit jobs with dependencies between them: `chain`, `group`, `map`, `on_success`, `on_failure`.
 
 They are built entirely on the job options `after`, `batch` and `on_dead`. Jobs are given as job specs:
 `task.spec(...)`, or any other form that `JobQueue.submit_many` accepts. Functions that submit jobs can raise the
@@ -73,7 +73,7 @@ def chain(*jobs: JobSpec, queue: "JobQueue | None" = None) -> Sequence[Job[Any]]
 
 
 def build_chain_specs(jobs: Sequence[JobSpec]) -> Sequence[Mapping[str, Any]]:
-    """Return job specs in which each job depends on the previous one by position."""
+    """Return the job specs with dependencies added, so that each job runs after the previous one in the list."""
     specs = _normalise_specs(jobs)
     return [_add_dependencies(job, [position - 1]) if position else job for position, job in enumerate(specs)]
 
@@ -107,7 +107,7 @@ def group(*jobs: JobSpec, then: JobSpec | None = None, queue: "JobQueue | None" 
 
 
 def build_group_specs(jobs: Sequence[JobSpec], then: JobSpec | None) -> Sequence[Mapping[str, Any]]:
-    """Return the job specs of a group, followed by `then`, which depends on all of them by position."""
+    """Return the specs of parallel jobs, followed by the spec `then` with a dependency on all of them."""
     specs = _normalise_specs(jobs)
     return specs if then is None else [*specs, _add_dependencies(then, range(len(specs)))]
 

@@ -14,14 +14,14 @@ class Clock:
     """The system clock, which is the default time source of an embedded queue."""
 
     runs = True
-    """Whether the clock advances automatically."""
+    """True if the clock advances automatically, and False if it advances only when a test moves it."""
 
     def now_ms(self) -> int:
         """Return the current time in milliseconds since the epoch."""
         return time.time_ns() // 1_000_000
 
     def watch(self, moved: Callable[[], None]) -> None:
-        """Register `moved` as a callback for manual clock changes. The system clock never calls it."""
+        """Register a callback for when a test moves the clock. The system clock never calls it."""
 
 
 class ManualClock(Clock):

@@ -38,11 +38,11 @@ from glassraft.storage.queue_store import QueueStore
 MAX_SLEEP_S: Final = 60.0
 """Maximum number of seconds that the timer thread sleeps, in case the system clock is changed."""
 STALL_THRESHOLD_MS: Final = 250
-"""Timer delay in milliseconds above which the whole process, including job lease renewal, is considered stalled."""
+"""Milliseconds by which a timer must be late for the process to count as stalled and unable to renew job leases."""
 
 
 class EmbeddedDriver:
-    """A thread-safe driver that applies commands to one open queue file."""
+    """A thread-safe replacement for the Raft loop, which applies commands directly to one SQLite queue file."""
 
     def __init__(self, queue: QueueStore, finished: JobWaiters, clock: Clock) -> None:
         """Start the driver. The time during which the file was closed does not count towards job leases."""
@@ -50,7 +50,7 @@ class EmbeddedDriver:
         self._job_waiters = finished
         self._clock = clock
         self.takes = LongPolls(queue.machine, self._timestamp_ms)
-        """The waiting Take requests. Access them only from within `handle`, which holds the lock."""
+        """The workers' long polls for jobs. Access them only from within `handle_input`, which holds the lock."""
         self._schedule_timer = Scheduler()
         self._size_check = DiskSpaceMonitor(lambda: DiskSpace(queue.used_bytes(), 1, 1))
         self._lock = threading.RLock()
@@ -70,7 +70,7 @@ class EmbeddedDriver:
         clock.watch(self.on_clock_moved)
 
     def handle(self, item: Input) -> None:
-        """Process a command, a Take request or a read. After a `StorageError`, the queue must be reopened."""
+        """Process a command, a job claim or a read. After a `StorageError`, the queue must be reopened."""
         with self._lock:
             if self._storage_error is not None:
                 raise self._storage_error
@@ -95,7 +95,7 @@ class EmbeddedDriver:
         return None
 
     def on_clock_moved(self) -> None:
-        """Process everything that has become due after a manual clock change."""
+        """Process the delays, leases and schedules that have become due after a test moved the clock."""
         with self._lock:
             if not self._is_closed and self._storage_error is None:
                 self._process_due_work()
@@ -113,7 +113,7 @@ class EmbeddedDriver:
     # Methods that require the lock
 
     def _next_command_timestamp_ms(self) -> int:
-        """Return the next command's timestamp, first excluding any process stall from job lease time.
+        """Return the next command's timestamp. If the process has stalled, first extend job leases by that time.
 
         A task can hold the GIL for seconds in C code while its attempt is healthy. Such a stall can begin between
         any two lines here, so the command must use exactly the timestamp that was checked.
@@ -137,7 +137,7 @@ class EmbeddedDriver:
         return None
 
     def _run_woken_takes(self, woken: Sequence[CommandRequest]) -> None:
-        """Apply the commands of woken Take requests. After a storage error, reject those that remain."""
+        """Claim jobs for the long polls that have been woken. After a storage error, reject the remaining ones."""
         for position, command in enumerate(woken):
             try:
                 self._run_command(command)
@@ -147,7 +147,7 @@ class EmbeddedDriver:
                 raise
 
     def _size_limit_error(self, item: CommandRequest) -> str:
-        """Return why the command is rejected if it would add data to a file over `max_bytes`, or "" otherwise."""
+        """Return an error message if the command adds jobs although the file exceeds `max_bytes`, otherwise ""."""
         machine = self._queue.machine
         if item.op not in JOB_ADDING_OPS:
             return ""
@@ -155,7 +155,7 @@ class EmbeddedDriver:
         return "" if size_error and machine.has_session_response(item.session, item.number) else size_error
 
     def _apply(self, kind: EntryKind, command: str, completion: Resolvable | None = None) -> None:
-        """Apply a command and commit it to disk, and only then resolve its completion and wake waiters."""
+        """Apply a command and commit it to SQLite, and only then notify its caller and those waiting for jobs."""
         index = self._queue.machine.applied_index + 1
         self._is_applying = True
         try:

@@ -38,11 +38,11 @@ from glassraft.storage.queue_store import QueueStore, read_cluster_id
 DEFAULT_TIMEOUT_S: Final = 15.0
 EMBEDDED_CLUSTER_NAME: Final = "embedded"
 EMBEDDED_IDENTITY: Final = Identity(EMBEDDED_CLUSTER_NAME, EMBEDDED_CLUSTER_NAME, 1, {})
-"""Identity of an embedded file, so that nodes and embedded queues reject each other's files. Newer files add a seed."""
+"""Identity in an embedded queue's file, so that it is never mistaken for a node's. Newer files add a random seed."""
 
 
 class EmbeddedTransport(Caller):
-    """A thread-safe transport and backend for one queue file. Only the process that opened it can use it."""
+    """A thread-safe transport that serves RPCs from one local SQLite file, only in the process that opened it."""
 
     def __init__(self, path: str | os.PathLike[str] | None = None, clock: Clock | None = None) -> None:
         """Open or create the queue file. If `path` is None, use a temporary directory that `close` removes.
@@ -134,7 +134,7 @@ class EmbeddedTransport(Caller):
     # Backend interface for the RPC handlers
 
     def enqueue(self, item: Input) -> None:
-        """Process the input immediately, in the calling thread."""
+        """Process a command, a job claim or a read immediately, in the calling thread, instead of enqueuing it."""
         self._driver.handle(item)
 
     def not_served_fault(self, result: Result | None) -> Fault:
@@ -144,7 +144,7 @@ class EmbeddedTransport(Caller):
         return Fault.named("shutting_down", "this queue is being closed")
 
     def no_quorum_fault(self, name: str, consequence: str) -> Fault:
-        """Return the `shutting_down` fault, because an embedded read goes unconfirmed only during shutdown."""
+        """Return the `shutting_down` fault, since an embedded queue needs no quorum and fails a read only on close."""
         return self.not_served_fault(None)
 
     def staleness_ms(self) -> int | None:
@@ -165,7 +165,7 @@ class EmbeddedTransport(Caller):
         return {"nodes": {}, "troubles": []}
 
     def leadership_duration_s(self) -> float:
-        """Return infinity, because all workers are in this process and need no time to find a new leader."""
+        """Return infinity as the time spent as leader, since in-process workers need no time to find a leader."""
         return math.inf
 
     def last_index(self) -> int:

@@ -22,19 +22,18 @@ CREDENTIALS_HINT: Final = "://NAME:SECRET@HOST:PORT, or GLASSRAFT_SECRET=NAME:SE
 
 @dataclass(frozen=True, slots=True)
 class Account:
-    """A caller's name, secrets (newest first, all valid) and rights."""
+    """An RPC caller's account: its name, its secrets (newest first, all valid) and its access rights."""
 
     name: str
     secrets: tuple[str, ...] = field(repr=False)
     rights: frozenset[Right]
 
     def basic_tokens(self) -> Sequence[bytes]:
-        """Return the HTTP Basic token for each of the account's secrets."""
         return [encode_basic_token(self.name, secret) for secret in self.secrets]
 
 
 class Accounts:
-    """The accounts from one version of the secrets file."""
+    """The accounts that may call a node, as loaded from the secrets file at one point in time."""
 
     def __init__(self, accounts: Iterable[Account] = ()) -> None:
         self.by_name = {account.name: account for account in accounts}
@@ -86,7 +85,7 @@ class AccessPolicy:
         self._accounts, self._rights, self._open_pages = accounts, rights, open_pages
         self._is_strict, self._needs_tls = is_strict, needs_tls
         self.tolerated_violations = 0
-        """Number of requests that were allowed only because the policy is not strict."""
+        """Number of unauthorised requests that were served only because access control is not enforced yet."""
         self._warned_callers: set[tuple[str, frozenset[str]]] = set()
 
     def denial_reason(self, resource: str, token: bytes | None, *, uses_tls: bool, host: str) -> str:

@@ -8,7 +8,7 @@ from typing import Final
 
 
 class Caller:
-    """The client of an RPC. By default it stays connected."""
+    """The client whose RPC is being served. This base class always reports it as connected."""
 
     def is_connected(self) -> bool:
         """Return True if the caller is still waiting for the response. Thread-safe."""

@@ -32,10 +32,10 @@ _IDLE_CHECK_AFTER_S = 0.05
 """Seconds of idleness after which a connection is checked for closure before it is reused."""
 
 _MAX_NONBLOCKING_BYTES = 64 * 1024
-"""Bytes that an empty send buffer accepts without blocking, even if the server does not read."""
+"""Largest request that is sent in one piece. An empty send buffer accepts it even if the server does not read."""
 
 _SEND_CHUNK_BYTES = 32 * 1024
-"""Chunk size for large requests. Each chunk that is sent shows progress and extends the deadline."""
+"""Bytes of a large request to send at a time. Each chunk that is sent counts as progress and extends the deadline."""
 
 _FAULT_BY_HTTP_STATUS = {413: "too_large", 503: "busy"}
 
@@ -52,7 +52,7 @@ class SilenceCheck(NamedTuple):
 
 
 class ConnectionFailed(GlassraftError):
-    """No response was received from the server.
+    """An RPC received no response from the server.
 
     `sent` is False only if the request certainly did not reach the server. `timed_out` is True if the server was
     silent until the deadline, as a paused or unreachable server is.
@@ -332,7 +332,7 @@ class Connection(xmlrpc.client.Transport):
         return ConnectionFailed(f"{self.address}: {problem}: {_describe_error(error)}", sent=sent)
 
     def _set_read_timeout(self) -> None:
-        """Set the socket timeout for the next read to the deadline or the next silence check, if that is sooner."""
+        """Set the socket's read timeout to the time until the deadline or the next keep-waiting check, if sooner."""
         self._set_timeout(self._silence_check.delay_s if self._silence_check is not None else None)
 
     def _set_timeout(self, at_most_s: float | None = None) -> None:

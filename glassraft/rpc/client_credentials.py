@@ -56,7 +56,6 @@ class ClientCredentials:
 
     @classmethod
     def deserialize(cls, row: Sequence[Any]) -> "ClientCredentials":
-        """Restore credentials from the result of `serialize`."""
         tokens, uses_tls, ca_file, allow_plaintext = row
         return cls(
             lambda: [token.encode() for token in tokens],
@@ -77,7 +76,7 @@ class ClientCredentials:
         return len(self._tokens())
 
     def authorization_header(self, index: int = 0) -> bytes:
-        """Return the Authorization header line for secret `index` (modulo their number), or b"" without secrets."""
+        """Return the Authorization header for the secret at `index`, which wraps around, or b"" without secrets."""
         tokens = self._tokens()
         return b"Authorization: Basic %b\r\n" % tokens[index % len(tokens)] if tokens else b""
 
@@ -103,7 +102,7 @@ class ClientCredentials:
         return sockets.connect(host, port, timeout_s)
 
     def _warn_of_plaintext_fallback(self, address: str, error: CertificateRejected) -> None:
-        """Warn once per address about a rejected certificate, which would be unnoticed until TLS is required."""
+        """Warn once per address that TLS failed on a bad certificate, which plain HTTP would otherwise hide."""
         if address not in self._warned_addresses:
             self._warned_addresses.add(address)
             log_warning(f'{address} is called without TLS, which ends once access is "required": {error}')

@@ -116,7 +116,7 @@ def _write_struct(marshaller: "Marshaller", value: dict[str, Any], write: Write)
 
 
 class Marshaller(xmlrpc.client.Marshaller):
-    """An XML-RPC marshaller that accepts only the exact types in `dispatch`, not their subclasses."""
+    """An XML-RPC encoder that accepts only the exact built-in types that it supports, not their subclasses."""
 
     # overrides the base class's table
     dispatch: dict[Any, Callable[[Any, Any, Write], None]] = {  # noqa: RUF012
@@ -135,7 +135,7 @@ class Marshaller(xmlrpc.client.Marshaller):
         self.depth = 0
 
     def write_value(self, value: Any, write: Write) -> None:
-        """Write one value. Raises `BadArgument` if XML-RPC or XML cannot represent it."""
+        """Encode one value as XML-RPC. Raises `BadArgument` if XML-RPC or XML cannot represent it."""
         writer = self.dispatch.get(type(value))
         if writer is None:
             raise BadArgument(f"XML-RPC has no way to say {type(value).__name__} ({str(value)[:40]!r})")
@@ -247,12 +247,12 @@ _GRAMMAR: dict[str, dict[str, tuple[str, str]]] = {
     "member": {"name": ("name", "valued")},
     "valued": {"value": ("value", "member!")},
 }
-"""The XML elements allowed in each parser state. In a state that ends with "!", no element may follow."""
+"""The XML elements allowed in each state of the XML-RPC parser. A state that ends with "!" allows none."""
 
 _ACCEPTING_STATES = {"named", "params", "data", "struct"} | {
     after for places in _GRAMMAR.values() for _, after in places.values() if after.endswith("!")
 }
-"""The parser states in which the enclosing element may end."""
+"""The XML-RPC parser's states in which the current XML element is complete and may be closed."""
 
 
 class _MessageParser:

@@ -1,4 +1,4 @@
-"""The server's state for one client connection: its I/O deadline and its deferred response.
+"""The server's state for one client connection: its I/O deadline, and any response that another thread will send.
 
 Sockets block without a timeout, because a timeout costs an extra system call and thread switch on every read.
 Instead, handler.py sets a deadline and server.py aborts connections that miss it.
@@ -33,7 +33,7 @@ class ServerLimits:
     max_body: int = MAX_BODY_BYTES
     max_connections: int = 256
     reserved_connections: int = 32
-    """Extra connections for priority methods only, so that clients cannot lock out a node's peers."""
+    """Connections beyond the limit that may call only priority RPCs, so that clients cannot lock out Raft peers."""
     header_timeout_s: float = 10.0
     idle_timeout_s: float = 600.0
     min_bytes_per_s: int = 16 * 1024
@@ -43,13 +43,13 @@ class ServerConnection(Caller):
     """An accepted socket, its I/O deadline (in monotonic seconds) and the thread that serves it."""
 
     def __init__(self, sock: socket.socket, limits: ServerLimits, *, is_reserved: bool) -> None:
-        """Start the idle deadline. A reserved connection exceeds the limit and may call only priority methods."""
+        """Start the idle timeout. With `is_reserved`, the connection is over the limit and only for priority RPCs."""
         self.socket = sock
         self.is_reserved = is_reserved
         self.host = ""
         self.uses_tls = False
         self.token: bytes | None = None
-        """The HTTP Basic token of the current request."""
+        """The encoded name and secret from the current request's HTTP Basic Authorization header."""
         self.thread: threading.Thread | None = None
         self._thread_started = threading.Event()
         self._limits = limits
@@ -69,7 +69,6 @@ class ServerConnection(Caller):
         CURRENT_CALLER.set(self)
 
     def set_idle_deadline(self) -> None:
-        """Set the deadline for an idle connection that waits for its next request."""
         self.deadline = time.monotonic() + self.idle_timeout_s
 
     def set_request_deadline(self, length: int = 0) -> None:
@@ -97,14 +96,14 @@ class ServerConnection(Caller):
         future.add_done_callback(partial(self._send_deferred_response, encode))
 
     def wait_for_deferred_response(self) -> None:
-        """Block until the deferred response is being sent, so that responses keep the order of their requests."""
+        """Block until another thread starts to send the pending response, so that responses stay in request order."""
         while not self._response_pending.acquire(timeout=POLL_INTERVAL_S):
             if self.is_aborted:
                 return
         self._response_pending.release()
 
     def flush_deferred_response(self) -> None:
-        """Block until the deferred response has been sent completely, so that the connection can be closed."""
+        """Block until another thread has sent the pending response in full, so that the connection can be closed."""
         self.wait_for_deferred_response()
         with self._send_lock:
             pass

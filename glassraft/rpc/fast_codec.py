@@ -58,7 +58,7 @@ class MessageTemplate:
         self._member_names = tuple(struct)
 
     def decode(self, text: str) -> list[Any] | None:
-        """Return the message's values, with the struct last, or None if `text` does not match the template."""
+        """Return the XML-RPC message's values, with the struct last, or None if `text` does not match."""
         match = self._match(text)
         if match is None:
             return None
@@ -77,13 +77,13 @@ XML_DECLARATION: Final = "<?xml version='1.0'?>"
 
 
 def call_template(method: str, *scalars: str, struct: Mapping[str, str] | None = None) -> MessageTemplate:
-    """Build the template for calls of `method` with the given parameter types."""
+    """Build a regular expression that decodes XML-RPC calls of `method` with the given parameter types."""
     head = f"{XML_DECLARATION}<methodCall><methodName>{method}</methodName><params>"
     return MessageTemplate(head, "</params></methodCall>", scalars, struct or {}, "param")
 
 
 def reply_template(**struct: str) -> MessageTemplate:
-    """Build the template for a reply that consists of one struct with the given member types."""
+    """Build a regular expression that decodes an XML-RPC reply of one struct with the given member types."""
     head = f"{XML_DECLARATION}<methodResponse><params><param>"
     return MessageTemplate(head, "</param></params></methodResponse>", (), struct, "")
 
@@ -112,7 +112,7 @@ CALL_TEMPLATES: Final[Mapping[str, tuple[MessageTemplate, ...]]] = {
     "CompleteMany": (call_template("CompleteMany", "string"),),
     "Wait": (call_template("Wait", "string", "int"),),
 }
-"""Templates for the calls that make up nearly all traffic, by method name."""
+"""Regular expressions that decode the XML-RPC calls which make up nearly all traffic, by method name."""
 
 REPLY_TEMPLATES: Final[Mapping[str, tuple[MessageTemplate, ...]]] = {
     "id": (
@@ -122,7 +122,7 @@ REPLY_TEMPLATES: Final[Mapping[str, tuple[MessageTemplate, ...]]] = {
     "jobs": (reply_template(jobs="string"), reply_template(jobs="string", index="int")),
     "state": (reply_template(state="string"),),
 }
-"""Templates for the most frequent replies, by the name of the struct's first member."""
+"""Regular expressions that decode the most frequent XML-RPC replies, by the name of their first struct member."""
 
 _MATCH_METHOD_NAME = re.compile(rf"{re.escape(XML_DECLARATION)}<methodCall><methodName>(\w+)</methodName>").match
 _MATCH_FIRST_MEMBER = re.compile(
@@ -131,7 +131,7 @@ _MATCH_FIRST_MEMBER = re.compile(
 
 
 def try_decode_call(text: str) -> tuple[str, list[Any]] | None:
-    """Return the method name and parameters of a call, or None if no template matches."""
+    """Decode a frequent XML-RPC call into its method name and parameters, or return None if it needs the parser."""
     match = _MATCH_METHOD_NAME(text)
     for template in CALL_TEMPLATES.get(match[1], ()) if match else ():
         values = template.decode(text)
@@ -141,7 +141,7 @@ def try_decode_call(text: str) -> tuple[str, list[Any]] | None:
 
 
 def try_decode_reply(text: str) -> dict[str, Any] | None:
-    """Return the struct in a reply, or None if no template matches."""
+    """Decode a frequent XML-RPC reply into its struct, or return None if it needs the full parser."""
     match = _MATCH_FIRST_MEMBER(text)
     for template in REPLY_TEMPLATES.get(match[1], ()) if match else ():
         values = template.decode(text)

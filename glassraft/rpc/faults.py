@@ -15,7 +15,7 @@ from glassraft.errors import GlassraftError
 
 @dataclass(frozen=True, slots=True)
 class FaultKind:
-    """A fault's code, name and meaning, and a description of the keys in its `detail`."""
+    """One documented kind of RPC error: its code, name and meaning, and the keys of its additional data."""
 
     code: int
     name: str
@@ -112,7 +112,7 @@ _FAULT_KINDS = (
 )
 
 FAULTS: Mapping[str, FaultKind] = MappingProxyType({kind.name: kind for kind in _FAULT_KINDS})
-"""All fault kinds, by name."""
+"""All documented kinds of RPC error, by name."""
 
 _NAME_BY_CODE: Mapping[int, str] = MappingProxyType({kind.code: kind.name for kind in _FAULT_KINDS})
 

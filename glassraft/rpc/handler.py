@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from glassraft.rpc.server import RpcServer
 
 DRAIN_TIMEOUT_S = 2.0
-"""Seconds to keep draining a rejected client's input, so that the client can read the error response."""
+"""Seconds to keep reading and discarding a rejected client's input, so that the client gets the error response."""
 
 
 class RpcRequestHandler(SimpleXMLRPCRequestHandler):
@@ -68,7 +68,7 @@ class RpcRequestHandler(SimpleXMLRPCRequestHandler):
             self.close_connection = len(body) < length or self.server_connection.is_closing
 
     def handle(self) -> None:
-        """Serve requests until the connection closes. After a non-blocking call, wait in the selector loop."""
+        """Serve requests until the connection closes. After a non-blocking call, let the shared selector wait."""
         self.close_connection = False
         while not self.close_connection:
             self.handle_one_request()
@@ -78,7 +78,7 @@ class RpcRequestHandler(SimpleXMLRPCRequestHandler):
         self.server_connection.flush_deferred_response()
 
     def try_serve_nonblocking_call(self) -> bool:
-        """Serve a fully received, non-blocking call on the selector loop's thread.
+        """Serve a fully received RPC that never blocks, on the thread that watches all idle connections.
 
         Return False if the connection's own thread must continue.
         """

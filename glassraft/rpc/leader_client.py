@@ -21,19 +21,19 @@ from glassraft.rpc.leader_search import KnownNodes, LeaderSearch
 from glassraft.util.at_fork import init_now_and_after_fork
 
 ATTEMPT_TIMEOUT_S = 2.5
-"""Seconds that one attempt may make no progress. This is shorter than it takes to forget a paused leader, and
-many times longer than a busy leader needs.
+"""Seconds without progress before a call to one node is abandoned. This is shorter than it takes to forget a paused
+leader, and many times longer than a busy leader needs.
 """
 
 MIN_ATTEMPT_TIMEOUT_S = 0.25
-"""Minimum seconds for an attempt, even past the call's deadline. Aborting it would leave its outcome unknown."""
+"""Minimum seconds for a call to one node, even past the deadline. Aborting it would leave its outcome unknown."""
 
 CONNECT_TIMEOUT_S = 1.0
 PROBE_TIMEOUT_S = 0.75
-"""Timeout for probing a silent node before reporting a failure. A busy node must not be reported as down."""
+"""Seconds to wait when checking if a silent node is up, before reporting a failure. A busy node is not down."""
 
 LEADER_CHECK_DELAY_S = 0.7
-"""Seconds of silence after which the client asks the other nodes whether a new leader has been elected."""
+"""Seconds without a response after which the client asks the other nodes whether a new leader has been elected."""
 
 LEADER_CHECK_INTERVAL_S = 0.1
 LEADER_CHECK_TIMEOUT_S = 0.25
@@ -65,7 +65,7 @@ class LeaderClient:
         init_now_and_after_fork(self)
 
     def init_process_state(self) -> None:
-        """Initialise the per-process state. This runs again after a fork, which invalidates locks and connections."""
+        """Create the locks and the connection table, also after a fork, which invalidates both."""
         self.known_nodes.init_process_state()
         self._rng = random.Random()
         self._local = threading.local()
@@ -119,7 +119,7 @@ class LeaderClient:
         raise search.diagnose_failure(self._responds_to_probe)
 
     def _is_still_leader(self, silent_node: int) -> bool:
-        """Ping the other nodes and return True unless one of them is the leader of the highest reported term."""
+        """Ping the other nodes, and return False if one of them is the leader of the highest term that they report."""
         highest_term, has_leader = 0, False
         for node in range(len(self.known_nodes.nodes)):
             if node == silent_node:

@@ -28,7 +28,6 @@ NO_CLUSTER_TIMEOUT_S = 1.0
 """Seconds after which a call fails early if all nodes refuse connections and none has ever responded."""
 
 MAX_KNOWN_NODES = 256
-"""Maximum number of node addresses that a client remembers."""
 
 NO_EFFECT_FAULTS = frozenset({"not_leader", "no_quorum", "busy"})
 """Faults that guarantee that the call had no effect, and that it can be retried later or on another node."""
@@ -40,7 +39,7 @@ AMBIGUOUS_ON_RETRY_FAULTS = frozenset(
     {"full", "session_expired", "stale_number"}
     | {"already_member", "not_member", "change_under_way", "not_caught_up"}  # a retry can cause these
 )
-"""Faults that reject one attempt but do not show whether an earlier, unanswered attempt took effect."""
+"""Faults that reject a retried call but leave open whether an earlier, unanswered try took effect."""
 
 
 class KnownNodes:
@@ -54,11 +53,11 @@ class KnownNodes:
         self.init_process_state()
 
     def init_process_state(self) -> None:
-        """Create the lock. This runs again after a fork, because another thread may have held it."""
+        """Create the lock, also after a fork, because another thread of the parent may have held it."""
         self._lock = threading.Lock()
 
     def add_from_fault(self, fault: Fault) -> None:
-        """Add the node addresses in a fault's detail, which may include members that joined recently."""
+        """Remember the node addresses listed in an error response, which may include members that joined recently."""
         self.add_addresses(fault.detail.get("nodes"))
         self.add_addresses([[fault.detail.get("host"), fault.detail.get("port")]])
 
@@ -82,7 +81,7 @@ class KnownNodes:
 
 
 class LeaderSearch:
-    """The retry state of one call. `now` is in seconds on any monotonic clock.
+    """The retry state of one RPC that looks for the leader. `now` is in seconds on any monotonic clock.
 
     Until `should_give_up`, send the call to `next_node`, or sleep for `start_next_round` seconds if that is None.
     Report each result with `on_success`, `on_fault` or `on_no_response`.
@@ -93,7 +92,7 @@ class LeaderSearch:
     ) -> None:
         self._deadline = deadline
         self.in_doubt = False
-        """Whether an earlier attempt may have taken effect, or still may."""
+        """Whether an earlier try of this call may have taken effect, or still may."""
         self._known_nodes = known
         self._method = method
         self._is_write = is_write
@@ -118,7 +117,7 @@ class LeaderSearch:
         return now >= self._deadline or (is_cluster_down and now - self._started_at > NO_CLUSTER_TIMEOUT_S)
 
     def next_node(self, now: float) -> int | None:
-        """Return the index of the next node to try, or None if none is left in this round."""
+        """Return the index of the next node to try, or None if all have been tried since the last backoff."""
         node = self._preferred_node if self._preferred_node is not None else self._find_untried_node(now)
         if node is None and not self._tried:  # every node is being avoided, so try the best of them
             node = min(range(len(self._known_nodes.nodes)), key=lambda index: self._known_nodes.avoid_until[index])
@@ -155,7 +154,7 @@ class LeaderSearch:
     def on_no_response(
         self, node: int, now: float, reason: str, *, sent: bool, timed_out: bool, is_refused: bool = True
     ) -> None:
-        """Record an attempt that got no response. If a write was `sent`, its outcome is unknown from here on.
+        """Record that a node did not respond. If a modifying call was `sent`, its outcome is unknown from here on.
 
         `is_refused` means that no process listens at the address, so `reason` is not worth reporting.
         """
@@ -205,7 +204,7 @@ class LeaderSearch:
     # Reporting failure
 
     def diagnose_failure(self, probe: Callable[[int], bool]) -> GlassraftError:
-        """Return the exception for a call that failed on all nodes. `probe` rechecks nodes that were silent."""
+        """Return the exception for a call that failed on all nodes. `probe(node)` tests if a silent node is up."""
         nodes = self._known_nodes.nodes
         reachable = sum(self._is_reachable(node, probe) for node in range(len(nodes)))
         needed = self._voter_count // 2 + 1
@@ -234,7 +233,7 @@ class LeaderSearch:
         return NoQuorum(f"{message}; nothing was {done}")
 
     def _is_reachable(self, node: int, probe: Callable[[int], bool]) -> bool:
-        """Return True if the node is up. Call `probe` only if the latest attempt was inconclusive."""
+        """Return True if the node is up. Contact it through `probe` only if the last call to it was inconclusive."""
         if self._responded.get(node) or node in self._down_nodes:
             return self._responded[node]
         return probe(node)

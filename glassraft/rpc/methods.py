@@ -21,7 +21,7 @@ class DeferredResponse(NamedTuple, Generic[T]):
     """The return value of an RPC method whose response is produced later, possibly by another thread.
 
     The server first arranges for the response to be sent when `future` completes, and only then calls `start`.
-    The order matters: `start` may complete the future and then keep running the Ready loop for other clients.
+    The order matters: `start` may complete the future and then keep running the Raft loop for other clients.
 
     The thread that completes the future also sends the response, because waking the connection's own thread would
     add a tenth to a command's latency.
@@ -29,13 +29,11 @@ class DeferredResponse(NamedTuple, Generic[T]):
 
     future: Future[T]
     start: Callable[[], None]
-    """Starts the work that completes `future`. Nothing happens until it is called."""
+    """A function that starts the work which completes `future`. Nothing happens until it is called."""
 
 
 def _coerce_int(value: Any) -> int | None:
-    """Convert a whole double or a decimal string, which standard clients send for integers above 2^31, or return
-    None.
-    """
+    """Convert a whole double or a decimal string to an int, or return None. Clients send these above 2^31."""
     if type(value) is float and value.is_integer() and abs(value) <= 2**53:
         return int(value)
     if type(value) is str and re.fullmatch(r"-?[0-9]{1,19}", value):
@@ -130,7 +128,7 @@ class RpcMethod:
 
 
 def _python_type(annotation: Any) -> Any:
-    """Reduce an annotation to its runtime type: `dict[str, Any]` to `dict`, and `DeferredResponse[T]` like `T`."""
+    """Reduce an annotation to its runtime type: `dict[str, Any]` to `dict`. `DeferredResponse[T]` counts as `T`."""
     if get_origin(annotation) is DeferredResponse:
         [annotation] = get_args(annotation)
     return get_origin(annotation) or annotation

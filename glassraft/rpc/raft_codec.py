@@ -96,7 +96,7 @@ class MessageContext(NamedTuple):
 def encode_request(
     message: Request, context: MessageContext, *, raw_commands: bool = False
 ) -> tuple[str, tuple[Any, ...]]:
-    """Return the RPC method name and parameters for a Raft request. Set `raw_commands` if the peer supports it."""
+    """Return the RPC name and parameters of a Raft request. `raw_commands` omits escaping, for newer peers."""
     struct = context.to_struct()
     if isinstance(message, RequestVote):
         last = message.last_log

@@ -1,9 +1,9 @@
 """An optional fast path that serves the non-blocking calls of many connections on one thread.
 
-With a thread per connection, sixteen busy clients contend for the GIL with the thread that commits their
-commands, which lowers throughput by an eighth. So after a non-blocking call, a connection is parked: its thread
-sleeps and this loop waits for its next request. Any other kind of request wakes the connection's thread. The
-server would behave the same without this module.
+With a thread per connection, sixteen busy clients contend for the GIL with the thread that commits their commands,
+which lowers throughput by an eighth. So after a non-blocking call, a connection is parked: its thread sleeps and
+this loop waits for its next request. Any other kind of request wakes the connection's thread. The server would
+behave the same without this module.
 """
 
 import contextlib
@@ -18,11 +18,11 @@ if TYPE_CHECKING:
     from glassraft.rpc.handler import RpcRequestHandler
 
 MAX_PARKED_ON_WINDOWS = 500
-"""Maximum number of parked connections on Windows, where `select` is limited to 512 sockets."""
+"""Maximum number of idle connections that the shared thread watches on Windows, where `select` allows 512 sockets."""
 
 
 class SelectorLoop:
-    """A thread that waits on all parked connections and serves their non-blocking calls."""
+    """One thread that watches many idle connections, whose own threads sleep, and serves their non-blocking RPCs."""
 
     def __init__(self, name: str) -> None:
         self._selector = selectors.DefaultSelector()
@@ -37,7 +37,7 @@ class SelectorLoop:
         self._thread.start()
 
     def stop(self) -> None:
-        """Stop the selector thread and return every parked connection to its own thread."""
+        """Stop the selector thread, and hand every connection that it watches back to the connection's own thread."""
         with self._lock:
             self._stopping = True
         self._wake()
@@ -56,7 +56,7 @@ class SelectorLoop:
             return len(self._selector.get_map()) - 1
 
     def park_connection(self, handler: "RpcRequestHandler") -> None:
-        """Block the connection's own thread, and let the loop serve it, until a request needs that thread."""
+        """Put a connection's own thread to sleep and let the selector serve it, until a request needs that thread."""
         with self._lock:
             if self._stopping or (sockets.IS_WINDOWS and len(self._selector.get_map()) >= MAX_PARKED_ON_WINDOWS):
                 return

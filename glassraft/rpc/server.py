@@ -49,7 +49,7 @@ MAX_LINGERING_SOCKETS: Final = 64
 
 LARGE_CALL_BYTES: Final = 1024 * 1024
 MAX_CONCURRENT_LARGE_CALLS: Final = 3
-"""Maximum number of large calls read concurrently. Only one is decoded at a time, which needs six times its size."""
+"""Maximum number of requests over 1 MiB that are read at once. Decoding needs six times the size, so it is serial."""
 
 _NO_LOCK: Final[AbstractContextManager[object]] = contextlib.nullcontext()
 
@@ -143,7 +143,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
     # Calls
 
     def is_nonblocking_call(self, body: bytes) -> bool:
-        """Return True if the start of a request body names a non-blocking method that is not a priority method."""
+        """Return True if a request body names an RPC that never blocks and is not a priority RPC, such as Raft's."""
         method = self.funcs.get(_peek_method_name(body))
         return isinstance(method, RpcMethod) and method.is_nonblocking and method.name not in self._priority_methods
 
@@ -170,7 +170,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         return self.execute_call(data, synchronous=True)
 
     def execute_call(self, body: bytes, synchronous: bool = False) -> bytes:
-        """Execute a call and return the response body, or b"" if the method returned a `DeferredResponse`.
+        """Execute an RPC and return the response body, or b"" if another thread will send the response later.
 
         With `synchronous`, always wait for the result and return it.
         """
@@ -303,7 +303,6 @@ def _peek_method_name(body_prefix: bytes) -> str:
 
 
 def _current_connection() -> ServerConnection:
-    """Return the connection that the calling thread is serving."""
     caller = CURRENT_CALLER.get()
     assert isinstance(caller, ServerConnection)
     return caller

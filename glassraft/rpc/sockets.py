@@ -21,7 +21,7 @@ if sys.platform == "linux":
     import termios
 
 SEND_BUFFER_BYTES = 256 * 1024
-"""The requested send buffer size. A sender with fewer bytes outstanding never blocks."""
+"""Size in bytes requested for each socket's send buffer. A sender with less data outstanding never blocks."""
 
 _KEEPALIVE_OPTIONS = {
     "TCP_KEEPIDLE": 30,
@@ -30,7 +30,7 @@ _KEEPALIVE_OPTIONS = {
     "TCP_KEEPCNT": 3,
     "TCP_USER_TIMEOUT": 10_000,
 }
-"""TCP options that detect a dead peer, set if available: times in seconds, a probe count, and a timeout in ms.
+"""TCP keepalive options, set if available: times in seconds, a number of packets, and a timeout in milliseconds.
 
 `TCP_KEEPALIVE` is the macOS name for `TCP_KEEPIDLE`.
 """

@@ -15,7 +15,6 @@ CA_FILE_NAME: Final = "authority.pem"
 
 RECORD_BYTES: Final = 16 * 1024
 ENCRYPT_CHUNK_BYTES: Final = 256 * 1024
-"""Bytes of a large message to encrypt at a time."""
 
 HANDSHAKE_FIRST_BYTE: Final = b"\x16"
 """The first byte of every TLS connection. No HTTP request starts with it."""
@@ -96,9 +95,7 @@ class TlsSocket(socket.socket):
             self._receive()
 
     def recv(self, bufsize: int, flags: int = 0) -> bytes:
-        """Return decrypted data. With `flags` such as MSG_PEEK, return raw bytes, which only show that data is
-        waiting.
-        """
+        """Return decrypted data. With `flags` such as MSG_PEEK, return raw bytes, which show that data is waiting."""
         if flags:
             return super().recv(bufsize, flags)
         buffer = bytearray(bufsize)
@@ -111,7 +108,7 @@ class TlsSocket(socket.socket):
                 super().sendall(self._encrypt(view[start : start + ENCRYPT_CHUNK_BYTES]), flags)
 
     def send(self, data: Any, flags: int = 0) -> int:
-        """Send all of `data` and return its length, or return 0, after which the connection is unusable."""
+        """Send all of `data` and return its length. On failure return 0, after which the connection is unusable."""
         with self._send_lock:
             encrypted = self._encrypt(data)
             return len(data) if super().send(encrypted, flags) == len(encrypted) else 0

@@ -1,4 +1,4 @@
-"""RPC methods for operators: membership changes (diss. §4), leadership transfer (§3.10) and link faults."""
+"""RPC methods for operators: membership changes (diss. §4), leadership transfer (§3.10) and injected network faults."""
 
 from collections.abc import Mapping
 from typing import Any, Literal
@@ -50,7 +50,7 @@ _TRANSFER_FAILURE_MESSAGES: Mapping[str, str] = {
 
 
 class AdminMethods:
-    """RPC handlers that change the membership, transfer leadership and inject link faults."""
+    """RPC handlers that change the membership, transfer leadership and inject network faults."""
 
     def __init__(self, backend: Backend) -> None:
         self._backend = backend
@@ -107,7 +107,7 @@ class AdminMethods:
     def set_links(
         self, peers: str, cut: bool, direction: str = "both", delay_ms: int = 0, loss: int = 0
     ) -> dict[str, Any]:
-        """Cut, degrade or restore the links to `peers`, a JSON list of node IDs. Requires `allow_faults`.
+        """Cut, degrade or restore the network links to `peers`, a JSON list of node IDs. Requires `allow_faults`.
 
         `direction` is "to", "from" or "both". If `cut` is false, messages are delayed by `delay_ms` and `loss`
         percent of them are dropped. Returns the peers that are `cut` off and all link faults (`ways`) as JSON.

@@ -1,6 +1,6 @@
-"""The RPC methods' access to their node, and the conversion of rejected requests to XML-RPC faults.
+"""The object through which RPC methods reach their node, and the conversion of rejections to XML-RPC faults.
 
-The methods are registered before the driver exists, so `Backend.attach` supplies the node's components later.
+The methods are registered before the driver exists, so `NodeBackend.attach` supplies the node's components later.
 """
 
 import math
@@ -44,7 +44,7 @@ class QueueBackend(Protocol):
     queue: QueueStore
 
     def enqueue(self, item: Input) -> None:
-        """Submit an input for processing. The result is delivered to the input's completion."""
+        """Submit a command, job claim or read for processing. The result is delivered to the request's future."""
 
     def not_served_fault(self, result: Result | None) -> Fault:
         """Return the fault for a request that was not served, with the leader's address if that is relevant."""
@@ -71,15 +71,15 @@ class QueueBackend(Protocol):
         """Return the seconds for which this node has been the leader."""
 
     def last_index(self) -> int:
-        """Return the index of the last log entry, applied or not. Call this only from within the Ready loop."""
+        """Return the index of the last log entry, applied or not. Call this only from within the Raft loop."""
 
     @property
     def long_polls(self) -> LongPolls:
-        """The Take requests that are waiting for jobs. Use this only from within the Ready loop."""
+        """The workers' requests that are waiting for jobs to claim. Use this only from within the Raft loop."""
 
 
 class Backend:
-    """The `QueueBackend` of a real node, which also gives the other RPC methods access to the replica."""
+    """The RPC methods' access to a cluster node: its Raft replica, its job queue and its worker list."""
 
     def __init__(self, id: int, cluster_id: str, links: LinkFaults | None = None) -> None:
         self.id = id
@@ -89,18 +89,18 @@ class Backend:
         self.workers = WorkerRegistry()
 
     def attach(self, replica: Replica, driver: Driver, queue: QueueStore, writer: EventWriter) -> None:
-        """Connect the backend to the node's replica, driver, queue and event writer."""
+        """Supply the node's Raft replica, loop driver, queue store and event writer, once they have been created."""
         self.replica = replica
         self.driver = driver
         self.queue = queue
         self.writer = writer
 
     def enqueue(self, item: Input) -> None:
-        """Add an input to the driver's inbox. The calling thread may run the Ready loop before this returns."""
+        """Add a message or request to the Raft loop's inbox. The calling thread may run the loop before returning."""
         self.driver.enqueue(item)
 
     def inspect(self, callback: Callable[[Replica], T], timeout_s: float = INSPECT_TIMEOUT_S) -> T:
-        """Call `callback` with the replica inside the Ready loop and return its result, or raise `TimeoutError`."""
+        """Call `callback` with the replica inside the Raft loop and return its result, or raise `TimeoutError`."""
         results: list[T] = []
         self.driver.inspect(lambda replica: results.append(callback(replica)), timeout_s)
         return results[0]

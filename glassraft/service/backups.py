@@ -37,7 +37,6 @@ class _Backup:
         self._failure: Fault | None = None
         self._is_needed = True
         self.is_deleted = False
-        """True once the backup file has been deleted."""
         threading.Thread(target=self._create_and_expire, name="backup", daemon=True).start()
 
     def _create_and_expire(self) -> None:
@@ -54,7 +53,7 @@ class _Backup:
         self.is_deleted = True
 
     def read(self, offset: int) -> dict[str, Any]:
-        """Return a chunk with the size and checksum of the whole backup. The size is 0 until it is created."""
+        """Return a chunk of the backup, with the whole file's size and checksum. The size is 0 until it is ready."""
         if not self._creation_finished.wait(CREATION_WAIT_S):
             return {"size": 0, "sha256": "", "data": b""}
         if self._failure is not None:

@@ -1,6 +1,6 @@
 """The Why RPC, which explains why a job has not started. Only the leader knows the workers, so it responds.
 
-The explanation is a linearizable read that is computed inside the Ready loop, between two commands, because the
+The explanation is a linearizable read that is computed inside the Raft loop, between two commands, because the
 dispatch state is in memory there. The logic is in jobqueue/machine/dispatch/wait_reasons.py.
 """
 
@@ -18,7 +18,7 @@ from glassraft.service.queue_reads import await_read_barrier
 
 
 class _ExplainCompletion(Completion):
-    """The completion of a read that computes a job's explanation inside the Ready loop once it is confirmed."""
+    """A callback that explains why a job is waiting, inside the Raft loop, once a linearizable read is safe."""
 
     __slots__ = ("_backend", "_job", "_term", "outcome")
 
@@ -30,7 +30,7 @@ class _ExplainCompletion(Completion):
         self.outcome: Answer | Exception | None = None
 
     def resolve(self, result: Result) -> None:
-        """Compute the explanation. Exceptions are passed to the client, so that they cannot stop the Ready loop."""
+        """Work out why the job is waiting. Exceptions go to the client, so that they cannot stop the Raft loop."""
         if isinstance(result, ReadConfirmed):
             try:
                 self.outcome = self._explain()

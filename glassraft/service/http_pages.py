@@ -12,13 +12,13 @@ from glassraft.service.metrics import node_metrics, queue_metrics
 from glassraft.service.prometheus import MEDIA_TYPE, format_metrics, metric
 
 STALL_TIMEOUT_S = 2.0
-"""Seconds for which the Ready loop may stall before the node reports itself as unhealthy."""
+"""Seconds for which the node's Raft loop may stall before the node reports itself as unhealthy."""
 
 MAX_UNAPPLIED_ENTRIES = 1_000
-"""Maximum number of committed but unapplied entries on a ready node: under a second's work at full load."""
+"""Maximum committed but unapplied entries at which /readyz still succeeds: under a second's work at full load."""
 
 LEADER_CONTACT_TIMEOUT_S = 5.0
-"""Seconds without contact with the leader, or without being up to date, after which a node is not ready."""
+"""Seconds without contact with the leader, or without being up to date, after which /readyz fails."""
 
 CACHE_TTL_FACTOR = 9
 """A page is cached for this multiple of the time that it took to render, which caps its cost at 10%."""
@@ -53,7 +53,6 @@ class NodePages:
         self._queue_metrics_cache = RenderCache(self._render_queue_metrics)
 
     def routes(self) -> Pages:
-        """Return the page handlers by URL path."""
         return {"/": self.index_page, "/metrics": self.metrics, "/healthz": self.healthz, "/readyz": self.readyz}
 
     def index_page(self) -> Page:
@@ -85,7 +84,7 @@ class NodePages:
         return format_metrics(queue_metrics(stats))
 
     def healthz(self) -> Page:
-        """Return 200 if the Ready loop is making progress, or 503 if the node needs a restart. Never blocks."""
+        """Return 200 if the Raft loop is making progress, or 503 if the node needs a restart. Never blocks."""
         reason = self._stall_reason()
         return Page(503, f"{reason}\n") if reason else Page(200, "ok\n")
 
@@ -95,7 +94,7 @@ class NodePages:
         return Page(503, f"{reason}\n") if reason else Page(200, "ready\n")
 
     def _stall_reason(self) -> str:
-        """Return a message if the Ready loop has stalled, otherwise an empty string."""
+        """Return a message if the node's Raft loop has stalled, otherwise an empty string."""
         stalled_s = self._backend.driver.stalled_for_s()
         return (
             f"no turn was finished for {stalled_s:.1f} s: does its disk stall?" if stalled_s > STALL_TIMEOUT_S else ""
@@ -103,7 +102,7 @@ class NodePages:
 
 
 def not_ready_reason(replica: Replica) -> str:
-    """Return why clients should use another node, or "". Thread-safe, since it reads only single values."""
+    """Return why this node is not ready for clients, or "" if it is. Thread-safe, as it reads only single values."""
     server = replica.server
     if replica.stopping:
         return "it is shutting down"

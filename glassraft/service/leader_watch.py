@@ -61,7 +61,7 @@ class LeaderWatch(threading.Thread):
                 self._mark_reachable()  # the previous leader may be elected again much later
 
     def stop(self) -> None:
-        """Stop the thread and wait briefly for it to exit, so that it enqueues no more inputs."""
+        """Stop the thread and wait briefly for it to exit, so that it sends nothing more to the Raft loop."""
         self._stopping.set()
         if self.is_alive():
             self.join(PING_TIMEOUT_S)

@@ -18,7 +18,7 @@ JOB_TOTALS_HELP = {
 
 
 def node_metrics(replica: Replica, cluster_id: str) -> Iterator[Metric]:
-    """Yield the metrics of Raft and the node. This blocks the Ready loop, so it must be fast."""
+    """Yield the Prometheus metrics of Raft and the node. This blocks the Raft loop, so it must be fast."""
     server, counters = replica.server, replica.recorder.counters
     machine, space = replica.queue.machine, replica.disk_monitor.space
     silence_s = max(0.0, replica.clock.monotonic() - replica.leader_contact_at)
@@ -68,7 +68,7 @@ def node_metrics(replica: Replica, cluster_id: str) -> Iterator[Metric]:
 
 
 def with_zero_counts(counts: Mapping[str, int], kinds: Iterable[str]) -> dict[str, float]:
-    """Return the count for every kind, including zeros, so that a rate query sees the first increment."""
+    """Return a count for every label value, including zeros, so that a Prometheus rate sees the first increment."""
     return {kind: float(counts.get(kind, 0)) for kind in kinds}
 
 

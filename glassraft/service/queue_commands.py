@@ -44,14 +44,14 @@ class QueueCommands:
     def _propose_command(
         self, op: str, arguments: str, build_response: ResponseBuilder, session: str = "", number: int = 0, low: int = 0
     ) -> DeferredResponse[dict[str, Any]]:
-        """Return a deferred response that enqueues a command when started. `build_response` creates its value."""
+        """Return a pending RPC response that, once started, proposes a command. `build_response` creates its value."""
         session = commands.check_session(session, number, low)
         completion = CommandFuture(self._backend, build_response)
         request = CommandRequest(op, arguments, completion, session, number, low)
         return DeferredResponse(completion, start=partial(self._backend.enqueue, request))
 
     def _validate_with_limits(self, check: Callable[..., str], *params: Any, **options: Any) -> str:
-        """Run a validator that needs the payload size limit, and return the encoded command arguments.
+        """Validate a command against the cluster's payload size limit, and return its encoded arguments.
 
         Only the leader knows the current limit. Any other node rejects invalid arguments and otherwise raises
         `not_leader` at once. If it enqueued the command and then won an election, the size would go unchecked.
@@ -151,7 +151,7 @@ class QueueCommands:
         return self._propose_command("Complete", arguments, single_job_response)
 
     def complete_many(self, items: str) -> DeferredResponse[dict[str, Any]]:
-        """Complete a JSON list of [id, token, result]. Returns {"jobs": JSON list} with one result per item."""
+        """Mark jobs as succeeded, given a JSON list of [id, token, result]. Returns {"jobs": JSON list of results}."""
         arguments = self._validate_with_limits(commands.check_complete, parse_json_param(items, "items"))
         return self._propose_command("Complete", arguments, default_response)
 
@@ -185,7 +185,7 @@ class QueueCommands:
         return self._propose_command("Release", arguments, single_job_response)
 
     def release_many(self, items: str) -> DeferredResponse[dict[str, Any]]:
-        """Release several leased jobs. Returns {"jobs": JSON list} with one result per item.
+        """Return several leased jobs to their queues. Returns {"jobs": JSON list} with one result per item.
 
         `items` is a JSON list of [id, token, delay_ms], each optionally followed by Release's other parameters.
         """
@@ -272,7 +272,7 @@ class QueueCommands:
         return self._propose_command("DropSchedule", arguments, default_response, session, number, low)
 
     def run_schedule(self, session: str, number: int, low: int, name: str) -> DeferredResponse[dict[str, Any]]:
-        """Fire a schedule immediately, without changing its next due time. Returns `event`, `job` and `reason`."""
+        """Submit a schedule's job now, without changing its next due time. Returns `event`, `job` and `reason`."""
         arguments = schedule_options.check_schedule_name(name)
         return self._propose_command("RunSchedule", arguments, default_response, session, number, low)
 

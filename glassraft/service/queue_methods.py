@@ -18,7 +18,7 @@ from glassraft.service.worker_registry import check_tasks
 
 
 def queue_methods(backend: QueueBackend) -> dict[str, Callable[..., Any]]:
-    """Return the queue's methods by RPC name."""
+    """Return the handlers of the job queue's RPCs, by RPC name."""
     commands, reads, workers = QueueCommands(backend), QueueReads(backend), WorkerMethods(backend)
     return {
         "Submit": commands.submit,
@@ -83,7 +83,7 @@ class WorkerMethods:
         return {"worker": worker, "quiet": quiet}
 
     def unregister_worker(self, worker: str, life: str) -> dict[str, Any]:
-        """Report that a worker is exiting, so that it is not listed and no job is kept for it.
+        """Report that a worker is exiting, so that the leader stops listing it and reserving jobs for it.
 
         `life` is the incarnation ID that the worker sent in the `about` parameter of Take.
         """
@@ -91,7 +91,7 @@ class WorkerMethods:
         return {"worker": worker}
 
     def register_tasks(self, worker: str, tasks: str, queue: str, task: str) -> dict[str, Any]:
-        """Report all `tasks` (a JSON list) that a worker can run, after `queue` gave it a job of an unknown `task`.
+        """Record the `tasks` (a JSON list) that a worker can run, after it claimed an unknown `task` from `queue`.
 
         The worker then gets only jobs of these tasks, plus, once each, jobs that no worker can run. In the
         response, `others` is true if another worker of the queue may know `task`. `at_once` is true if the job

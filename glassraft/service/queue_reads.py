@@ -104,7 +104,7 @@ class QueueReads:
         return {"cluster": canonical_unchecked(info), **self._staleness_field(stale)}
 
     def get_queue(self, queue: str, start: str = "", stale: bool = False) -> dict[str, Any]:
-        """Return {"queue": JSON object}: a queue's counts and settings, and its active partitions from `start` on."""
+        """Return {"queue": JSON object}: a queue's counts and settings, and its partitions (tenants) from `start`."""
         not_found_message = f"there is no queue {queue!r}"
         return self._read_one("queue", lambda reader: reader.get_queue(queue, start), stale, not_found_message)
 
@@ -153,7 +153,7 @@ class QueueReads:
         return {"batches": canonical_unchecked(page["batches"]), "next": page["next"], **self._staleness_field(stale)}
 
     def get_bulk(self, bulk: str, stale: bool = False) -> dict[str, Any]:
-        """Return {"bulk": JSON object}: the progress of a Cancel, Retry or Purge that was given a filter."""
+        """Return {"bulk": JSON object}: the progress of cancelling, retrying or purging jobs that match a filter."""
         not_found_message = f"nothing is known of an operation {bulk!r}"
         return self._read_one("bulk", lambda reader: reader.get_bulk_progress(bulk), stale, not_found_message)
 
@@ -171,7 +171,7 @@ class QueueReads:
     def _read_one(
         self, kind: str, find: Callable[[QueueReader], dict[str, Any] | None], stale: bool, not_found_message: str
     ) -> dict[str, Any]:
-        """Return the result of `find` as JSON under the key `kind`, or raise a `not_found` fault if it is None."""
+        """Run the query `find` and return its result as JSON under the key `kind`. Raise `not_found` for None."""
         self._await_barrier_unless_stale(stale)
         with self._backend.queue.open_reader() as reader:
             found = find(reader)
@@ -194,7 +194,7 @@ class QueueReads:
         return finished
 
     def _flag_missing_time_zone(self, schedule: dict[str, Any]) -> None:
-        """On the leader, add a `held` message to a schedule whose time zone this host lacks."""
+        """On the leader, add a warning (`held`) to a schedule that cannot run because this host lacks its zone."""
         if self._backend.staleness_ms() is None and "zone" in schedule and not is_known_time_zone(schedule["zone"]):
             schedule["held"] = missing_time_zone_message(self._backend.id, schedule["zone"])
 

@@ -1,7 +1,7 @@
 """The server side of the Raft RPCs: RequestVote, AppendEntries, InstallSnapshot and TimeoutNow.
 
 Each method decodes its parameters into a message and returns a `DeferredResponse`, which enqueues the message for
-the Ready loop. The loop replies once the necessary state is on disk. replica/peers.py is the client side.
+the Raft loop. The loop replies once the necessary state is on disk. replica/peers.py is the client side.
 """
 
 from collections.abc import Sequence

@@ -1,6 +1,6 @@
 """Conversion of a command's result into its RPC response.
 
-The completions in this module are resolved inside the Ready loop, so they must be fast and must not raise.
+The completions in this module are resolved inside the Raft loop, so they must be fast and must not raise.
 """
 
 from collections.abc import Callable
@@ -19,17 +19,17 @@ ResponseBuilder = Callable[[int, dict[str, Any]], dict[str, Any]]
 
 
 class CommandFuture(Future[dict[str, Any]]):
-    """The future of a command's `DeferredResponse`, which the Ready loop completes with a response or fault."""
+    """The future for a client command's RPC response, which the Raft loop completes with a result or a fault."""
 
     def __init__(self, backend: QueueBackend, build_response: ResponseBuilder) -> None:
         super().__init__()
         self.event_fields: dict[str, Any] = {}
-        """Additional fields for the event that logs this call."""
+        """Additional fields, such as the log index, for the entry that records this RPC in the node's event log."""
         self._backend = backend
         self._build_response = build_response
 
     def resolve(self, result: Result) -> None:
-        """Complete the future. Exceptions are passed to the client, so that they cannot stop the Ready loop."""
+        """Set the response from the command's result. Exceptions go to the client, so they cannot stop the loop."""
         try:
             index, value = unwrap_result(self._backend, result)
             self.event_fields["index"] = index
@@ -45,7 +45,7 @@ class CommandFuture(Future[dict[str, Any]]):
 
 
 class TakeCompletion(Completion):
-    """The completion of a Take request, which reads the claimed jobs before any other command can change them.
+    """The callback of a request to claim jobs, which reads those jobs before any other command can change them.
 
     The request's own thread sends the response, because it may be large and the client may be slow to read it.
     """
@@ -97,7 +97,7 @@ def submit_response(index: int, result: dict[str, Any]) -> dict[str, Any]:
 
 
 def single_job_response(index: int, result: dict[str, Any]) -> dict[str, Any]:
-    """Return the new state of the command's only job, or raise a `Fault` if the job was rejected."""
+    """Return the new job state from a command about one job, or raise a `Fault` if it was rejected for that job."""
     item = result["jobs"][0]
     if not item["ok"]:
         raise Fault.named(item["why"], item["message"], {"state": item.get("state", "")})

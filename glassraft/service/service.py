@@ -1,6 +1,6 @@
 """The table of a node's RPC methods, which node.py registers, and the methods for monitoring tools.
 
-A typical method validates its arguments and creates an input for the Ready loop. It then either enqueues the input
+A typical method validates its arguments and creates an input for the Raft loop. It then either enqueues the input
 and waits for the result, or returns a `DeferredResponse` (see rpc/methods.py). docs/wire.md specifies the protocol.
 """
 
@@ -49,10 +49,10 @@ class Service:
         guard: AccessPolicy | None = None,
         retire: Callable[[str], None] = lambda successor: None,
     ) -> None:
-        """Create the methods. They can be registered at once, but must not be called before `attach`.
+        """Create a node's RPC methods. They can be registered at once, but must not be called before `attach`.
 
-        `links` is shared with the node's network. `bootstrap_info` is the response to Founders. `guard`
-        authorises callers, if set. `retire` stops the node and receives the address of the successor cluster.
+        `links` is shared with the node's network. `bootstrap_info` is the response to Founders. `guard` authorises
+        callers, if set. `retire` stops the node and receives the address of the successor cluster.
         """
         self._guard = guard
         self._retire = retire
@@ -65,7 +65,7 @@ class Service:
         return self._backend.job_waiters
 
     def attach(self, replica: Replica, driver: Driver, queue: QueueStore, writer: EventWriter) -> None:
-        """Connect the methods to the node's replica, driver, queue and event writer."""
+        """Give the RPC methods the node's Raft replica, loop driver, queue store and event writer."""
         self._backend.attach(replica, driver, queue, writer)
 
     def methods(self) -> dict[str, Callable[..., Any]]:
@@ -130,7 +130,7 @@ class Service:
         }
 
     def get_bootstrap_info(self) -> dict[str, Any]:
-        """Return the initial `members`, the `seeds` of those contacted, and the SHA-256 of any `backup`.
+        """Return a new cluster's initial `members`, the `seeds` of those contacted, and any `backup`'s SHA-256.
 
         New nodes call this to bootstrap a cluster. The response is empty if this node started with existing files.
         """
@@ -165,7 +165,7 @@ class Service:
         return wrapper
 
     def _start_and_log(self, name: str, started_at: float, deferred: DeferredResponse[Any]) -> None:
-        """Start a deferred call. Its logging callback is added last, so that it never delays the response."""
+        """Start an RPC that responds later. Its logging callback is added last, so it never delays the response."""
         deferred.start()
         deferred.future.add_done_callback(partial(self._log_call, name, started_at))
 

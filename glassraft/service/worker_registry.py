@@ -1,7 +1,7 @@
-"""The leader's in-memory record of the workers, built from their Take and Extend calls.
+"""The leader's in-memory record of the workers, built from their requests to claim jobs and renew leases.
 
-A worker also reports its tasks after it receives a job that it cannot run. Nothing here is replicated. A new
-leader starts with no workers and learns of them all within seconds, including which of them are quiet (paused).
+A worker also reports its tasks after it receives a job that it cannot run. Nothing here is replicated. A new leader
+starts with no workers and learns of them all within seconds, including which of them are quiet (paused).
 """
 
 import threading
@@ -20,9 +20,9 @@ WORKER_EXPIRY_S: Final = 300.0
 MAX_WORKERS: Final = 10_000
 
 SILENT_AFTER_S: Final = 60.0
-"""Seconds without contact after which a worker counts as silent. No Take request waits longer than this."""
+"""Seconds without contact after which a worker counts as unresponsive. No long poll for jobs lasts longer."""
 MAX_PREFERRED_QUEUES_SHOWN: Final = 20
-"""Maximum number of higher-priority queues to name when explaining why a job is waiting."""
+"""Maximum number of queues that workers serve first, to be named when explaining why a job is waiting."""
 WORKER_DISCOVERY_S: Final = 10.0
 """Seconds after which a new leader assumes that every worker has contacted it."""
 
@@ -35,11 +35,10 @@ _WORKER_INFO_TYPES: Final[Mapping[str, type]] = {
     "quiet": bool,
     "life": str,
 }
-"""The fields with which a worker may describe itself. `life` distinguishes incarnations that share a name."""
+"""The type of each field with which a worker describes itself. `life` is a random ID that changes at each restart."""
 _MAX_INFO_VALUE_LENGTH: Final = 200
 
 MAX_TASKS_PER_WORKER: Final = 10_000
-"""Maximum number of task names that one worker may report."""
 TASK_CACHE_TTL_S: Final = 1.0
 """Seconds for which the combined set of tasks that a queue's workers can run is cached."""
 
@@ -71,7 +70,7 @@ class _WorkerRecord:
     info: Mapping[str, Any]
     is_quiet: bool
     incarnations: Sequence[str]
-    """The IDs of the most recent incarnations that used this worker's name."""
+    """The random IDs of the most recent worker runs (one per start) that used this name."""
     tasks: frozenset[str] | None = None
     """The tasks that the worker can run, or None if it has not reported them and may run any."""
 
@@ -95,7 +94,7 @@ class WorkerRegistry:
     def record_contact(
         self, term: int, worker: str, now: float, info: Mapping[str, Any], queues: Sequence[str] | None
     ) -> None:
-        """Record a call from a worker. `queues` is given for a Take and is None for an Extend."""
+        """Record a call from a worker. `queues` is given if it claims jobs, and is None if it renews leases."""
         with self._lock:
             self._reset_if_new_term(term)
             record = self._workers.get(worker)
@@ -129,7 +128,7 @@ class WorkerRegistry:
             return record is not None
 
     def known_tasks(self, worker: str) -> SupportedTasks | None:
-        """Return a worker's tasks and a lookup for those of other workers, or None if it has not reported any."""
+        """Return the tasks that a worker can run and a lookup for other workers', or None if it reported none."""
         record = self._workers.get(worker)
         return None if record is None or record.tasks is None else SupportedTasks(record.tasks, self.tasks_for_queue)
 
@@ -175,7 +174,7 @@ class WorkerRegistry:
             )
 
     def remove(self, term: int, worker: str, incarnation: str) -> None:
-        """Remove a worker that has exited, unless another incarnation has taken its name."""
+        """Remove a worker that has exited, unless a restarted worker has taken its name."""
         with self._lock:
             self._reset_if_new_term(term)
             record = self._workers.get(worker)

@@ -31,11 +31,11 @@ R = TypeVar("R")
 
 
 class WorkerChannel(Protocol):
-    """The link between a running task and its worker. Any thread of the task may use it."""
+    """The interface through which a running task communicates with its worker, from any of the task's threads."""
 
     @property
     def queue(self) -> "JobQueue | None":
-        """The worker's queue client, if it is in this process. The task uses it if no default queue is set."""
+        """The worker's `JobQueue`, if the worker is in this process. The task uses it if no default queue is set."""
 
     def is_stop_requested(self) -> bool:
         """Return True if the worker has asked the task to stop."""
@@ -44,11 +44,11 @@ class WorkerChannel(Protocol):
         """Record the job's progress without blocking. The worker sends only the latest value."""
 
     def set_waiting(self, is_waiting: bool) -> None:
-        """Record, without blocking, whether the task is waiting for other jobs, so that its slot can be lent."""
+        """Record, without blocking, whether the task waits for other jobs, so the worker can run one in its place."""
 
 
 class NullChannel:
-    """A worker channel that discards all reports and never requests a stop."""
+    """A stand-in for a task's worker that discards all progress reports and never requests a stop."""
 
     queue: "JobQueue | None" = None
 
@@ -253,7 +253,7 @@ def job_context(
 
 
 def record_awaited_jobs(jobs: Iterable[str]) -> Sequence[str]:
-    """Record that the current job awaits `jobs`, and return those it had not awaited before (none outside a job)."""
+    """Record that the running task waits for `jobs`, and return the newly awaited ones (none outside a task)."""
     current = _find_current_job()
     if current is None:
         return ()
@@ -275,7 +275,7 @@ def _is_in_event_loop() -> bool:
 
 @contextmanager
 def lend_slot() -> Iterator[None]:
-    """Mark the current job, if any, as waiting within the block, so that its worker can run another job in its slot."""
+    """Mark the current job, if any, as waiting within the block, so that its worker can run one more job."""
     current = _find_current_job()
     if current is None:
         yield
@@ -288,7 +288,7 @@ def lend_slot() -> Iterator[None]:
 
 
 def get_follow_up_jobs(job: CurrentJob) -> tuple[Mapping[str, Any], ...]:
-    """Return the job specs that the task passed to `submit_on_success`."""
+    """Return the specs of the jobs that the task asked to submit if it succeeds (`submit_on_success`)."""
     return tuple(job._follow_up_jobs)
 
 

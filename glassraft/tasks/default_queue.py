@@ -57,7 +57,7 @@ def set_fallback_factory(factory: "Callable[[], JobQueue] | None") -> None:
 
 @contextmanager
 def use_worker_queue(queue: "JobQueue | None") -> Iterator[None]:
-    """Use a worker's queue in the current context if none is configured. A process can have several workers."""
+    """Make a worker's queue the fallback for submissions in this context. A process can have several workers."""
     token = _worker_queue.set(queue)
     try:
         yield

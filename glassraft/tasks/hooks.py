@@ -28,7 +28,7 @@ class Hooks:
     on_failure: Callable[[CurrentJob, BaseException], object] | None = None
     """Hook called before `after` with any exception that the task raises, except `Snooze` and `Cancel`."""
     around: Callable[[CurrentJob], AbstractContextManager[Any]] | None = None
-    """Hook that returns a context manager around the task and the other hooks. It sees the task's exception."""
+    """Hook that returns a context manager, which encloses the task and the other hooks and sees any exception."""
 
 
 NO_HOOKS: Final = Hooks()

@@ -27,18 +27,18 @@ from glassraft.tasks.registry import TASKS, Task
 
 @dataclass(frozen=True, slots=True)
 class AttemptOutcome:
-    """The outcome of one attempt, in a form that can be sent between processes. `result` is canonical JSON."""
+    """The result (as JSON) or error of one attempt at a job, in a form that can be sent between processes."""
 
     ok: bool
     result: str = ""
     error: str = ""
     traceback: str = ""
     submit: Sequence[Mapping[str, Any]] = ()
-    """Specs of the follow-up jobs to submit atomically with the completion."""
+    """Specs of the follow-up jobs to submit in the same command that marks this job as succeeded."""
     retry: bool = True
     """Whether the failed job may be retried."""
     snooze_s: float | None = None
-    """Seconds for which the task asked to snooze, with the reason in `error`, or None."""
+    """Seconds by which the task asked to postpone its job (`Snooze`), or None. `error` holds the reason."""
     cancel: bool = False
     """Whether the task asked to cancel its job, with the reason in `error`."""
     is_unknown_task: bool = False
@@ -104,7 +104,7 @@ def ensure_picklable(outcome: AttemptOutcome) -> AttemptOutcome:
 
 @contextmanager
 def _exit_forked_children() -> Iterator[None]:
-    """Exit a process that the task forked if it returns from the task, with the status that Python would use.
+    """Exit any process that the task forked and that returns from the task, with the status that Python would use.
 
     Such a process shares its parent's connections, and would otherwise report this job and run later ones.
     """
@@ -145,7 +145,7 @@ def _run_coroutine(coroutine: Any) -> Any:
 
 
 def _outcome_from_result(job: CurrentJob, result: Any) -> AttemptOutcome:
-    """Convert a task's return value to a successful outcome. Raise a returned `Snooze`, `Cancel` or `GiveUp`."""
+    """Convert a task's return value to a successful outcome, or raise it if it is `Snooze`, `Cancel` or `GiveUp`."""
     if isinstance(result, Snooze | Cancel | GiveUp):
         raise result
     try:

@@ -39,7 +39,7 @@ class JobId(str):
 
     __slots__ = ("how",)
     how: str
-    """Outcome of the submission that returned this handle.
+    """Whether the submission that returned this handle created a job or found one with the same unique key.
 
     It is `"new"`, or `"existing"` or `"replaced"` if this job already held the submitted key. It is empty if the
     handle did not come from a submission.

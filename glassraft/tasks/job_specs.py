@@ -86,7 +86,7 @@ def _backoff_to_wire(parts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _on_dead_to_wire(value: Any) -> Any:
-    """Convert an `on_dead` value (a task, task name or job spec) to wire format, including the task's options."""
+    """Convert `on_dead`, the job to submit if another one dies, to wire format, with its task's default options."""
     if isinstance(value, str):
         name, defaults = value, TASK_DEFAULT_OPTIONS.get(value, {})
     elif hasattr(value, "job_options"):
@@ -115,7 +115,7 @@ OPTIONS_REQUIRING_KEY: Final = ("unique_for", "on_conflict")
 
 
 def merge_options(defaults: Mapping[str, Any], overrides: Mapping[str, Any]) -> dict[str, Any]:
-    """Merge a job's options over its task's defaults, dropping defaults that conflict or need a missing `key`."""
+    """Merge a job's options over its task's defaults. Drop defaults that conflict, or that need an unset `key`."""
     job = {**defaults, **overrides}
     for option, alternative in _MUTUALLY_EXCLUSIVE_OPTIONS.items():
         if option in overrides and alternative not in overrides:
@@ -128,7 +128,7 @@ def merge_options(defaults: Mapping[str, Any], overrides: Mapping[str, Any]) -> 
 
 
 def build_job_spec(task: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Build a job spec from the arguments of `submit`. For a task name, `keywords` holds `kwargs` and job options."""
+    """Build a job's description from the arguments of `submit`. With a task name, `keywords` also holds options."""
     if isinstance(task, str):
         if args and "args" in keywords:
             raise BadArgument(f"task {task!r}: its arguments stand behind the name, or in args=[...], and not in both")
@@ -185,13 +185,13 @@ def job_to_wire(job: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def get_dependencies(job: Mapping[str, Any]) -> Sequence[Any]:
-    """Return the IDs and positions in a job's `after` option. A malformed value is left for the nodes to reject."""
+    """Return a job's dependencies (`after`), as job IDs and list positions. The nodes reject malformed values."""
     after = job.get("after")
     return after if isinstance(after, list | tuple) else ()
 
 
 def has_positional_dependencies(job: Mapping[str, Any]) -> bool:
-    """Return True if the job's `after` option refers to other jobs by their position in the same command."""
+    """Return True if the job depends on others of the same submission by list position rather than by ID."""
     return any(isinstance(each, int) for each in get_dependencies(job))
 
 

@@ -29,7 +29,6 @@ __path__: list[str] = []
 
 _INIT_FILE: Final = "__init__.py"
 _added_directories: Final[list[str]] = []
-"""Directories that this module has added to `sys.path`, in order."""
 
 
 def import_task_module(path_or_name: str) -> ModuleType:
@@ -69,7 +68,7 @@ def _find_source_file(path: Path) -> Path | None:
 
 
 def _find_import_root(file: Path) -> Path:
-    """Return the directory that contains the file's outermost package, or the file itself if it has no package."""
+    """Return the directory from which the file is imported: the parent of its outermost package, or its own."""
     directory = file.parent
     while (directory / _INIT_FILE).is_file():
         directory = directory.parent
@@ -108,7 +107,7 @@ def _quote_name_part(text: str) -> str:
 
 
 class _FilePathFinder:
-    """An import finder of last resort for this module's submodules, whose names encode file paths."""
+    """An import finder of last resort that loads a task file under a module name that encodes the file's path."""
 
     @staticmethod
     def find_spec(fullname: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
@@ -132,9 +131,10 @@ sys.meta_path.append(_FilePathFinder)
 
 
 def check_import_conflicts(file: Path, directory: Path, find_source: Callable[[Path], Path | None]) -> None:
-    """Raise `BadArgument` if the file, or a sibling that it imports, would get a module from another directory.
+    """Raise `BadArgument` if a task file's import of a neighbour would get a same-named module from elsewhere.
 
-    `find_source` returns the source file of the module at a path, or None.
+    The neighbours that it imports are checked too. `find_source` returns the source file of the module at a path,
+    or None.
     """
     seen = {file}
     pending = [file]

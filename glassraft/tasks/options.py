@@ -42,6 +42,6 @@ class CallOptions(TaskOptions, total=False):
 
 
 def check_options(name: str, options: Mapping[str, Any]) -> None:
-    """Raise `BadArgument` if no job of the named task could be submitted with these options."""
+    """Raise `BadArgument` if these job options are invalid for every job of the named task, whatever its arguments."""
     needs_key = "key" not in options and any(option in options for option in OPTIONS_REQUIRING_KEY)
     check_job(job_to_wire({"task": name, **options, **({"key": "any"} if needs_key else {})}))

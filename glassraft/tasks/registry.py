@@ -214,7 +214,7 @@ class Task(Submittable[P, R]):
 
 
 def _flatten_exception_classes(option: str, errors: object) -> tuple[type[BaseException], ...]:
-    """Flatten `errors` into a tuple of exception classes. Raise `BadArgument` now rather than later in a worker."""
+    """Flatten `errors` into a tuple of exception classes. Raise `BadArgument` for other values before a job runs."""
     if isinstance(errors, type) and issubclass(errors, BaseException):
         return (errors,)
     if isinstance(errors, Iterable) and not isinstance(errors, str):
@@ -299,7 +299,7 @@ def task(
 
 
 def _is_redefinition(task: Task[..., Any]) -> bool:
-    """Return True if the task is a redefinition of the registered task with its name, and may replace it."""
+    """Return True if `task` may replace the registered task of the same name, for example after a module reload."""
     registered = _tasks[task.name]
     if registered.function is task.function or task.place.is_same_source_rerun(registered.place):
         return True

@@ -24,7 +24,7 @@ class SourceLocation:
     file: str
     line: int
     module_code: CodeType | None = field(default=None, repr=False)
-    """The module's code object, which is a different object each time the file is loaded."""
+    """The code object of the registering module. It differs for each load of the file, which reveals a reload."""
     namespace: dict[str, Any] | None = field(default=None, repr=False)
 
     def __str__(self) -> str:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 LOG: Final = logging.getLogger("glassraft.tracing")
 TRACE_API_MODULE: Final = "opentelemetry.trace"
-"""Name of the tracing API's module. No span can exist until it is imported, so submitters only check `sys.modules`."""
+"""Name of OpenTelemetry's tracing module. No span exists until it is imported, so clients only check `sys.modules`."""
 
 # Submitting jobs
 
@@ -53,7 +53,7 @@ def _get_trace_context() -> Mapping[str, str]:
 
 
 def _truncate_trace_context(carrier: Mapping[str, str]) -> Mapping[str, str]:
-    """Return the entries that fit into the `trace` option, earliest first, so that tracing never fails a submission."""
+    """Return the trace context entries that fit the size limit, earliest first, so that tracing never fails a job."""
     fitting: dict[str, str] = {}
     for key, value in carrier.items():
         candidate = {**fitting, key: value}
@@ -66,7 +66,7 @@ def _truncate_trace_context(carrier: Mapping[str, str]) -> Mapping[str, str]:
 
 
 def make_tracing_hook(job: Mapping[str, Any]) -> "Callable[[CurrentJob], AbstractContextManager[None]] | None":
-    """Return an `around` hook that runs a claimed job's task in a span.
+    """Return a worker hook that runs a claimed job's task in an OpenTelemetry span.
 
     Return None if OpenTelemetry is not installed, or if the job has no trace and this process has not imported it.
     """

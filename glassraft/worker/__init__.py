@@ -1,7 +1,7 @@
 """The worker, which claims jobs, runs them, renews their leases and reports their outcomes.
 
-Read worker.py and attempts.py first, then the worker's threads (fetcher.py, leases.py, reporter.py), then the
-executors package. The `worker` command is in cli/commands/run_worker.py.
+Read worker.py and attempts.py first, then the worker's threads (job_fetcher.py, leases.py, outcome_reporter.py),
+then the executors package. The `worker` command is in cli/commands/run_worker.py.
 """
 
 from glassraft.util.process_lifetime import stop_with_parent

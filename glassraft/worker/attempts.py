@@ -1,7 +1,7 @@
-"""The attempts that a worker holds, from claiming a job until reporting its outcome.
+"""A worker's records of its attempts at jobs, from claiming a job until reporting its outcome.
 
-Several threads may abort an attempt (on a timeout, a lost lease or shutdown) just as the task returns.
-The first of these events wins.
+Several threads may abort an attempt (on a timeout, a lost lease or shutdown) just as the task returns. The first of
+these events wins.
 """
 
 import math
@@ -13,18 +13,18 @@ from typing import Any, Final, Protocol
 from glassraft.tasks.job import Progress
 
 FIRST_RENEWAL_DELAY_S: Final = 1.0
-"""Seconds after an attempt starts until its first lease renewal, which shows the queue that it has started.
+"""Seconds from the start of an attempt to its first job lease renewal, which proves to the queue that it started.
 
 The renewal always precedes the job's timeout, so that an attempt that times out is counted.
 """
 MAX_RENEWAL_INTERVAL_S: Final = 10.0
-"""Maximum seconds between lease renewals. The responses are how a worker learns of cancellations."""
+"""Maximum seconds between job lease renewals. A worker learns of cancellations from the responses."""
 MIN_LENDABLE_SLOTS: Final = 32
-"""Lower bound of the limit on lent slots. A job lends its slot while it waits for another job.
+"""Number of extra jobs that even a small worker may run in place of jobs that are waiting for other jobs.
 
-The limit is this or the slot count, whichever is larger. Each lent slot costs a process, and few are usually lent
-because awaited jobs are claimed first. But waits can be nested, and a slot may be lent again before a waiting job
-learns that its wait is over.
+The limit is this or the worker's concurrency, whichever is larger. Each extra job costs a process, and few are
+usually needed because awaited jobs are claimed first. But waits can be nested, and another extra job may start
+before a waiting job learns that its wait is over.
 """
 CANCELLED_RENEWAL_INTERVAL_S: Final = 2.0
 """Seconds between lease renewals of a cancelled job, so that it is aborted soon after its lease expires."""
@@ -85,7 +85,6 @@ class Attempt:
 
     @property
     def is_last(self) -> bool:
-        """Whether this is the job's last allowed attempt."""
         return bool(self.job["failures"] + 1 >= self.job["max_attempts"])
 
     @property
@@ -136,7 +135,7 @@ class Attempt:
                 self._handle.abort()
 
     def mark_aborted(self, reason: AbortReason, now: float) -> None:
-        """Record an abort reason without signalling the task, whose process is being killed anyway."""
+        """Record why the attempt is aborted without signalling the task, whose process is being killed anyway."""
         with self._lock:
             self._set_abort_reason(reason, now)
 
@@ -148,7 +147,7 @@ class Attempt:
                 self._handle.force_abort()
 
     def mark_finished(self) -> bool:
-        """Mark the attempt as finished, after which its handle is not used. Return False if it already was."""
+        """Mark the attempt as finished, so that its task is not signalled again. Return False if it already was."""
         with self._lock:
             first = not self._is_finished
             self._is_finished = True
@@ -162,23 +161,23 @@ class Attempt:
 
 
 class HeldAttempts:
-    """The attempts that a worker holds: at most one per slot, not counting those that wait for other jobs."""
+    """The job attempts that a worker has claimed and not yet reported, which count towards its concurrency limit."""
 
     def __init__(self, slots: int, *, lends_slots: bool = False) -> None:
-        """Create an empty set. With `lends_slots`, a waiting job lends its slot so that the awaited job can run."""
+        """Create an empty set. With `lends_slots`, a job that waits for another does not count towards `slots`."""
         self.slots = slots
         self._max_lent_slots = max(slots, MIN_LENDABLE_SLOTS) if lends_slots else 0
         self._attempts: set[Attempt] = set()
         self._changed = threading.Condition()
 
     def wait_for_free_slots(self, timeout_s: float) -> int:
-        """Return the number of free slots, waiting up to `timeout_s` seconds if there are none."""
+        """Return how many more jobs the worker can start, waiting up to `timeout_s` seconds if the answer is 0."""
         with self._changed:
             self._changed.wait_for(self._count_free_slots, timeout_s)
             return self._count_free_slots()
 
     def are_all_waiting(self) -> bool:
-        """Return True if no slot is free and every held job is waiting for another job."""
+        """Return True if the worker can start no more jobs and all its jobs are waiting for other jobs."""
         with self._changed:
             return not self._count_free_slots() and all(attempt.is_waiting() for attempt in self._attempts)
 
@@ -193,7 +192,7 @@ class HeldAttempts:
             self._attempts.add(attempt)
 
     def remove(self, attempts: Iterable[Attempt]) -> None:
-        """Free the slots of attempts that have been reported or whose leases were lost."""
+        """Remove attempts that have been reported or whose leases were lost, so that other jobs can start."""
         with self._changed:
             self._attempts.difference_update(attempts)
             self._changed.notify_all()

@@ -1,4 +1,4 @@
-"""The worker thread that claims jobs for free slots, using long polls at the leader."""
+"""The worker thread that claims jobs whenever the worker has spare capacity, using long polls at the leader."""
 
 import math
 import threading
@@ -13,13 +13,13 @@ from glassraft.worker.attempts import Attempt, HeldAttempts
 from glassraft.worker.queue_protocol import LOG, QueueSelection, RetryBackoff, WorkerQueue
 
 TAKE_WAIT_S: Final = 2.0
-"""Seconds that a Take request waits for a job. A stopping worker must wait for its last request."""
+"""Seconds that a request to claim jobs waits for one. A stopping worker must wait for its last such request."""
 QUIET_POLL_INTERVAL_S: Final = 2.0
 """Seconds between polls by a quiet (paused) worker to learn whether it may claim jobs again."""
 SLOT_POLL_INTERVAL_S: Final = 0.1
-"""Seconds between checks for a slot that a job has lent while it waits for another job."""
+"""Seconds between a full worker's checks of whether a job has started waiting, which lets another job run."""
 DEADLOCK_WARNING_DELAY_S: Final = 5.0
-"""Seconds for which all held jobs must wait for other jobs before the worker warns of a deadlock."""
+"""Seconds for which all of a worker's jobs must wait for other jobs before the worker warns of a deadlock."""
 DEADLOCK_WARNING_INTERVAL_S: Final = 600.0
 
 _DEADLOCK_WARNING: Final = (
@@ -29,7 +29,7 @@ _DEADLOCK_WARNING: Final = (
 
 
 class JobFetcher:
-    """A loop that claims jobs for a worker's free slots."""
+    """A loop that claims jobs whenever the worker runs fewer than its concurrency limit."""
 
     def __init__(
         self,
@@ -53,7 +53,7 @@ class JobFetcher:
         self._warn_deadlock_at = math.inf
 
     def run(self, accept: Callable[[Sequence[Attempt]], None]) -> None:
-        """Claim jobs until the worker stops, passing each batch of attempts to `accept`."""
+        """Claim jobs until the worker stops, and pass the attempts from each response to `accept`."""
         retry = RetryBackoff("cannot take jobs", self._stopping)
         while not self._stopping.is_set():
             free = self._held.wait_for_free_slots(SLOT_POLL_INTERVAL_S)

@@ -27,10 +27,10 @@ from glassraft.worker.attempts import HeldAttempts
 from glassraft.worker.queue_protocol import LOG
 
 HEARTBEAT_FRACTION: Final = 1 / 3
-"""Heartbeat interval as a fraction of the silence after which the worker is considered blocked."""
+"""Interval of a worker's heartbeats to its lease renewal process, as a fraction of the lease renewal interval."""
 EXIT_TIMEOUT_S: Final = 2.0
 PARENT_CHECK_INTERVAL_S: Final = 5.0
-"""Seconds between an idle lease process's checks that its worker is alive.
+"""Seconds between checks by an idle lease renewal process that its worker is alive.
 
 End of file on the pipe is not enough, because a process forked by a task may hold the pipe open.
 """
@@ -55,7 +55,7 @@ class LeaseProcess:
         self._last_sent_leases: Sequence[Any] = ()
 
     def start(self) -> None:
-        """Start the lease process. If that fails, the worker runs jobs without it."""
+        """Start the backup process that renews job leases. If that fails, the worker runs jobs without it."""
         if getattr(sys, "frozen", False):  # in a frozen application, `sys.executable` is not Python
             return
         root = str(Path(glassraft.__file__).parents[1])
@@ -70,7 +70,7 @@ class LeaseProcess:
             self._send([self._cluster.addresses, self._cluster.access.serialize()])
 
     def send_heartbeat(self, *, force: bool = False) -> None:
-        """Send the list of running jobs if it is due. Use `force` before starting a job, which may hold the GIL."""
+        """Send the running jobs to the renewal process, if due. Use `force` before a job starts and holds the GIL."""
         with self._lock:
             if self._process is None or (not force and time.monotonic() < self._next_heartbeat_at):
                 return
@@ -83,7 +83,7 @@ class LeaseProcess:
             self._last_sent_leases = leases
 
     def close(self) -> None:
-        """Stop the lease process, and kill it if it does not exit in time."""
+        """Stop the process that renews job leases, and kill it if it does not exit in time."""
         with self._lock:
             process = self._process
             if process is None:
@@ -108,7 +108,7 @@ class LeaseProcess:
 
 
 def run_lease_process(worker: str, lease_s: str, parent: str) -> None:
-    """Run the main loop of the lease process until the worker closes it or exits."""
+    """Renew the worker's job leases whenever its heartbeats stop, until the worker closes this process or exits."""
     from glassraft.client.client import JobQueue
 
     # Stopping a worker or closing its terminal may signal all of its processes.

@@ -12,11 +12,11 @@ from glassraft.worker.queue_protocol import RetryBackoff, WorkerQueue
 
 POLL_INTERVAL_S: Final = 0.1
 PROGRESS_INTERVAL_S: Final = 2.0
-"""Minimum seconds between renewals triggered by new progress. Each renewal costs a Raft log entry."""
+"""Minimum seconds between job lease renewals that only report new progress. Each costs a Raft log entry."""
 
 
 class LeaseRenewer:
-    """A loop that renews all of a worker's due job leases in one Extend request, along with their progress."""
+    """A loop that renews all of a worker's due job leases in one request, which also reports the jobs' progress."""
 
     def __init__(
         self,
@@ -28,7 +28,7 @@ class LeaseRenewer:
         stopped: threading.Event,
         lease_process: LeaseProcess | None = None,
     ) -> None:
-        """Create the renewer. `lease_process` is the fallback for jobs in threads, which can starve this loop."""
+        """Create the renewer. `lease_process` renews the leases instead if a job in a thread holds the GIL."""
         self._queue = queue
         self._held = held
         self._worker_name = worker
@@ -38,7 +38,7 @@ class LeaseRenewer:
         self._lease_process = lease_process
 
     def report_start(self, attempts: Sequence[Attempt]) -> None:
-        """Report the start of attempts by renewing their leases, and abort them if the request fails."""
+        """Tell the queue that attempts are starting, by renewing their leases. Abort them if the request fails."""
         now = time.monotonic()
         try:
             self._renew(attempts, now)
@@ -96,7 +96,7 @@ class TimeoutMonitor:
         self._stopped = stopped
 
     def run(self) -> None:
-        """Check the attempts periodically until the worker has stopped."""
+        """Abort the attempts that exceed their timeout, checking periodically until the worker has stopped."""
         while not self._stopped.wait(POLL_INTERVAL_S):
             now = time.monotonic()
             for attempt in self._held.all():

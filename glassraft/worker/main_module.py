@@ -35,7 +35,7 @@ def mark_as_job_process() -> None:
 
 
 def is_import_in_job_process() -> bool:
-    """Return True if the caller is a module that creates a worker on import, and a job process is importing it."""
+    """Return True if a worker is being started only because a child process for jobs is importing a user module."""
     if _is_reimporting_main():
         frame: FrameType | None = sys._getframe()
         while frame is not None and frame.f_code.co_name != "<module>":
@@ -78,7 +78,7 @@ def _is_defined_at_prompt(task: Task[..., Any]) -> bool:
 
 
 def _find_reimported_main_file() -> Path | None:
-    """Return the main module's file if child processes run it again. They do not run a __main__.py."""
+    """Return the main module's file if child processes import it again. They skip a package's __main__.py."""
     main = sys.modules["__main__"]
     name = getattr(getattr(main, "__spec__", None), "name", "")
     file = getattr(main, "__file__", None)
@@ -105,7 +105,7 @@ def check_main_guard() -> None:
 
 
 def exit_if_reimporting_main() -> None:
-    """Exit with an error if this is a job process whose import of the main module is starting a worker."""
+    """Exit with an error if a child process for jobs starts a worker while it imports the main module."""
     if _is_reimporting_main():
         print(_MISSING_GUARD_MESSAGE.format(file="the program's file", where=""), file=sys.stderr, flush=True)
         os._exit(1)

@@ -42,23 +42,23 @@ class WorkerQueue(Protocol):
         """
 
     def complete_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
-        """Report successful attempts as (job, token, result, submit), atomically creating the jobs in `submit`."""
+        """Report successful attempts as (job, token, result, submit), where `submit` lists follow-up jobs."""
 
     def fail_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
         """Report failed attempts as (job, token, error, traceback, retry)."""
 
     def release_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
-        """Release jobs to the queue, given as (job, token, delay, reason, task_is_unknown, cancels_itself)."""
+        """Return claimed jobs to the queue, given as (job, token, delay, reason, task_is_unknown, cancels_itself)."""
 
     def tell_unknown(self, worker: str, tasks: Iterable[str], queue: str, task: str) -> UnknownTaskAdvice:
-        """Report that the worker can run `tasks` but not `task`.
+        """Tell the leader that the worker claimed a job of the unknown `task`, and that it can run only `tasks`.
 
         In the response, `others` is true if another worker of `queue` may know the task, and `at_once` is true if
         the job should be released without a delay.
         """
 
     def tell_end(self, worker: str, life: str) -> None:
-        """Remove a stopping worker from the worker list. `life` identifies its incarnation."""
+        """Remove a stopping worker from the leader's worker list. `life` is a random ID of this run of the worker."""
 
 
 class RetryBackoff:

@@ -20,7 +20,7 @@ from glassraft.worker.queue_protocol import LOG, RetryBackoff, WorkerQueue
 
 MAX_BATCH_SIZE: Final = 500
 MAX_BATCH_BYTES: Final = 1024 * 1024
-"""Size at which a batch of reports is full. A command holds 4 MiB, and nested JSON can double in size."""
+"""Bytes of job outcomes that fill one request. A command holds 4 MiB, and nested JSON can double in size."""
 
 COMPLETE: Final = "complete"
 FAIL: Final = "fail"
@@ -29,7 +29,7 @@ RELEASE: Final = "release"
 _LEASE_LOST_REASONS: Final = ("stale_token", "wrong_state", "not_found")
 """Rejection reasons which mean that the job does not belong to this worker any more."""
 _PERMANENT_FAULTS: Final = ("bad_argument", "too_large", "full", "key_held", "not_found")
-"""Faults that a retry cannot fix. Here "not_found" means that a follow-up job's dependency is missing."""
+"""Faults that resending a job's outcome cannot fix. "not_found" means that a follow-up job's dependency is missing."""
 
 
 @dataclass(slots=True)
@@ -47,13 +47,13 @@ class Report:
 
     @property
     def request_item(self) -> tuple[Any, ...]:
-        """The report as an item of a Complete, Fail or Release request."""
+        """The job ID, fencing token and outcome, as one item of a CompleteMany, FailMany or ReleaseMany request."""
         job = self.attempt.job
         return (job["id"], job["token"], *self.arguments)
 
 
 class Reporter:
-    """A loop that sends a worker's reports in batches. `run` needs its own thread; `report` is thread-safe."""
+    """A loop that sends job outcomes to the queue, several per request. `run` needs its own thread."""
 
     def __init__(
         self, queue: WorkerQueue, held: HeldAttempts, stopping_now: threading.Event, stopped: threading.Event
@@ -66,15 +66,15 @@ class Reporter:
         self._pending: SimpleQueue[Report | None] = SimpleQueue()
 
     def report(self, report: Report) -> None:
-        """Enqueue a report. Its attempt occupies a slot until the report has been sent."""
+        """Enqueue a job's outcome, from any thread. The job counts as running until the outcome has been sent."""
         self._pending.put(report)
 
     def close(self) -> None:
-        """Make `run` return after it has sent the pending reports."""
+        """Make `run` return after it has sent the pending job outcomes."""
         self._pending.put(None)
 
     def run(self) -> None:
-        """Send reports until `close` is called."""
+        """Send the enqueued job outcomes to the queue until `close` is called."""
         while (first := self._pending.get()) is not None:
             batch = self._collect_batch(first)
             for kind in (COMPLETE, FAIL, RELEASE):
@@ -83,7 +83,7 @@ class Reporter:
                     self._send(kind, reports)
 
     def _collect_batch(self, first: Report) -> Sequence[Report]:
-        """Return `first` and the reports that are already pending, up to the batch limits."""
+        """Return `first` and as many other pending outcome reports as fit into one request."""
         batch, size = [first], first.size
         while len(batch) < MAX_BATCH_SIZE and size < MAX_BATCH_BYTES:
             try:
@@ -124,7 +124,7 @@ class Reporter:
         return self._queue.release_many(items)
 
     def _handle_rejected_batch(self, kind: str, reports: Sequence[Report], error: GlassraftError) -> None:
-        """Handle a rejected request. One invalid report fails the whole batch, so resend each report separately."""
+        """Handle a rejected request. One invalid outcome fails the whole request, so resend each one separately."""
         if len(reports) > 1:
             for report in reports:
                 self._send(kind, [report])
@@ -151,7 +151,7 @@ class Reporter:
             self._handle_rejected_report(report, response["message"], response["why"])
 
     def _handle_rejected_report(self, report: Report, message: str, reason: str) -> None:
-        """Log a rejected report, and turn a rejected completion into a failure.
+        """Log that the queue rejected a job's outcome. If that was a success, report the attempt as failed instead.
 
         The job is retried only if another attempt could have a different outcome.
         """
@@ -174,7 +174,7 @@ def build_release_report(
     task_is_unknown: bool = False,
     cancels_itself: bool = False,
 ) -> Report:
-    """Build a report that releases the job to run after `delay_s` seconds, or cancels it if `cancels_itself`."""
+    """Build a report that returns the job to its queue for `delay_s` seconds, or cancels it if `cancels_itself`."""
     return Report(RELEASE, attempt, (delay_s, reason, task_is_unknown, cancels_itself), log_message)
 
 

@@ -1,7 +1,7 @@
 """The `Worker` class: startup, shutdown, and the handling of each attempt's outcome.
 
-A worker uses four threads: one claims jobs (fetcher.py), one renews leases and one enforces timeouts (leases.py),
-and one reports outcomes (reporter.py). A `Runner` executes the jobs (executors/base.py).
+A worker uses four threads: one claims jobs (job_fetcher.py), one renews leases and one enforces timeouts
+(leases.py), and one reports outcomes (outcome_reporter.py). A `Runner` executes the jobs (executors/base.py).
 """
 
 import atexit
@@ -54,10 +54,10 @@ LEASE_S: Final = 30.0
 GRACE_S: Final = 25.0
 """Seconds that a stopping worker lets jobs finish. Kubernetes kills a process after 30 s."""
 RELEASE_TIMEOUT_S: Final = 2.0
-"""Seconds that a stopping worker spends trying to release its unfinished jobs."""
+"""Seconds that a stopping worker spends trying to return its unfinished jobs to the queue."""
 MAX_RELEASE_DELAY_S: Final = 300.0
 MAX_IMMEDIATE_RELEASES: Final = 100
-"""Maximum number of times in a row that a job with an unknown task is released at once for other workers.
+"""Maximum consecutive times that a job whose task is unknown here is returned, undelayed, for other workers to claim.
 
 This is far below the number of releases that the queue treats as an error.
 """
@@ -367,7 +367,6 @@ class Worker:
             time.sleep(0.02)
 
     def _describe(self) -> Mapping[str, Any]:
-        """Return the details of this worker that the leader shows in its worker list."""
         return {
             "host": socket.gethostname(),
             "pid": os.getpid(),
@@ -428,7 +427,7 @@ class Worker:
         self._release_with_backoff(attempt, why, task_is_unknown=False)
 
     def _release_unknown_task(self, attempt: Attempt, reason: str) -> None:
-        """Release a job whose task is unknown here, without a delay if the job will not return to this worker."""
+        """Return a job with an unknown task to its queue, without a delay if this worker will not get it again."""
         job = attempt.job
         self._missing_tasks.add(job["task"])
         response: UnknownTaskAdvice = {"others": False, "at_once": False}
@@ -445,7 +444,7 @@ class Worker:
             self._release_with_backoff(attempt, reason, task_is_unknown=True)
 
     def _release_with_backoff(self, attempt: Attempt, reason: str, *, task_is_unknown: bool) -> None:
-        """Release a job that cannot run here, with a delay that doubles with each release."""
+        """Return a job that cannot run here to its queue, with a delay that doubles each time."""
         job = attempt.job
         delay_s = min(2.0 ** min(job.get("releases", 0), 20), MAX_RELEASE_DELAY_S)
         LOG.warning("%s %s is given back, for %g s at least: %s", job["id"], job["task"], delay_s, reason)
@@ -472,7 +471,7 @@ class Worker:
 
 
 def _build_report(attempt: Attempt, done: AttemptOutcome, elapsed: str) -> Report:
-    """Build the Complete, Fail or Release report for an attempt's outcome."""
+    """Convert an attempt's outcome to a report that completes, fails or requeues its job."""
     reason = attempt.abort_reason
     if done.ok:
         return Report(

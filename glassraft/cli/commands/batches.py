@@ -1,4 +1,4 @@
-"""The `batches` command, which lists, shows, opens and closes batches."""
+"""The `batches` command, which lists, shows, opens and closes batches (named sets of jobs)."""
 
 import argparse
 

@@ -37,7 +37,7 @@ def add_job_selection_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def parse_job_filter(options: argparse.Namespace) -> dict[str, Any]:
-    """Return the job filter, which is empty if IDs were given. Raise `BadArgument` for neither or both."""
+    """Return the job filter from the options, or {} if job IDs were given. Raise `BadArgument` for neither or both."""
     filters = args.specified_options(options, _FILTER_OPTIONS)
     if options.older_than is not None:
         filters["before"] = time.time() - options.older_than

@@ -15,7 +15,7 @@ RESET_TO_DEFAULT: Final = "default"
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    """Register `cluster`. Its `run` and membership subcommands are dispatched by launch.py."""
+    """Register the `cluster` command. launch.py forwards its `run` and membership subcommands to cluster.py."""
     group = commands.add_group("cluster", _run_show, "show how the nodes are and what the cluster allows; change that")
     args.add_stale_option(group.add("show", _run_show, "show how the nodes are, and what the cluster allows"))
     group.add(

@@ -16,7 +16,7 @@ from glassraft.cli.options import CommandRegistry
 
 @dataclass(frozen=True, slots=True)
 class CommandCompletions:
-    """The subcommands, options and option values that can follow the command at `path`."""
+    """The words that shell completion offers after one command: its subcommands, options and option values."""
 
     path: tuple[str, ...]
     commands: dict[str, str]
@@ -134,12 +134,12 @@ def _shell_function_name(program: str) -> str:
 
 
 def _command_path_patterns(all_levels: Sequence[CommandCompletions]) -> list[str]:
-    """Return each command's path as a quoted shell `case` pattern."""
+    """Return each subcommand's full name, such as "queues show", as a quoted shell `case` pattern."""
     return [f'" {" ".join(level.path)}"' for level in all_levels if level.path]
 
 
 def _format_case_branches(all_levels: Sequence[CommandCompletions], values: bool, variable: str = "words") -> str:
-    """Return the shell `case` branches for each command path or, with `values`, for each option with choices."""
+    """Return the shell `case` branches that list the completions of each command or, with `values`, each option."""
     cases = []
     for level in all_levels:
         path = "".join(f" {command}" for command in level.path)

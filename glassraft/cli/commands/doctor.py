@@ -32,10 +32,10 @@ from glassraft.util.console import quote_command
 
 RPC_TIMEOUT_S: Final = 3.0
 CERTIFICATE_WARNING_DAYS: Final = 30
-"""Days before a certificate expires from which `doctor` warns."""
+"""Remaining validity of a certificate, in days, below which `doctor` warns."""
 
 LONG_WAIT_S: Final = 60.0
-"""Seconds that a job may be ready before `doctor` checks whether any worker can run it."""
+"""Seconds that a ready job may stay unclaimed before `doctor` checks whether any worker can run it."""
 
 ELECTION_WAIT_S: Final = 1.5
 """Seconds to allow for a new leader to be elected and to contact all nodes."""
@@ -59,7 +59,7 @@ T = TypeVar("T")
 
 
 class Finding(NamedTuple):
-    """The result of a check: its subject (`about`), status (`is_so`) and remedy (`to_do`, empty if healthy)."""
+    """The result of one diagnostic check: what was checked, its status, and a remedy (empty if it is healthy)."""
 
     about: str
     is_so: str
@@ -90,7 +90,7 @@ def _format_findings(findings: list[Finding]) -> str:
 
 
 def run_checks(options: argparse.Namespace, config: Config) -> Iterator[Finding]:
-    """Yield the findings of all checks, from config.json to the waiting jobs."""
+    """Run all diagnostic checks and yield their findings, starting with config.json and ending with waiting jobs."""
     yield from check_config(config)
     yield from check_secrets(config)
     yield from check_certificate_authority(config)
@@ -124,7 +124,7 @@ def check_config(config: Config) -> Iterator[Finding]:
 
 
 def check_secrets(config: Config) -> Iterator[Finding]:
-    """Report an unreadable secrets file, old secrets that are still accepted, and optional authentication."""
+    """Report an unreadable secrets file, old secrets that still work, and authentication that is not enforced."""
     if config.secrets is None:
         return
     try:
@@ -165,7 +165,7 @@ def check_local_disk(config: Config) -> Iterator[Finding]:
 
 
 def check_nodes(config: Config, access: ClientCredentials) -> tuple[list[Finding], dict[int, Mapping[str, Any]]]:
-    """Check every node and return the findings and State responses. A moved member is checked at its new address."""
+    """Check every node, at its registered address if that differs from config.json. Return findings and statuses."""
     results = {node.id: check_node(config, node, access) for node in config.nodes}
     for node in _find_moved_nodes(config, {id: state for id, (_, state) in results.items() if state is not None}):
         findings, state = check_node(config, node, access)
@@ -205,7 +205,7 @@ def _find_moved_nodes(config: Config, states: Mapping[int, Mapping[str, Any]]) -
 def check_node(
     config: Config, node: NodeAddress, access: ClientCredentials
 ) -> tuple[list[Finding], Mapping[str, Any] | None]:
-    """Check a node's reachability, ID, version and certificate. Return the findings and its State response."""
+    """Check a node's reachability, ID, version and certificate. Return the findings and the node's Raft status."""
     try:
         with contextlib.closing(Connection(node.host, node.port, access=access)) as connection:
             ping = connection.call("Ping", timeout_s=RPC_TIMEOUT_S)
@@ -340,12 +340,12 @@ def check_unserved_queues(stats: Stats, workers: Sequence[WorkerDetails]) -> Ite
 
 
 def _find_long_waiting_queues(stats: Stats) -> Mapping[str, float]:
-    """Return the age in seconds of the oldest ready job, for each queue in which it exceeds `LONG_WAIT_S`."""
+    """Return the seconds that the oldest ready job has waited, for each queue in which that is over a minute."""
     return {queue: ms / 1_000 for queue, ms in stats["oldest_ready_ms"].items() if ms > LONG_WAIT_S * 1_000}
 
 
 def check_unknown_tasks(queue: JobQueue, name: str) -> Iterator[Finding]:
-    """Report the tasks that no worker of a queue knows, among the 100 newest long-waiting jobs."""
+    """Report the tasks that none of a queue's workers can run, among its 100 newest long-unclaimed jobs."""
     page = queue.list(queue=name, state="ready", before=time.time() - LONG_WAIT_S)
     for task, job in {job["task"]: job["id"] for job in page["jobs"]}.items():
         with contextlib.suppress(Fault):  # the job was removed, or the node runs an older version

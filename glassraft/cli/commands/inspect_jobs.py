@@ -94,7 +94,6 @@ def iter_matching_jobs(
 
 
 def _fetch_full_page(queue: JobQueue, *, stale: bool, **filters: Any) -> FullJobPage:
-    """Fetch a page of jobs with all of their fields."""
     try:
         page: FullJobPage = queue.list(stale=stale, full=True, **filters)
     except Fault as fault:
@@ -137,7 +136,7 @@ def _run_wait(options: argparse.Namespace) -> int:
 
 
 def wait_for_jobs(queue: JobQueue, jobs: Sequence[str], within_s: float | None) -> dict[str, JobOutcome]:
-    """Wait for jobs like `JobQueue.wait`, and explain once why the first is unfinished if the wait is long.
+    """Wait for jobs to finish. If that takes long, print once why the first of them has not finished.
 
     On Ctrl-C, print a reminder that the jobs continue.
     """

@@ -1,4 +1,4 @@
-"""The commands that start a node, a local cluster or the window.
+"""The commands that start a node, a local cluster or the visualizer window.
 
 Each runs a separate script (node.py, cluster.py or visualizer.py) in this process, with its own arguments.
 """
@@ -32,7 +32,7 @@ SCRIPTS_BY_COMMAND: Final[dict[tuple[str, ...], str]] = {
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    """Register the commands for --help only. `dispatch_to_script` handles them before the main parser runs."""
+    """List `node` and `window` in --help. `dispatch_to_script` runs them before the main parser is reached."""
     commands.add("node", reject_undispatched_command, "start a node of a cluster here (node --help)")
     commands.add(
         "window",
@@ -42,12 +42,12 @@ def add_commands(commands: CommandRegistry) -> None:
 
 
 def reject_undispatched_command(options: argparse.Namespace) -> NoReturn:
-    """Reject a script command that `dispatch_to_script` missed because an abbreviated option preceded it."""
+    """Raise `BadArgument` because an abbreviated option preceded a command, such as `node`, that runs a script."""
     raise BadArgument(f"options belong behind the command: {options.command.prog} --config FILE")
 
 
 def dispatch_to_script(arguments: Sequence[str]) -> None:
-    """Run the script that the arguments select, which then exits. Return if they select no script."""
+    """Run node.py, cluster.py or visualizer.py and exit if the command line selects one. Otherwise return."""
     try:
         options, remaining = build_global_parser(allow_abbrev=False, exit_on_error=False).parse_known_args(arguments)
     except argparse.ArgumentError:
@@ -63,7 +63,7 @@ def dispatch_to_script(arguments: Sequence[str]) -> None:
 
 
 def _build_config_arguments(command_path: Sequence[str], options: argparse.Namespace) -> list[str]:
-    """Return the --config arguments for a script. Raise `BadArgument` for options that it does not accept."""
+    """Return the --config arguments to pass to a script such as node.py. Raise `BadArgument` for other options."""
     command = " ".join(command_path)
     if options.json or options.patience is not None:
         timeout_flag = "--timeout" if "has_timeout_flag" in options else "--patience"

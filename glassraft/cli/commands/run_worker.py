@@ -1,4 +1,4 @@
-"""The `worker` and `tasks` commands."""
+"""The `worker` command, which runs jobs until it is stopped, and the `tasks` command, which lists the known tasks."""
 
 import argparse
 import csv
@@ -24,7 +24,7 @@ from glassraft.worker import GRACE_S, Worker, stop_with_parent
 from glassraft.worker.worker import PROCESSES, THREADS
 
 SUPERVISED_GRACE_S: Final = 2.0
-"""Seconds that a supervised worker lets jobs finish when it stops."""
+"""Seconds that a worker started with --supervised (by a parent process) lets its jobs finish when it stops."""
 LOG_LEVELS: Final = ("debug", "info", "warning", "error")
 
 

@@ -1,4 +1,4 @@
-"""The `schedules` command, which adds, lists, shows, drops and fires schedules."""
+"""The `schedules` command, which adds, lists, shows, drops and manually runs the schedules of periodic jobs."""
 
 import argparse
 from typing import Final

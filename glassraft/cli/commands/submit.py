@@ -1,4 +1,4 @@
-"""The `submit` command."""
+"""The `submit` command, which submits a job and optionally waits for its result."""
 
 import argparse
 import sys
@@ -93,7 +93,7 @@ def _run_submit(options: argparse.Namespace) -> int:
 
 
 def _describe_key_conflict(queue: JobQueue, job: Job[Any]) -> str:
-    """Describe the effect of a submission whose key `job` holds, with a remedy if that job is dead or cancelled."""
+    """Describe the effect of submitting a duplicate of `job` (same key), with a remedy if it is dead or cancelled."""
     if job.how == "replaced":
         return "it has the new arguments"
     # The submission succeeded, even if the job has since been removed or the cluster has lost its leader.

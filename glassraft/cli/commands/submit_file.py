@@ -54,7 +54,7 @@ def submit_from_file(options: argparse.Namespace, defaults: Mapping[str, Any]) -
 
 
 def _read_source(source: str) -> tuple[str, str, Path]:
-    """Return the source's display name, contents and journal path. A regular file's journal is next to it."""
+    """Read the job file or standard input. Return its name, its contents and the path of its progress journal."""
     path = Path(source)
     if source == "-":
         source = "standard input"
@@ -70,7 +70,7 @@ def _read_source(source: str) -> tuple[str, str, Path]:
 def _submit_with_journal(
     queue: JobQueue, journal: SubmitJournal, jobs: Sequence[str], lines: Sequence[JobLine], skip: int | None
 ) -> list[str]:
-    """Submit the jobs that the journal has not recorded, one command at a time, and return all job IDs."""
+    """Submit the jobs that the progress journal has not recorded, one request at a time. Return all job IDs."""
     try:
         journal.resume(queue, jobs, skip)
         first = journal.submitted_count
@@ -96,7 +96,7 @@ def _submit_with_journal(
 
 
 def _resolve_dependencies(line: JobLine, text: str, ids: Sequence[str]) -> str:
-    """Return a job's JSON with its `after` positions resolved, given the `ids` of the jobs already submitted."""
+    """Return a job's JSON, with dependencies on jobs that are already submitted changed from file positions to IDs."""
     if not ids or not has_positional_dependencies(line.job):
         return text
     after = [_resolve_position(each, ids) if isinstance(each, int) else each for each in line.job["after"]]

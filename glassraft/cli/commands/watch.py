@@ -1,4 +1,4 @@
-"""The `watch` and `export` commands."""
+"""The `watch` command, which shows live queue statistics, and `export`, which prints jobs as JSON lines."""
 
 import argparse
 import json

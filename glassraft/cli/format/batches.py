@@ -1,4 +1,4 @@
-"""Pure functions that format batches and bulk operations."""
+"""Pure functions that format job batches, and the progress of operations on all jobs that match a filter."""
 
 from collections.abc import Sequence
 from typing import Final

@@ -1,7 +1,7 @@
 """Pure functions that format jobs, statistics and workers as tables and lines.
 
-`format_table`, `format_field` and `format_value_inline` escape control characters in user data. Other functions
-that show user data must escape it with `glassraft.util.console`.
+`format_table`, `format_field` and `format_value_on_one_line` escape control characters in user data. Other
+functions that show user data must escape it with `glassraft.util.console`.
 """
 
 import json
@@ -43,7 +43,7 @@ def format_table(headers: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
 
 
 def format_field(label: str, text: str) -> str:
-    """Format a label and its value for a detail view. The label column fits "cancel_requested"."""
+    """Format one "label value" line of a detail view. The label column is wide enough for "cancel_requested"."""
     indented = console.escape_multiline(text).rstrip("\n").replace("\n", "\n" + " " * 19)
     return f"  {label:<16} {indented}"
 
@@ -151,7 +151,7 @@ def _format_timings(details: JobDetails) -> list[str]:
 _FIELDS_SHOWN_SEPARATELY: Final = frozenset(
     ("id", "state", "history", "error", "result", "attempt", "attempts_allowed", "failures", "max_attempts")
 )
-"""Job fields that are left out of the sorted list because they are shown elsewhere, such as under `tries`."""
+"""Job fields that the detail view leaves out of its alphabetical list, because it shows them in other places."""
 
 _FIELDS_HIDDEN_IF_EMPTY: Final = ("kwargs", "never_started", "priority", "releases")
 """Job fields that are omitted if they are zero or empty."""
@@ -212,7 +212,7 @@ def _format_job_counts(statistics: Stats) -> str:
 
 
 def format_watch_screen(current: Stats, previous: Stats | None, worker_list: Sequence[Mapping[str, Any]]) -> str:
-    """Format one screen of `watch`: the queues, their rates since the previous poll, and the workers.
+    """Format one screen of the `watch` command: the queues, their job rates since the last poll, and the workers.
 
     The first screen shows the rates of the last minute.
     """

@@ -37,7 +37,7 @@ STYLES: Final = {
     r"\bdead\b": "red",
     r"\b(?:cancelled|paused)\b": "yellow",
 }
-"""Styles for table headers and job states, by pattern. `rich` handles NO_COLOR and monochrome terminals."""
+"""Terminal colours for table headers and job states, by regex. `rich` handles NO_COLOR and monochrome terminals."""
 
 
 def is_terminal() -> bool:
@@ -45,7 +45,6 @@ def is_terminal() -> bool:
 
 
 def crop_to_terminal(text: str) -> str:
-    """Crop `text` to the terminal's width and height."""
     columns, rows = shutil.get_terminal_size()
     return "\n".join(console.truncate_to_width(line, columns) for line in text.splitlines()[: rows - 2])
 

@@ -1,4 +1,4 @@
-"""Pure functions that format queues, their limits and their partitions."""
+"""Pure functions that format queues, their limits and their partitions (groups of jobs, such as tenants)."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -8,7 +8,7 @@ from glassraft.cli.format.jobs import format_table
 from glassraft.jobqueue.states import READY, RUNNING, SCHEDULED, STATES
 
 UNNAMED_PARTITION_LABEL = "(none)"
-"""The label of the queue partition that holds jobs submitted without one."""
+"""The label shown for the jobs of a queue that were submitted without a partition (tenant) name."""
 
 
 def format_queue_settings(queue: Mapping[str, Any]) -> str:
@@ -24,7 +24,7 @@ def format_queue_settings(queue: Mapping[str, Any]) -> str:
 
 
 def format_queue_details(queue: QueueDetails) -> str:
-    """Format a queue's job counts, its limits and the partitions that have ready or running jobs."""
+    """Format a queue's job counts, its limits and the partitions (tenants) that have ready or running jobs."""
     jobs = [f"{queue['jobs'][state]:,} {state}" for state in STATES if state in queue["jobs"]]
     lines = [queue["queue"], f"  jobs      {', '.join(jobs) or 'none'}"]
     summary = _summarise_settings(queue["settings"])
@@ -67,7 +67,7 @@ def _summarise_settings(settings: Mapping[str, Any]) -> str:
 
 
 def _format_limits(limits: Mapping[str, Any], prefix: str = "") -> str:
-    """Format the limits that are set. A limit of None is shown as unlimited, or omitted if `prefix` is given."""
+    """Format a queue's concurrency and rate limits. None is shown as unlimited, or omitted if `prefix` is given."""
     parts = []
     for name, kind in ((f"{prefix}max_running", "running"), (f"{prefix}rate", "rate")):
         limit = limits.get(name)

@@ -1,4 +1,4 @@
-"""Pure functions that format schedules."""
+"""Pure functions that format the schedules of periodic jobs."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -61,7 +61,7 @@ def format_set_confirmation(response: Mapping[str, Any]) -> str:
 
 
 def format_firing_result(response: ScheduleRun) -> str:
-    """Format the result of firing a schedule manually."""
+    """Format the result of running a schedule manually: the submitted job, or why none was submitted."""
     return "  ".join(part for part in (response["event"], response["job"], response["reason"]) if part)
 
 

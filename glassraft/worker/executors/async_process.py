@@ -44,11 +44,11 @@ class AsyncJobProcess:
 
     @property
     def is_retired(self) -> bool:
-        """Whether the process was due for recycling and has exited."""
+        """Whether the process reached its job or memory limit and has exited."""
         return self._is_recycling and self._process is None
 
     def run(self, attempt: Attempt) -> bool:
-        """Start an attempt. Return False if the process is being recycled and accepts no more jobs."""
+        """Start an attempt at a job. Return False if the process is being replaced and accepts no more jobs."""
         try:
             with self._lock:
                 if self._is_recycling:
@@ -75,7 +75,7 @@ class AsyncJobProcess:
             reader.join(EXIT_TIMEOUT_S)
 
     def send(self, message: Any) -> None:
-        """Send a message to the process. If the process has died, drop the message; the reader handles the death."""
+        """Send a message to the child process. If the child has died, drop it; the reader thread handles the death."""
         connection = self._connection
         if connection is None:
             return
@@ -86,7 +86,7 @@ class AsyncJobProcess:
             return
 
     def force_abort(self, run_id: int) -> None:
-        """Kill the process to abort one job. The attempts of the other jobs in it do not count."""
+        """Kill the process to abort one job. The other jobs in it are released without using up an attempt."""
         with self._lock:
             process = self._process
             others = [attempt for number, (attempt, _) in self._runs.items() if number != run_id]
@@ -147,7 +147,7 @@ class AsyncJobProcess:
 
 
 class _AsyncJobHandle:
-    """The `ExecutionHandle` of one job in the process for async jobs."""
+    """The handle with which the worker stops and monitors one job in the child process for async jobs."""
 
     def __init__(self, child: AsyncJobProcess, run_id: int) -> None:
         self._child = child

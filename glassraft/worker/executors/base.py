@@ -45,7 +45,7 @@ class ProcessSetup:
     initializer: Callable[[], object] | None = None
     """A function called once in each process, after the tasks have been imported."""
     cluster: ClusterEndpoints | None = None
-    """The worker's cluster, to which tasks submit jobs unless the application configures another queue."""
+    """The cluster's addresses and credentials, with which tasks submit jobs unless another queue is configured."""
     recycle_policy: RecyclePolicy = NO_RECYCLING
     uses_django: bool = field(default_factory=is_django_set_up)
     worker_pid: int = field(default_factory=os.getpid)
@@ -72,7 +72,7 @@ def _get_cached_queue(cluster: ClusterEndpoints) -> "JobQueue":
 
 
 class OutcomeListener(Protocol):
-    """The receiver of a runner's outcomes. Any thread may call it, once per attempt."""
+    """The receiver of the outcomes of job attempts from an executor. Any thread may call it, once per attempt."""
 
     def ended(self, attempt: Attempt, done: AttemptOutcome) -> None:
         """Handle the outcome of an attempt that finished or was aborted."""
@@ -85,7 +85,7 @@ ABORTED_BEFORE_START: Final = AttemptOutcome(False, error="it was ended before i
 
 
 class Runner(Protocol):
-    """An executor backend that runs a worker's attempts, as many at a time as the worker has slots."""
+    """An executor backend that runs a worker's jobs, up to the worker's concurrency limit at a time."""
 
     def start(self) -> None:
         """Start threads or processes in advance, so that the first jobs start without delay."""
@@ -98,7 +98,7 @@ class Runner(Protocol):
 
 
 class InProcessHandle:
-    """The `ExecutionHandle` and `WorkerChannel` of a job that runs in the current process."""
+    """The channel for stop requests and progress between a worker and a job that runs in the same process."""
 
     def __init__(self, queue: "JobQueue | None" = None, cancel: Callable[[], None] | None = None) -> None:
         """Create a handle. `queue` is the worker's queue, and `cancel` aborts the task if that is possible."""
@@ -129,7 +129,7 @@ class InProcessHandle:
             self._cancel()
 
     def abort(self) -> None:
-        """Ask the task to stop. A thread cannot be killed, so its slot is occupied until the task returns."""
+        """Ask the task to stop. A thread cannot be killed, so the job counts as running until the task returns."""
         self.request_stop()
 
     def force_abort(self) -> None:

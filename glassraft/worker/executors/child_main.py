@@ -1,6 +1,6 @@
 """The entry points of a worker's child processes, for sync jobs and for async jobs.
 
-A child exits when its pipe closes or the worker exits for any reason. The worker's side is in process_slot.py and
+A child exits when its pipe closes or the worker exits for any reason. The worker's side is in sync_process.py and
 async_process.py.
 """
 
@@ -28,14 +28,14 @@ PROGRESS_INTERVAL_S: Final = 0.5
 INITIAL_JOB_STATUS: Final = (None, False)
 SAFE_PATH_VARIABLE: Final = "PYTHONSAFEPATH"
 SAFE_PATH_MARKER: Final = "glassraft"
-"""The PYTHONSAFEPATH value that marks it as set by the worker.
+"""The value that the worker gives PYTHONSAFEPATH, so that a child process can tell that the user did not set it.
 
 The child then unsets the variable, because a script that a task starts may import from its own directory.
 """
 
 
 def serve_sync_jobs(connection: Connection, shared_state: SharedJobState, setup: ProcessSetup) -> None:
-    """Run sync jobs one at a time until the pipe closes, replying to each with (Done, recycle reason or "")."""
+    """Run sync jobs one at a time until the pipe closes. Reply with the outcome and any reason to be replaced."""
     _initialise_child(connection, setup)
     jobs = 0
     while (job := _receive_message(connection)) is not None:
@@ -45,10 +45,10 @@ def serve_sync_jobs(connection: Connection, shared_state: SharedJobState, setup:
 
 
 def serve_async_jobs(connection: Connection, setup: ProcessSetup) -> None:
-    """Run async jobs concurrently until the pipe closes.
+    """Run async jobs concurrently until the pipe to the worker closes.
 
-    The process receives ("run", run_id, job) and ("cancel", run_id). It sends ("done", run_id, Done), ("worn",
-    run_id, recycle reason) and ("told", run_id, (Progress or None, is_waiting)).
+    The process receives ("run", run_id, job) and ("cancel", run_id). It sends ("done", run_id, AttemptOutcome),
+    ("worn", run_id, recycle reason) and ("told", run_id, (Progress or None, is_waiting)).
     """
     _initialise_child(connection, setup)
     _AsyncJobServer(connection, setup).serve()
@@ -92,7 +92,7 @@ def _receive_message(connection: Connection) -> Any:
 
 
 class _AsyncJobServer:
-    """The child's side of the process for async jobs. The main thread reads the pipe while another runs the jobs."""
+    """The loop in the child process for async jobs. The main thread reads the pipe while another runs the jobs."""
 
     def __init__(self, connection: Connection, setup: ProcessSetup) -> None:
         self._connection = connection
@@ -105,7 +105,7 @@ class _AsyncJobServer:
         self._finished_count = 0
 
     def serve(self) -> None:
-        """Handle messages and send progress updates until the pipe closes."""
+        """Handle the worker's run and cancel messages, and send progress updates, until the pipe closes."""
         while True:
             if self._connection.poll(PROGRESS_INTERVAL_S):
                 message = _receive_message(self._connection)

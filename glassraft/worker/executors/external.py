@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 PROCESS_DIED_MESSAGE: Final = "the process that ran it died: it crashed, was killed, or was out of memory"
 
 _handles_by_run_id: Final[dict[str, InProcessHandle]] = {}
-"""The handles of running jobs, by run ID. A job finds its handle only if it runs in the worker's process."""
+"""The stop and progress handles of running jobs, by run ID. Only a job in the worker's own process finds its handle."""
 _initialised_runners: Final[set[str]] = set()
 _initialisation_lock: Final = threading.Lock()
 
@@ -44,7 +44,7 @@ def _run_job(runner_id: str, run_id: str, setup: ProcessSetup, job: Mapping[str,
 def _run_job_in_process_pool(
     runner_id: str, run_id: str, setup: ProcessSetup, job: Mapping[str, Any]
 ) -> AttemptOutcome:
-    """Run a job in a `ProcessPoolExecutor`, which would treat an unpicklable outcome as a retryable failure."""
+    """Run a job in a `ProcessPoolExecutor`. Fail it permanently if its outcome is unpicklable, to avoid retries."""
     return invocation.ensure_picklable(_run_job(runner_id, run_id, setup, job))
 
 
@@ -56,7 +56,7 @@ def _run_job_at_most_once(runner_id: str, run_id: str, setup: ProcessSetup, job:
 
 
 class ExecutorRunner:
-    """A runner for an executor that the caller creates and shuts down."""
+    """A backend that runs a worker's jobs in a `concurrent.futures.Executor`, which the caller creates and closes."""
 
     _job_function = staticmethod(_run_job)
 
@@ -106,7 +106,7 @@ class ExecutorRunner:
 
 
 class DaskRunner(ExecutorRunner):
-    """A runner for the workers of a Dask cluster. The constructor raises `DaskUnavailable` if it cannot connect."""
+    """A backend that runs a worker's jobs on a Dask cluster. Creating it raises `DaskUnavailable` if that is down."""
 
     _job_function = staticmethod(_run_job_at_most_once)
 

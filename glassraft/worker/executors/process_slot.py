@@ -126,16 +126,15 @@ def describe_exit(process: BaseProcess) -> str:
 
 
 def build_process_died_error(process: BaseProcess) -> ProcessDied:
-    """Build the error for a job whose process died."""
     return ProcessDied(
         f"the process that ran it died ({describe_exit(process)}): it crashed, was killed, or was out of memory"
     )
 
 
 class ProcessSlot:
-    """A child process for sync jobs, and the `ExecutionHandle` of its current job.
+    """A replaceable child process that runs one sync job at a time, with methods to stop and monitor that job.
 
-    Only one thread may run jobs, but any thread may call the handle's methods.
+    Only one thread may run jobs, but any thread may call the `ExecutionHandle` methods.
     """
 
     def __init__(self, setup: ProcessSetup) -> None:
@@ -153,7 +152,7 @@ class ProcessSlot:
             self._process, self._connection = spawn_process(child_main.serve_sync_jobs, self._shared_state, self._setup)
 
     def run(self, job: Mapping[str, Any]) -> AttemptOutcome:
-        """Run a job and return its outcome. If the process dies, raise `ProcessDied`; the slot remains usable."""
+        """Run a job and return its outcome. If the child dies, raise `ProcessDied`; `start` creates a new child."""
         process, connection = self._process, self._connection
         assert process is not None, "start comes first"
         assert connection is not None
@@ -185,7 +184,7 @@ class ProcessSlot:
         self._shared_state.request_stop()
 
     def abort(self) -> None:
-        """Kill the slot's process."""
+        """Abort the current job by killing the child process."""
         process = self._process
         if process is not None:
             kill_process_group(process)

@@ -15,7 +15,7 @@ from glassraft.worker.queue_protocol import LOG
 
 
 class ProcessRunner:
-    """A runner with one child process per concurrent sync job, each managed by its own thread."""
+    """A backend that runs each concurrent sync job in its own child process, managed by its own thread."""
 
     def __init__(self, slots: int, setup: ProcessSetup, is_async: dict[str, bool], listener: OutcomeListener) -> None:
         self._slots = slots
@@ -27,7 +27,7 @@ class ProcessRunner:
         self._threads = RunnerThreads(slots, self._run_slot_thread)
 
     def start(self) -> None:
-        """Start up to one process per CPU; more start on demand. Raise `BadArgument` if the main guard is missing."""
+        """Start up to one process per CPU; more start on demand. Raise `BadArgument` without a `__main__` guard."""
         check_main_guard()
         if not all(self._is_async.values()):
             self._threads.start(min(self._slots, os.cpu_count() or 1))

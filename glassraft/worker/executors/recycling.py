@@ -12,7 +12,7 @@ from typing import Final
 from glassraft.errors import BadArgument
 
 MIN_MEMORY_LIMIT_BYTES: Final = 1024 * 1024
-"""Smallest valid `max_memory`. A lower value was probably meant as KiB or MiB."""
+"""Smallest valid memory limit for a child process, in bytes. A lower value was probably meant as KiB or MiB."""
 _STATM_PATH: Final = Path("/proc/self/statm")
 
 
@@ -22,7 +22,7 @@ class RecyclePolicy:
 
     max_jobs: int = 0
     max_memory: int = 0
-    """Maximum resident memory in bytes after a job."""
+    """Resident memory in bytes above which a child process is replaced after a job."""
 
     def check(self, *, has_processes: bool) -> None:
         """Raise `BadArgument` if the limits are invalid or cannot be enforced."""

@@ -1,4 +1,4 @@
-"""Shared memory between a worker and a child process for a job's stop flag, progress and waiting flag.
+"""Shared memory in which a worker and its child process exchange a job's stop request, progress and waiting status.
 
 A killed process could leave a lock held, so progress is protected by a sequence lock instead: a counter is odd
 during a write and changes with each one, which lets a reader detect a torn read.
@@ -37,11 +37,11 @@ class SharedJobState:
 
     @property
     def queue(self) -> None:
-        """Always None, because the worker's queue is in another process."""
+        """The worker's `JobQueue`, which is always None here because the worker is in another process."""
         return
 
     def clear(self) -> None:
-        """Reset the state for the next job. Call this only while no job is running."""
+        """Reset the stop request, progress and waiting flag for the next job. Call this only between jobs."""
         self._shared.should_stop = 0
         self._shared.is_waiting = 0
         self._shared.written = 0

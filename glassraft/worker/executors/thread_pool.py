@@ -1,7 +1,7 @@
 """The pool of threads that the thread and process executors use, one per running sync job.
 
-The pool grows beyond the slot count while jobs wait for other jobs and lend their slots (see `HeldAttempts`).
-Surplus threads exit once they are idle.
+The pool grows beyond the worker's concurrency while jobs wait for other jobs (see `ClaimedAttempts`). Surplus
+threads exit once they are idle.
 """
 
 import threading
@@ -12,11 +12,11 @@ from typing import Final
 from glassraft.worker.attempts import Attempt
 
 SURPLUS_IDLE_TIMEOUT_S: Final = 10.0
-"""Idle seconds before a surplus thread exits. Starting a new process takes longer than most jobs."""
+"""Idle seconds before a thread beyond the concurrency limit exits. Restarting its process outlasts most jobs."""
 
 
 class RunnerThreads:
-    """A thread-safe pool whose threads run `serve`, which must call `next_attempt` and `mark_idle` for each job."""
+    """A thread-safe pool with one thread per running job. Each thread calls `next_attempt`, then `mark_idle`."""
 
     def __init__(self, slots: int, serve: Callable[[], None]) -> None:
         self._slots = slots
@@ -54,7 +54,6 @@ class RunnerThreads:
                         return None
 
     def mark_idle(self) -> None:
-        """Record that the calling thread has finished its job."""
         with self._lock:
             self._job_count -= 1
 

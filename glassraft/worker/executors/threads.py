@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class ThreadRunner:
-    """A runner with one thread per sync job, and one event loop thread for all async jobs."""
+    """A backend that runs each sync job in a thread, and all async jobs in one event loop thread."""
 
     def __init__(
         self,
