@@ -308,6 +308,8 @@ def _make_exporter(arguments: argparse.Namespace, parser: argparse.ArgumentParse
     if arguments.logs is None and arguments.play in (None, Path()):
         parser.error("a file is made of a finished run: name it with --logs or --play")
     if arguments.pack is not None:
+        if files:
+            parser.error("--pack cannot be combined with --svg or --png; run the command once for each")
         return partial(pack_run, arguments.pack)
     options = ScreenshotOptions(arguments.at, arguments.size, theme_from_arguments(arguments), arguments.tab)
     return partial(save_screenshot, options, files)

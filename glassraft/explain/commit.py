@@ -165,8 +165,9 @@ def _describe_missing_acks(cluster: ClusterState, leader: ReplayedNode, voters: 
     groups: dict[str, list[int]] = {}
     for voter in voters:
         groups.setdefault(_missing_ack_template(cluster, leader, voter, index), []).append(voter)
+    singular, plural = {"does": "does", "has": "has", "gets": "gets"}, {"does": "do", "has": "have", "gets": "get"}
     return [
-        reason.format(who=format_node_list(ids), does="does" if len(ids) == 1 else "do", s="s" if len(ids) == 1 else "")
+        reason.format(who=format_node_list(ids), **(singular if len(ids) == 1 else plural))
         for reason, ids in groups.items()
     ]
 
@@ -186,14 +187,14 @@ def _missing_ack_template(cluster: ClusterState, leader: ReplayedNode, voter: in
             for src, dst, _, kind, fields in in_flight
         ):
             return "the answer of {who} is under way"
-        return f"n{leader.id} has not heard yet that {{who}} ha{{s}} it"
+        return f"n{leader.id} has not heard yet that {{who}} {{has}} it"
     if any(
         (src, dst, term, kind) == (leader.id, voter, leader.term, "AppendEntries")
         and fields["first"] <= index < fields["first"] + fields["count"]
         for src, dst, term, kind, fields in in_flight
     ):
         return "it is on its way to {who}"
-    return "{who} get{s} it with the next messages"
+    return "{who} {gets} it with the next messages"
 
 
 def _describe_missing_leader(cluster: ClusterState) -> str:

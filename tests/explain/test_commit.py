@@ -204,3 +204,15 @@ def test_an_entry_of_a_later_term_than_what_went_is_another() -> None:
     moment = forgotten(base_term=1, last=60)
     assert rows(why_not_committed(moment, 50, 2, 3))[1] == ("the leader has it", False, "the log of n1 begins at 100")
     assert assess_entry_loss(moment, 50, 2).verdict == "can vanish"
+
+
+def test_lost_acknowledgements_of_two_followers_are_described_in_the_plural(stage):
+    cluster = stage("""
+        cluster 3 leader=n1
+        hold * -> *
+        propose n1 a
+        release n1 -> n2 AppendEntries
+        release n1 -> n3 AppendEntries
+        drop
+    """)
+    assert "n2 and n3 have it" in why_not_committed(cluster.moment(), 2, 1).conclusion

@@ -98,3 +98,12 @@ def test_what_is_no_whole_run_is_refused_in_a_line(
 def test_one_nodes_file_is_not_taken_for_a_run(packed: Path) -> None:
     with pytest.raises(GlassraftError, match="name the folder that it is in"):
         RecordedSource(packed.parent / "logs" / "node-1.jsonl")
+
+
+def test_pack_together_with_an_image_is_rejected(tmp_path, monkeypatch, capsys):
+    write_logs(tmp_path)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("sys.argv", ["visualizer.py", "--logs", ".", "--pack", "run.pyz", "--svg", "run.svg"])
+    with pytest.raises(SystemExit, match="2"):
+        visualizer.main()
+    assert "--pack cannot be combined with --svg or --png" in capsys.readouterr().err

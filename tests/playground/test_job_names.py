@@ -4,6 +4,7 @@ from pathlib import Path
 
 import visualizer
 from glassraft.events import read_all
+from glassraft.gui.scene.playground_jobs import find_submissions
 from glassraft.gui.state.playground_state import PlaygroundState
 from glassraft.playground.playground import Playground
 
@@ -46,3 +47,17 @@ def test_a_scenario_that_is_played_tells_them_apart_by_their_names(tmp_path: Pat
     file.write_text(SCRIPT, "utf-8")
     visualizer.run_scenario(file, 1, use)
     assert found == {1: ["pay", "pay (2)", "a", "b", "c", "pay"], 3: ["pay"]}
+
+
+def test_response_for_a_job_does_not_resolve_a_job_whose_name_is_its_prefix():
+    playground = Playground.with_nodes(3)
+    try:
+        # Job "a" is proposed while "ab" is being replicated, and its own messages stay undelivered.
+        for line in ("timeout n1", "flow", "propose n1 ab", "release n1 -> n2", "propose n1 a", "release n2 -> n1"):
+            playground.run_holding_messages(line)
+        assert [(each.job, each.outcome) for each in find_submissions(playground.current)] == [
+            ("ab", "its client heard that it is committed"),
+            ("a", "its client waits for an answer"),
+        ]
+    finally:
+        playground.close()

@@ -34,8 +34,9 @@ def find_submissions(last_step: "HistoryStep") -> list[Submission]:
 
 
 def _update_outcome(submission: Submission, output: str) -> Submission:
-    if output.startswith(f"{submission.node} answers {submission.job}"):
-        detail = output.removeprefix(f"{submission.node} answers {submission.job}").lstrip(":, ")
+    response = f"{submission.node} answers {submission.job}"
+    if output == response or output.startswith((f"{response}:", f"{response},", f"{response} ")):
+        detail = output.removeprefix(response).lstrip(":, ")
         return submission._replace(
             outcome=f"its client heard: {detail}" if detail else "its client heard that it is committed"
         )
