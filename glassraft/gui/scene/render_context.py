@@ -8,7 +8,7 @@ from glassraft.gui.drawing.shapes import TextWidthFunction, truncate_text
 from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.state.view_state import OptionalPart, ViewState
 from glassraft.narration.narrator import EventSentence
 
 if TYPE_CHECKING:
@@ -95,6 +95,10 @@ class RenderContext:
             if self.playback is None
             else self.playback.violated_invariants()
         )
+
+    def shows(self, part: OptionalPart) -> bool:
+        """Return whether to draw a part of the picture that the simple view leaves out until it is needed."""
+        return self.view.shows_details or part in self.view.revealed
 
     def commit_index(self, id: int) -> int:
         """Return a node's commit index as of the last time the header was drawn, so that all panels agree."""

@@ -1,7 +1,7 @@
 """The user's view of a window, independent of tkinter: selected node, active tab, hover target and scrolling."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
@@ -13,6 +13,9 @@ DEFAULT_TABS: tuple[tuple[TabName, str], ...] = (
     ("node", "Node"),
     ("rules", "Rules"),
 )
+
+OptionalPart = Literal["details", "progress"]
+"""A part of the picture that the simple view leaves out. "progress" is the leader's matchIndex and nextIndex."""
 
 ClickTarget = tuple[str | int, ...]
 """The identifier of a clickable element, for example `("node", 3)`."""
@@ -71,6 +74,10 @@ class ViewState:
     """The interface state of one window: selections, scroll positions and the temporary status message."""
 
     selected: int | None = None
+    shows_details: bool = True
+    """Whether the window shows everything, or else the simple view."""
+    revealed: Collection[OptionalPart] = ()
+    """The optional parts that are shown even in the simple view."""
     tabs: Sequence[tuple[TabName, str]] = DEFAULT_TABS
     tab: TabName = "story"
     lesson_text_placement: Literal["drawn", "over tab", "beside panels"] = "drawn"
