@@ -372,6 +372,7 @@ def raft_settings(config: Config) -> Settings:
         kept_for_snapshot=config.limits.kept_for_snapshot_entries,
         compact_entries=min(Settings().compact_entries, max(1, config.limits.kept_log_entries // 10)),
         chunk_bytes=min(Settings().chunk_bytes, config.limits.max_batch_bytes),
+        pre_vote=config.raft.pre_vote,
         lease_reads=config.raft.lease_reads,
         pipeline_batches=MAX_PIPELINED_BATCHES,
         pipeline_bytes=MAX_SMALL_MESSAGE_BYTES,

@@ -91,6 +91,8 @@ class RaftOptions:
     """Whether followers start an election as soon as the leader's process exits, without waiting for a timeout."""
     fewer_messages: bool = True
     """Whether the leader defers and batches entries for followers that are not needed for a majority."""
+    pre_vote: bool = True
+    """Whether a node checks that it could win before it increments its term and starts an election (diss. §9.6)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -339,14 +341,18 @@ class Config:
     def to_json(self) -> str:
         """Return the configuration as the contents of a config.json, with absolute paths so that it can be moved."""
         timings, limits = self.timings, self.limits
+        raft = {name: getattr(self.raft, name) for name in RaftOptions.__slots__}
         disk = {name: getattr(self.disk, name) for name in DiskSettings.__slots__}
+        # Nodes of earlier releases reject these two keys, so they are omitted at their defaults.
+        if self.raft.pre_vote == RaftOptions().pre_vote:
+            del raft["pre_vote"]
         if self.disk.scrub_interval_s == DiskSettings().scrub_interval_s:
-            del disk["scrub_interval_s"]  # nodes of earlier releases reject this key
+            del disk["scrub_interval_s"]
         value = {
             "cluster": self.cluster,
             "nodes": [{"id": node.id, "host": node.host, "port": node.port} for node in self.nodes],
             "timings": {"heartbeat_ms": timings.heartbeat_ms, "election_timeout_ms": list(timings.election_timeout_ms)},
-            "raft": {name: getattr(self.raft, name) for name in RaftOptions.__slots__},
+            "raft": raft,
             "limits": {name: getattr(limits, name) for name in Limits.__slots__},
             "disk": disk,
             "folders": {"data": str(self.folders.data), "logs": str(self.folders.logs)},

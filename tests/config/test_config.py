@@ -44,6 +44,7 @@ def test_bundled_config_has_five_nodes_and_defaults_except_teaching_options() ->
         False,
         True,
     )  # So that users see the messages as the paper describes them.
+    assert (config.raft.pre_vote, bare.raft.pre_vote) == (False, True)  # So that users see the paper's election.
 
 
 def test_all_keys_except_nodes_have_defaults() -> None:
@@ -116,6 +117,7 @@ def test_written_files_lists_only_node_files(tmp_path: Path) -> None:
         ({"disk": {"min_free_percent": 91}}, "disk.min_free_percent is 91; expected an integer from 0 to 90"),
         ({"worker": {"slots": 0}}, "worker.slots is 0"),
         ({"log_events": 1}, "log_events is 1; expected true or false"),
+        ({"raft": {"prevote": False}}, 'unknown key "prevote" in raft; did you mean "pre_vote"?'),
         ({"raft": {"lease_reads": "yes"}}, 'raft.lease_reads is "yes"; expected true or false'),
         ({"cluster": "a\nb"}, "printable"),
     ],
@@ -281,6 +283,14 @@ def test_scrub_interval_is_written_only_if_changed(interval_s: int, is_written: 
     """Nodes of earlier releases reject the key."""
     config = parse_config({**three_nodes(), "disk": {"scrub_interval_s": interval_s}})
     assert ("scrub_interval_s" in config.to_json()) == is_written
+
+
+@pytest.mark.parametrize("pre_vote", [True, False])
+def test_pre_vote_is_written_only_if_turned_off(pre_vote: bool) -> None:
+    """Nodes of earlier releases reject the key."""
+    config = parse_config({**three_nodes(), "raft": {"pre_vote": pre_vote}})
+    assert ("pre_vote" in config.to_json()) == (not pre_vote)
+    assert parse(config.to_json(), config.path) == config
 
 
 @pytest.mark.parametrize(
