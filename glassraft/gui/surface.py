@@ -162,6 +162,10 @@ class Surface(Protocol):
     def prefers_reduced_motion(self) -> bool:
         """Whether the system asks for less animation. A lesson then shows only the result of each step."""
 
+    @property
+    def is_touch(self) -> bool:
+        """Whether the user points with a finger, and probably has no keyboard. See `RenderContext.word_hint`."""
+
     # The window as a whole
 
     def attach(self, on_input: InputHandler, theme: Theme, *, is_page: bool = False) -> None:

@@ -1,5 +1,7 @@
 """Tests of what the page shows as HTML, and of the layout and theme around it, without a browser."""
 
+import re
+
 import pytest
 
 from glassraft.gui.drawing import layout
@@ -75,6 +77,33 @@ def test_html_has_the_words_of_the_drawn_tab_at_every_step(visit):
         assert [text for text in (*texts, *(each["text"] for each in lesson["answers"])) if text not in drawn] == []
         page.act("next")
     assert page.lesson["next_label"] == "Next lesson"
+
+
+@pytest.mark.parametrize("size", [PHONE, DESKTOP])
+@pytest.mark.parametrize("fragment", ["", "lesson=1", "lesson=6&step=4", "playground"])
+def test_hints_on_a_touch_screen_mention_neither_mouse_nor_keys(visit, fragment, size):
+    page = visit(fragment, size)
+    page.send("preferences", dark=False, reduced_motion=True, touch=True)
+    texts = [text for panel in page.app.surface.panels for text in page.drawn_texts(panel)]
+    assert "n1" in texts
+    assert [text for text in texts if re.search(r"\b(click|press|point at)\b", text, re.IGNORECASE)] == []
+
+
+@pytest.mark.parametrize(
+    ("hint", "for_touch"),
+    [
+        ("click a node, or press ?", "tap a node"),
+        ("Click the leader to kill it", "Tap the leader to kill it"),
+        ("link n1-n2: click for delay, right-click to cut", "link n1-n2: tap for delay, long-press to cut"),
+        ("too many messages to draw: press ↑ to zoom in", "too many messages to draw"),
+        ("submitted count_click", "submitted count_click"),
+    ],
+)
+def test_hint_is_reworded_only_for_a_touch_screen(visit, hint, for_touch):
+    page, box = visit("playground"), layout.Box(0, 0, 100, 100)
+    assert page.window._make_render_context(box).word_hint(hint) == hint
+    page.send("preferences", dark=False, reduced_motion=True, touch=True)
+    assert page.window._make_render_context(box).word_hint(hint) == for_touch
 
 
 def test_answer_is_revealed_only_after_the_animation(visit):

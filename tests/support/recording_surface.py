@@ -87,6 +87,7 @@ class RecordingSurface:
     is_visible = True
     can_run_processes = True
     prefers_reduced_motion = False
+    is_touch = False
 
     def __init__(self, clock: Clock = time) -> None:
         self.clock = clock

@@ -92,7 +92,7 @@ def _draw_title_row(context: RenderContext) -> Iterator[Shape]:
         hint = hint if _hovered_element_has_hint(context) else SHORT_USAGE_HINT
     if context.measure(hint, "label") + note_width <= available:
         yield Text("sampled", left, 20, note, theme.muted, "label")
-    yield Text("hint", context.width - 17, 20, hint, colour, "label", "e", max_width=available)
+    yield Text("hint", context.width - 17, 20, context.word_hint(hint), colour, "label", "e", max_width=available)
 
 
 def _hovered_element_has_hint(context: RenderContext) -> bool:

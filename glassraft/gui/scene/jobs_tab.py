@@ -54,7 +54,7 @@ def _draw_job_counts(context: RenderContext) -> Iterator[Shape]:
 def _draw_job_rows(context: RenderContext, shown: Sequence[RecentJob]) -> Iterator[Shape]:
     theme, top = context.theme, CONTENT_TOP_Y + 64
     if not shown:
-        text = f"no jobs yet: click Submit jobs, or run {format_command('submit')}"
+        text = context.word_hint(f"no jobs yet: click Submit jobs, or run {format_command('submit')}")
         yield Text("jobs empty", 16, top + 18, text, theme.muted, "body", max_width=context.width - 32)
     task_x = 30 + max((context.measure(job.id, "mono") for job in shown), default=0.0)
     state_x = min(task_x + 184, context.width - 190)

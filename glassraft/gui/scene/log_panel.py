@@ -314,8 +314,8 @@ def _hover_text_and_colour(context: RenderContext, max_width: float, *, is_scrol
         return describe_entry(context, int(hovered[1]), int(hovered[2])), context.theme.ink
     if is_scrollable:
         return "scroll for earlier entries", context.theme.muted
-    if context.width < NARROW_PANEL_WIDTH:
-        return "click an entry", context.theme.muted
+    if context.width < NARROW_PANEL_WIDTH or context.is_touch:
+        return context.word_hint("click an entry"), context.theme.muted
     fits = context.measure(HOVER_HINTS[0], "label") <= max_width
     return HOVER_HINTS[0] if fits and not context.runs_student_code else HOVER_HINTS[1], context.theme.muted
 

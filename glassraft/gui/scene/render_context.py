@@ -1,8 +1,9 @@
 """The input of every function that draws a panel: the cluster's state, the user's selections and the theme."""
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from glassraft.gui.drawing.shapes import TextWidthFunction, truncate_text
 from glassraft.gui.drawing.theme import Theme
@@ -15,6 +16,9 @@ if TYPE_CHECKING:
     from glassraft.explain import MajorityOverlap, PeerKnowledge
     from glassraft.learning.lesson_runner_base import LessonRunner
     from glassraft.playground.history_tree import HistoryStep
+
+_KEYBOARD_CLAUSE: Final = re.compile(r"(,? or|[,;:]) press .*")
+_TOUCH_VERBS: Final = {"click": "tap", "Click": "Tap", "right-click": "long-press", "Right-click": "Long-press"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +65,8 @@ class RenderContext:
     """Whether the window polls the nodes only rarely, to save CPU time. Messages are then not shown."""
     has_next_lesson: bool = False
     """Whether the course has another lesson after the one that `lesson_runner` runs."""
+    is_touch: bool = False
+    """Whether the user points with a finger, and probably has no keyboard."""
 
     @property
     def is_message_delivery_manual(self) -> bool:
@@ -109,6 +115,16 @@ class RenderContext:
         if self.peer_knowledge is not None and id in self.peer_knowledge and self.view.perspective_node is not None:
             return self.model.node(self.view.perspective_node).leader_id == id
         return self.model.node(id).role == "leader" and self.model.is_node_running(id)
+
+    def word_hint(self, hint: str) -> str:
+        """Return a hint, which is written for a mouse and a keyboard, in the words for the user's device.
+
+        On a touch screen, "click a node, or press ?" becomes "tap a node". Keys must come last, after "or press" or
+        after punctuation and "press", because the rest of the hint is dropped there.
+        """
+        if not self.is_touch:
+            return hint
+        return re.sub(r"[\w-]+", lambda word: _TOUCH_VERBS.get(word[0], word[0]), _KEYBOARD_CLAUSE.sub("", hint))
 
     def truncate_text(self, text: str, font: str, width: float) -> str:
         return truncate_text(text, font, width, self.measure)

@@ -373,9 +373,9 @@ def _draw_status_line(
     text = text or _describe_selected_event(context, context.view.highlighted_event, events, messages)
     if not text:
         colour = context.theme.muted
-        text = "click a message or an event to highlight its causes; ↑ ↓ to zoom"
+        text = context.word_hint("click a message or an event to highlight its causes; press ↑ ↓ to zoom")
         if is_truncated:
-            text = "too many messages to draw: press ↑ to zoom in"
+            text = context.word_hint("too many messages to draw: press ↑ to zoom in")
     yield Text(
         "words", 16, context.height - 12, context.truncate_text(text, "label", context.width - 32), colour, "label"
     )

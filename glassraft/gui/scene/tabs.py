@@ -62,7 +62,7 @@ def draw(context: RenderContext) -> DisplayList:
             shapes.append(Rect("tab bar", x, 36, x + width, 38, fill=theme.ink, layer=ZOrder.TOP))
         areas.append(ClickableArea(("tab", name), Box(x - gap / 2, 4, x + width + gap / 2, 38)))
         x += width + gap
-    if context.view.event_list_scroll and selected in ("story", "script"):
+    if context.view.event_list_scroll and selected in ("story", "script") and not context.is_touch:
         available = context.width - 17 - x
         hint = next((label for label in PRESS_END_KEY_HINT_TEXTS if context.measure(label, "label") <= available), "")
         shapes.append(Text("story back", context.width - 17, 20, hint, theme.muted, "label", "e"))

@@ -60,7 +60,7 @@ def draw(context: RenderContext) -> DisplayList:
     table = [
         (f"Broken rule: {verdict.rule}" if verdict.check else verdict.rule, red, "strong", verdict.section, red),
         *((line, theme.ink, "body", "", "") for line in lines),
-        (verdict.source_location, theme.ink, "mono", _navigation_hint(context), theme.muted),
+        (verdict.source_location, theme.ink, "mono", context.word_hint(_navigation_hint(context)), theme.muted),
     ]
     for row, (text, colour, font, aside, aside_colour) in enumerate(table):
         y = box.y0 + PADDING_Y + (row + 0.5) * LINE_HEIGHT

@@ -70,6 +70,7 @@ class TkSurface:
 
     can_run_processes = True
     prefers_reduced_motion = False
+    is_touch = False
     fonts: WindowFonts
 
     def __init__(self, opener: WindowOpener | None = None) -> None:

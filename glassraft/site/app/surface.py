@@ -61,7 +61,7 @@ class BrowserSurface:
         """Called with the arguments of `open`."""
         self.on_close: Callable[[], None] = lambda: None
         """Called after a window has closed itself."""
-        self.prefers_dark = self.prefers_reduced_motion = False
+        self.prefers_dark = self.prefers_reduced_motion = self.is_touch = False
         self.panels: dict[str, Panel] = {}
         """The panels by name, from back to front."""
         self._bridge, self._timers = bridge, FrameTimers(bridge, clock)
@@ -240,6 +240,7 @@ class BrowserSurface:
 
     def _on_preferences(self, message: Message) -> None:
         self.prefers_dark, self.prefers_reduced_motion = message["dark"], message["reduced_motion"]
+        self.is_touch = message.get("touch", False)
 
     def _on_wheel(self, message: Message) -> None:
         if message["panel"] in self.panels:

@@ -10,6 +10,7 @@ import "./popups.js";
 
 const dark = matchMedia("(prefers-color-scheme: dark)");
 const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
+const touch = matchMedia("(pointer: coarse)");
 
 function sendSize() {
   const [width, height] = [surface.clientWidth, surface.clientHeight];
@@ -17,14 +18,13 @@ function sendSize() {
 }
 
 function sendPreferences() {
-  send({ kind: "preferences", dark: dark.matches, reduced_motion: reducedMotion.matches });
+  send({ kind: "preferences", dark: dark.matches, reduced_motion: reducedMotion.matches, touch: touch.matches });
 }
 
 surface.tabIndex = 0;
 sendPreferences();
 sendSize();
-dark.addEventListener("change", sendPreferences);
-reducedMotion.addEventListener("change", sendPreferences);
+for (const query of [dark, reducedMotion, touch]) query.addEventListener("change", sendPreferences);
 new ResizeObserver(sendSize).observe(surface);
 
 on("title", ({ title }) => (document.title = title));
