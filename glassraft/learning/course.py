@@ -1,13 +1,17 @@
 """Loading of the course: the lesson files, grouped into the chapters that lessons/contents.txt lists.
 
-The first comment of a lesson file gives its number, its section of the paper and its title, as in "Lesson 1,
+The first comment of a lesson file gives its ID, its section of the paper and its title, as in "Lesson 1,
 §5.2: Leader election". Lessons that no chapter lists form an additional last chapter.
+
+Files, flags, links and saved progress identify a lesson by its ID, which never changes. Learners see its position in
+the course instead.
 """
 
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import count
 from pathlib import Path
 from typing import Final
 
@@ -20,7 +24,7 @@ TABLE_OF_CONTENTS_FILE: Final = "contents.txt"
 QUIZ_SUBDIR: Final = "quiz"
 
 REAL_CLUSTER_LESSONS_SUBDIR: Final = "live"
-"""Name of the subdirectory of lessons that run on real processes. File names start with the lesson number."""
+"""Name of the subdirectory of lessons that run on real processes. File names start with the lesson's ID."""
 
 RAFT_PAPER_SCENARIOS_SUBDIR: Final = "paper"
 
@@ -39,12 +43,15 @@ LESSON_TITLE_PATTERN: Final = re.compile(r"Lesson (\d+)(?:, ([^:]+))?: (.+)")
 
 @dataclass(frozen=True, slots=True)
 class Lesson:
-    """A lesson: its number, title, section of the Raft paper, and parts that each run on their own cluster."""
+    """A lesson: its ID, title, section of the Raft paper, and parts that each run on their own cluster."""
 
     number: int
+    """The lesson's ID."""
     title: str
     section: str
     parts: Sequence[LessonPart]
+    position: int = 0
+    """The number that learners see: the place in the course, counted from 1. It is 0 outside a course."""
 
     @property
     def estimated_minutes(self) -> int:
@@ -62,17 +69,25 @@ def read_course(lessons_dir: Path) -> Sequence[Chapter]:
     """Read the lessons under `lessons_dir` and group them into chapters, skipping invalid files."""
     lessons: dict[int, Lesson] = {}
     for file in _list_lesson_files(lessons_dir):
-        with suppress(LessonError):  # `find_invalid_lesson_files` reports invalid files and duplicate numbers.
+        with suppress(LessonError):  # `find_invalid_lesson_files` reports invalid files and duplicate IDs.
             lesson = read_lesson(file)
             lessons.setdefault(lesson.number, lesson)
-    chapters = []
-    for title, numbers in _read_table_of_contents(lessons_dir / TABLE_OF_CONTENTS_FILE).items():
-        chapters.append(Chapter(title, [lessons.pop(number) for number in numbers if number in lessons]))
-    return [*chapters, Chapter(UNLISTED_LESSONS_CHAPTER_TITLE, list(lessons.values()))] if lessons else chapters
+    positions = count(1)
+
+    def take_chapter(title: str, ids: Sequence[int]) -> Chapter:
+        return Chapter(title, [replace(lessons.pop(id), position=next(positions)) for id in ids if id in lessons])
+
+    chapters = [take_chapter(*each) for each in _read_table_of_contents(lessons_dir / TABLE_OF_CONTENTS_FILE).items()]
+    return [*chapters, take_chapter(UNLISTED_LESSONS_CHAPTER_TITLE, sorted(lessons))] if lessons else chapters
+
+
+def read_lessons_by_id(lessons_dir: Path) -> Mapping[int, Lesson]:
+    """Return the lessons of the course by ID, in the order of the course."""
+    return {lesson.number: lesson for chapter in read_course(lessons_dir) for lesson in chapter.lessons}
 
 
 def find_invalid_lesson_files(lessons_dir: Path) -> Mapping[Path, str]:
-    """Return an explanation for each lesson file that is invalid or repeats the number of an earlier lesson."""
+    """Return an explanation for each lesson file that is invalid or repeats the ID of an earlier lesson."""
     skipped: dict[Path, str] = {}
     owners: dict[int, Path] = {}
     for file in _list_lesson_files(lessons_dir):
@@ -83,7 +98,7 @@ def find_invalid_lesson_files(lessons_dir: Path) -> Mapping[Path, str]:
             continue
         owner = owners.setdefault(number, file)
         if owner is not file:
-            skipped[file] = f"{file.name} is skipped: {owner.name} already has the number {number}"
+            skipped[file] = f"{file.name} is skipped: {owner.name} already has the ID {number}"
     return skipped
 
 
@@ -119,7 +134,7 @@ def read_lesson_parts(file: Path) -> list[LessonPart]:
 
 
 def _read_table_of_contents(file: Path) -> Mapping[str, Sequence[int]]:
-    """Read the table of contents, and return the lesson numbers for each chapter title."""
+    """Read the table of contents, and return the lesson IDs for each chapter title."""
     chapters = {}
     for line in text_file_decoding.read_text(file).splitlines() if file.exists() else ():
         title, colon, numbers = line.rpartition(":")

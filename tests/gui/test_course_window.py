@@ -230,7 +230,7 @@ def test_home_page_reports_duplicate_lesson_number(open_course, tmp_path):
     (tmp_path / "lessons" / "own").mkdir(exist_ok=True)
     (tmp_path / "lessons" / "own" / "04_mine.txt").write_text("# Lesson 4: Mine\ncluster 3\n", "utf-8")
     window = open_course(tmp_path)
-    message = "04_mine.txt is skipped: 04_the_leader_dies.txt already has the number 4"
+    message = "04_mine.txt is skipped: 04_the_leader_dies.txt already has the ID 4"
     assert window.notice == message
     window.activate_element(("rules",))
     assert window.notice == ""

@@ -13,6 +13,7 @@ from glassraft.learning.course import (
     find_invalid_lesson_files,
     read_course,
     read_lesson,
+    read_lessons_by_id,
 )
 from glassraft.learning.lesson import LessonError, LessonStep
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
@@ -94,6 +95,15 @@ def test_unlisted_lessons_go_in_extra_chapter(tmp_path):
     assert chapters == [("First: the hour", ["T 2", "T 1"]), (UNLISTED_LESSONS_CHAPTER_TITLE, ["T 30"])]
 
 
+def test_lessons_are_numbered_in_course_order_with_unlisted_ones_last(tmp_path):
+    (tmp_path / "own").mkdir()
+    for id in (1, 2, 30, 100):
+        (tmp_path / "own" / f"{id}.txt").write_text(f"# Lesson {id}: T\ncluster 3\n")
+    (tmp_path / "contents.txt").write_text("First: 2 7 2\nSecond: 1\n")
+    positions = {id: lesson.position for id, lesson in read_lessons_by_id(tmp_path).items()}
+    assert positions == {2: 1, 1: 2, 30: 3, 100: 4}
+
+
 def test_lesson_with_duplicate_number_is_skipped(tmp_path, capsys):
     files = {"classic/04_ours.txt": 4, "own/04_mine.txt": 4, "own/30_a.txt": 30, "own/30_b.txt": 30}
     for name, number in files.items():
@@ -103,8 +113,8 @@ def test_lesson_with_duplicate_number_is_skipped(tmp_path, capsys):
     chapters = [[lesson.title for lesson in each.lessons] for each in read_course(tmp_path)]
     assert chapters == [["classic/04_ours.txt"], ["own/30_a.txt"]]
     reasons = {
-        "own/04_mine.txt": "04_mine.txt is skipped: 04_ours.txt already has the number 4",
-        "own/30_b.txt": "30_b.txt is skipped: 30_a.txt already has the number 30",
+        "own/04_mine.txt": "04_mine.txt is skipped: 04_ours.txt already has the ID 4",
+        "own/30_b.txt": "30_b.txt is skipped: 30_a.txt already has the ID 30",
     }
     assert find_invalid_lesson_files(tmp_path) == {tmp_path / name: reason for name, reason in reasons.items()}
     (tmp_path / "own" / "31_draft.txt").write_text("no lesson yet")
