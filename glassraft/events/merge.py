@@ -6,11 +6,19 @@ what happened, but only as accurate as the nodes' clocks.
 """
 
 import contextlib
+import functools
 import heapq
 from collections.abc import Callable, Iterable, Iterator
+from itertools import chain, islice, takewhile, tee
 from pathlib import Path
+from typing import Final
 
 from glassraft.events.reader import Event, NodeEventFiles, list_node_ids
+
+_SENT_TS_RESOLUTION_S: Final = 0.001
+
+_MAX_EVENTS_SEARCHED_FOR_SEND: Final = 100_000
+"""Bounds the memory for a search in a directory with several runs, where the Lamport clocks start again from 0."""
 
 
 def merge(iterables: Iterable[Iterable[Event]]) -> Iterator[Event]:
@@ -23,24 +31,35 @@ def merge_by_time(streams: Iterable[Iterable[Event]]) -> Iterator[Event]:
     heads: dict[int, tuple[float, int, int, Event, Iterator[Event]]] = {}
     """Each node's next event and stream, preceded by the sort key: timestamp, Lamport clock and node ID."""
 
-    def advance(stream: Iterator[Event], since: float) -> None:
+    def advance(stream: Iterator[Event]) -> None:
         event = next(stream, None)
         if event is not None:
-            heads[event["node"]] = max(since, event["ts"]), event["clock"], event["node"], event, stream
+            heads[event["node"]] = event["ts"], event["clock"], event["node"], event, stream
 
     def is_ready(event: Event) -> bool:
         sender = heads.get(event["from"]) if event["event"] == "receive" else None
-        return sender is None or sender[1] > event["sent"]
+        if sender is None or sender[1] > event["sent"]:
+            return True
+        # The send is still to come by the Lamport clock. If it is past by the sender's wall clock, then either that
+        # clock was set back, or a crash lost the send and the restarted node is reusing its Lamport clock.
+        is_past = sender[0] > event.get("sent_ts", sender[0]) + _SENT_TS_RESOLUTION_S
+        return is_past and is_send_lost(event["from"], event["sent"], str(event.get("id")))
+
+    @functools.cache
+    def is_send_lost(sender: int, clock: int, id: str) -> bool:
+        stream, ahead = tee(heads[sender][4])
+        heads[sender] = (*heads[sender][:4], stream)
+        events = chain([heads[sender][3]], islice(ahead, _MAX_EVENTS_SEARCHED_FOR_SEND))
+        return all(event.get("id") != id for event in takewhile(lambda event: event["clock"] <= clock, events))
 
     for each in streams:
-        advance(iter(each), 0.0)
+        advance(iter(each))
     while heads:
-        ts, _, node, event, stream = min(heads.values())
+        event = min(heads.values())[3]
         # The event with the lowest Lamport clock is always ready, so the search succeeds.
         if not is_ready(event):
-            ts, _, node, event, stream = next(head for head in sorted(heads.values()) if is_ready(head[3]))
-        del heads[node]
-        advance(stream, ts)
+            event = next(head[3] for head in sorted(heads.values()) if is_ready(head[3]))
+        advance(heads.pop(event["node"])[4])
         yield event
 
 

@@ -24,9 +24,6 @@ Event = dict[str, Any]
 BinaryFile = io.BufferedReader | gzip.GzipFile
 
 _GZIP_MAGIC: Final = b"\x1f\x8b"
-_REQUIRED_RECEIVE_EVENT_FIELDS: Final = frozenset(("from", "sent", "sent_ts"))
-"""The fields that are needed to order a `receive` event among the events of other nodes."""
-
 _FULL_NODE_STATE_EVENT_PATTERN: Final = re.compile(rb'"event"\s*:\s*"state"')
 
 LINES_PER_PARSE_BATCH: Final = 256
@@ -225,5 +222,15 @@ def _is_valid_event(value: Any) -> bool:
         and type(value.get("clock")) is int
         and type(value.get("node")) is int
         and type(value.get("ts")) in (int, float)
-        and (value["event"] != "receive" or value.keys() >= _REQUIRED_RECEIVE_EVENT_FIELDS)
+        and (value["event"] != "receive" or _can_be_merged(value))
+    )
+
+
+def _can_be_merged(receive: Event) -> bool:
+    """Return whether a `receive` event has the fields that order it among the events of other nodes."""
+    return (
+        type(receive.get("from")) is int
+        and type(receive.get("sent_ts")) in (int, float)
+        and type(receive.get("sent")) is int
+        and receive["sent"] < receive["clock"]
     )

@@ -106,7 +106,7 @@ class NodeLogTail:
     def _parse_lines(self, path: Path, lines: Sequence[bytes]) -> Iterator[Event]:
         for start in range(0, len(lines), LINES_PER_PARSE_BATCH):
             for event in parse_events(lines[start : start + LINES_PER_PARSE_BATCH]):
-                if event is None or event["node"] != self._node or not _can_be_merged(event):
+                if event is None or event["node"] != self._node:
                     text = f"{path.name}: skipping lines that are not events of n{self._node}"
                     self._warn_once_per_file(self._first_line, text)
                 elif event["seq"] > self._last_seq or event["ts"] > self._last_ts:  # Otherwise it is a duplicate.
@@ -154,10 +154,3 @@ def _read_segments(file: BinaryFile) -> Iterator[tuple[bytes, bool]]:
                 del buffer[:end]
             unsearched = marker - end + 1
     yield bytes(buffer[: buffer.rfind(b"\n") + 1]), True
-
-
-def _can_be_merged(event: Event) -> bool:
-    """Return False for a `receive` event whose damaged sender or Lamport clock would stall the merge."""
-    return event["event"] != "receive" or (
-        type(event["from"]) is int and type(event["sent"]) is int and event["sent"] < event["clock"]
-    )

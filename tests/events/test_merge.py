@@ -1,13 +1,15 @@
 """Tests that merging the event files of several nodes preserves causal order, regardless of their wall clocks."""
 
+import itertools
 import pathlib
+import random
 import tempfile
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from glassraft.events import EventWriter, list_node_ids, merge, merge_by_time, read_all, read_node
+from glassraft.events import Event, EventWriter, list_node_ids, merge, merge_by_time, read_all, read_node
 
 ACTIONS = st.lists(
     st.tuples(st.sampled_from(["work", "send", "receive", "restart"]), st.integers(1, 3), st.integers(1, 3)),
@@ -40,7 +42,9 @@ def test_merge_orders_send_before_receive_and_keeps_per_node_order(merged_by, ac
             elif action == "receive" and in_flight:
                 message, sender, receiver, clock = in_flight.pop(count % len(in_flight))
                 writers[receiver].heard(clock)
-                writers[receiver].write("receive", 1, id=message, **{"from": sender, "sent": clock})
+                writers[receiver].write(
+                    "receive", 1, id=message, sent=clock, sent_ts=1000.0 * sender, **{"from": sender}
+                )
                 writers[receiver].flush()
             elif action == "restart":
                 writer.close()
@@ -59,6 +63,63 @@ def test_merge_orders_send_before_receive_and_keeps_per_node_order(merged_by, ac
             sent.add(event["id"])
         if event["event"] == "receive":
             assert event["id"] in sent
+
+
+def random_run(seed: int, *, has_wrong_clocks: bool) -> dict[int, list[Event]]:
+    """Return the logs of four nodes. A crash loses the last sends, whose Lamport clocks the next process reuses."""
+    rng, nodes = random.Random(seed), (1, 2, 3, 4)
+    logs: dict[int, list[Event]] = {node: [] for node in nodes}
+    clocks, offsets, down_until = (dict.fromkeys(nodes, 0) for _ in range(3))
+    in_flight: list[Event] = []
+    for now in range(300):
+        node, action = rng.choice(nodes), rng.choice(["timer", "send", "send", "receive", "receive", "receive"])
+        if has_wrong_clocks and rng.random() < 0.1:
+            offsets[node] = rng.randint(-200, 200)
+        if now < down_until[node]:
+            continue
+        event: Event = {"ts": now + offsets[node], "node": node, "event": action, "id": f"m{now}"}
+        if down_until[node]:
+            event["event"], down_until[node] = "start", 0
+        elif action == "receive":
+            if not in_flight:
+                continue
+            send = in_flight.pop(rng.randrange(len(in_flight)))
+            event |= {"id": send["id"], "from": send["node"], "sent": send["clock"], "sent_ts": send["ts"]}
+            clocks[node] = max(clocks[node], send["clock"])
+        elif action == "send":
+            in_flight.append(event)
+        clocks[node] += 1
+        event |= {"clock": clocks[node], "seq": len(logs[node]) + 1}
+        logs[node].append(event)
+        if rng.random() < 0.05:
+            del logs[node][-rng.randint(1, 3) :]
+            clocks[node] = logs[node][-1]["clock"] if logs[node] else 0
+            down_until[node] = now + rng.randint(1, 60)
+    return logs
+
+
+def test_events_are_in_time_order_if_clocks_agree_even_if_crashes_lost_sends():
+    for seed in range(200):
+        logs = random_run(seed, has_wrong_clocks=False)
+        expected = sorted(itertools.chain(*logs.values()), key=lambda event: event["ts"])
+        assert list(merge_by_time(logs.values())) == expected, f"seed {seed}"
+
+
+def test_causes_precede_effects_even_if_clocks_are_skewed_and_stepped():
+    for seed in range(200):
+        logs = random_run(seed, has_wrong_clocks=True)
+        merged = list(merge_by_time(logs.values()))
+        assert {node: [event for event in merged if event["node"] == node] for node in logs} == logs, f"seed {seed}"
+        sends = {event["id"]: position for position, event in enumerate(merged) if event["event"] == "send"}
+        for position, event in enumerate(merged):
+            assert event["event"] != "receive" or sends.get(event["id"], -1) < position, f"seed {seed}"
+
+
+def test_search_for_a_lost_send_reads_only_up_to_its_lamport_clock():
+    restarted = ({"node": 1, "seq": n, "clock": n, "ts": 40.0 + n, "event": "timer"} for n in itertools.count(1))
+    receive = {"node": 2, "seq": 1, "clock": 4, "ts": 1.0, "event": "receive", "from": 1, "sent": 3, "sent_ts": 1.0}
+    assert next(merge_by_time([restarted, [receive | {"id": "lost"}]]))["node"] == 2
+    assert next(restarted)["clock"] == 5
 
 
 def test_merge_by_time_interleaves_events_of_isolated_node():
