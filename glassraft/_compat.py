@@ -26,6 +26,9 @@ PREFIX = "glassraft."
 NEVER = float("inf")
 """The value of a released constant that the code now spells `math.inf`."""
 
+WIDEST, TRIED = "candidate · 1 of 5 votes", (0.0, 0.06, -0.06, 0.12, -0.12, 0.18, -0.18)
+"""The values of released constants that the code no longer needs."""
+
 _COMMANDS = {
     "evaluation.competitors.cli": "peers",
     "evaluation.job_trace": "job-trace",
@@ -1295,10 +1298,10 @@ NAMES = {
     "gui.scene.log_panel": "HINTS=HOVER_HINTS FADED=FADED_ENTRY_OPACITY UNSEEN=UNKNOWN_ENTRY_OPACITY picture=draw "
     "most_back=max_scroll_entries entry_words=describe_entry",
     "gui.scene.moving_messages": "LANE=MESSAGE_SIDE_OFFSET_PX WAITS_AT=MAX_TRAVEL_FRACTION_UNTIL_RECEIVED "
-    "ASIDE=MESSAGE_NUDGE_FRACTION FURTHEST=MAX_MESSAGE_NUDGES WIDEST=LONGEST_NODE_CAPTION_TEXT picture=draw "
+    "ASIDE=MESSAGE_NUDGE_FRACTION FURTHEST=MAX_MESSAGE_NUDGES WIDEST=_compat:WIDEST picture=draw "
     "what_hides=find_areas_covered_by_labels Ends=MessagePath ends=message_path along=point_on_path "
     "glyph=draw_message",
-    "gui.scene.network_links": "ASIDE=ONE_WAY_FAULT_MARKER_OFFSET TRIED=FAULT_MARKER_FALLBACK_OFFSETS "
+    "gui.scene.network_links": "ASIDE=ONE_WAY_FAULT_MARKER_OFFSET TRIED=_compat:TRIED "
     "LEFT=FAULT_SUMMARY_X MIDDLE=FAULT_SUMMARY_Y shapes=draw_link marks=fault_marker_positions "
     "in_force=draw_fault_summary drawn=draw_selection_lasso drawn_around=nodes_in_selection_lasso hint=hover_hint",
     "gui.scene.node_details": "TOP=CONTENT_TOP_Y Facts=NameValuePairs picture=draw facts=raft_state_fields "

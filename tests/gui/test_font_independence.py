@@ -51,7 +51,6 @@ def test_submit_button_is_visible_in_the_smallest_window(measure: TextWidthFunct
 def test_click_on_a_held_message_selects_it_on_a_crowded_link(
     measure: TextWidthFunction, size: tuple[int, int]
 ) -> None:
-    """Messages avoid the nodes' captions, so a wide font pushes them together until they overlap."""
     box = layout.layout_panels(*size, 5)["cluster"]
     with closing(Playground.with_node_count(5)) as playground:
         for node in (1, 2, 1, 5, 1):

@@ -3,6 +3,7 @@
 from collections import Counter
 from contextlib import closing
 from dataclasses import replace
+from itertools import permutations
 
 import pytest
 
@@ -11,7 +12,7 @@ from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import Arc, Circle, DisplayList, Line, Polygon, Rect, Text, truncate_text
 from glassraft.gui.drawing.theme import FONTS, LIGHT_THEME, THEMES, blend_colours
 from glassraft.gui.event_sources.base import EventBatch, NodeConnectionStatus
-from glassraft.gui.scene import DRAW_FUNCTIONS_BY_PANEL, RenderContext, history_tree, node_details
+from glassraft.gui.scene import DRAW_FUNCTIONS_BY_PANEL, RenderContext, history_tree, moving_messages, node_details
 from glassraft.gui.scene.history_tree import make_history_step_label
 from glassraft.gui.scene.playground_jobs import find_submitted_jobs
 from glassraft.gui.scene.render_context import WindowCapabilities
@@ -434,11 +435,11 @@ def test_long_sentences_wrap_and_can_all_be_scrolled_to() -> None:
     assert seen == {str(number) for number in range(12)}
 
 
-def test_messages_are_drawn_below_captions(sample_model: ClusterModel) -> None:
+def test_messages_are_drawn_above_captions(sample_model: ClusterModel) -> None:
     shapes = draw("cluster", sample_model).shapes
     captions = [shape.layer for shape in shapes if "caption" in shape.key]
     messages = [shape.layer for shape in shapes if shape.key.startswith("m ")]
-    assert min(captions) > max(messages)
+    assert max(captions) < min(messages)
 
 
 def test_hovering_entry_shows_its_details(sample_model: ClusterModel) -> None:
@@ -533,15 +534,27 @@ def test_panels_and_nodes_fit_without_overlap(size: tuple[int, int], count: int)
     cluster = layout.layout_panels(*size, count)["cluster"]
     ring = layout.layout_node_ring(cluster.width, cluster.height, tuple(range(1, count + 1)))
     reach = ring.timer_arc_radius
-    for x, y in ring.centres.values():
+    for id, (x, _) in ring.centres.items():
         assert x - reach > 0
         assert x + reach < cluster.width
-        assert y - reach - 14 >= 30, "under the title"
-        assert y + ring.caption_offset + 8 <= cluster.height - 36, "above the legend"
+        _, caption_y = ring.caption_centre(id, 100, has_crown=True)
+        assert caption_y - 8 >= 30, "under the title"
+        assert caption_y + 8 <= cluster.height - 36, "above the legend"
     points = list(ring.centres.values())
     for index, (x0, y0) in enumerate(points):
         for x1, y1 in points[index + 1 :]:
             assert (x1 - x0) ** 2 + (y1 - y0) ** 2 > (2 * reach) ** 2
+
+
+@pytest.mark.parametrize("size", [(520, 400), (700, 470), (700, 790)])
+@pytest.mark.parametrize("count", [2, 3, 5])
+def test_no_message_crosses_a_caption(size: tuple[int, int], count: int) -> None:
+    ring = layout.layout_node_ring(*size, tuple(range(1, count + 1)))
+    paths = [moving_messages.message_path(ring, *link) for link in permutations(ring.centres, 2)]
+    points = [moving_messages.point_on_path(path, step / 50) for path in paths for step in range(51)]
+    for id in ring.centres:
+        x, y = ring.caption_centre(id, 150)
+        assert not [point for point in points if abs(point[0] - x) < 75 + 11 and abs(point[1] - y) < 7 + 11]
 
 
 def test_ring_starts_at_top_and_runs_clockwise() -> None:

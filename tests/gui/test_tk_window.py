@@ -50,15 +50,12 @@ def test_node_menu_kills_node_on_background_thread(
 
 
 @on_tk
-def test_unavailable_menu_items_are_disabled_with_reason(live_window: tuple[WindowDriver, FakeClusterSource]) -> None:
+def test_node_menu_lists_only_possible_actions(live_window: tuple[WindowDriver, FakeClusterSource]) -> None:
     driver, _ = live_window
     driver.click("cluster", ("node", 1))
-    assert list(driver.wait_for_menu().items())[:4] == [
-        ("Kill n1", True),
-        ("Restart n1: it runs", False),
-        ("Pause n1", True),
-        ("Resume n1: it is not paused", False),
-    ]
+    items = driver.wait_for_menu()
+    assert list(items)[:2] == ["Kill n1", "Pause n1"]
+    assert all(items.values())
     driver.press("Escape")
 
 

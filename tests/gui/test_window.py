@@ -78,7 +78,7 @@ def test_link_menu_injects_one_way_cut_delay_and_loss(
     source.script.write(1, "links", cut=[], ways=[[1, 2, 80, 0], [2, 1, 80, 0]])
     driver.wait_until(lambda: "80 ms" in panel_texts(driver, "cluster"))
     driver.click("cluster", ("link", 1, 2))
-    assert list(driver.wait_for_menu())[3] == "Delay messages by 80 ms: already in effect"
+    assert list(driver.wait_for_menu())[3] == "Delay messages by 300 ms", "80 ms is already in effect"
     driver.press("Escape")
 
 

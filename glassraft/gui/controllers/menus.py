@@ -15,16 +15,13 @@ from glassraft.gui.surface import MenuItem
 
 
 def node_action_menu_items(id: int, runner: UserActionRunner) -> Sequence[MenuItem]:
-    """Return a menu item for each action on a node. Unavailable actions are disabled, with a reason."""
-    items = []
-    for key in KEY_BINDINGS:
-        for action in key.node_actions:
-            allowed, reason = runner.can_run_on_node(action, id)
-            disabled_reason = "" if allowed else reason or "currently unavailable"
-            items.append(
-                MenuItem(f"{action.label} n{id}", partial(runner.run_on_node, action, id), key.label, disabled_reason)
-            )
-    return items
+    """Return a menu item for each action that is possible on a node."""
+    return [
+        MenuItem(f"{action.label} n{id}", partial(runner.run_on_node, action, id), key.label)
+        for key in KEY_BINDINGS
+        for action in key.node_actions
+        if runner.can_run_on_node(action, id)[0]
+    ]
 
 
 def node_inspection_menu_items(id: int, question: str, press: Callable[[str], None]) -> Sequence[MenuItem]:
@@ -59,22 +56,14 @@ def header_overflow_menu_items(keys: Sequence[KeyBinding], press: Callable[[str]
 
 
 def network_link_menu_items(one: int, other: int, runner: UserActionRunner) -> Sequence[MenuItem]:
-    """Return a menu item for each action on a network link. Unavailable actions are disabled, with a reason."""
+    """Return a menu item for each action that would change a network link."""
     choices = [
         (one, other, action)
         for action in (CUT_LINK_ACTION, CUT_LINK_ONE_WAY_ACTION, *LINK_DELAY_AND_LOSS_ACTIONS, HEAL_LINK_ACTION)
     ]
     choices.insert(2, (other, one, CUT_LINK_ONE_WAY_ACTION))
-    items = []
-    for src, dst, action in choices:
-        allowed, reason = runner.can_change_network_link(src, dst, action)
-        callback = partial(runner.change_network_link, src, dst, action)
-        items.append(
-            MenuItem(
-                action.label.format(f"n{src}", f"n{dst}"),
-                callback,
-                "",
-                "" if allowed else reason or "currently unavailable",
-            )
-        )
-    return items
+    return [
+        MenuItem(action.label.format(f"n{src}", f"n{dst}"), partial(runner.change_network_link, src, dst, action))
+        for src, dst, action in choices
+        if runner.can_change_network_link(src, dst, action)[0]
+    ]

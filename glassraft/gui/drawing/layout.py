@@ -27,6 +27,7 @@ NARROW_PANEL_WIDTH = 440
 
 MIN_RING_HALF_WIDTH = 120.0
 """Half the width that the ring of nodes keeps in a panel of little height, so that captions do not overlap."""
+CROWN_HEIGHT = 16.0
 MAX_LOG_COLUMNS = 36
 MAX_LOG_CELL_WIDTH = 84.0
 MAX_LESSON_LOG_ROW_HEIGHT = 38.0
@@ -234,10 +235,13 @@ class NodeRingLayout:
         """Radius of the arc that shows a node's election timer, and of the outer ring drawn around the leader."""
         return self.node_radius + max(6.0, self.node_radius * 0.18)
 
-    @property
-    def caption_offset(self) -> float:
-        """Vertical distance from a node's centre to the centre of its caption."""
-        return self.timer_arc_radius + 14
+    def caption_centre(self, id: int, width: float, *, has_crown: bool = False) -> tuple[float, float]:
+        """Return the centre of a node's caption. It lies outside the ring, where no link or message crosses it."""
+        angle = 2 * math.pi * list(self.centres).index(id) / len(self.centres)
+        (x, y), offset = self.centres[id], self.timer_arc_radius + 14
+        is_above = math.cos(angle) > 0.01
+        x += math.sin(angle) * max(0.0, width / 2 - self.node_radius / 2)
+        return x, y - offset - CROWN_HEIGHT * has_crown if is_above else y + offset
 
     @property
     def needs_small_fonts(self) -> bool:
@@ -261,7 +265,7 @@ def layout_node_ring(width: float, height: float, ids: tuple[int, ...]) -> NodeR
     if is_ring_crowded(width, count):
         radius = 22.0
     outer_radius = radius + max(6.0, radius * 0.18)
-    above, below = outer_radius + 14, outer_radius + 24  # Space for a crown and for a caption.
+    above, below = outer_radius + CROWN_HEIGHT + 12, outer_radius + 24  # Space for the captions and a crown.
     spread = max(lowest - highest, 0.001)
     vertical = max(20.0, (available - above - below) / spread) if count > 1 else 0.0
     max_horizontal = width / 2 - outer_radius - 34

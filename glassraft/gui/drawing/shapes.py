@@ -19,7 +19,7 @@ Point = tuple[float, float]
 class ZOrder:
     """The levels at which shapes are stacked on the canvas, from back to front."""
 
-    BACKGROUND, LINKS, MASKS, NODES, TEXT, MESSAGES, MESSAGE_TEXT, CAPTION_MASKS, TOP = range(9)
+    BACKGROUND, LINKS, MASKS, NODES, TEXT, MESSAGES, MESSAGE_TEXT, MARKS, TOP = range(9)
 
 
 @dataclass(frozen=True, slots=True)

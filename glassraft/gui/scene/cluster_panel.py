@@ -19,7 +19,7 @@ from glassraft.gui.drawing.layout import (
     is_ring_crowded,
     layout_node_ring,
 )
-from glassraft.gui.drawing.shapes import Arc, Circle, ClickableArea, DisplayList, Rect, Shape, Text, ZOrder
+from glassraft.gui.drawing.shapes import Arc, Circle, ClickableArea, DisplayList, Shape, Text, ZOrder
 from glassraft.gui.scene import (
     client_cards,
     glyphs,
@@ -127,7 +127,7 @@ def _draw_node(
     if context.peer_knowledge is not None and id in context.peer_knowledge:
         known = context.peer_knowledge[id]
         yield from node_perspective.draw_peer(context, layout, id, known, x, y)
-        yield from _draw_node_caption(context, layout, id, node_perspective.peer_caption_text(context, known), x, y)
+        yield from _draw_node_caption(context, layout, id, node_perspective.peer_caption_text(context, known))
         return
     yield from _circle_node_if_voted_for_leader(context, layout, id, x, y)
     if state in ("running", "paused", "waiting"):
@@ -137,7 +137,7 @@ def _draw_node(
     if node.repair is not None:
         offset, radius = layout.node_radius * 0.76, 8 if layout.needs_small_fonts else 10
         yield from glyphs.draw_damage_mark(f"n{id} damage", x + offset, y - offset, radius, context.theme)
-    yield from _draw_node_caption(context, layout, id, node_caption_text(context, node, state), x, y)
+    yield from _draw_node_caption(context, layout, id, node_caption_text(context, node, state))
 
 
 def _circle_node_if_voted_for_leader(
@@ -240,29 +240,15 @@ def _remaining_timer_fraction(context: RenderContext, node: ReplayedNode, paused
     return max(0, round(min(fraction, 1.0) / TIMER_ARC_RESOLUTION)) * TIMER_ARC_RESOLUTION
 
 
-def _draw_node_caption(
-    context: RenderContext, layout: NodeRingLayout, id: int, text: str, x: float, y: float
-) -> Iterator[Shape]:
+def _draw_node_caption(context: RenderContext, layout: NodeRingLayout, id: int, text: str) -> Iterator[Shape]:
     if not text:
         return
     if is_ring_crowded(context.width, len(layout.centres)):
         text = text.rpartition(" · ")[2].removeprefix("last seen ")  # The node's shape shows its role.
     width = context.measure(text, "label")
-    middle = y + layout.caption_offset
-    half = width / 2 + 3
-    edge = context.width - 6
-    x = max(half + 6, min(edge - half, x))
-    key = f"n{id} caption"
-    yield Rect(
-        f"{key} mask",
-        x - half,
-        middle - 8,
-        x + half,
-        middle + 8,
-        fill=context.theme.panel,
-        layer=ZOrder.CAPTION_MASKS,  # Messages pass beneath the caption.
-    )
-    yield Text(key, x, middle, text, context.theme.muted, "label", "center", layer=ZOrder.TOP)
+    x, y = layout.caption_centre(id, width, has_crown=context.is_leader(id) or context.model.node(id).role == "leader")
+    x = max(width / 2 + 9, min(context.width - 9 - width / 2, x))
+    yield Text(f"n{id} caption", x, y, text, context.theme.muted, "label", "center")
 
 
 def node_caption_text(context: RenderContext, node: ReplayedNode, state: str) -> str:

@@ -72,7 +72,7 @@ def draw_damage_mark(key: str, x: float, y: float, radius: float, theme: Theme) 
     """Draw the exclamation mark of a node with damaged files. It is not red, because no invariant is violated."""
     font = "strong" if radius >= 7 else "tiny"
     return (
-        Circle(key, x, y, radius, theme.ink, layer=ZOrder.CAPTION_MASKS),
+        Circle(key, x, y, radius, theme.ink, layer=ZOrder.MARKS),
         Text(f"{key} sign", x, y, "!", theme.panel, font, "center", layer=ZOrder.TOP),
     )
 

@@ -15,10 +15,7 @@ MESSAGE_SIDE_OFFSET_PX = 8.0
 
 MAX_TRAVEL_FRACTION_UNTIL_RECEIVED = 0.97
 MESSAGE_NUDGE_FRACTION, MAX_MESSAGE_NUDGES = 0.04, 15
-"""Step size (a fraction of its path) and step limit for moving a message out from under a label while paused."""
-
-LONGEST_NODE_CAPTION_TEXT = "candidate · 1 of 5 votes"
-"""A sample of the widest caption below a node, used to estimate the area that captions cover."""
+"""Step size (a fraction of its path) and step limit for moving a message away from a label while paused."""
 
 
 def draw(context: RenderContext, ring: NodeRingLayout) -> DisplayList:
@@ -64,17 +61,12 @@ def _draw_messages(context: RenderContext, ring: NodeRingLayout) -> Iterator[Sha
 
 
 def find_areas_covered_by_labels(context: RenderContext, ring: NodeRingLayout) -> Sequence[Box]:
-    """Return the rectangles in which a node's caption or a network fault's symbol would cover a message."""
-    half, drop = context.measure(LONGEST_NODE_CAPTION_TEXT, "label") / 2 + 19, ring.caption_offset
-    captions = [Box(x - half, y + drop - 19, x + half, y + drop + 19) for x, y in ring.centres.values()]
-    return [
-        *captions,
-        *(Box(x - 24, y - 20, x + 24, y + 20) for x, y in network_links.fault_marker_positions(context, ring)),
-    ]
+    """Return the rectangles in which a message that stands still would overlap a network fault's symbol."""
+    return [Box(x - 24, y - 20, x + 24, y + 20) for x, y in network_links.fault_marker_positions(context, ring)]
 
 
 def _nearest_position_clear_of_labels(obstacles: Sequence[Box], path: "MessagePath", fraction: float) -> float:
-    """Return the position on a message's path, nearest to `fraction`, at which no label covers the message."""
+    """Return the position on a message's path, nearest to `fraction`, at which it overlaps no label."""
     if not obstacles:
         return fraction
     candidates = (

@@ -15,9 +15,6 @@ from glassraft.narration.network_fault_text import format_fault_label, summarise
 ONE_WAY_FAULT_MARKER_OFFSET = 0.13
 """Shift of a one-way fault's symbol towards the receiver, as a fraction of the line between the two nodes."""
 
-FAULT_MARKER_FALLBACK_OFFSETS = (0.0, 0.06, -0.06, 0.12, -0.12, 0.18, -0.18)
-"""Shifts to try if a node's caption would cover a fault's symbol, as fractions of the line between the nodes."""
-
 FAULT_SUMMARY_X, FAULT_SUMMARY_Y = 15.0, 45.0
 
 
@@ -52,21 +49,13 @@ def fault_marker_positions(context: RenderContext, layout: NodeRingLayout) -> li
 
 
 def _find_fault_marker_position(layout: NodeRingLayout, link: tuple[int, int], offset: float) -> tuple[float, float]:
-    """Return a point for a fault symbol near the middle of the line between two nodes, clear of node captions."""
+    """Return a point for a fault symbol near the middle of the line between two nodes."""
     (x0, y0), (x1, y1) = (layout.centres[id] for id in link)
     ids = tuple(layout.centres)
     is_diameter = 2 * (ids.index(link[1]) - ids.index(link[0])) == len(ids)
     # Links between opposite nodes all cross at the centre, where their markers would overlap.
-    middle = (0.38 if is_diameter else 0.5) + offset
-    candidates = [
-        (x0 + (x1 - x0) * fraction, y0 + (y1 - y0) * fraction)
-        for fraction in (middle + shift for shift in FAULT_MARKER_FALLBACK_OFFSETS)
-    ]
-    captions = [(x, y + layout.caption_offset) for x, y in layout.centres.values()]
-    clear = (
-        point for point in candidates if all(abs(point[0] - x) > 80 or abs(point[1] - y) > 18 for x, y in captions)
-    )
-    return next(clear, candidates[0])
+    fraction = (0.38 if is_diameter else 0.5) + offset
+    return x0 + (x1 - x0) * fraction, y0 + (y1 - y0) * fraction
 
 
 def _draw_fault_marker(
@@ -75,19 +64,19 @@ def _draw_fault_marker(
     """Draw the symbol for a network fault. `direction` is the angle of the faulty direction, or None for both."""
     x, y, background = round(x), round(y), context.theme.panel
     if fault.is_cut:
-        yield Circle(f"{key} ring", x, y, 10, background, colour, 1.5, layer=ZOrder.TOP)
+        yield Circle(f"{key} ring", x, y, 10, background, colour, 1.5)
         figure = (
             glyphs.CROSS_VERTICES
             if direction is None
             else glyphs.rotate_polygon(glyphs.ONE_WAY_LINK_CUT_ICON_VERTICES, direction)
         )
         corners = glyphs.scale_polygon(figure, 4.5 if direction is None else 7.5)
-        yield Polygon(f"{key} cross", x, y, corners, colour, background=background, layer=ZOrder.TOP)
+        yield Polygon(f"{key} cross", x, y, corners, colour, background=background, layer=ZOrder.TEXT)
     elif fault != NO_LINK_FAULT:
         text = format_fault_label(fault)
         half = context.measure(text, "cell") / 2 + 6
-        yield Rect(f"{key} label", x - half, y - 9, x + half, y + 9, background, colour, 1, 4, layer=ZOrder.TOP)
-        yield Text(f"{key} text", x, y, text, colour, "cell", "center", layer=ZOrder.TOP)
+        yield Rect(f"{key} label", x - half, y - 9, x + half, y + 9, background, colour, 1, 4)
+        yield Text(f"{key} text", x, y, text, colour, "cell", "center")
 
 
 def draw_fault_summary(context: RenderContext) -> tuple[Sequence[Shape], Sequence[ClickableArea]]:

@@ -24,6 +24,9 @@ LayoutFunction = Callable[[float, float, int], dict[str, Box]]
 
 OVERLAY_PANEL: Final = "overlay"
 
+MENU_MARGINS: Final = 70.0
+"""The approximate width of a menu beyond that of its labels: its padding, its shortcuts and the gap beside it."""
+
 
 class WindowPanels:
     """The panels and the overlay of one window."""
@@ -114,10 +117,16 @@ class WindowPanels:
             self._surface.show_tooltip("", name, 0, 0)
 
     def open_menu(self, items: Sequence[MenuItem], pointer: PointerEvent) -> None:
-        """Open a menu next to the element that was clicked, or next to the pointer if that is not rectangular."""
+        """Open a menu next to the element that was clicked, or next to the pointer if that is not rectangular.
+
+        The menu opens to the right, unless it would then cover the next panel.
+        """
         target = self.clickable_element_at(pointer)
         region = next(area.region for area in self.clickable_areas[pointer.panel] if area.target == target)
         beside = region if isinstance(region, Box) else Box(pointer.x, pointer.y, pointer.x, pointer.y)
+        width = MENU_MARGINS + max((self._surface.measure_text_width(item.label, "body") for item in items), default=0)
+        if beside.x1 + width > self.boxes[pointer.panel].width and beside.x0 > width:
+            beside = beside._replace(x0=beside.x0 - width, x1=beside.x0 - width)
         self._surface.show_menu(items, pointer.panel, beside)
 
     @property
