@@ -24,7 +24,7 @@ _DATA_FILE_PATTERN = re.compile(
     r"node-(\d+)\.((raft|queue(\.\d+)?|snapshot|backup|incoming\.\d+)\.db(-count|-checksums)?(-wal|-shm|-journal)?"
     r"|(repair|addresses)\.json)(\.new)?"
 )
-_LOG_FILE_PATTERN = re.compile(r"node-(\d+)(\.\d+)?\.jsonl")
+_LOG_FILE_PATTERN = re.compile(r"node-(\d+)(\.\d+)?\.jsonl|launcher\.jsonl")
 
 
 @dataclass(frozen=True, slots=True)

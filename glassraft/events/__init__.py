@@ -3,7 +3,7 @@
 Start with types.py, the schema. writer.py writes a node's events, reader.py reads them back, and merge.py merges
 the events of several nodes. replay.py rebuilds the cluster's state from them, for the window and the evaluation.
 invariants.py checks Raft's safety properties against that state. tail.py reads and follows the files for the
-`logs` command. lab_verdict.py reads the lab's verdict on a student's Raft.
+`logs` command. launcher_log.py records kills and pauses. lab_verdict.py reads the lab's verdict on a student's Raft.
 """
 
 from glassraft.events.invariants import INVARIANTS, InvariantChecker

@@ -17,6 +17,8 @@ _READ_CHUNK_BYTES = 64 * 1024
 BYTES_BETWEEN_FILE_MOVED_CHECKS = 64 * 1024
 """Number of bytes written between checks of whether the open event file has been deleted or renamed."""
 
+LAUNCHER_FILE_NAME = "launcher.jsonl"
+
 _EVENT_FILE_NAME_PATTERN = re.compile(r"node-(\d+)(?:\.(\d+))?\.jsonl(?:\.gz)?")
 
 

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
+from glassraft.events.launcher_log import LauncherEventInserter
 from glassraft.events.merge import merge_by_time
 from glassraft.events.reader import LINES_PER_PARSE_BATCH, BinaryFile, Event, open_event_file, parse_events
 from glassraft.events.rotating_log_files import find_event_files
@@ -52,13 +53,19 @@ class NodeLogTail:
         self._last_seq, self._last_ts = 0, 0.0
         self._has_skipped = False
         self._damaged_files: set[bytes] = set()
+        self._launcher_events = LauncherEventInserter(directory, node)
 
     def read_new_events(self) -> Iterator[Event]:
-        """Yield the events written since the last call. An incomplete last line is left for the next call.
+        """Yield the events written since the last call, including the launcher's events about the node.
+
+        An incomplete last line is left for the next call.
 
         Raises:
             OSError: The directory or one of the node's files cannot be read.
         """
+        return self._launcher_events.insert(self._read_unread_files())
+
+    def _read_unread_files(self) -> Iterator[Event]:
         with contextlib.ExitStack() as stack:
             files = self._open_unread_files(stack)
             if self._first_line and files and files[-1][2] != self._first_line:

@@ -15,7 +15,7 @@ from glassraft.narration.node_and_job_wording import format_nodes
 from glassraft.util.argparse_types import int_at_least
 from glassraft.util.console import escape_to_single_line
 
-SUMMARY: Final = "print the nodes' event logs as sentences, in causal order"
+SUMMARY: Final = "print the nodes' event logs as sentences, in order"
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:

@@ -16,7 +16,7 @@ EVENT_TYPES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {
     "snapshot": ("compact", "snapshot", "doubt", "install"),
     "membership": ("membership",),
     "network": ("links", "lost"),
-    "node": ("start", "stop", "remark"),
+    "node": ("start", "stop", "launcher", "remark"),
     "repair": ("damage", "repair"),
     "warning": ("trouble", "answer"),
 }
@@ -33,7 +33,7 @@ def kind_of_event(event: Event) -> str:
 
 
 def term_of_event(event: Event) -> int:
-    """Return the term that an event belongs to. A PreVote belongs to the term that it proposes."""
+    """Return the term under which `--term` selects an event. For a PreVote, that is the term that it proposes."""
     is_pre_vote_request = event.get("pre_vote") and event.get("kind") == "RequestVote"
     field = "msg_term" if is_pre_vote_request else "for_term"
     return int(event[field if field in event else "term"])
@@ -65,6 +65,7 @@ class LogFilter:
     @cached_property
     def _event_type_pattern(self) -> re.Pattern[bytes]:
         names = [name for kind in self.kinds or EVENT_TYPES_BY_KIND for name in EVENT_TYPES_BY_KIND[kind]]
+        names.append("term")  # The launcher's events have the term of the node's preceding event.
         # A successful response is frequent and produces no sentence.
         patterns = [r'answer"[^\n]*"no_quorum' if name == "answer" else name for name in names]
         return re.compile(f'vent":"(?:{"|".join(patterns)})"'.encode())

@@ -17,6 +17,13 @@ from glassraft.narration.repeated_event_summaries import EventTimeAndHistoryPosi
 
 SUMMARY_INTERVAL_S: Final = 1.0
 
+_LAUNCHER_ACTION_WORDING: Final = {
+    "killed": "is killed by the launcher",
+    "paused": "is paused by the launcher",
+    "resumed": "is resumed by the launcher",
+    "exited": "exits: {reason}",
+}
+
 
 class LogLine(NamedTuple):
     """One sentence of a printed log. `text` follows the node's name, and `node` is 0 for a scenario's comment."""
@@ -71,18 +78,19 @@ class LogNarrator:
 
     def _describe_event(self, event: Event) -> list[LogLine]:
         name, node = event["event"], self._fold.nodes.get(event["node"])
+        if name == "launcher":
+            return self._accepted([describe_launcher_event(event)])
         lines = []
         for sentence in self._narrator.narrate(event, self._fold):
             if sentence.summary_topic:
                 self._hold_summary_sentence(sentence)
             elif sentence.serial_number > self._last_serial:  # Otherwise only its history position has changed.
                 self._last_serial = sentence.serial_number
-                lines.append(
-                    LogLine(sentence.ts, sentence.node, term_of_event(event), kind_of_event(event), sentence.text)
-                )
+                if self._selection.accepts(term_of_event(event), kind := kind_of_event(event)):
+                    lines.append(LogLine(sentence.ts, sentence.node, sentence.term, kind, sentence.text))
         if name == "state":
             if (node is None or not node.last_seq) and event["seq"] > 1:
-                lines.append(_describe_first_state(event))
+                lines += self._accepted([_describe_first_state(event)])
             elif node is not None and event["seq"] != node.last_seq + 1:
                 node.timer_kind = ""  # The timer may have been reset in a part of the log that was skipped.
         elif name == "apply" and self._include_followers and node is not None and node.role != "leader":
@@ -94,7 +102,7 @@ class LogNarrator:
                 leader.commit_index = event["commit"]
         # The sentences need only the nodes' states, so the messages in flight are not replayed.
         (node or self._fold.nodes.setdefault(event["node"], ReplayedNode(event["node"]))).apply(event)
-        return self._accepted(lines)
+        return lines
 
     def _summarise_follower_apply(self, event: Event, node: ReplayedNode) -> None:
         time = EventTimeAndHistoryPosition(event["ts"], HISTORY_START_POSITION)
@@ -133,6 +141,11 @@ class LogNarrator:
 
     def _accepted(self, lines: list[LogLine]) -> list[LogLine]:
         return [line for line in lines if self._selection.accepts(line.term, line.kind)] if lines else lines
+
+
+def describe_launcher_event(event: Event) -> LogLine:
+    text = _LAUNCHER_ACTION_WORDING[event["action"]].format(reason=event["reason"])
+    return LogLine(event["ts"], event["node"], event["term"], "node", text)
 
 
 def _describe_first_state(event: Event) -> LogLine:

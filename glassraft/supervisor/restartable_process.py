@@ -5,6 +5,7 @@ It builds on child_process.py, and adds what a user sees: whether an exit was re
 
 import re
 import threading
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Literal
@@ -61,6 +62,8 @@ class ManagedProcess:
         on_exit: Called with a `ProcessExit` after each exit.
         on_line: Called with the process's name and each line of stdout except the ready line.
         shown_errors: Pattern of the lines of stderr that are passed to `on_line` too.
+        record: Called for each pause, resumption, kill and failure, with the process ID, the action, its Unix time
+            and the reason for a failure.
     """
 
     def __init__(
@@ -72,6 +75,7 @@ class ManagedProcess:
         on_exit: Callable[[ProcessExit], None] = lambda end: None,
         on_line: Callable[[str, str], None] = lambda name, line: None,
         shown_errors: re.Pattern[str] | None = None,
+        record: Callable[[int, str, float, str], None] | None = None,
     ) -> None:
         self.name = name
         self._spawner = spawner
@@ -79,6 +83,8 @@ class ManagedProcess:
         self._on_exit = on_exit
         self._on_line = on_line
         self._shown_errors = shown_errors
+        self._record = record or (lambda *_: None)
+        self._exit_requested_at = 0.0
         self._status_changed = threading.Condition()
         self._child: ChildProcess | None = None
         self._status: ProcessStatus = "exited"
@@ -178,7 +184,9 @@ class ManagedProcess:
         with self._status_changed:
             if self._status == "paused":
                 raise SupervisorError(f"{self.name} is already paused")
-            self._require_running_child().pause()
+            child, now = self._require_running_child(), time.time()
+            child.pause()
+            self._record(child.pid, "paused", now, "")
             self._set_status("paused")
 
     def resume(self) -> None:
@@ -190,7 +198,9 @@ class ManagedProcess:
         with self._status_changed:
             if self._status != "paused":
                 raise SupervisorError(f"{self.name} is not paused")
-            self._require_running_child().resume()
+            child = self._require_running_child()
+            self._record(child.pid, "resumed", time.time(), "")  # first, so that it precedes the process's events
+            child.resume()
             self._set_status("running" if self._ready else "starting")
 
     def wait_ready(self, timeout_s: float) -> bool:
@@ -214,6 +224,7 @@ class ManagedProcess:
             child = self._require_running_child()
             # A kill takes precedence over a stop request, in either order.
             self._requested_exit = "killed" if self._requested_exit == "killed" else requested
+            self._exit_requested_at = time.time()
             action(child)
             return child
 
@@ -243,6 +254,10 @@ class ManagedProcess:
             reason = describe_exit(returncode, requested, errors)
             exit_info = ProcessExit(self.name, child.pid, returncode, requested, reason, errors)
             self.last_exit = exit_info
+            if requested == "killed":
+                self._record(child.pid, "killed", self._exit_requested_at, "")
+            elif returncode != 0:
+                self._record(child.pid, "exited", time.time(), reason)
             self._set_status("killed" if requested == "killed" else "exited")
         self._on_exit(exit_info)
 

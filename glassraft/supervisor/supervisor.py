@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Literal
 
 from glassraft.config import Config, NodeAddress
+from glassraft.events.launcher_log import record_launcher_event
 from glassraft.supervisor.child_process import CAN_PAUSE_PROCESSES, ProcessSpawner
 from glassraft.supervisor.restartable_process import (
     PAUSE_UNSUPPORTED_MESSAGE,
@@ -85,22 +86,14 @@ class Supervisor:
             on_line: Called with a process's name and each line of its output.
         """
         self.config = config
-        self._on_exit = on_exit
+        self._on_exit, self._on_line = on_exit, on_line
         self._node_command = node_command or self._default_node_argv
         self._spawner = ProcessSpawner("spawner")
         self._closed = False
         self._backup = backup
         self._initial_members: set[int] = set()
         self._join_contacts: dict[int, NodeAddress] = {}
-        self._make_process = partial(
-            ManagedProcess,
-            spawner=self._spawner,
-            ready=NODE_READY_PATTERN,
-            shown_errors=NODE_NOTICE_PATTERN,
-            on_exit=on_exit,
-            on_line=on_line,
-        )
-        self._nodes = {node.id: self._make_process(node.name) for node in config.nodes}
+        self._nodes = {node.id: self._make_process(node) for node in config.nodes}
         self.worker = AutoRestartingProcess(
             ManagedProcess("worker", self._spawner, on_exit=self._handle_worker_exit, on_line=on_line),
             worker_command or self._default_worker_argv(tasks),
@@ -157,7 +150,7 @@ class Supervisor:
             SupervisorError: The node is already alive or cannot be spawned, or the cluster is stopping.
         """
         if node.id not in self._nodes:
-            self._nodes = {**self._nodes, node.id: self._make_process(node.name)}
+            self._nodes = {**self._nodes, node.id: self._make_process(node)}
             self.config = self.config.with_members({**self.config.addresses(), node.id: (node.host, node.port)})
         self._join_contacts[node.id] = self.config.node(contact)
         self.start(node.id)
@@ -266,6 +259,19 @@ class Supervisor:
         """Stop all processes and the supervisor's threads."""
         self.stop_all()
         self._spawner.close()
+
+    def _make_process(self, node: NodeAddress) -> ManagedProcess:
+        return ManagedProcess(
+            node.name,
+            self._spawner,
+            ready=NODE_READY_PATTERN,
+            shown_errors=NODE_NOTICE_PATTERN,
+            on_exit=self._on_exit,
+            on_line=self._on_line,
+            record=partial(record_launcher_event, self.config.folders.logs, node.id)
+            if self.config.log_events
+            else None,
+        )
 
     def _handle_worker_exit(self, exit_info: ProcessExit) -> None:
         self._on_exit(replace(exit_info, again_s=self.worker.schedule_restart_if_crashed(exit_info)))

@@ -77,6 +77,7 @@ def test_written_files_lists_only_node_files(tmp_path: Path) -> None:
         config.folders.data / "node-5.snapshot.db",
         config.folders.data / "node-5.incoming.3.db-journal",
         config.folders.logs / "node-1.2.jsonl",
+        config.folders.logs / "launcher.jsonl",
         config.log_file(1),
     ]
     others = [

@@ -65,6 +65,15 @@ def save(script, directory):
     return directory
 
 
+def record(script, directory, node, action, **fields):
+    """Append an event to the launcher's log, with a second of idle time before and after it."""
+    now = script.start_time + script.elapsed_s + 1
+    script.elapsed_s += 2
+    event = {"ts": now, "mono": now, "clock": 0, "node": node, "seq": 0, "event": "launcher"}
+    with (directory / "launcher.jsonl").open("a", encoding="ascii") as file:
+        print(json.dumps(event | {"process": 1000 + node, "action": action, "reason": ""} | fields), file=file)
+
+
 def elected_script():
     script = EventScript(members=[1, 2, 3])
     script.start(1, 2, 3)
@@ -88,6 +97,65 @@ def test_vote_follows_its_request_even_if_the_voters_clock_is_behind(tmp_path, l
     lines = logs(save(script, tmp_path))
     vote = lines.index("n2 votes for n1, whose log is at least as up to date")
     assert lines.index("n1 sends RequestVote to n2 and n3") < vote
+
+
+def test_pre_vote_is_shown_with_the_term_that_the_node_is_in(failover, capsys):
+    assert main(["logs", "--json", "--directory", str(failover), "--term", "2"]) == 0
+    lines = [json.loads(line) for line in capsys.readouterr().out.splitlines()]
+    assert {line["term"] for line in lines if "sends PreVote" in line["text"] or "would" in line["text"]} == {1}
+
+
+def test_launchers_events_are_listed_in_time_order(tmp_path, logs):
+    script = elected_script()
+    record(script, tmp_path, 2, "paused")
+    record(script, tmp_path, 3, "killed")
+    script.send_message(1, 3, "AppendEntries", lost="not connected")
+    record(script, tmp_path, 3, "exited", process=77, reason="exit status 3: port in use")
+    record(script, tmp_path, 2, "resumed")
+    script.write(3, "start", pid=78)
+    record(script, tmp_path, 3, "killed", process=78)
+    assert logs(save(script, tmp_path))[-7:] == [
+        "n2 is paused by the launcher",
+        "n3 is killed by the launcher",
+        "n1 cannot reach n3 (not connected) and keeps retrying",
+        "n3 exits: exit status 3: port in use",
+        "n2 is resumed by the launcher",
+        "n3 restarts after a crash as process 78",
+        "n3 is killed by the launcher",
+    ]
+
+
+@pytest.mark.parametrize("restart", [{}, {"mono": 5.0}], ids=["same boot", "after a reboot"])
+def test_kill_keeps_its_place_if_the_clock_is_set_back(tmp_path, logs, restart):
+    script = elected_script()
+    record(script, tmp_path, 1, "killed", ts=900.0)
+    script.write(1, "start", pid=78, ts=800.0, **restart)
+    assert logs(save(script, tmp_path), "--node", "1")[-3:] == [
+        "n1 appends a no-op entry for term 1 at index 1",
+        "n1 is killed by the launcher",
+        "n1 restarts after a crash as process 78",
+    ]
+
+
+def test_launchers_events_of_an_earlier_run_and_damaged_ones_are_omitted(tmp_path, logs):
+    script = elected_script()
+    before = logs(save(script, tmp_path))
+    (tmp_path / "launcher.jsonl").write_bytes(b'\xff\n[]\n{"ts":\n')
+    record(script, tmp_path, 1, "killed", ts=5.0, mono=5.0)
+    record(script, tmp_path, 1, "killed", ts=5.0, process=9)
+    record(script, tmp_path, 1, "killed", mono="soon")
+    record(script, tmp_path, 1, "teleported")
+    assert logs(tmp_path) == before
+
+
+def test_following_prints_a_kill_once(tmp_path):
+    script, output = elected_script(), io.StringIO()
+    printer = LogPrinter(save(script, tmp_path), LogFilter(kinds=["node"]), output, pytest.fail, recent_only=True)
+    printer.print_existing()
+    record(script, tmp_path, 1, "killed")
+    for _ in range(4):
+        printer.poll()
+    assert sentences(output.getvalue()).count("n1 is killed by the launcher") == 1
 
 
 def test_heartbeats_add_no_lines(tmp_path, logs):

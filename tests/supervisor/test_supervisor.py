@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.config import Config
+from glassraft.events import read_file
 from glassraft.supervisor import Supervisor, SupervisorError
 from tests.cluster.cluster_process import is_running
 from tests.supervisor.fake_nodes import SERVING_SCRIPT, ExitRecorder, MakeSupervisor
@@ -353,3 +354,34 @@ def test_stop_signals_restores_child_exit_statuses_if_sigchld_is_ignored() -> No
         "print(subprocess.run(['/bin/sh', '-c', 'exit 3']).returncode)"
     )
     assert subprocess.run([sys.executable, "-c", code], capture_output=True, text=True).stdout == "3\n"
+
+
+@posix_only
+def test_pauses_kills_and_unexpected_exits_are_recorded(make_supervisor: MakeSupervisor, config: Config) -> None:
+    config.make_folders()
+    supervisor = make_supervisor(EXIT_ON_SIGTERM_SCRIPT)
+    supervisor.start_all()
+    assert all(supervisor.wait_ready(id, 60) for id in (1, 2, 3))
+    first, second = supervisor.node(1).pid, supervisor.node(2).pid
+    assert second is not None
+    supervisor.pause(1)
+    supervisor.resume(1)
+    supervisor.kill(1)
+    os.kill(second, signal.SIGKILL)
+    assert supervisor.node(2).wait_gone(60)
+    supervisor.stop(3, grace_s=60)
+    events = read_file(config.folders.logs / "launcher.jsonl")
+    assert [(event["node"], event["process"], event["action"], event["reason"]) for event in events] == [
+        (1, first, "paused", ""),
+        (1, first, "resumed", ""),
+        (1, first, "killed", ""),
+        (2, second, "exited", "killed by signal 9 (SIGKILL)"),
+    ]
+
+
+def test_kill_succeeds_if_it_cannot_be_recorded(make_supervisor: MakeSupervisor, config: Config) -> None:
+    (config.folders.logs / "launcher.jsonl").mkdir(parents=True)
+    supervisor = make_supervisor()
+    supervisor.start(1)
+    supervisor.kill(1)
+    assert supervisor.node(1).status == "killed"
