@@ -94,6 +94,7 @@ class ReplayedNode:
     runs_student_code: bool = False
     """Whether the node runs a student's Raft. Whatever describes such a node reports what it did, but not why."""
     is_simulated: bool = False
+    cluster_id: str = ""
 
     @property
     def last_index(self) -> int:
@@ -377,6 +378,7 @@ _FIELDS_COPIED_FROM_STATE_EVENT = (
     "last_applied",
     "first_log_index",
     "base_term",
+    "cluster_id",
 )
 
 _REPLAY_HANDLERS_BY_EVENT_TYPE: Mapping[str, Callable[[ReplayedNode, Event], None]] = {

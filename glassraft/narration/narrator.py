@@ -76,11 +76,12 @@ def insert_sentence(sentences: deque[EventSentence], sentence: EventSentence) ->
 class Narrator:
     """Turns cluster events into sentences for display. Pass every event in order, before it updates the node states."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, shortens_job_ids: bool = False) -> None:
+        """With `shortens_job_ids`, the sentences use the short job names that the window's log cells show."""
         self._last_serial = 0
         self._describer, self._commit_summariser, self._catch_up_summariser = (
             EventDescriber(),
-            LogCommitSummariser(),
+            LogCommitSummariser(shortens_job_ids=shortens_job_ids),
             CatchUpSummariser(),
         )
         self._student_describer = StudentEventDescriber(self._describer)

@@ -7,7 +7,7 @@ from glassraft.jobqueue.ids import format_job_id
 from glassraft.util.plurals import format_count
 
 JobStateChangeCounts = tuple[Counter[tuple[str, str]], int | str]
-"""The number of jobs for each (old state, new state), and the ID of one of those jobs or "" if unknown."""
+"""The number of jobs for each (old state, new state), and the job's ID if all concern one job, or else ""."""
 
 NODE_STATE_LABELS: Mapping[str, str] = {
     "unknown": "not seen yet",
@@ -116,9 +116,10 @@ def describe_job_state_changes(transitions: JobStateChangeCounts) -> str:
         )
         for transition in counts
     }
-    if counts.total() == 1 and job != "":
+    if job != "" and counts.total() == len(counts) <= 3:
         id = format_job_id(job) if isinstance(job, int) else job
-        return f"job {id} {next(iter(labels.values()))[0]}"
+        *earlier, last = (label[0] for label in labels.values())
+        return f"job {id} {', '.join(earlier)} and {last}" if earlier else f"job {id} {last}"
     (first, first_count), *others = counts.most_common(4)
     parts = [f"{format_count(first_count, 'job')} {labels[first][1]}"]
     return ", ".join(parts + [f"{count:,} {labels[transition][1]}" for transition, count in others])

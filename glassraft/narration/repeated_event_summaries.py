@@ -11,6 +11,7 @@ from typing import NamedTuple
 from glassraft.events import Event, ReplayedNode
 from glassraft.narration import node_and_job_wording
 from glassraft.narration.history_position import HistoryPosition
+from glassraft.narration.job_names import shorten_job_id
 
 MIN_SUMMARY_INTERVAL_S = 1.0
 MAX_SUMMARY_INTERVAL_S = 8.0
@@ -51,7 +52,8 @@ class LogCommitSummariser:
     The two sentences are updated together, so that no entry appears to be applied before it is committed.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *, shortens_job_ids: bool = False) -> None:
+        self._shortens_job_ids = shortens_job_ids
         self._summary_number = 0
         self._leader_and_term = (0, 0)
         self._summary_start, self._summary_interval_s, self._is_summary_open = (
@@ -62,7 +64,8 @@ class LogCommitSummariser:
         self._unreported_commits: deque[_CommitEventAwaitingSummary] = deque()
         self._first_committed = self._last_committed = self._first_applied = 0
         self._job_transitions: Counter[tuple[str, str]] = Counter()
-        self._last_job_id: int | str = ""
+        self._only_job_id: int | str = ""
+        """The job that all changes in the summary concern, or "" if there are several."""
 
     def close_current_summary(self) -> None:
         """Close the current summary of committed entries, so that the next event starts a new sentence."""
@@ -96,14 +99,13 @@ class LogCommitSummariser:
             self._first_applied = self._first_applied or event["first"]
             if counted := event.get("counted"):  # Low-rate polling provides counts but no job IDs.
                 self._job_transitions.update(counted)
-                self._last_job_id = ""
-            for self._last_job_id, before, after in event["jobs"]:
+                self._only_job_id = ""
+            for job, before, after in event["jobs"]:
+                self._only_job_id = job if not self._job_transitions or job == self._only_job_id else ""
                 self._job_transitions[before, after] += 1
             applied = node_and_job_wording.format_entry_range(self._first_applied, event["last"])
-            text = (
-                f"applies {applied}: "
-                f"{node_and_job_wording.describe_job_state_changes((self._job_transitions, self._last_job_id))}"
-            )
+            job = shorten_job_id(self._only_job_id, node) if self._shortens_job_ids else self._only_job_id
+            text = f"applies {applied}: {node_and_job_wording.describe_job_state_changes((self._job_transitions, job))}"
             summary_id = ("apply", 0, self._summary_number)
             updates.append(
                 SummarySentenceUpdate(summary_id, time, node, event["term"], text, "applied_in_order", event["last"])

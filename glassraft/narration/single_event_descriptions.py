@@ -312,7 +312,8 @@ class EventDescriber:
         outcome = event["outcome"]
         if outcome != "no_quorum" or self._is_recent_repeat(event, "answer", node.id, outcome):
             return None
-        return f"responds to {event['method']} with “no quorum”: it cannot reach a majority", "no_quorum"
+        request = "a worker's claim" if event["method"] == "Take" else event["method"]
+        return f"responds to {request} with “no quorum”: it cannot reach a majority", "no_quorum"
 
     def _is_recent_repeat(self, event: Event, *key: object) -> bool:
         """Record an event, and return whether one with the same `key` occurred within `REPEATED_TEXT_SUPPRESSION_S`."""

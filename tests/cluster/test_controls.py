@@ -47,8 +47,10 @@ def test_sample_jobs_are_submitted(make_cluster: MakeCluster) -> None:
     cluster.leader()
     with JobQueue(cluster.config.path) as queue, closing(NodeProcessControls(cluster.supervisor)) as controls:
         assert controls.can_perform_operation("submit", 0) == (True, "")
+        controls.submit_sample_jobs()
+        assert [job["task"] for job in queue.list()["jobs"]] == ["nap"]
         assert (
-            controls.submit_sample_jobs()
+            controls.submit_many_jobs()
             == f"{len(SAMPLE_JOB_SPECS) + len(SAMPLE_SLEEP_JOB_SPECS)} sample jobs submitted"
         )
         assert {job["task"] for job in queue.list()["jobs"]} == {task for task, _ in SAMPLE_JOB_SPECS}

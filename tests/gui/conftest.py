@@ -84,6 +84,10 @@ class FakeControls:
         self._record("submit", 0)
         return "6 sample jobs were submitted"
 
+    def submit_many_jobs(self) -> str | None:
+        self._record("submit many", 0)
+        return None
+
     def explain_waiting_job(self, job: str) -> Answer:
         self._record("why", 0)
         condition = Condition("one of them is free", False, "4 of its queue run")

@@ -302,6 +302,8 @@ class FakeClusterSource:
             self._last_entry_at = now
             script.append(self.leader, 1)
             for follower in others:
+                if not script.last_indexes[follower]:
+                    script.replicate(self.leader, follower, 1, "noop")
                 script.replicate(
                     self.leader, follower, script.last_indexes[self.leader] - script.last_indexes[follower]
                 )

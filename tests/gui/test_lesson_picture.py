@@ -51,31 +51,40 @@ def draw_shapes(runner, panel, size=layout.MIN_WINDOW_SIZE, measure=svg.measure_
     return {shape.key: shape for shape in draw_panel(panel, context).shapes}
 
 
-@pytest.mark.parametrize("size", [layout.MIN_WINDOW_SIZE, layout.DEFAULT_WINDOW_SIZE])
-def test_cells_of_a_short_log_show_their_commands(runner, size):
+@pytest.mark.parametrize(
+    ("size", "lines"),
+    [
+        (layout.MIN_WINDOW_SIZE, ["no-op", "submit a", "submit x"]),
+        (layout.DEFAULT_WINDOW_SIZE, ["no-op", "submit", "job a", "submit", "job x"]),
+    ],
+)
+def test_cells_of_a_short_log_show_their_commands(runner, size, lines):
     shapes = draw_shapes(runner, "logs", size, lambda text, font: 7 * len(text))
-    assert [shapes[f"row 1 {column} command"].text for column in range(3)] == ["no-op", "a", "x"]
+    keys = [f"row 1 {column} {line}" for column in range(3) for line in ("command", "job")]
+    assert [shapes[key].text for key in keys if key in shapes] == lines
 
 
-@pytest.mark.parametrize(("character_width", "commands"), [(1, ["no-op", "a", "x"]), (20, ["a", "x"])])
-def test_cell_shows_only_its_term_if_too_little_of_the_command_fits(runner, character_width, commands):
-    shapes = draw_shapes(runner, "logs", measure=lambda text, font: character_width * len(text))
-    assert [shapes[key].text for column in range(3) if (key := f"row 1 {column} command") in shapes] == commands
-    assert shapes["row 1 0 term"].text == "1"
+def test_lesson_shows_a_long_log_in_full(runner):
+    runner.playground.run_without_delivering_messages("propose n1 b c d e f g h i j")
+    shapes = draw_shapes(runner, "logs")
+    assert [shapes[f"index {column}"].text for column in (0, 11)] == ["1", "12"]
+    assert shapes["row 1 11 term"].text == "1"
 
 
 @pytest.mark.parametrize("last_index", range(40))
-def test_wide_cells_leave_a_column_for_next_index_inside_the_panel(last_index):
+def test_whole_log_leaves_a_column_for_next_index_or_else_cells_stay_wide(last_index):
     grid = layout.layout_log_grid(459, 185, 5, last_index)
     assert grid.column_x(grid.columns) <= 459
-    assert grid.columns > last_index or grid.cell_width == grid.cell_size
+    assert grid.columns > last_index or grid == layout.layout_log_grid(459, 185, 5)
 
 
-def test_match_index_is_marked_below_the_last_replicated_entry(runner):
+def test_match_index_is_marked_inside_the_last_replicated_entry(runner):
     shapes = draw_shapes(runner, "logs")
     for follower, column in ((2, 2), (3, 1)):
         cell = shapes[f"row {follower} {column}"]
         assert cell.x0 < shapes[f"match {follower}"].x < cell.x1
+        assert cell.y0 < shapes[f"match {follower}"].y < cell.y1
+        assert cell.y0 < shapes[f"next {follower}"].y < cell.y1
 
 
 def test_nodes_and_jobs_that_a_step_mentions_are_highlighted(runner):

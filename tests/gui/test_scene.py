@@ -224,19 +224,19 @@ def test_node_colour_depends_on_term(sample_model: ClusterModel) -> None:
 
 
 def test_log_cell_is_filled_once_node_commits_entry(sample_model: ClusterModel) -> None:
-    shapes = shapes_by_key(draw("logs", sample_model, log_viewport=LogViewport(first_index=9)))
-    committed, uncommitted = shapes["row 1 8"], shapes["row 1 9"]
+    shapes = shapes_by_key(draw("logs", sample_model, log_viewport=LogViewport(first_index=17)))
+    committed, uncommitted = shapes["row 1 0"], shapes["row 1 1"]
     assert isinstance(committed, Rect)
     assert isinstance(uncommitted, Rect)
     assert not committed.outline
     assert uncommitted.outline
-    assert "row 5 3" not in shapes
+    assert "row 5 0" not in shapes
 
 
 def test_compacted_entries_are_drawn_as_bar() -> None:
     script = build_sample_run()
     script.write(1, "compact", "highest_compactable", first=12, was=1, base_term=3)
-    shapes = shapes_by_key(draw("logs", build_model(script), log_viewport=LogViewport(first_index=9)))
+    shapes = shapes_by_key(draw("logs", build_model(script), log_viewport=LogViewport(first_index=17), logs_scroll=8))
     bar, cell = shapes["row 1 compacted"], shapes["row 1 3"]
     assert isinstance(bar, Rect)
     assert isinstance(cell, Rect)
@@ -271,8 +271,8 @@ def test_removed_node_is_labelled_as_non_member() -> None:
 
 
 def test_next_index_marker_is_aligned_with_its_cell(sample_model: ClusterModel) -> None:
-    shapes = shapes_by_key(draw("logs", sample_model, log_viewport=LogViewport(first_index=9)))
-    mark, cell = shapes["next 1"], shapes["row 2 10"]
+    shapes = shapes_by_key(draw("logs", sample_model, log_viewport=LogViewport(first_index=17)))
+    mark, cell = shapes["next 1"], shapes["row 2 2"]
     assert isinstance(mark, Polygon)
     assert isinstance(cell, Rect)
     assert cell.x0 < mark.x < cell.x1
@@ -444,7 +444,7 @@ def test_messages_are_drawn_above_captions(sample_model: ClusterModel) -> None:
 
 def test_hovering_entry_shows_its_details(sample_model: ClusterModel) -> None:
     found = texts(draw("logs", sample_model, hovered=("cell", 1, 17, 8)))
-    assert "index 17, term 4: Complete, committed on 3 of 5" in found
+    assert "index 17, term 4: done, committed on 3 of 5" in found
 
 
 def test_replica_count_includes_nodes_that_compacted_entry() -> None:
@@ -452,7 +452,7 @@ def test_replica_count_includes_nodes_that_compacted_entry() -> None:
     for node in (1, 2):
         script.write(node, "compact", "highest_compactable", first=18, was=1, base_term=4)
     found = texts(draw("logs", build_model(script), hovered=("cell", 3, 17, 8)))
-    assert "index 17, term 4: Complete, committed on 3 of 5" in found
+    assert "index 17, term 4: done, committed on 3 of 5" in found
 
 
 def test_timeline_shows_terms_leaders_and_kill(sample_model: ClusterModel) -> None:

@@ -33,6 +33,13 @@ def test_submit_button_submits_sample_jobs(
     driver.wait_until(lambda: "6 sample jobs were submitted" in panel_texts(driver, "cluster"))
 
 
+def test_j_submits_many_jobs(live_window: tuple[WindowDriver, FakeClusterSource], fake_controls: FakeControls) -> None:
+    driver, _ = live_window
+    driver.press("j")
+    driver.wait_until(lambda: "sample jobs were submitted" in panel_texts(driver, "cluster"))
+    assert fake_controls.calls == [("submit many", 0)]
+
+
 def test_clicking_invariant_status_opens_overlay(live_window: tuple[WindowDriver, FakeClusterSource]) -> None:
     driver, _ = live_window
     driver.wait_until(

@@ -57,7 +57,10 @@ class ClusterControls(Protocol):
         """
 
     def submit_sample_jobs(self) -> str | None:
-        """Submit some sample jobs, and return a short status message or None."""
+        """Submit few enough jobs to follow in the logs, and return a short status message or None."""
+
+    def submit_many_jobs(self) -> str | None:
+        """Submit enough jobs to keep the cluster busy, and return a short status message or None."""
 
     def explain_waiting_job(self, job: str) -> Answer:
         """Return the leader's explanation of why a job is waiting."""
@@ -92,6 +95,9 @@ class ReadOnlyClusterControls:
         self._raise_read_only_error()
 
     def submit_sample_jobs(self) -> str | None:
+        self._raise_read_only_error()
+
+    def submit_many_jobs(self) -> str | None:
         self._raise_read_only_error()
 
     def explain_waiting_job(self, job: str) -> Answer:

@@ -81,7 +81,8 @@ KEY_BINDINGS: Final = (
     ),
     KeyBinding("O", "open the selected node's log", node_actions=(OPEN_NODE_EVENT_LOG_ACTION,)),
     KeyBinding("H", "heal all links", {"h": lambda window: window.runner.heal_all_links()}, present_only=True),
-    KeyBinding("S", "submit sample jobs", {"s": lambda window: window.runner.submit_sample_jobs()}, present_only=True),
+    KeyBinding("S", "submit a job", {"s": lambda window: window.runner.submit_sample_jobs()}, present_only=True),
+    KeyBinding("J", "submit many jobs", {"j": lambda window: window.runner.submit_many_jobs()}, present_only=True),
     KeyBinding("A", "add a node", {"a": lambda window: window.runner.add_node()}, present_only=True),
     KeyBinding(
         "Y", "explain why the selected node is not the leader", {"y": lambda window: window.explain_selected_node()}

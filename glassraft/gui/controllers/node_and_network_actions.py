@@ -211,7 +211,13 @@ class UserActionRunner:
     def submit_sample_jobs(self) -> None:
         permission = self._controls.can_perform_operation("submit", 0)
         self._start_action_or_report_refusal(
-            "submit jobs", permission, self._controls.submit_sample_jobs, "sample jobs were submitted"
+            "submit a job", permission, self._controls.submit_sample_jobs, "a job was submitted"
+        )
+
+    def submit_many_jobs(self) -> None:
+        permission = self._controls.can_perform_operation("submit", 0)
+        self._start_action_or_report_refusal(
+            "submit jobs", permission, self._controls.submit_many_jobs, "sample jobs were submitted"
         )
 
     def add_node(self) -> None:

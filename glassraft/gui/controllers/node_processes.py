@@ -19,6 +19,9 @@ from glassraft.supervisor import Supervisor
 from glassraft.supervisor.admin_client import remove_server, set_network_faults, transfer_leadership
 from glassraft.supervisor.supervisor import NodeProcessAction as ProcessAction
 
+SINGLE_JOB_SLEEP_S = 0.8
+"""The run time of the job that S submits. A job that runs for a second or more adds bookkeeping entries to the log."""
+
 SAMPLE_JOB_SPECS = [
     ("primes", [1, 200_000]),
     ("word_count", [__file__]),
@@ -29,9 +32,9 @@ SAMPLE_JOB_SPECS = [
     ("flaky", [0.5]),
     ("nap", [1.0]),
 ]
-"""The jobs that the "Submit jobs" button submits: one for each sample task in `jobs.py`."""
+"""The jobs that J submits: one for each sample task in `jobs.py`."""
 SAMPLE_SLEEP_JOB_SPECS = [("nap", [2.0])] * 12
-"""Extra sleeping jobs for the "Submit jobs" button, which give the user time to kill a leader while jobs run."""
+"""Extra sleeping jobs for J, which give the user time to kill a leader while jobs run."""
 
 PROCESS_ACTION_BY_NODE_OPERATION: Mapping[ClusterOperation, ProcessAction] = {
     "kill": "kill",
@@ -104,5 +107,9 @@ class NodeProcessControls:
         )
 
     def submit_sample_jobs(self) -> str:
+        self._queue.submit_many([("nap", [SINGLE_JOB_SLEEP_S])])
+        return "a job was submitted"
+
+    def submit_many_jobs(self) -> str:
         jobs = self._queue.submit_many([*SAMPLE_JOB_SPECS, *SAMPLE_SLEEP_JOB_SPECS])
         return f"{len(jobs)} sample jobs submitted"

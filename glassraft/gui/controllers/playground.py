@@ -21,6 +21,8 @@ from glassraft.playground.playground import Playground
 SCENARIO_COMMAND_BY_OPERATION = {"kill": "crash", "restart": "restart", "pause": "pause", "resume": "resume"}
 """The scenario script command that performs each operation on a simulated node, such as killing or pausing it."""
 
+JOBS_PER_BURST = 5
+
 
 class SynchronousActionRunner(UserActionRunner):
     """A runner that executes user actions on the calling thread, because simulated actions finish immediately."""
@@ -98,6 +100,10 @@ class PlaygroundControls:
 
     def submit_sample_jobs(self) -> str:
         return self.submit_job(self._leader_id())
+
+    def submit_many_jobs(self) -> str:
+        messages = [self.submit_sample_jobs() for _ in range(JOBS_PER_BURST)]
+        return f"{len(messages)} jobs were submitted"
 
     def submit_job(self, id: int) -> str:
         """Submit a job with an unused name to the given node, and return a status message."""

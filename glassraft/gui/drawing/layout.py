@@ -29,10 +29,12 @@ MIN_RING_HALF_WIDTH = 120.0
 """Half the width that the ring of nodes keeps in a panel of little height, so that captions do not overlap."""
 CROWN_HEIGHT = 16.0
 MAX_LOG_COLUMNS = 36
-MAX_LOG_CELL_WIDTH = 84.0
+MIN_LOG_CELL_WIDTH, MAX_LOG_CELL_HEIGHT = 20.0, 56.0
+LOG_CELL_WIDTH_BY_TEXT_LINES = {1: 88.0, 2: 64.0, 3: 64.0}
+"""The least width of a log cell in which its term, its command and its job can all be read."""
 MAX_LESSON_LOG_ROW_HEIGHT = 38.0
 
-LOG_ROW_HEIGHT, COMPACT_LOG_ROW_HEIGHT = 27.0, 21.0
+LOG_ROW_HEIGHT, COMPACT_LOG_ROW_HEIGHT = 29.0, 21.0
 """Height in pixels of a node's row in a comparison page's log grid: normally, and in a window of little height."""
 
 COMPACT_LAYOUT_HEIGHT_THRESHOLD_PX = 860.0
@@ -216,7 +218,7 @@ def min_cluster_height(nodes: int) -> float:
 
 
 def min_logs_height(nodes: int) -> float:
-    return 80 + COMPACT_LOG_ROW_HEIGHT * max(nodes, 2)
+    return 80 + (LOG_ROW_HEIGHT if nodes <= 5 else COMPACT_LOG_ROW_HEIGHT) * max(nodes, 2)
 
 
 def is_one_column(boxes: dict[str, Box]) -> bool:
@@ -293,6 +295,8 @@ class LogGrid:
     """The height of a cell."""
     columns: int
     cell_width: float
+    text_lines: int = 1
+    """The number of lines of text that fit into a cell, from 1 to 3."""
 
     @property
     def column_spacing(self) -> float:
@@ -307,18 +311,22 @@ class LogGrid:
         return self.top + row * self.row_pitch
 
 
-def layout_log_grid(width: float, height: float, rows: int, last_index: int = MAX_LOG_COLUMNS) -> LogGrid:
-    """Lay out the log grid with one row per node. Cells are square, or wider if the longest log leaves room."""
-    top, bottom = 49.0, height - 32.0
-    pitch = min(42.0, (bottom - top) / max(rows, 1))
-    cell = float(int(max(11.0, min(28.0, pitch * 0.7))))
-    left = 73.0
-    columns = max(4, min(MAX_LOG_COLUMNS, int((width - left - 44) / (cell + 2))))
-    needed = max(4, last_index + 2 - last_index % 2)  # Add a column for nextIndex, and resize for every other entry.
-    if needed >= columns:
-        return LogGrid(left, top, pitch, cell, columns, cell)
-    cell_width = min(MAX_LOG_CELL_WIDTH, (width - left - 16) // needed - 2)
-    return LogGrid(left, top, pitch, cell, int((width - left - 16) / (cell_width + 2)), cell_width)
+def layout_log_grid(width: float, height: float, rows: int, last_index: int = 0, job_width: float = 0.0) -> LogGrid:
+    """Lay out the log grid with one row per node, in cells that can be read. `job_width` is that of a job's name.
+
+    The cells are narrower only if that makes all entries up to `last_index` visible at once.
+    """
+    left, top, bottom = 73.0, 49.0, height - 30.0
+    pitch = min(MAX_LOG_CELL_HEIGHT + 6, (bottom - top) / max(rows, 1))
+    cell_height = float(int(max(11.0, pitch - max(2.0, pitch * 0.09))))
+    available = width - left - 30  # Leave space for the number of entries that do not fit.
+    text_lines = 3 if cell_height >= 42 else 2 if cell_height >= 24 else 1
+    readable_width = LOG_CELL_WIDTH_BY_TEXT_LINES[text_lines] + max(0.0, job_width - 40)
+    columns = max(4, min(MAX_LOG_COLUMNS, int(available / (readable_width + 2))))
+    needed = last_index + 1  # Add a column for nextIndex.
+    if columns < needed <= available / (MIN_LOG_CELL_WIDTH + 2):
+        columns = needed
+    return LogGrid(left, top, pitch, cell_height, columns, available // columns - 2, text_lines)
 
 
 @dataclass(frozen=True, slots=True)

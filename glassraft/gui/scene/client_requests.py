@@ -1,6 +1,6 @@
 """The requests of simulated clients and workers, read from a playground's commands and transcript.
 
-Events record neither clients nor job names, so the script is the only source for them.
+Events record no clients, and name a job only once it is applied, so the script is the only source for both.
 """
 
 import re
@@ -102,7 +102,7 @@ def _attach_response(requests: list[ClientRequest], output: str, step: HistorySt
         return
     for i, request in reversed(list(enumerate(requests))):
         if not request.response and re.match(rf"n{request.node} ([a-z]+ )+{re.escape(request.label)}(,|$)", output):
-            requests[i] = request._replace(response=output, last_step=step)
+            requests[i] = request._replace(response=output.replace("'s Take", "'s claim"), last_step=step)
             return
 
 

@@ -1,29 +1,32 @@
 """The Logs panel: a grid with one row per node and one column per log index.
 
-An entry is filled if its node knows that it is committed, and outlined otherwise. It shows its term and,
-if the logs are short enough for wide cells, its command.
+An entry is filled if its node knows that it is committed, and outlined otherwise. It shows its term, its command
+and its job (log_entry_labels.py). Bookkeeping entries are pale, so that the entries about jobs stand out.
 """
 
-import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from glassraft.events import ReplayedNode
 from glassraft.explain import ClusterState
 from glassraft.explain.commit import find_nodes_with_entry
-from glassraft.gui.drawing.layout import MAX_LOG_COLUMNS, NARROW_PANEL_WIDTH, Box, LogGrid, layout_log_grid
+from glassraft.gui.drawing.layout import NARROW_PANEL_WIDTH, Box, LogGrid, layout_log_grid
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Polygon, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import blend_colours
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.client_requests import find_job_names
 from glassraft.gui.scene.lesson_focus import LessonFocus, find_lesson_focus
+from glassraft.gui.scene.log_entry_labels import EntryLabel, is_scripted, label_entry
 from glassraft.gui.scene.render_context import RenderContext
 
 HOVER_HINTS = ("point at an entry for details, or click it for an explanation", "point at an entry, or click it")
-MIN_CELL_WIDTH_FOR_COMMAND = 38.0
 
-MIN_COMMAND_CHARACTERS = 5
-"""The number of characters that a shortened command must keep to be drawn."""
+MIN_CELL_WIDTH_FOR_COMMAND = 38.0
+"""A narrower cell shows only its term. That happens only in a lesson that shows long logs in full."""
+
+MARKER_WIDTH = 9.0
+"""The space at the right end of each cell for a matchIndex or nextIndex marker."""
 
 FADED_ENTRY_OPACITY = 0.42
 """Opacity of the log entries of a node that is down, and of a peer's known entries in one node's perspective."""
@@ -33,40 +36,51 @@ UNKNOWN_ENTRY_OPACITY = 0.15
 
 
 class _EntryLabels(NamedTuple):
-    """The job names of log entries by (index, term), and what the current lesson step talks about."""
+    """The labels of the visible log entries by (index, term), and what the current lesson step talks about."""
 
-    job_names: Mapping[tuple[int, int], str]
+    by_entry: Mapping[tuple[int, int], EntryLabel]
     focus: LessonFocus
 
 
 def draw(context: RenderContext) -> DisplayList:
     ids = context.model.node_ids
     last = max((context.model.node(id).last_index for id in ids), default=0)
-    # While a playground step is animated, size the cells for its result, so that they do not change in between.
-    sizing_model = context.model if context.playground_step is None else context.latest_cluster_model
-    longest = max(last, *(sizing_model.node(id).last_index for id in ids), 0)
-    if context.view.is_first_look:
-        longest = MAX_LOG_COLUMNS  # This makes the cells square, and too small for a command.
-    cells = layout_log_grid(context.width, context.height, len(ids), longest)
-    first = _first_visible_index(context, last, cells.columns - 1)  # Leave a column for nextIndex.
-    labels = _EntryLabels(_find_job_names(context), find_lesson_focus(context))
+    cells = _layout_cells(context, last)
+    first = _first_visible_index(context, last, cells.columns - context.shows("progress"))  # A column for nextIndex.
+    labels = _EntryLabels(_label_entries(context, range(first, first + cells.columns)), find_lesson_focus(context))
     shapes: list[Shape] = [Text("title", 15, 20, "Logs", context.theme.ink, "panel")]
     if not context.comparison_title:  # The side-by-side comparison is not interactive.
         text, ink = _hover_text_and_colour(context, context.width - 80, is_scrollable=first > 1)
         shapes.append(Text("hover", context.width - 17, 20, text, ink, "label", "e", max_width=context.width - 80))
     areas: list[ClickableArea] = []
-    shapes += _draw_index_labels(context, cells, first, last)
+    shapes += _draw_index_labels(context, cells, first)
     for row, id in enumerate(ids):
         shapes += _draw_log_row(context, cells, row, id, first, labels)
         areas += _clickable_entry_areas(context.model.node(id), cells, row, first)
-    shapes += _draw_match_index_markers(context, cells, first)
-    marks = list(_draw_next_index_markers(context, cells, first))
-    shapes += marks
-    for mark in marks:
-        box = Box(mark.x - 9, mark.y - 5, mark.x + 9, mark.y + 6)
-        areas.insert(0, ClickableArea(("next", int(mark.key.removeprefix("next "))), box))
-    shapes += _draw_legend(context)
+    for mark in _draw_progress_markers(context, cells, first):
+        shapes.append(mark)
+        if isinstance(mark, Polygon):
+            box = Box(mark.x - 7, mark.y - 7, mark.x + 7, mark.y + 7)
+            areas.insert(0, ClickableArea(("next", int(mark.key.removeprefix("next "))), box))
+    shapes += _draw_legend(context, cells)
     return DisplayList(tuple(shapes), tuple(areas))
+
+
+def _layout_cells(context: RenderContext, last: int) -> LogGrid:
+    """Lay out cells that are wide enough to read. A lesson or a recorded scenario shows whole logs instead."""
+    ids = context.model.node_ids
+    # While a playground step is animated, size the cells for its result, so that they do not change in between.
+    sizing_model = context.model if context.playground_step is None else context.latest_cluster_model
+    longest = max(last, *(sizing_model.node(id).last_index for id in ids), 0)
+    is_free_play = context.playground_step is not None and not (context.lesson_runner or context.comparison_title)
+    whole = longest if is_scripted(context) and not is_free_play else 0
+    return layout_log_grid(context.width, context.height, len(ids), whole, context.measure(f"job {longest}", "tiny"))
+
+
+def _label_entries(context: RenderContext, indexes: Sequence[int]) -> Mapping[tuple[int, int], EntryLabel]:
+    nodes, scripted = context.model.fold.nodes.values(), _find_job_names(context)
+    entries = {(index, term) for node in nodes for index in indexes if (term := node.term_at(index))}
+    return {entry: label_entry(context, *entry, scripted) for entry in entries}
 
 
 def _find_job_names(context: RenderContext) -> Mapping[tuple[int, int], str]:
@@ -88,22 +102,12 @@ def max_scroll_entries(context: RenderContext) -> int:
     return context.view.log_viewport.first_index - 1
 
 
-def _draw_index_labels(context: RenderContext, cells: LogGrid, first: int, last: int) -> Iterator[Shape]:
-    width = context.measure(str(first + cells.columns), "mono") + 5
-    every = math.ceil(width / cells.column_spacing)
+def _draw_index_labels(context: RenderContext, cells: LogGrid, first: int) -> Iterator[Shape]:
+    y, colour = cells.top - 10, context.theme.muted
+    yield Text("index heading", 21, y, "index", colour, "label")
     for column in range(cells.columns):
-        index = first + column
-        if index > max(last, cells.columns) or index % every:
-            continue
-        yield Text(
-            f"index {column}",
-            cells.column_x(column) + cells.cell_width / 2,
-            cells.top - 11,
-            str(index),
-            context.theme.muted,
-            "mono",
-            "center",
-        )
+        x = cells.column_x(column) + cells.cell_width / 2
+        yield Text(f"index {column}", x, y, str(first + column), colour, "mono", "center")
 
 
 def _draw_log_row(
@@ -143,8 +147,8 @@ def _draw_log_row(
         yield Text(f"{key} ends", cells.left, middle, f"ends at {node.last_index:,}", theme.faint, "label")
     beyond = node.last_index - (first + cells.columns - 1)
     if beyond > 0:
-        x = cells.column_x(cells.columns) + 3
-        yield Text(f"{key} beyond", x, middle, f"+{beyond:,}", theme.muted, "mono", max_width=context.width - x - 4)
+        x = cells.column_x(cells.columns)
+        yield Text(f"{key} beyond", x, middle, f"+{beyond:,}", theme.muted, "mono", max_width=context.width - x - 1)
 
 
 def _draw_compacted_prefix(context: RenderContext, cells: LogGrid, key: str, y: float, columns: int) -> Iterator[Shape]:
@@ -170,25 +174,20 @@ def _draw_entry(
     id, index, term = entry
     theme, (x, y) = context.theme, corner
     colour = blend_colours(theme.term_colour(term), theme.panel, opacity)
-    job = labels.job_names.get((index, term), "")
-    hovered = context.view.hovered
-    if committed:
-        fill = blend_colours(colour, theme.panel, 0.87)
-        ink = (
-            theme.text_colour_on_term(term)
-            if opacity == 1
-            else blend_colours(theme.text_colour_on_term(term), fill, 0.8)
-        )
-        yield Rect(key, x, y, x + cells.cell_width, y + cells.cell_size, fill=fill)
+    label, hovered = labels.by_entry[index, term], context.view.hovered
+    box = Box(x, y, x + cells.cell_width, y + cells.cell_size)
+    ink = theme.muted if label.is_bookkeeping else theme.text_colour_on_term_tint(term)
+    if not committed:
+        yield Rect(key, *box, fill=theme.panel, outline=colour, width=1 if label.is_bookkeeping else 2)
+    elif label.is_bookkeeping:
+        ink = blend_colours(theme.ink, theme.muted, 0.4)
+        yield Rect(key, *box, fill=blend_colours(colour, theme.panel, 0.3))
     else:
-        fill, ink = (
-            blend_colours(colour, theme.panel, 0.14),
-            blend_colours(theme.text_colour_on_term_tint(term), theme.panel, opacity),
-        )
-        yield Rect(key, x, y, x + cells.cell_width, y + cells.cell_size, fill=fill, outline=colour, width=2)
-    command = job or _command_name(context, id, index) if cells.cell_width >= MIN_CELL_WIDTH_FOR_COMMAND else ""
-    yield from _draw_entry_text(context, key, Box(x, y, x + cells.cell_width, y + cells.cell_size), term, command, ink)
-    is_focused = job in labels.focus.words or index in labels.focus.indexes
+        ink = theme.text_colour_on_term(term) if opacity == 1 else theme.ink  # A faded fill is close to the panel's.
+        yield Rect(key, *box, fill=blend_colours(colour, theme.panel, 0.95))
+    ink = blend_colours(ink, theme.panel, min(1.0, opacity * 1.5))
+    yield from _draw_entry_text(context, cells, key, box, term, label, ink)
+    is_focused = label.subject.removeprefix("job ") in labels.focus.words or index in labels.focus.indexes
     is_explained = context.highlighted_majorities is not None and (index, term) == context.highlighted_majorities.entry
     if is_focused or is_explained or (hovered is not None and hovered[:3] == ("cell", id, index)):
         yield Rect(
@@ -203,31 +202,43 @@ def _draw_entry(
         )
 
 
-def _draw_entry_text(context: RenderContext, key: str, box: Box, term: int, command: str, ink: str) -> Iterator[Text]:
-    """Draw an entry's term and its command, or only the term if too little of the command would fit."""
-    y, font = (box.y0 + box.y1) / 2, "cell" if box.height >= 16 or box.width >= MIN_CELL_WIDTH_FOR_COMMAND else "tiny"
-    left, right = box.x0 + 8 + context.measure(str(term), font), box.x1 - 3
-    if not command or not _is_command_recognisable(context, command, right - left):
-        yield Text(f"{key} term", (box.x0 + box.x1) / 2, y, str(term), ink, font, "center")
+def _draw_entry_text(
+    context: RenderContext, cells: LogGrid, key: str, box: Box, term: int, label: EntryLabel, ink: str
+) -> Iterator[Text]:
+    """Draw an entry's term above its label or, in a low cell, to the left of it."""
+    left, right, top = box.x0 + 4, box.x1 - 2, box.y0
+    if box.width < MIN_CELL_WIDTH_FOR_COMMAND:
+        yield Text(f"{key} term", (box.x0 + box.x1) / 2, (top + box.y1) / 2, str(term), ink, "cell", "center")
         return
-    yield Text(f"{key} term", box.x0 + 5, y, str(term), ink, font)
-    font = "strong" if context.measure(command, "strong") <= right - left else "tiny"
-    yield Text(f"{key} command", (left + right) / 2, y, command, ink, font, "center", right - left)
+    if cells.text_lines == 3:
+        caption = "term " if context.measure(f"term {term}", "cell") <= right - left - MARKER_WIDTH else ""
+        yield Text(f"{key} caption", left, top + 9, caption, ink, "mono")
+        yield Text(f"{key} term", left + context.measure(caption, "mono"), top + 9, str(term), ink, "cell")
+        left, top = box.x0 + 2, top + 14
+    else:
+        yield Text(f"{key} term", left, (top + box.y1) / 2, str(term), ink, "cell")
+        left += context.measure(str(term), "cell") + 2
+        right -= MARKER_WIDTH * context.shows("progress")
+    lines = _list_wordings(label, has_two_lines=cells.text_lines > 1)
+    fonts = ("mono" if label.is_bookkeeping else "strong" if cells.text_lines == 3 else "cell", "tiny")
+    if label.task and "job" in lines and context.measure(f"{label.subject} {label.task}", fonts[0]) <= right - left:
+        lines["job"] = [f"{label.subject} {label.task}"]
+    for i, (name, wordings) in enumerate(lines.items()):
+        choices = [(text, font) for text in wordings for font in fonts]
+        text, font = next((each for each in choices if context.measure(*each) <= right - left), choices[-1])
+        y = (top + box.y1 - 1) / 2 + min(16.0, (box.y1 - top - 3) / 2) * (i - (len(lines) - 1) / 2)
+        yield Text(f"{key} {name}", (left + right) / 2, y, text, ink, font, "center", right - left)
 
 
-def _is_command_recognisable(context: RenderContext, command: str, width: float) -> bool:
-    """Return whether the command, or enough of its beginning, fits into `width` in the smallest font."""
-    return any(context.measure(text, "tiny") <= width for text in (command, f"{command[:MIN_COMMAND_CHARACTERS]}…"))
-
-
-def _command_name(context: RenderContext, id: int, index: int) -> str:
-    """Return "no-op" or the operation in a node's log entry, or "" if no node has reported it recently."""
-    term = context.model.node(id).term_at(index)
-    for node in map(context.model.node, (id, *context.model.node_ids)):
-        if index in node.recent and node.term_at(index) == term:
-            kind, operation = node.recent[index]
-            return "no-op" if kind == "noop" else operation
-    return ""
+def _list_wordings(label: EntryLabel, *, has_two_lines: bool) -> dict[str, Sequence[str]]:
+    """Return the possible texts for each line of a cell, longest first."""
+    action, subject, name = label.action, label.subject, label.subject.removeprefix("job ")
+    if not subject:
+        return {"command": [action]} if action else {}
+    if has_two_lines:
+        return {"command": [action], "job": [subject, name]}
+    is_named_submission = action == "submit" and not label.is_bookkeeping
+    return {"command": [f"{action} {subject}", f"{action} {name}", name if is_named_submission else action]}
 
 
 def _entry_opacity(context: RenderContext, id: int, index: int, is_up: bool) -> float:
@@ -247,71 +258,58 @@ def _clickable_entry_areas(node: ReplayedNode, cells: LogGrid, row: int, first: 
             )
 
 
-def _leader_with_visible_progress(context: RenderContext, cells: LogGrid) -> ReplayedNode | None:
-    """Return the leader, unless there is no room for its markers or another node's perspective hides them."""
-    leader = context.model.leader
-    is_hidden = leader is None or cells.row_pitch - cells.cell_size < 5 or leader.id in (context.peer_knowledge or ())
-    return None if is_hidden else leader
-
-
-def _draw_match_index_markers(context: RenderContext, cells: LogGrid, first: int) -> Iterator[Circle]:
-    """Draw a dot below each follower's row at the leader's matchIndex, or left of the grid if that is earlier."""
-    leader, gap = _leader_with_visible_progress(context, cells), cells.row_pitch - cells.cell_size
-    for row, id in enumerate(context.model.node_ids):
-        if leader is None or id not in leader.match_index or leader.match_index[id] - first >= cells.columns:
-            continue
-        column = leader.match_index[id] - first
-        x = cells.left - 16 if column < 0 else cells.column_x(column) + cells.cell_width / 2
-        y = cells.row_y(row) + cells.cell_size + min(7.0, gap * 0.52)
-        yield Circle(f"match {id}", round(x), round(y), min(3.5, gap * 0.34), context.theme.ink)
-
-
-def _draw_next_index_markers(context: RenderContext, cells: LogGrid, first: int) -> Iterator[Polygon]:
-    """Draw a triangle below each follower's row at the leader's nextIndex for that follower."""
-    leader, gap = _leader_with_visible_progress(context, cells), cells.row_pitch - cells.cell_size
-    if leader is None:
+def _draw_progress_markers(context: RenderContext, cells: LogGrid, first: int) -> Iterator[Circle | Polygon]:
+    """Draw a dot at the leader's matchIndex and a triangle at its nextIndex, inside each follower's row."""
+    leader, theme = context.model.leader, context.theme
+    if leader is None or not context.shows("progress") or leader.id in (context.peer_knowledge or ()):
         return
-    size = min(5.0, gap * 0.42)
     for row, id in enumerate(context.model.node_ids):
+        y = round(cells.row_y(row) + (9 if cells.text_lines == 3 else cells.cell_size / 2))  # Level with the term.
+        if id in leader.match_index and (column := leader.match_index[id] - first) < cells.columns:
+            x = cells.left - 7 if column < 0 else cells.column_x(column + 1) - 8
+            yield Circle(f"match {id}", x, y, 4, theme.ink, theme.panel, 1, layer=ZOrder.TOP)
         if not leader.next_index.get(id):
             continue
-        column = leader.next_index[id] - first
-        figure = glyphs.TRIANGLE_VERTICES
+        column, figure = leader.next_index[id] - first, glyphs.TRIANGLE_VERTICES
+        x = cells.column_x(column + 1) - 8
         if not 0 <= column < cells.columns:  # Off the grid: point towards the index.
-            column, direction = (-1, -1) if column < 0 else (cells.columns, 1)
+            x, direction = (cells.left - 17, -1) if column < 0 else (cells.column_x(cells.columns) - 8, 1)
             figure = tuple((-direction * y, x) for x, y in figure)
-        x, y = (
-            cells.column_x(column) + cells.cell_width / 2,
-            cells.row_y(row) + cells.cell_size + min(7.0, gap * 0.52),
-        )
-        colour = context.theme.ink if context.view.hovered == ("next", id) else context.theme.muted
-        yield Polygon(f"next {id}", x, y, glyphs.scale_polygon(figure, size), fill=colour)
+        elif not context.model.node(id).term_at(first + column):
+            x = cells.column_x(column) + cells.cell_width / 2
+        colour = theme.ink if context.view.hovered == ("next", id) else theme.muted
+        yield Polygon(f"next {id}", x, y, glyphs.scale_polygon(figure, 8), colour, theme.panel, 1, layer=ZOrder.TOP)
 
 
-def _draw_legend(context: RenderContext) -> Iterator[Shape]:
-    theme, y = context.theme, context.height - 17
-    colour = theme.muted
-    yield Rect("legend committed", 16, y - 5, 26, y + 5, fill=colour)
-    yield Text("legend committed words", 31, y, "committed", colour, "label")
-    x = 31 + context.measure("committed", "label") + 14
-    yield Rect("legend not yet", x, y - 5, x + 10, y + 5, outline=colour, width=1.5)
-    yield Text("legend not yet words", x + 15, y, "uncommitted", colour, "label")
-    x += 15 + context.measure("uncommitted", "label") + 18
-    yield Circle("legend match", x, y, 3.5, theme.ink)
-    yield Text("legend match words", x + 8, y, "matchIndex", colour, "label")
-    x += 8 + context.measure("matchIndex", "label") + 18
-    if x + 10 + context.measure("nextIndex", "label") > context.width - 4 and context.width < NARROW_PANEL_WIDTH:
-        return
-    yield Polygon("legend next", x, y, glyphs.scale_polygon(glyphs.TRIANGLE_VERTICES, 6), fill=colour)
-    yield Text("legend next words", x + 10, y, "nextIndex", colour, "label")
+def _draw_legend(context: RenderContext, cells: LogGrid) -> Iterator[Shape]:
+    """Draw as many items of the legend as fit."""
+    items = ["committed", "uncommitted"]
+    items += ["matchIndex", "nextIndex"] if context.shows("progress") else []
+    items += [] if cells.text_lines == 3 else ["term"]
+    theme, colour, x, y = context.theme, context.theme.muted, 21.0, context.height - 17
+    for name in (*items, "bookkeeping"):
+        key, end = f"legend {name} symbol", x + 10 + context.measure(name, "label")
+        if end > context.width - 4:
+            return
+        swatch = Rect(key, x - 5, y - 5, x + 5, y + 5, fill=colour)
+        yield {
+            "committed": swatch,
+            "uncommitted": replace(swatch, fill="", outline=colour, width=1.5),
+            "bookkeeping": replace(swatch, fill=blend_colours(colour, theme.panel, 0.3)),
+            "matchIndex": Circle(key, x, y, 3.5, theme.ink),
+            "nextIndex": Polygon(key, x, y, glyphs.scale_polygon(glyphs.TRIANGLE_VERTICES, 6), fill=colour),
+            "term": Text(key, x, y, "1", theme.ink, "cell", "center"),
+        }[name]
+        yield Text(f"legend {name} words", x + 10, y, name, colour, "label")
+        x = end + 19
 
 
 def _hover_text_and_colour(context: RenderContext, max_width: float, *, is_scrollable: bool) -> tuple[str, str]:
-    if context.view.is_first_look:
-        return "each entry shows its term", context.theme.muted
     hovered = context.view.hovered
     if hovered is not None and hovered[0] == "cell":
         return describe_entry(context, int(hovered[1]), int(hovered[2])), context.theme.ink
+    if context.view.is_first_look or not context.shows("details"):
+        return "", context.theme.muted
     if is_scrollable:
         return "scroll for earlier entries", context.theme.muted
     if context.width < NARROW_PANEL_WIDTH or context.is_touch:
@@ -326,9 +324,10 @@ def describe_entry(context: RenderContext, id: int, index: int) -> str:
     term = node.term_at(index)
     if not term:
         return HOVER_HINTS[0]
-    job = _find_job_names(context).get((index, term))
-    command = f"Submit {job}" if job else _command_name(context, id, index) or "a command"
-    return f"index {index}, term {term}: {command}, {_describe_commit_status(context, index, term)}"
+    label = label_entry(context, index, term, _find_job_names(context))
+    command = " ".join(filter(None, (label.action, label.subject))) or "unknown command"
+    text = f"index {index}, term {term}: {command}, {_describe_commit_status(context, index, term)}"
+    return " · ".join(filter(None, (text, label.task, label.detail)))
 
 
 def _describe_commit_status(context: RenderContext, index: int, term: int) -> str:

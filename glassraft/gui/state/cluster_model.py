@@ -87,7 +87,7 @@ class ClusterModel:
         self.start_time: float | None = None
         self.version = 0
         """A change counter, incremented on every update of the model other than the passing of time."""
-        self._narrator = Narrator()
+        self._narrator = Narrator(shortens_job_ids=True)
         self._buffer = ReorderBuffer()
         self._down_detector = DownNodeDetector()
         self._last_active: dict[int, float] = {}
@@ -326,7 +326,7 @@ class ClusterModel:
         self._history = self.invariants = None
         self.timelines, self.sentences, self.violations = {}, deque(maxlen=0), []
         self.client_latency, self.elections = ClientLatencyTracker(), ElectionLog()
-        self.traffic, self._narrator = MessageAnimator(), Narrator()
+        self.traffic, self._narrator = MessageAnimator(), Narrator(shortens_job_ids=True)
         self._buffer = ReorderBuffer()
 
     def _apply_event(self, event: Event, at: float, *, animate: bool) -> None:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 
 from glassraft.events import Event, Fold
 from glassraft.gui.event_sources.base import JobQueueOverview
+from glassraft.gui.state.entry_jobs import EntryJobs, record_entry_jobs
 from glassraft.jobqueue.ids import format_job_id
 
 JOB_RATE_WINDOW_S = 3.0
@@ -36,6 +37,8 @@ class ClusterMetrics:
     finished: int = 0
     counts: Counter[str] = field(default_factory=Counter)
     jobs: dict[str, RecentJob] = field(default_factory=dict)
+    entry_jobs: dict[tuple[int, int], EntryJobs] = field(default_factory=dict)
+    """The jobs of recently applied log entries, by (index, term)."""
     _overview: JobQueueOverview | None = None
     _last_applied: int = 0
     _throughput_samples: deque[tuple[float, int, int]] = field(default_factory=deque)
@@ -51,6 +54,8 @@ class ClusterMetrics:
                 self._record_commit_event(event)
             case "apply":
                 self._record_apply_event(event)
+                if event["node"] in fold.nodes:
+                    record_entry_jobs(self.entry_jobs, event, fold.nodes[event["node"]])
 
     def record_queue_overview(self, overview: JobQueueOverview) -> None:
         """Store the job counts reported by a node, and fill in the task names of the recent jobs."""
