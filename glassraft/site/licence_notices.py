@@ -10,7 +10,7 @@ from glassraft.site.npm_packages import NpmPackages
 from glassraft.util.entry_script_paths import IS_INSTALLED_PACKAGE, SCRIPTS_DIR
 
 LICENCE_TEXTS: Final = Path(__file__).with_name("licences")
-"""The licences of Pyodide and Python, which Pyodide's npm package does not include."""
+"""The licences that the npm packages do not include: those of Pyodide, Python, their libraries and the manual."""
 
 
 def format_licences(packages: NpmPackages) -> bytes:
@@ -19,14 +19,15 @@ def format_licences(packages: NpmPackages) -> bytes:
     sections = {
         f"Glassraft {glassraft.__version__}": _read_own_licence(),
         f"Pyodide {version}": (
-            f"The source code is available at https://github.com/pyodide/pyodide, under the tag {version}. It also\n"
-            "identifies the libraries that are linked into pyodide.asm.wasm, which have their own licences.\n\n"
+            f"The source code is available at https://github.com/pyodide/pyodide, under the tag {version}.\n\n"
             + (LICENCE_TEXTS / "MPL-2.0.txt").read_text(encoding="utf-8")
         ),
+        "Libraries that are linked into Pyodide": (LICENCE_TEXTS / "Pyodide-libraries.txt").read_text(encoding="utf-8"),
         f"Python {python_version}, as included in Pyodide": (
             "For this site, unused modules were removed from the standard library, and the others were compiled.\n\n"
             + read_python_licence(python_version)
         ),
+        "The scripts, styles and icons of the manual": (LICENCE_TEXTS / "Manual.txt").read_text(encoding="utf-8"),
     }
     for name in packages.editor_packages():
         licence = packages.directory / "node_modules" / name / "LICENSE"
@@ -44,7 +45,7 @@ def read_python_licence(version: str) -> str:
     if not file.is_file():
         raise GlassraftError(
             f"cannot build the site: Pyodide includes Python {version}, whose licence is missing; "
-            f"copy the LICENSE file of that release to {file}"
+            f"copy LICENSE and the notices in Doc/license.rst of that release to {file}"
         )
     return file.read_text(encoding="utf-8")
 

@@ -108,6 +108,8 @@ def test_licences_cover_everything_that_is_shipped(site_directory: Path) -> None
     licences = (site_directory / "licences.txt").read_text(encoding="utf-8")
     for text in ("Mozilla Public License", "PYTHON SOFTWARE FOUNDATION LICENSE", "@codemirror/view", "@lezer/python"):
         assert text in licences
+    for name in ("Emscripten", "musl", "libffi", "Zstandard", "expat", "libmpdec", "mimalloc", "Sphinx", "Furo"):
+        assert f"\n{name}\n---" in licences
 
 
 def test_licence_of_another_python_version_is_never_shipped() -> None:
