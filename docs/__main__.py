@@ -1,6 +1,6 @@
 """`python -m docs`: build the documentation site on a host that has only Python installed.
 
-Unless this Python has the pinned versions of Sphinx and its extensions, the command uses the virtual environment of
+Unless this Python has the packages in docs/requirements.txt, the command uses the virtual environment of
 `python -m tests`, and creates it if necessary. The build itself needs no network. Any warning, such as a broken link or
 anchor, makes it fail. The site is written to build/site, or to `--output DIR`. Other arguments go to sphinx-build.
 """
@@ -8,6 +8,7 @@ anchor, makes it fail. The site is written to build/site, or to `--output DIR`. 
 from __future__ import annotations  # Lets an old Python get as far as the version check.
 
 import argparse
+import re
 import shutil
 import subprocess
 import sys
@@ -19,7 +20,7 @@ from pathlib import Path
 from tests.__main__ import EXIT_SETUP_FAILED, PYTHON, ROOT, SetupError, check_python, prepare_venv
 
 SITE = ROOT / "build" / "site"
-TOOLS = ("sphinx", "myst-parser", "furo")
+REQUIREMENTS = ROOT / "docs" / "requirements.txt"
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -47,9 +48,10 @@ def main(arguments: Sequence[str]) -> int:
 
 
 def has_pinned_tools() -> bool:
-    requirements = (ROOT / "tests" / "requirements.txt").read_text(encoding="utf-8").splitlines()
+    """Return whether every required package is installed, and each pinned one in its exact version."""
+    requirements = re.findall(r"^([\w-]+)(?:==(.+))?", REQUIREMENTS.read_text(encoding="utf-8"), re.MULTILINE)
     try:
-        return all(f"{tool}=={metadata.version(tool)}" in requirements for tool in TOOLS)
+        return all(pinned in ("", metadata.version(name)) for name, pinned in requirements)
     except metadata.PackageNotFoundError:
         return False
 

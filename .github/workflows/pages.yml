@@ -29,12 +29,10 @@ jobs:
         with:
           node-version: "22"
       - name: Install the tools for the manual
-        run: |
-          grep -E '^(sphinx|myst-parser|furo)==' tests/requirements.txt > "$RUNNER_TEMP/requirements.txt"
-          python -m pip install -r "$RUNNER_TEMP/requirements.txt"
+        run: python -m pip install -r docs/requirements.txt
       - name: Build the site
         run: python -m glassraft.site build build/website
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: build/website
 
@@ -50,4 +48,4 @@ jobs:
       url: ${{ steps.deploy.outputs.page_url }}
     steps:
       - id: deploy
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

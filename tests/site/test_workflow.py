@@ -1,0 +1,57 @@
+"""Tests that the workflow that publishes the site installs what the build needs."""
+
+import re
+import subprocess
+import sys
+from importlib import metadata
+from pathlib import Path
+
+import pytest
+
+from docs import __main__ as docs_command
+from tests.support.scripts import ROOT
+
+
+def read_requirements(directory: str) -> set[str]:
+    lines = (ROOT / directory / "requirements.txt").read_text(encoding="utf-8").splitlines()
+    return {line for line in lines if not line.startswith("#")}
+
+
+def test_workflow_installs_the_requirements_of_the_manual_before_it_builds() -> None:
+    workflow = (ROOT / ".github" / "workflows" / "pages.yml").read_text(encoding="utf-8")
+    assert re.findall(r"run: (.+)", workflow) == [
+        "python -m pip install -r docs/requirements.txt",
+        "python -m glassraft.site build build/website",
+    ]
+
+
+def test_environment_of_the_tests_has_the_same_requirements() -> None:
+    assert read_requirements("docs") <= read_requirements("tests")
+
+
+def test_documented_modules_import_without_the_other_packages_of_the_tests() -> None:
+    others = {re.split(r"[\[=>]", line)[0] for line in read_requirements("tests") - read_requirements("docs")}
+    blocked = [name for name, owners in metadata.packages_distributions().items() if owners[0].lower() in others]
+    reference = (ROOT / "docs" / "reference" / "api.md").read_text(encoding="utf-8")
+    names = re.findall(r"^\.\. [\w:]+:: (glassraft[\w.]*)", reference, re.MULTILINE)
+    assert "django" in blocked
+    assert "glassraft.pytest_plugin" in " ".join(names)
+    script = f"""
+import pkgutil, sys
+sys.modules.update(dict.fromkeys({blocked}))
+for name in {[*names, "glassraft.site.build"]}:
+    pkgutil.resolve_name(name)
+"""
+    subprocess.run([sys.executable, "-c", script], cwd=ROOT, check=True)
+
+
+@pytest.mark.parametrize(
+    ("requirements", "is_enough"),
+    [("# A comment\npytest>=1\n", True), ("pytest==1.0\n", False), ("pytest>=1\nnot-installed>=1\n", False)],
+)
+def test_missing_package_or_other_version_is_noticed(
+    requirements: str, is_enough: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "requirements.txt").write_text(requirements)
+    monkeypatch.setattr(docs_command, "REQUIREMENTS", tmp_path / "requirements.txt")
+    assert docs_command.has_pinned_tools() is is_enough
