@@ -3,8 +3,10 @@
 The source directory is the repository root, so a relative link means the same in the repository and on the site.
 """
 
+import re
 import sys
 from pathlib import Path
+from typing import Any
 
 from sphinx.application import Sphinx
 
@@ -61,5 +63,14 @@ def mark_orphan(app: Sphinx, _doctree: object) -> None:
         app.env.metadata[app.env.docname]["orphan"] = ""
 
 
+def improve_accessibility(_app: Sphinx, _page: str, _template: str, context: dict[str, Any], _doctree: object) -> None:
+    """Give the sidebar's headings a level, and let a keyboard reach the code and the tables that may scroll."""
+    navigation = context["furo_navigation_tree"]
+    context["furo_navigation_tree"] = navigation.replace('role="heading"', 'role="heading" aria-level="2"')
+    if "body" in context:
+        context["body"] = re.sub(r'<(pre\b|div(?= class="table-wrapper))', r'<\1 tabindex="0"', context["body"])
+
+
 def setup(app: Sphinx) -> None:
+    app.connect("html-page-context", improve_accessibility, priority=900)  # Furo creates its sidebar at 500.
     app.connect("doctree-read", mark_orphan)
