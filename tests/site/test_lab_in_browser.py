@@ -27,7 +27,7 @@ def page(chromium, site_url):
     with open_page(chromium, site_url, viewport={"width": 1360, "height": 860}) as page:
         page.add_init_script(DISABLE_WATCHDOGS)
         page.goto("#lab")
-        expect(page.locator(".cm-content")).to_contain_text("My Raft.")
+        expect(page.locator(".cm-content")).to_contain_text("class Raft")
         yield page
 
 
@@ -170,7 +170,7 @@ def test_full_storage_is_reported_until_there_is_room(page):
     expect(page.locator("#lab-storage-notice")).to_contain_text("storage is full")
     page.evaluate("localStorage.clear()")
     page.keyboard.type("!")
-    expect(page.locator("#lab-saved")).to_have_text("Saved in this browser")
+    expect(page.locator("#lab-saved")).to_contain_text("Saved in this browser")
 
 
 def test_file_survives_a_reload_and_is_not_run(page):

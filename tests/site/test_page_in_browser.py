@@ -196,6 +196,20 @@ def test_dark_mode_follows_the_system_while_a_lesson_is_open(desktop):
         desktop.wait_for_function(f"(colour) => ({CLUSTER_BACKGROUND})() === colour", arg=colour)
 
 
+def test_first_step_has_no_back_button(desktop):
+    go_to(desktop, "lesson=1&step=2")
+    desktop.locator("#lesson-back").press("Enter")
+    expect(desktop.locator("#lesson")).to_have_attribute("data-step", "1")
+    expect(desktop.locator("#lesson-back")).to_be_hidden()
+    expect(desktop.locator("#lesson-next")).to_be_focused()
+
+
+def test_lab_opens_at_the_code_on_a_laptop(chromium, site_url):
+    with open_page(chromium, site_url, viewport={"width": 1366, "height": 768}) as page:
+        go_to(page, "lab")
+        expect(page.locator(".cm-line", has_text="def on_election_timeout")).to_be_in_viewport()
+
+
 def test_reduced_motion_follows_the_system_while_a_lesson_is_open(desktop):
     go_to(desktop, "lesson=1&step=2")
     forward = desktop.locator("#lesson-next")

@@ -3,7 +3,7 @@
 var isServed = location.protocol !== "file:";
 var canRunPython = isServed && ["WebAssembly", "Worker", "OffscreenCanvas", "DecompressionStream"].every(function (name) {
   return Boolean(window[name]);
-});
+}) && CSS.supports("selector(:has(a))"); // The style sheets depend on it, and Firefox added it last.
 document.documentElement.className += canRunPython ? " supported" : " unsupported";
 
 if (!isServed) {

@@ -57,7 +57,11 @@ export class Editor {
         onChange();
       }),
     ];
-    this.#view = new cm.EditorView({ parent, state: cm.EditorState.create({ doc: text, extensions }) });
+    // The skeleton's docstring alone fills a laptop's screen, so the editor opens at the first class.
+    const doc = cm.Text.of(text.split(/\r\n?|\n/));
+    const anchor = Math.max(0, doc.toString().search(/^class /m));
+    const scrollTo = cm.EditorView.scrollIntoView(anchor, { y: "start" });
+    this.#view = new cm.EditorView({ parent, doc, selection: { anchor }, extensions, scrollTo });
   }
 
   get text() {

@@ -4,6 +4,8 @@ import { element } from "./elements.js";
 import { button, notice } from "./lab_controls.js";
 
 const KEY = "glassraft.lab.my_raft.py";
+// Safari deletes a site's storage after seven days of use without a visit to that site.
+const SAVED = "Saved in this browser, which may delete it after a week. Download a copy.";
 
 export class SavedFile {
   status = element("span", { id: "lab-saved" });
@@ -39,6 +41,7 @@ export class SavedFile {
       );
       return this.#setSaved(false);
     }
+    if (this.text === null) navigator.storage?.persist?.().catch(() => {}); // The browser may refuse, or ask the user.
     this.text = text;
     this.notice.hide();
     this.#setSaved(true);
@@ -64,7 +67,7 @@ export class SavedFile {
 
   #setSaved(isSaved) {
     this.#isUnsaved = !isSaved;
-    this.status.textContent = isSaved ? "Saved in this browser" : "Not saved";
+    this.status.textContent = isSaved ? SAVED : "Not saved";
   }
 
   #warnIfUnsaved = (event) => {

@@ -59,6 +59,8 @@ on("lesson", ({ content }) => {
     setText(part(name), content[name]);
   }
   setText(part("back"), content.back_label);
+  if (content.step_index === 0 && document.activeElement === part("back")) focusQuietly(part("next"));
+  part("back").hidden = content.step_index === 0;
   setText(part("next"), content.next_label);
   Object.assign(part("bar"), { max: content.step_count, value: content.step_index + 1 });
   showAnswers(content.answers, isNewStep);

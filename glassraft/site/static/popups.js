@@ -44,10 +44,11 @@ function createMenuItem({ label, key, reason }, choose) {
   const item = element("button", attributes, element("span", {}, reason ? `${label}: ${reason}` : label), shortcut);
   if (key) item.setAttribute("aria-keyshortcuts", key);
   // A tap opens the menu, and the click that follows that tap must not choose the item under the finger.
+  // A click from a key or a screen reader has no `detail`. Older iOS gives a tap's click the wrong `pointerType`.
   let wasPressed = false;
   item.onpointerdown = () => (wasPressed = true);
   item.onpointermove = () => item.focus({ preventScroll: true });
-  item.onclick = (event) => !reason && (wasPressed || event.pointerType !== "touch") && choose();
+  item.onclick = (event) => !reason && (wasPressed || event.detail === 0) && choose();
   return item;
 }
 
