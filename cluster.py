@@ -31,14 +31,12 @@ import time
 from pathlib import Path
 from typing import Any
 
-from glassraft.cli.exit_codes import exit_status_for_error
 from glassraft.client.addresses import CLUSTER_ENV_VAR, default_config_path, resolve_cluster
 from glassraft.config import Config
 from glassraft.config.reader import load_with_student_raft
 from glassraft.errors import GlassraftError
 from glassraft.gui import DisplayMissing, require_tk
-from glassraft.gui.controllers.node_processes import NodeProcessControls
-from glassraft.gui.display_options import theme_from_arguments
+from glassraft.gui.display_options import add_display_options, theme_from_arguments
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
 from glassraft.narration import log_command
 from glassraft.node.preflight import run_preflight_checks
@@ -48,7 +46,6 @@ from glassraft.supervisor.admin_client import add_server, fetch_members, remove_
 from glassraft.supervisor.console_status_output import ClusterStatusPrinter, print_error, print_status
 from glassraft.util import console, host_port
 from glassraft.util.entry_script_paths import SCRIPTS_DIR
-from visualizer import add_display_options, run_window
 
 START_TIMEOUT_S = 60.0
 """Seconds to wait for the nodes to start serving. This allows for loading a million jobs on a busy host."""
@@ -79,6 +76,8 @@ def main() -> int:
             return 0
         config = prepare_cluster(arguments)
     except GlassraftError as error:
+        from glassraft.cli.exit_codes import exit_status_for_error  # lazy: its package loads every command
+
         print_error(str(error))
         return exit_status_for_error(error) if arguments.command else EXIT_ERROR
     signals, reporter = StopSignals(), ClusterStatusPrinter(config)
@@ -228,6 +227,8 @@ def start_nodes(supervisor: Supervisor, reporter: ClusterStatusPrinter, signals:
     """Start the nodes. Return False if a stop signal arrives first or fewer than a majority start."""
     config = supervisor.config
     with_files = config.nodes_with_files()
+    if not sys.dont_write_bytecode:
+        import node  # noqa: F401  # In a fresh clone, this compiles the modules once instead of once per node.
     supervisor.start_all(is_new=not with_files)
     deadline = time.monotonic() + START_TIMEOUT_S + supervisor.copying_s
     while "starting" in supervisor.statuses().values() and time.monotonic() < deadline:
@@ -250,6 +251,9 @@ def run_until_stopped(
 ) -> None:
     """Show the window, or wait if there is none, until the window is closed or a stop signal arrives."""
     if not headless:
+        from glassraft.gui.controllers.node_processes import NodeProcessControls  # lazy: the nodes start first
+        from visualizer import run_window
+
         try:
             with contextlib.closing(NodeProcessControls(supervisor)) as controls, signals.interrupting():
                 run_window(supervisor.config, controls, theme=theme, allow_low_rate=allow_low_rate)

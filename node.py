@@ -51,7 +51,6 @@ from glassraft.node.bootstrap_server import bootstrap_node
 from glassraft.node.data_owner import run_as_data_owner
 from glassraft.node.exit_status import EXIT_REJECTED, exit_status_for
 from glassraft.node.forced_recovery import parse_lost_nodes, recover_as_single_node
-from glassraft.node.join import parse_join_address, prepare_to_join, resolve_listen_address, start_join_thread
 from glassraft.node.os_limits import configure_malloc, raise_open_file_limit
 from glassraft.node.post_recovery_fencing import start_fencing_old_nodes
 from glassraft.node.repair import NodeRepair
@@ -451,10 +450,12 @@ def run(options: argparse.Namespace, shutdown: ShutdownRequest) -> int:
             "--from creates a new cluster from a backup: it requires --new and cannot be combined with --join"
         )
     apply_new_addresses_option(config, options)
-    address = resolve_listen_address(config, options) if options.join else None
-    contact = parse_join_address(options.join) if options.join else None
-    if address and contact:
-        prepare_to_join(config, address, contact)
+    address = contact = None
+    if options.join:
+        from glassraft.node import join  # lazy: only a joining node needs a client and the supervisor package
+
+        address, contact = join.resolve_listen_address(config, options), join.parse_join_address(options.join)
+        join.prepare_to_join(config, address, contact)
     if options.recover:
         recover_as_single_node(
             config, options.id, parse_lost_nodes(options.recover), options.host or "", options.port or 0
@@ -486,7 +487,7 @@ def run(options: argparse.Namespace, shutdown: ShutdownRequest) -> int:
     node.start()
     start_fencing_old_nodes(node.nodes_to_retire, str(node.address), load_peer_credentials(config))
     if contact and must_join:
-        start_join_thread(node.address, node.cluster_id, contact, load_user_credentials(config))
+        join.start_join_thread(node.address, node.cluster_id, contact, load_user_credentials(config))
     while True:
         failure = node.wait_and_stop()
         files = repair.open_files(failure) if failure else None

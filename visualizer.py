@@ -31,7 +31,7 @@ from glassraft.config import DEFAULT_PATH, Config, load
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.gui import DisplayMissing
 from glassraft.gui.controllers.base import USER_ACTION_TIMEOUT_S, ClusterControls, ReadOnlyClusterControls
-from glassraft.gui.display_options import add_theme_options, parse_image_size, theme_from_arguments
+from glassraft.gui.display_options import add_display_options, parse_image_size, theme_from_arguments
 from glassraft.gui.drawing.layout import DEFAULT_WINDOW_SIZE
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
 from glassraft.gui.event_sources.base import EventSource, RecordedEventSource
@@ -302,17 +302,6 @@ def _make_exporter(arguments: argparse.Namespace, parser: argparse.ArgumentParse
         return partial(pack_run, arguments.pack)
     options = ScreenshotOptions(arguments.at, arguments.size, theme_from_arguments(arguments), arguments.tab)
     return partial(save_screenshot, options, files)
-
-
-def add_display_options(parser: argparse.ArgumentParser) -> None:
-    """Add the options that select the theme and disable low-rate polling."""
-    add_theme_options(parser)
-    parser.add_argument(
-        "--no-glancing",
-        dest="may_glance",
-        action="store_false",
-        help="keep animating messages even when a busy cluster needs this host's CPUs",
-    )
 
 
 @console.with_console_error_handling

@@ -136,6 +136,8 @@ def _add_old_names(module: ModuleType) -> None:
         return dispatcher.main([command, *(sys.argv[1:] if arguments is None else arguments)])
 
     def get_old_name(name: str) -> object:
+        if name == "__path__":  # Every `from MODULE import` asks for it, so searching the tables slows startup.
+            raise AttributeError(name)
         if name == "main" and command:
             return old_main
         renamed = _renamed_in(path)

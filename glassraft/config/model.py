@@ -334,7 +334,7 @@ class Config:
             student_raft=file,
             cluster=f"the Raft in {file.name}",
             folders=Folders(directory / "data", directory / "logs"),
-            raft=RaftOptions(lease_reads=False, quick_elections=False, fewer_messages=False),
+            raft=RaftOptions(lease_reads=False, quick_elections=False, fewer_messages=False, pre_vote=False),
             disk=replace(self.disk, min_free_bytes=0, min_free_percent=0),
         )
 

@@ -1,4 +1,4 @@
-"""The command-line options that select a window's theme and the size of an image."""
+"""The command-line options that select a window's theme, its polling rate and the size of an image."""
 
 import argparse
 from dataclasses import replace
@@ -16,6 +16,17 @@ def add_theme_options(parser: argparse.ArgumentParser) -> None:
     colours.add_argument("--dark", action="store_true", help="use the dark theme")
     colours.add_argument("--grey", action="store_true", help="use greyscale, for printing")
     parser.add_argument("--large", action="store_true", help="use large text, for a projector")
+
+
+def add_display_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options that select the theme and disable low-rate polling."""
+    add_theme_options(parser)
+    parser.add_argument(
+        "--no-glancing",
+        dest="may_glance",
+        action="store_false",
+        help="keep animating messages even when a busy cluster needs this host's CPUs",
+    )
 
 
 def theme_from_arguments(arguments: argparse.Namespace) -> Theme:

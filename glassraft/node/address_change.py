@@ -18,7 +18,7 @@ from glassraft.auth.credentials import load_server_tls_context
 from glassraft.config import Config
 from glassraft.errors import ConfigError, StorageError
 from glassraft.node.bootstrap_server import reject_loopback_address
-from glassraft.node.repair_record import RepairRecord, read_repair_record
+from glassraft.node.repair_record import find_repair_record
 from glassraft.raft.configuration import Address, parse_addresses
 from glassraft.rpc.sockets import strip_ipv6_zone
 from glassraft.rpc.tls import CA_FILE_NAME, make_client_context
@@ -80,13 +80,6 @@ def read_known_cluster(config: Config, id: int) -> KnownCluster | None:
             return KnownCluster(stored.cluster_id, members, parse_configuration_time_ms(stored.configuration))
     salvaged = salvage_cluster(raft_file)
     return None if salvaged is None else KnownCluster(salvaged.cluster_id, salvaged.addresses)
-
-
-def find_repair_record(config: Config, id: int) -> RepairRecord | None:
-    """Return the record of a node's unfinished repair, or None if there is none or it is damaged."""
-    with contextlib.suppress(DamagedFile):
-        return read_repair_record(config.repair_file(id))
-    return None
 
 
 def _has_stored_addresses(config: Config, id: int, cluster_id: str) -> bool:

@@ -9,17 +9,16 @@ from typing import Any
 
 from glassraft.auth.credentials import load_user_credentials
 from glassraft.config import Config, NodeAddress
-from glassraft.config.model import MAX_NODE_ID
 from glassraft.config.reader import find_host_problem
 from glassraft.errors import ConfigError, GlassraftError
+from glassraft.node.rejoin import create_files_for_join
 from glassraft.node.student_raft import STUDENT_CLUSTER_ID_SUFFIX
-from glassraft.raft.messages import EMPTY_LOG_POSITION, LogPosition
+from glassraft.raft.messages import LogPosition
 from glassraft.rpc.client_credentials import ClientCredentials
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.rpc.sockets import is_loopback
 from glassraft.rpc.xmlrpc_faults import Fault
-from glassraft.storage import node_files
-from glassraft.storage.node_identity import DamagedFile, Identity, read_latest_members
+from glassraft.storage.node_identity import DamagedFile, read_latest_members
 from glassraft.storage.repair import salvage_cluster
 from glassraft.supervisor.admin_client import (
     add_server,
@@ -109,16 +108,6 @@ def prepare_to_join(config: Config, address: NodeAddress, contact: tuple[str, in
                     "its cluster: give --join the address of another cluster's node"
                 )
             create_files_for_join(config, id, cluster_id, reject_rejoin_after_data_loss(id, contact, access))
-
-
-def create_files_for_join(
-    config: Config, id: int, cluster_id: str, joined_after: LogPosition = EMPTY_LOG_POSITION
-) -> None:
-    """Create a joining node's files with an empty member list, which the node fills from the replicated log."""
-    if not 1 <= id <= MAX_NODE_ID:
-        raise ConfigError(f"--id is {id}; expected an integer from 1 to {MAX_NODE_ID}")
-    identity = Identity(cluster_id, config.cluster, id, {})
-    node_files.create(config.raft_file(id), config.queue_file(id), identity, joined_after)
 
 
 def reject_rejoin_after_data_loss(id: int, contact: tuple[str, int], access: ClientCredentials) -> LogPosition:

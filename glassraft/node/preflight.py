@@ -16,8 +16,7 @@ from glassraft.auth.credentials import load_user_credentials
 from glassraft.config import Config, NodeAddress, load
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.jobqueue import backup_file
-from glassraft.node import address_change
-from glassraft.node.address_change import find_repair_record
+from glassraft.node.repair_record import find_repair_record
 from glassraft.raft.configuration import Address, parse_addresses
 from glassraft.storage.address_overrides import load_address_overrides
 from glassraft.storage.node_identity import (
@@ -64,6 +63,8 @@ def run_preflight_checks(arguments: argparse.Namespace, config: Config | None = 
         move_nodes_to_new_addresses(config)
     changed = load_stored_membership(config)
     if changed is not None:
+        from glassraft.node import address_change  # lazy: it loads the state machine
+
         if moved := address_change.describe_moved_members(config, changed.addresses()):
             print_status(f"{config.path} lists {moved}. The stored addresses apply, unless you use --new-addresses.")
         elif set(changed.members()) != set(config.members()):
@@ -141,6 +142,8 @@ def _find_nodes_under_repair(config: Config) -> dict[int, Address]:
 
 def move_nodes_to_new_addresses(config: Config) -> None:
     """Give all nodes the addresses in `config`, for `--new-addresses`. Raise `ConfigError` if the members differ."""
+    from glassraft.node import address_change  # lazy: it loads the state machine
+
     clusters = {id: known for id in config.members() if (known := address_change.read_known_cluster(config, id))}
     if not clusters:
         raise ConfigError(f"{config.folders.data} contains no files of these nodes: omit --new-addresses")

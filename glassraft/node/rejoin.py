@@ -12,13 +12,16 @@ from typing import Any, Final
 
 from glassraft.auth.credentials import load_peer_credentials
 from glassraft.config import Config, NodeAddress
-from glassraft.node.join import create_files_for_join
+from glassraft.config.model import MAX_NODE_ID
+from glassraft.errors import ConfigError
 from glassraft.node.repair_client import RepairClient
 from glassraft.node.repair_record import RepairRecord, delete_repair_record, write_repair_record
 from glassraft.raft.configuration import Address
-from glassraft.raft.messages import LogPosition
+from glassraft.raft.messages import EMPTY_LOG_POSITION, LogPosition
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.service.repair_status import RepairStatus
+from glassraft.storage import node_files
+from glassraft.storage.node_identity import Identity
 from glassraft.storage.repair import RepairRefused, set_aside_files
 from glassraft.util.suggested_commands import format_command
 
@@ -27,6 +30,16 @@ LOG_WAIT_AFTER_S: Final = 2.0
 
 PROMOTION_POLL_INTERVAL_S: Final = 0.1
 CATCHING_UP_MESSAGE: Final = "it is joining the cluster again as a learner"
+
+
+def create_files_for_join(
+    config: Config, id: int, cluster_id: str, joined_after: LogPosition = EMPTY_LOG_POSITION
+) -> None:
+    """Create a joining node's files with an empty member list, which the node fills from the replicated log."""
+    if not 1 <= id <= MAX_NODE_ID:
+        raise ConfigError(f"--id is {id}; expected an integer from 1 to {MAX_NODE_ID}")
+    identity = Identity(cluster_id, config.cluster, id, {})
+    node_files.create(config.raft_file(id), config.queue_file(id), identity, joined_after)
 
 
 class Rejoin:

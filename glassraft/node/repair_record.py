@@ -3,13 +3,15 @@
 Each stage is recorded before the node acts on it, so the repair resumes after a kill at any point.
 """
 
+import contextlib
 import json
 import zlib
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any, Literal
 
-from glassraft.storage.node_identity import DamagedRaftFile, translate_storage_errors
+from glassraft.config import Config
+from glassraft.storage.node_identity import DamagedFile, DamagedRaftFile, translate_storage_errors
 from glassraft.util.fsync import sync_directory, sync_file
 
 RepairStage = Literal["found", "leaving", "removed", "set_aside", "joining", "learner"]
@@ -62,6 +64,13 @@ def read_repair_record(path: Path) -> RepairRecord | None:
     except (ValueError, KeyError, TypeError, AttributeError):
         pass
     raise DamagedRaftFile(f"{path}, the record of an unfinished repair, is damaged")
+
+
+def find_repair_record(config: Config, id: int) -> RepairRecord | None:
+    """Return the record of a node's unfinished repair, or None if there is none or it is damaged."""
+    with contextlib.suppress(DamagedFile):
+        return read_repair_record(config.repair_file(id))
+    return None
 
 
 def write_repair_record(path: Path, record: RepairRecord) -> None:

@@ -1,0 +1,34 @@
+"""Tests of what is imported before the first node serves. In a fresh clone, every imported module is compiled."""
+
+import subprocess
+import sys
+
+import pytest
+
+from glassraft.util.entry_script_paths import SCRIPTS_DIR
+
+UNUSED_AT_STARTUP = (
+    "asyncio",
+    "tkinter",
+    "glassraft.cli",
+    "glassraft.embedded",
+    "glassraft.evaluation",
+    "glassraft.lab",
+    "glassraft.learning",
+    "glassraft.playground",
+    "glassraft.simulation",
+    "glassraft.tasks",
+    "glassraft.worker",
+)
+UNUSED_BY_SCRIPT = {
+    "node": ("glassraft.client", "glassraft.explain", "glassraft.gui", "glassraft.narration", "glassraft.supervisor"),
+    "cluster": ("visualizer", "glassraft.gui.scene", "glassraft.gui.state", "glassraft.storage.queue_store"),
+}
+
+
+@pytest.mark.parametrize("script", UNUSED_BY_SCRIPT)
+def test_script_does_not_import_packages_that_startup_does_not_use(script: str) -> None:
+    command = [sys.executable, "-c", f"import sys, {script}; print(*sys.modules)"]
+    loaded = subprocess.run(command, cwd=SCRIPTS_DIR, capture_output=True, text=True, check=True).stdout.split()
+    assert script in loaded
+    assert set(loaded) & {*UNUSED_AT_STARTUP, *UNUSED_BY_SCRIPT[script]} == set()
