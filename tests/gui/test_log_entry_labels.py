@@ -103,6 +103,12 @@ def test_uncommitted_entries_show_what_is_known():
     assert read_cells(load(start_cluster("Submit", "Take"))) == ["no-op", "submit job 2", "claim"]
 
 
+def test_entry_from_before_the_first_event_is_labelled_as_earlier():
+    script = start_cluster()
+    script.write(1, "state", role="leader", log=[[1, 2, 1]])
+    assert read_cells(load(script)) == ["no-op", "earlier entry"]
+
+
 def test_entries_that_were_applied_together_are_not_given_each_others_jobs():
     script = start_cluster("Submit", "Submit", "Take", "Take", "Complete")
     jobs = [job_id(2), job_id(3), job_id(3, 1)]

@@ -19,7 +19,7 @@ from glassraft.supervisor import Supervisor
 from glassraft.supervisor.admin_client import remove_server, set_network_faults, transfer_leadership
 from glassraft.supervisor.supervisor import NodeProcessAction as ProcessAction
 
-SINGLE_JOB_SLEEP_S = 0.8
+SINGLE_JOB_SLEEP_S = 0.6
 """The run time of the job that S submits. A job that runs for a second or more adds bookkeeping entries to the log."""
 
 SAMPLE_JOB_SPECS = [

@@ -31,7 +31,6 @@ _BOOKKEEPING_NAMES_AND_MEANINGS: Final = {
     **dict.fromkeys(("SetQueue", "DropQueue", "SetCluster"), ("settings", "changes a setting")),
     **dict.fromkeys(("SetSchedule", "DropSchedule"), ("schedule", "changes a periodic job")),
     **dict.fromkeys(("OpenBatch", "CloseBatch"), ("batch", "opens or closes a batch")),
-    "": ("", "the window did not see it being appended"),
 }
 
 
@@ -52,8 +51,10 @@ def label_entry(context: RenderContext, index: int, term: int, scripted: Mapping
         return EntryLabel("submit", f"job {job}")
     model = context.model
     holders = [node for node in model.fold.nodes.values() if index in node.recent and node.term_at(index) == term]
-    kind, operation = holders[0].recent[index] if holders else ("", "")
-    operation = "Noop" if kind == "noop" else operation
+    if not holders:
+        return EntryLabel("earlier", "entry", "the window did not see it being appended", is_bookkeeping=True)
+    kind, operation = holders[0].recent[index]
+    operation = "Noop" if kind == "noop" else operation or "command"
     if operation in _BOOKKEEPING_NAMES_AND_MEANINGS:
         name, meaning = _BOOKKEEPING_NAMES_AND_MEANINGS[operation]
         return EntryLabel(name, detail=meaning, is_bookkeeping=True)

@@ -234,7 +234,7 @@ def _list_wordings(label: EntryLabel, *, has_two_lines: bool) -> dict[str, Seque
     """Return the possible texts for each line of a cell, longest first."""
     action, subject, name = label.action, label.subject, label.subject.removeprefix("job ")
     if not subject:
-        return {"command": [action]} if action else {}
+        return {"command": [action]}
     if has_two_lines:
         return {"command": [action], "job": [subject, name]}
     is_named_submission = action == "submit" and not label.is_bookkeeping
@@ -325,7 +325,7 @@ def describe_entry(context: RenderContext, id: int, index: int) -> str:
     if not term:
         return HOVER_HINTS[0]
     label = label_entry(context, index, term, _find_job_names(context))
-    command = " ".join(filter(None, (label.action, label.subject))) or "unknown command"
+    command = f"{label.action} {label.subject}".rstrip()
     text = f"index {index}, term {term}: {command}, {_describe_commit_status(context, index, term)}"
     return " · ".join(filter(None, (text, label.task, label.detail)))
 
