@@ -40,7 +40,7 @@ class EntryLabel(NamedTuple):
     action: str
     subject: str = ""
     detail: str = ""
-    """What the hover text adds: the job's ID, or the meaning of a bookkeeping entry."""
+    """The job's ID or the meaning of a bookkeeping entry, for the hover text."""
     task: str = ""
     is_bookkeeping: bool = False
 

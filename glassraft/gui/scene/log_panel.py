@@ -292,14 +292,15 @@ def _draw_legend(context: RenderContext, cells: LogGrid) -> Iterator[Shape]:
         if end > context.width - 4:
             return
         swatch = Rect(key, x - 5, y - 5, x + 5, y + 5, fill=colour)
-        yield {
+        symbols: dict[str, Shape] = {
             "committed": swatch,
             "uncommitted": replace(swatch, fill="", outline=colour, width=1.5),
             "bookkeeping": replace(swatch, fill=blend_colours(colour, theme.panel, 0.3)),
             "matchIndex": Circle(key, x, y, 3.5, theme.ink),
             "nextIndex": Polygon(key, x, y, glyphs.scale_polygon(glyphs.TRIANGLE_VERTICES, 6), fill=colour),
             "term": Text(key, x, y, "1", theme.ink, "cell", "center"),
-        }[name]
+        }
+        yield symbols[name]
         yield Text(f"legend {name} words", x + 10, y, name, colour, "label")
         x = end + 19
 

@@ -85,7 +85,7 @@ class ViewState:
     shows_product_name: bool = True
     """Whether the header begins with "Glassraft". A web page has the name in its own header."""
     is_first_look: bool = False
-    """Whether the logs show only terms and offer no details, for a visitor who has not met the job queue yet."""
+    """Whether the logs offer no details, as on the landing page."""
     hovered: ClickTarget | None = None
     lasso: list[tuple[float, float]] = field(default_factory=list)
     """The points of the lasso that the user is drawing around nodes."""
