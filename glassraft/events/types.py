@@ -83,6 +83,7 @@ FIELD_VALIDATORS_BY_TYPE_NAME: Mapping[str, FieldValueType] = {
     "role": FieldValueType('"follower", "candidate" or "leader"', lambda value: value in RAFT_ROLES),
     "id?": FieldValueType("a node ID, or null", lambda value: value is None or _is_int(value)),
     "ids": FieldValueType("a list of node IDs", _make_list_validator(_is_int)),
+    "indexes": FieldValueType("a list of log indexes", _make_list_validator(_is_int)),
     "names": FieldValueType('{"id": "host:port"}', _make_node_id_map_validator(_is_string)),
     "position": FieldValueType("[term, index] of an entry", _is_log_position),
     "runs": FieldValueType(
@@ -267,6 +268,15 @@ EVENT_TYPES: Mapping[str, EventType] = _index_event_types_by_name(
         "remark",
         {"text": Field("str", "the comment")},
         "A comment from a scenario's script. It occurs only in recordings of scenarios.",
+    ),
+    EventType(
+        "fault",
+        {
+            "kind": Field("str", '"kill", "pause", "resume" or "damage"'),
+            "text": Field("str", "what is damaged", optional=True),
+            "indexes": Field("indexes", "the damaged log entries", optional=True),
+        },
+        "The simulator acted on the node, which cannot log that itself. It occurs only in recordings of scenarios.",
     ),
     EventType(
         "lab_call",

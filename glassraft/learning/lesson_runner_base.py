@@ -3,7 +3,7 @@
 The subclasses in playground_runner.py and real_cluster_runner.py execute the steps.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from glassraft.learning.lesson import LessonError, LessonPart, LessonStep, find_correct_choice
@@ -73,6 +73,15 @@ class LessonRunner:
     def can_learner_still_answer(self) -> bool:
         """Whether the learner can still choose an answer for the current step."""
         return not (self.has_step_run or self.is_step_running or self.is_finished or self.is_learner_experimenting)
+
+    @property
+    def nodes_about_to_time_out(self) -> Collection[int]:
+        """The IDs of the nodes whose election timers the next commands fire, once the previous result has been left."""
+        part = self.current_step_with_outcome.part_index
+        ahead = self.records[self.step_index :] if self.can_learner_still_answer else ()
+        lines = next((each.step.lines for each in ahead if each.part_index == part and each.step.lines), ())
+        commands = (line.partition("#")[0].split() for line in lines)
+        return {int(name[1:]) for words in commands if words[:1] == ["timeout"] for name in words if name[1:].isdigit()}
 
     @property
     def estimated_seconds_left(self) -> float:

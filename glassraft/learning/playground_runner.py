@@ -42,9 +42,10 @@ class PlaygroundLessonRunner(LessonRunner):
 
     # Navigation
 
-    def run_step_or_go_to_next(self) -> None:
+    def run_step_or_go_to_next(self, *, stay: bool = False) -> None:
         """Run the current step, or move to the next step if there is nothing left to run or show.
 
+        With `stay`, a step that has no result to show remains the current one too, so that it can be animated.
         If a command or the next part's setup fails, raise ScenarioError and stay at the current step.
         """
         if self.is_finished:
@@ -52,7 +53,7 @@ class PlaygroundLessonRunner(LessonRunner):
         if self.has_step_run or not self.current_step.lines:
             return self._move_to_next_step()
         self._execute_step()
-        if not self.current_step.pauses_to_show_result:
+        if not self.current_step.pauses_to_show_result and not stay:
             self._move_to_next_step()
 
     def go_back(self) -> None:

@@ -3,8 +3,9 @@
 This module contains only data, so the window can draw the history without the simulator.
 """
 
+from bisect import bisect_right
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final, Literal, NamedTuple
 
 from glassraft.events import Event
@@ -47,6 +48,11 @@ class HistoryStep:
     events: Sequence[Event] = ()
     """Events that the step caused on all nodes, in chronological order."""
     transcript: Sequence[str] = ()
+    command_times: Sequence[float] = ()
+    transcript_times: Sequence[float] = ()
+    """For each line of `line` and of `transcript`, the timestamp of the last event before it."""
+    timers: Mapping[int, float] = field(default_factory=dict)
+    """What is left of each running node's election timer after the step, as a fraction of the longest timeout."""
     held_messages: Sequence[UndeliveredMessage] = ()
     """Messages that await delivery after the step, oldest first."""
     process_states: Mapping[int, NodeProcessState] = field(default_factory=dict)
@@ -60,6 +66,15 @@ class HistoryStep:
     """Steps that directly follow this step, with the most recently executed last."""
     is_from_link: bool = False
     """Whether the step was restored from a link to the website, and so may not be the visitor's own."""
+
+    def until(self, timestamp: float) -> "HistoryStep":
+        """Return a copy of this step with only the commands, events and output up to the event at `timestamp`."""
+        return replace(
+            self,
+            line="\n".join(self.line.splitlines()[: bisect_right(self.command_times, timestamp)]),
+            events=[event for event in self.events if event["ts"] <= timestamp],
+            transcript=self.transcript[: bisect_right(self.transcript_times, timestamp)],
+        )
 
     @property
     def path_from_root(self) -> "list[HistoryStep]":

@@ -26,6 +26,13 @@ class ScenarioWithJobNames(Scenario):
         self._ids_by_name: dict[str, list[str]] = {}
         self.watch: Callable[[Scenario], None] | None = None
         """Called after each script line, and for each line of output, even if the script has suppressed it."""
+        self.line_times: list[float] = []
+        """For each of `lines`, the timestamp of the last event before it."""
+
+    @property
+    def now(self) -> float:
+        """The timestamp of the latest event, or 0 while there is no cluster."""
+        return 0.0 if self._world is None else self._world.last_event_timestamp
 
     def run(self, line: str) -> None:
         super().run(line)
@@ -34,6 +41,7 @@ class ScenarioWithJobNames(Scenario):
 
     def write(self, line: str, *nodes: int) -> None:
         super().write(line, *nodes)
+        self.line_times += [self.now] * (len(self.lines) - len(self.line_times))
         if self.watch is not None:
             self.watch(self)
 

@@ -151,6 +151,7 @@ class Playground:
                     simulation.execute_step(earlier)
         step.events, step.transcript = simulation.execute_step(step, self.watch)
         step.held_messages, step.process_states = simulation.undelivered_messages(), simulation.node_process_states()
+        step.timers = simulation.election_timers()
 
     # Navigation
 
@@ -229,12 +230,15 @@ class _PlaygroundSimulation:
     ) -> tuple[Sequence[Event], Sequence[str]]:
         """Execute a step and return its events and output lines. After a ScenarioError, `current_step` is None."""
         self.current_step = None
-        self._scenario.lines, self._scenario.watch = [], watch
+        self._scenario.lines, self._scenario.line_times, self._scenario.watch = [], [], watch
+        command_times: list[float] = []
+        step.command_times, step.transcript_times = command_times, self._scenario.line_times
         events: list[Event] = []
         verdict = None
         if not step.error:
             try:
                 for line in step.line.splitlines():
+                    command_times.append(self._scenario.now)
                     self._scenario.run(line)
                     if line == "begin":
                         events = events_since_last_full_node_state(self._read_new_events())
@@ -293,6 +297,14 @@ class _PlaygroundSimulation:
 
     def node_process_states(self) -> Mapping[int, NodeProcessState]:
         return {id: _node_process_state(node) for id, node in self._scenario.world.nodes.items()}
+
+    def election_timers(self) -> Mapping[int, float]:
+        """Return what is left of each running node's election timer, as a fraction of the longest timeout."""
+        world = self._scenario.world
+        remaining_s = {node.id: node.server.election_deadline - node.clock.monotonic() for node in world.running_nodes}
+        return {
+            id: max(0.0, min(1.0, each / world.settings.raft.election_longest_s)) for id, each in remaining_s.items()
+        }
 
     def close(self) -> None:
         self._scenario.close()

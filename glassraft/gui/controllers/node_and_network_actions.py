@@ -146,10 +146,16 @@ class UserActionRunner:
                     cut=action.name == "cut",
                 )
             case name:
-                callback = partial(self._controls.perform_node_operation, name, id)
+                callback = partial(self._perform_node_operation, name, id)
         self._start_action_or_report_refusal(
             f"{action.label.lower()} n{id}", self.can_run_on_node(action, id), callback, action.done_message.format(id)
         )
+
+    def _perform_node_operation(self, operation: NodeOperation, id: int) -> None:
+        requested_at = self._model.now
+        self._controls.perform_node_operation(operation, id)
+        if operation == "restart" and self._model.watched_since is not None:
+            self._model.restart_requests[id] = requested_at
 
     def run_node_action_with_fallbacks(self, actions: Sequence[NodeAction], id: int) -> None:
         """Run the first of `actions` that is possible on a node. If none is, report why the first one is rejected."""

@@ -126,21 +126,23 @@ class BrokenRuleComparisonPage:
     def describe(self, translate: Translator) -> LessonText:
         """Return the commentary: the next step or finally the correct rule, and how the runs differ if they do."""
         comparison, violations, rule = self._comparison, self._visible_violations, self._rule
-        count, step = len(comparison.steps), comparison.next_lesson_step
+        is_playing = any(side.playback.is_playing for side in self._sides)
+        count, index = len(comparison.steps), comparison.step_index - is_playing  # A step's text stays while it plays.
+        step = comparison.steps[index] if index < count else None
         next_label = ui_strings.RUN_LESSON_STEP_BUTTON if step else ui_strings.NEXT_RULE_LESSON_BUTTON
         return LessonText(
             rule.title,
             translate(
                 ui_strings.COMPARISON_STEP_COUNTER_LABEL,
-                at=min(comparison.step_index + 1, count),
+                at=min(index + 1, count),
                 count=count,
                 length=rule.counterexample_length,
             ),
-            comparison.step_index,
+            index,
             count,
             step.text if step else f"{rule.section}: {rule.statement}",
             translate(ui_strings.BACK_BUTTON),
-            translate(ui_strings.SKIP_BUTTON if any(side.playback.is_playing for side in self._sides) else next_label),
+            translate(ui_strings.SKIP_BUTTON if is_playing else next_label),
             violation=translate(ui_strings.COMPARED_RUNS_DIVERGE_MESSAGE, how=violations[0]) if violations else "",
         )
 

@@ -44,7 +44,7 @@ def _is_waiting(request: ClientRequest) -> bool:
 def _describe_status(context: RenderContext, request: ClientRequest) -> str:
     if request.last_step is None:
         return "not sent yet"
-    if not context.shows_latest_state:  # Do not reveal the outcome while the step is animated.
+    if not context.shows_latest_state and not request.response:  # The response may still come in this step.
         return "…"
     return "no response" if _is_waiting(request) else request.response
 

@@ -31,6 +31,7 @@ from glassraft.gui.scene import (
 from glassraft.gui.scene.lesson_focus import find_lesson_focus
 from glassraft.gui.scene.playback_controls import DISPLAY_LAG_WARNING_S
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.state.scripted_timers import ABOUT_TO_EXPIRE
 from glassraft.narration.node_and_job_wording import NODE_STATE_LABELS, REPAIR_STAGE_LABELS
 from glassraft.util.plurals import format_count
 
@@ -220,6 +221,8 @@ def _draw_inactive_node(
     yield Text(f"{key} name", x, y - r * 0.19, key, theme.faint, "node small" if small else "node", "center")
     state = context.model.node_availability(id)
     text = {"unknown": "…", "down": "down"}.get(state, NODE_STATE_LABELS[state])
+    if context.shows_latest_state and context.latest_cluster_model.is_node_starting(id, context.model):
+        text = "starting"
     font = "label" if context.width >= NARROW_PANEL_WIDTH else "term small"
     yield Text(f"{key} term", x, y + r * 0.33, text, theme.muted, font, "center", max_width=r * 1.9)
 
@@ -228,8 +231,9 @@ def _remaining_timer_fraction(context: RenderContext, node: ReplayedNode, paused
     """Return the time left on a node's election timer, as a fraction of the longest timeout seen."""
     model = context.model
     if context.playground_step is not None or (context.playback is not None and context.playback.is_scripted_scenario):
-        # In playgrounds and scenarios, timers do not run down. A new server has reported no timeout yet.
-        return (node.timer_duration or model.max_election_timeout_s) / model.max_election_timeout_s
+        fraction = context.latest_cluster_model.scripted_timers.remaining_fraction(node.id, model.now)
+        runner = context.lesson_runner if context.shows_latest_state else None
+        return min(fraction, ABOUT_TO_EXPIRE) if runner and node.id in runner.nodes_about_to_time_out else fraction
     if node.timer_kind != "election" or not node.timer_duration:
         return 0.0
     now = model.now

@@ -55,7 +55,10 @@ class HistoryStepLabel(NamedTuple):
 
 
 def draw(context: RenderContext, current_step: "HistoryStep") -> DisplayList:
-    rows = list_branches(current_step.path_from_root[0])
+    rows = [  # During its animation, the current step is a copy with only what has happened so far.
+        row._replace(steps=[current_step if step.serial == current_step.serial else step for step in row.steps])
+        for row in list_branches(current_step.path_from_root[0])
+    ]
     on_path = {step.serial for step in current_step.path_from_root}
     current_row = next(i for i, row in enumerate(rows) if current_step in row.steps)
     top = CONTENT_TOP_Y + HINT_LINE_HEIGHT * len(_wrap_hint_below_buttons(context, current_step))

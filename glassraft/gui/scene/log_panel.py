@@ -187,6 +187,8 @@ def _draw_entry(
         yield Rect(key, *box, fill=blend_colours(colour, theme.panel, 0.95))
     ink = blend_colours(ink, theme.panel, min(1.0, opacity * 1.5))
     yield from _draw_entry_text(context, cells, key, box, term, label, ink)
+    if index in context.model.damaged_entries.get(id, ()):
+        yield from glyphs.draw_damage_mark(f"{key} damage", box.x1 - 8, box.y0 + 8, 7, theme)
     is_focused = label.subject.removeprefix("job ") in labels.focus.words or index in labels.focus.indexes
     is_explained = context.highlighted_majorities is not None and (index, term) == context.highlighted_majorities.entry
     if is_focused or is_explained or (hovered is not None and hovered[:3] == ("cell", id, index)):

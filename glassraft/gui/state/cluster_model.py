@@ -11,14 +11,19 @@ display.
 
 import time
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from glassraft.events import Event, Fold, InvariantChecker, MessageRecord, ReplayedNode
 from glassraft.events.lab_verdict import LabVerdict
 from glassraft.events.network_fault_types import NO_LINK_FAULT, LinkFault
-from glassraft.gui.event_sources.base import EventBatchOrStatusUpdate, JobQueueOverview, NodeConnectionStatus
+from glassraft.gui.event_sources.base import (
+    ConnectionState,
+    EventBatchOrStatusUpdate,
+    JobQueueOverview,
+    NodeConnectionStatus,
+)
 from glassraft.gui.event_sources.down_node_detection import DownNodeDetector
 from glassraft.gui.event_sources.lazy_event_batch_parsing import UnparsedEventBatch, summarise_event_batch
 from glassraft.gui.event_sources.reorder_buffer import ReorderBuffer
@@ -29,6 +34,7 @@ from glassraft.gui.state.message_animation import MessageAnimator
 from glassraft.gui.state.metrics import ClusterMetrics
 from glassraft.gui.state.role_timeline import RoleTimeline
 from glassraft.gui.state.rule_usage import RuleUse, record_rule_uses
+from glassraft.gui.state.scripted_timers import ScriptedTimers
 from glassraft.narration.history_position import HISTORY_START_POSITION
 from glassraft.narration.narrator import EventSentence, Narrator, insert_sentence
 
@@ -54,6 +60,10 @@ EVENT_REPLAY_CPU_BUDGET_S = 0.008
 EVENT_TIME_PER_CATCH_UP_BATCH_S = 0.05
 """Seconds by which a lagging model advances at a time, so that each frame shows a consistent past state."""
 
+MAX_RESTART_DURATION_S = 10.0
+"""Seconds after a restart was requested for which a node that has not reported yet counts as starting."""
+
+_STATE_BY_FAULT: Mapping[str, ConnectionState] = {"kill": "refusing", "pause": "silent", "resume": "running"}
 _MESSAGE_EVENT_TYPES = frozenset(("send", "receive", "lost"))
 _EVENTS_PER_DEADLINE_CHECK = 64
 
@@ -83,6 +93,11 @@ class ClusterModel:
         """The most recent application of each Raft rule, by the rule's name."""
         self.sentences: deque[EventSentence] = deque(maxlen=MAX_EVENT_DESCRIPTIONS)
         self.statuses: dict[int, NodeConnectionStatus] = {}
+        self.scripted_timers = ScriptedTimers()
+        self.damaged_entries: dict[int, frozenset[int]] = {}
+        """The indexes of each node's log entries that a script has damaged, whether or not the node has noticed."""
+        self.restart_requests: dict[int, float] = {}
+        """The time at which the user last restarted each node. A real process needs a while until it reports."""
         self.now = self._target_time = self._advanced_at = 0.0
         self.start_time: float | None = None
         self.version = 0
@@ -168,6 +183,13 @@ class ClusterModel:
         if node.is_waiting_for_removal:
             return "waiting"
         return "running" if node.alive else "unknown"
+
+    def is_node_starting(self, id: int, shown: "ClusterModel") -> bool:
+        """Return whether the user has restarted a node that is still down in `shown`, which may trail this model."""
+        requested_at, status = self.restart_requests.get(id), shown.statuses.get(id)
+        if requested_at is None or status is None:
+            return False
+        return status.since <= requested_at and shown.now < requested_at + MAX_RESTART_DURATION_S
 
     def is_node_running(self, id: int) -> bool:
         return self.node_availability(id) == "running"
@@ -284,13 +306,12 @@ class ClusterModel:
                 self.apply_history_item(since, NodeConnectionStatus(id, "refusing", since), animate=False)
         return True
 
-    def apply_playground_step(self, events: Iterable[Event], statuses: Iterable[NodeConnectionStatus]) -> None:
-        """Apply the events and node statuses that one user action in the playground caused, and describe them."""
+    def apply_playground_step(self, events: Iterable[Event], timers: Mapping[int, float]) -> None:
+        """Apply and describe the events of one step in a playground. `timers` are the election timers after it."""
         for event in events:
             self.now = max(self.now, event["ts"])
             self.apply_history_item(event["ts"], event, animate=True)
-        for status in statuses:
-            self.apply_history_item(self.now, status, animate=True)
+        self.scripted_timers.record_step_end(self.now, timers)
         self._add_event_descriptions(self._narrator.report_pending_commits())
         self.stop_merging_event_descriptions()
 
@@ -327,18 +348,20 @@ class ClusterModel:
         self.timelines, self.sentences, self.violations = {}, deque(maxlen=0), []
         self.client_latency, self.elections = ClientLatencyTracker(), ElectionLog()
         self.traffic, self._narrator = MessageAnimator(), Narrator(shortens_job_ids=True)
-        self._buffer = ReorderBuffer()
+        self._buffer, self.scripted_timers = ReorderBuffer(), ScriptedTimers()
 
     def _apply_event(self, event: Event, at: float, *, animate: bool) -> None:
         id, name = event["node"], event["event"]
         if self.start_time is None or at < self.start_time:  # A node that is contacted later may report earlier events.
             self.start_time = at
+        if name == "fault":
+            return self._apply_simulated_fault(event, at)
         if "pid" in event:
             self._detect_node_restart(id, event, at)
-        elif (status := self.statuses.get(id)) and status.state == "silent" and at > status.since:
-            self._apply_node_connection_status(
-                NodeConnectionStatus(id, "running", at)
-            )  # Polling would detect this only later.
+        if (status := self.statuses.get(id)) and self._shows_node_running_again(event, at, status):
+            self._apply_node_connection_status(NodeConnectionStatus(id, "running", at))
+        if name == "append" and id in self.damaged_entries:
+            self.damaged_entries[id] -= {entry[0] for entry in event["entries"]}
         self._last_active[id] = at
         record_rule_uses(self.last_rule_uses, event, self.fold, at)
         if name == "lab_verdict":
@@ -368,6 +391,8 @@ class ClusterModel:
             self._update_members(node)
         if name == "answer":
             self.client_latency.record_response_event(event, at)
+        if self.watched_since is None:  # The timers of a running cluster follow its clock.
+            self.scripted_timers.record_event(event, at)
         if name == "timer" and event["kind"] == "election":
             self._max_election_timeout_s = max(self._max_election_timeout_s, event["duration"])
         timeline = self.timelines.get(id)
@@ -375,10 +400,29 @@ class ClusterModel:
             timeline = self.timelines[id] = RoleTimeline()
         if name == "stop":
             timeline.end_span(at, "stopped")
-        elif node.alive and not self._event_predates_node_pause(id, timeline, at):
+        elif node.alive and not self._is_paused_after_event(id, timeline, at):
             timeline.record_role(at, node.term, node.role, repair_stage=node.repair.stage if node.repair else "")
         if name == "role" and event["role"] == "candidate":
             timeline.add_marker(at, "candidate", event["term"])
+
+    def _shows_node_running_again(self, event: Event, at: float, status: NodeConnectionStatus) -> bool:
+        """Return whether an event proves that a killed or paused node runs. Polling would detect that only later."""
+        if status.state == "refusing":
+            return event["event"] in ("start", "damage") and at >= status.since
+        # A script writes comments and cut links to the file of a paused node too.
+        return status.state == "silent" and at > status.since and event["event"] not in ("state", "remark", "links")
+
+    def _apply_simulated_fault(self, event: Event, at: float) -> None:
+        """Apply a kill, a pause, a resumption or damage at the moment at which the script caused it."""
+        id, state = event["node"], _STATE_BY_FAULT.get(event["kind"])
+        self._replay_event(event, "fault", at, animate=False)
+        if state is not None:
+            self._last_active[id] = at
+            self._apply_node_connection_status(NodeConnectionStatus(id, state, at))
+        elif event["kind"] == "damage":
+            self.damaged_entries[id] = frozenset(event["indexes"])
+            text = f"has a disk fault that it has not noticed: {event['text']}"
+            self._narrate_node_connection_status(NodeConnectionStatus(id, "running", at), text)
 
     def _replay_event(self, event: Event, name: str, at: float, *, animate: bool) -> None:
         self._narrate_event(event, at)
@@ -423,9 +467,12 @@ class ClusterModel:
             self._members, self._members_term = (*node.members, *node.learners), term
             self.voters = tuple(node.members)
 
-    def _event_predates_node_pause(self, id: int, timeline: RoleTimeline, at: float) -> bool:
-        """Return whether an event predates a node's current pause. Such events arrive only after the node resumes."""
-        return timeline.current_span is not None and timeline.current_span.paused and at <= self.statuses[id].since
+    def _is_paused_after_event(self, id: int, timeline: RoleTimeline, at: float) -> bool:
+        """Return whether a node is still paused after an event, which predates the pause or was written by a script."""
+        span = timeline.current_span
+        return (
+            span is not None and span.paused and (at <= self.statuses[id].since or self.statuses[id].state == "silent")
+        )
 
     def _detect_node_restart(self, id: int, event: Event, at: float) -> None:
         """Record a kill if an event comes from a new process and the node's previous process did not stop cleanly."""

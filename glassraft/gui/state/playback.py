@@ -276,4 +276,5 @@ class Playback:
             state: ConnectionState = (
                 "running" if timeline.was_alive_at(timestamp) or not model.node(id).last_seq else "refusing"
             )
-            model.statuses[id] = NodeConnectionStatus(id, state, timestamp)
+            if state == "refusing" or model.node_availability(id) != "paused":
+                model.statuses[id] = NodeConnectionStatus(id, state, timestamp)

@@ -3,7 +3,6 @@
 import math
 from typing import Final
 
-from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.message_animation import find_arrival_times
@@ -37,17 +36,16 @@ class PlaygroundDisplayState:
             self._history = EventHistory(lead_in_s=math.inf)  # A held message can be arbitrarily old.
             self.model = ClusterModel(tuple(current.path_from_root[0].process_states), self._history)
         for step in (current,) if is_next_step else current.path_from_root:
-            at = step.events[-1]["ts"] if step.events else self.model.now
-            known = self.model.statuses
-            changed = [
-                NodeConnectionStatus(id, state, at)
-                for id, state in step.process_states.items()
-                if state != (known[id].state if id in known else "running")
-            ]
-            self.model.apply_playground_step(step.events, changed)
+            self.model.apply_playground_step(step.events, step.timers)
         self.step = current
         # Node statuses are known, so kills need not be inferred.
         self.playback = Playback(self.model, self._history, live=True)
+
+    @property
+    def displayed_step(self) -> HistoryStep:
+        """The step that the model shows. During its animation, this is only the part that has been played."""
+        assert self.step is not None
+        return self.step if self.playback.is_showing_present else self.step.until(self.playback.model.now)
 
     def start_animated_replay(self, since: float) -> None:
         """Start an animated replay from time `since` to the current step."""

@@ -46,6 +46,8 @@ USER_INPUT_EVENTS = (PointerMoved, PointerPressed, Scrolled, KeyPressed)
 MAX_PLAYBACK_STEP_S = 0.5
 """The most real time that one frame plays. A longer gap, as in a hidden browser tab, must not skip an animation."""
 
+BUSY_JOBS_PER_S = 20.0
+
 LOADING_REDRAW_INTERVAL_S = 0.5
 """Seconds between redraws while a recorded run loads. One redraw costs as much as replaying hundreds of events."""
 
@@ -95,6 +97,7 @@ class ClusterWindowBase(Window):
         )
         self._attach_event_source(source, arrival_times)
         self.frame_count = 0
+        self._drawn_moment: list[object] = []
         self._low_rate_time: float | None = None
         """The displayed time while the nodes are polled at a low rate to save CPU time, or None at full rate."""
         self._pending_steps: Iterator[None] = iter(())
@@ -177,16 +180,29 @@ class ClusterWindowBase(Window):
             yield
         if self._live:
             self._follow_present(elapsed_s)
+        self._redraw_all_panels_if_moment_changed()
         if self.surface.is_visible:
             yield from self.panels.paint(now, self._make_render_context, is_animating=self._is_animating)
         self.frame_count += 1
 
-    def _follow_present(self, elapsed_s: float) -> None:
-        """Advance the slow motion of a running cluster's elections. Redraw all panels when it starts or ends."""
+    def _redraw_all_panels_if_moment_changed(self) -> None:
+        """Keep the panels on the same moment, although each has its own repaint interval.
+
+        The logs of a busy cluster change in every frame, so there they are left to the intervals.
+        """
         shown = self.playback.model
-        self.playback.follow_present(elapsed_s)
-        if self.playback.model is not shown:
+        is_busy = self._live and max(shown.metrics.submit_and_finish_rates(shown.now)) > BUSY_JOBS_PER_S
+        moment: list[object] = [shown]
+        for node in map(shown.node, shown.node_ids):
+            log = () if is_busy else (node.first_log_index, node.last_index, node.last_term, node.commit_index)
+            moment.append((shown.node_availability(node.id), node.role, node.term, log))
+        if moment != self._drawn_moment and self._unloaded_events is None:
+            self._drawn_moment = moment
             self.panels.request_redraw()
+
+    def _follow_present(self, elapsed_s: float) -> None:
+        """Advance the slow motion of a running cluster's elections."""
+        self.playback.follow_present(elapsed_s)
 
     def _request_full_rate_polling(self) -> None:
         """Make the event source poll a running cluster at full rate, because the user is active."""

@@ -134,19 +134,33 @@ class SimulatedLessonWindow(LessonWindowBase, PlaygroundWindow):
     def next_step(self) -> None:
         """Advance the lesson, unless there is an animation to skip or the user must first return from experimenting."""
         if self.playback.is_playing:
-            return self.playback.go_to_present()
+            self.playback.go_to_present()
+            return self._leave_step_after_animation()
         if self.guide.is_learner_experimenting:
             self._save_progress(self.guide)  # Record what the user saw outside the lesson before that run is hidden.
             return self._run_lesson_step(self.guide.return_to_lesson)
         if not self.guide.is_finished:
             animate = self.animate and not self.surface.prefers_reduced_motion
-            self._run_lesson_step(self.guide.run_step_or_go_to_next, animate=animate)
+            self._run_lesson_step(partial(self.guide.run_step_or_go_to_next, stay=animate), animate=animate)
         elif self._next_lesson is None:
             self.is_next_lesson_requested = self.has_next_lesson
             self.close_after_current_event()
         else:
             request = WindowRequest("lesson", self._next_lesson)
             self.surface.call_later(0, partial(self._open_window, request, "the next lesson"))
+
+    def _update_model_and_view(self) -> None:
+        was_playing = self.playback.is_playing
+        super()._update_model_and_view()
+        if was_playing:
+            self._leave_step_after_animation()
+
+    def _leave_step_after_animation(self) -> None:
+        """Go to the next step once a step without a result has been animated. Until then, its text stays."""
+        guide = self.guide
+        is_over = guide.has_step_run and not self.playback.is_playing and not guide.is_learner_experimenting
+        if is_over and not guide.current_step.pauses_to_show_result:
+            self._run_lesson_step(guide.run_step_or_go_to_next)
 
     def previous_step(self) -> None:
         self._run_lesson_step(self.guide.go_back)
@@ -172,3 +186,5 @@ class SimulatedLessonWindow(LessonWindowBase, PlaygroundWindow):
                 self._playground_state.start_animated_replay(start_time)
         self._show_current_step()
         self._save_progress(self.guide)
+        if animate:  # The step may have had no events to animate.
+            self._leave_step_after_animation()

@@ -73,6 +73,7 @@ class WindowPanels:
 
     def paint(self, now: float, context: RenderContextFactory, *, is_animating: bool) -> Iterator[None]:
         """Paint the due panels, yielding in between. Unless animating, only the header and changed panels are due."""
+        drawn: dict[str, DisplayList] = {}  # All are drawn before the first yield, so that they show the same moment.
         for name in layout.PANEL_NAMES:
             last = self.drawn_at.get(name)
             is_wanted = is_animating or name == "header"
@@ -80,11 +81,11 @@ class WindowPanels:
             if not is_due or name not in self.boxes:
                 continue
             self.drawn_at[name] = now
-            display_list = draw_panel(name, context(self.boxes[name]))
+            drawn[name] = draw_panel(name, context(self.boxes[name]))
+        for name, display_list in drawn.items():
             yield
             if name in self.boxes:  # The layout may have changed in the meantime.
                 self._paint_panel(name, display_list)
-            yield
 
     def _paint_panel(self, name: str, display_list: DisplayList) -> None:
         self.display_lists[name], self.clickable_areas[name] = display_list, display_list.clickable_areas

@@ -119,7 +119,7 @@ class PlaygroundWindow(MainWindow):
         self._report_change()
 
     def _make_render_context(self, box: Box) -> RenderContext:
-        return replace(super()._make_render_context(box), playground_step=self.playground.current)
+        return replace(super()._make_render_context(box), playground_step=self._playground_state.displayed_step)
 
     @property
     def cluster_state(self) -> ClusterState:

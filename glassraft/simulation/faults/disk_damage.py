@@ -114,7 +114,8 @@ class DiskDamage:
         elif isinstance(error, DamagedFile) or (node.files.may_be_damaged and not isinstance(error, PropertyViolation)):
             self._world.coverage.record_hit("damage_found_in_use")
         elif isinstance(error, OutOfOrderEntry) and node.files.needs_snapshot:
-            return self._world.stop_node_for_repair(node)  # Only a scenario continues after the violation behind this.
+            self._world.stop_node_for_repair(node)  # Only a scenario continues after the violation behind this.
+            return node.record_event("fault", kind="kill")
         else:
             raise error
         self._stop_and_repair(node, error)

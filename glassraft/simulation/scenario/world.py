@@ -118,6 +118,10 @@ class ScenarioWorld(SimulatedWorld):
     def event_timestamp(self, node: Node) -> float:
         """Return evenly spaced event timestamps, because simulated time is frozen or advances for one node only."""
         self._event_count += 1
+        return self.last_event_timestamp
+
+    @property
+    def last_event_timestamp(self) -> float:
         return FIRST_EVENT_TIMESTAMP + self._event_count * EVENT_TIMESTAMP_INTERVAL_S
 
     def record_script_comment(self, text: str) -> None:
@@ -175,6 +179,7 @@ class ScenarioWorld(SimulatedWorld):
     def kill_node(self, node: Node, *, power: bool) -> None:
         """Terminate a node's process. If `power` is True, also discard its unsynced writes."""
         self._stop_process(node, power)
+        node.record_event("fault", kind="kill")
 
     def add_spare_node(self) -> None:
         """Start an additional node that has the next free ID and is not a cluster member."""

@@ -100,10 +100,9 @@ class SelfRunningCluster(ReadOnlyClusterControls):
             events = read_events_after_seq(Path(self._event_files.name, f"node-{id}.jsonl"), self._read_positions[id])
             self._read_positions[id] = node.event_writer.seq
             updates.append(EventBatch(id, [self._with_real_timestamps(each) for each in events], now))
-        if is_running and id in self._down:
-            self._down.remove(id)
-            updates.insert(0, NodeConnectionStatus(id, "running", now - MAX_STEP_S))
-        elif not is_running and id not in self._down:
+        if is_running:
+            self._down.discard(id)  # Its `start` event reports that.
+        elif id not in self._down:
             self._down.add(id)
             updates.append(NodeConnectionStatus(id, "refusing", now))
         return updates

@@ -10,6 +10,7 @@ from glassraft.simulation.scenario.syntax import (
     scenario_command,
 )
 from glassraft.simulation.world.damageable_files import DAMAGE_KINDS, DAMAGE_TARGETS
+from glassraft.simulation.world.raft_disk import InMemoryRaftDisk
 
 if TYPE_CHECKING:
     from glassraft.simulation.scenario.interpreter import Scenario
@@ -37,6 +38,8 @@ def damage_file(scenario: "Scenario", args: list[str]) -> None:
     if not text:
         missing = f"entry {index}" if index else "write that it could lose"
         raise ScenarioError(f"the {target} file of n{node.id} has no {missing}")
+    assert isinstance(node.disk, InMemoryRaftDisk)
+    node.record_event("fault", kind="damage", text=text, indexes=sorted(node.disk.damaged_indexes))
     scenario.write(f"n{node.id} has a disk fault: {text}", node.id)
 
 

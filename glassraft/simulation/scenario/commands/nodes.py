@@ -106,6 +106,7 @@ def pause_nodes(scenario: "Scenario", args: list[str]) -> None:
     check_arg_count(args, 1)
     for node in scenario.running(args):
         node.paused = True
+        node.record_event("fault", kind="pause")
 
 
 @scenario_command(
@@ -116,7 +117,9 @@ def resume_nodes(scenario: "Scenario", args: list[str]) -> None:
     for node in scenario.running(args):
         if not node.paused:
             raise ScenarioError(f"n{node.id} is not paused")
-        node.resume()
+        node.paused = False
+        node.record_event("fault", kind="resume")
+        node.run_raft_loop()
 
 
 @scenario_command("rate n1 0.5", help="set the speed of the node's clocks; 0.5 is half speed")
