@@ -5,14 +5,17 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from glassraft.gui.drawing.layout import (
-    COMPACT_LOG_ROW_HEIGHT,
-    LOG_ROW_HEIGHT,
-    Box,
-    layout_node_ring,
-    min_cluster_height,
+from glassraft.gui.drawing.layout import COMPACT_LOG_ROW_HEIGHT, LOG_ROW_HEIGHT, Box, layout_node_ring
+from glassraft.gui.drawing.shapes import (
+    Circle,
+    ClickableArea,
+    DisplayList,
+    Rect,
+    Shape,
+    Text,
+    ZOrder,
+    move_display_list,
 )
-from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Shape, Text, ZOrder, move_display_list
 from glassraft.gui.pages.home import PageNavigator
 from glassraft.gui.pages.shared_page_drawing import (
     PageRenderContext,
@@ -41,6 +44,9 @@ COMMENTARY_HEIGHT, COMPACT_COMMENTARY_HEIGHT = 150.0, 128.0
 COMPACT_LAYOUT_HEIGHT_THRESHOLD_PX: Final = 700.0
 MIN_PAGE_HEIGHT_TO_SHOW_LOGS: Final = 560.0
 MIN_PAGE_WIDTH_FOR_TWO_COLUMNS: Final = 660.0
+MIN_STACKED_CLUSTER_HEIGHT: Final = 225.0
+LEGEND_HEIGHT: Final = 38.0
+LOGS_CAPTION_HEIGHT: Final = 24.0
 NODE_NAME_PATTERN: Final = re.compile(r"\bn(\d+)\b")
 
 
@@ -171,22 +177,26 @@ class BrokenRuleComparisonPage:
         logs_height = 80 + row * nodes if has_logs else -PANEL_GAP
         commentary_height = commentary_height if self.is_commentary_drawn else -PANEL_GAP
         cluster_height = max(230.0, context.height - commentary_height - logs_height - 2 * PANEL_GAP - PAGE_MARGIN)
-        cluster_height = min_cluster_height(nodes) if is_stacked else cluster_height
-        side_height = cluster_height + logs_height + 2 * PANEL_GAP
-        origins = [
-            (PAGE_MARGIN, 0.0),
-            (PAGE_MARGIN, side_height) if is_stacked else (PAGE_MARGIN + width + PANEL_GAP, 0),
+        if is_stacked:  # Both clusters share the visible height, and their logs follow below.
+            cluster_height = max(MIN_STACKED_CLUSTER_HEIGHT, context.height / 2 - PANEL_GAP)
+        layout_height = cluster_height + (LEGEND_HEIGHT if is_stacked else 0)  # The nodes get the legend's space.
+        cluster_pitch, logs_pitch = cluster_height + PANEL_GAP, logs_height + PANEL_GAP
+        origins = [  # The x of each side, and the y of its cluster and of its logs.
+            (PAGE_MARGIN, i * cluster_pitch, 2 * cluster_pitch + i * logs_pitch + (i + 1) * LOGS_CAPTION_HEIGHT)
+            if is_stacked
+            else (PAGE_MARGIN + i * (width + PANEL_GAP), 0.0, cluster_pitch)
+            for i in range(2)
         ]
         shapes: list[Shape] = []
         for i, (side, view) in enumerate(zip(self._sides, self._views, strict=True)):
-            x, y = origins[i]
+            x, y, logs_y = origins[i]
             side_context = RenderContext(
                 side.playback.model,
                 view,
                 context.theme,
                 context.measure,
                 width,
-                cluster_height,
+                layout_height,
                 features=WindowCapabilities(is_live=False),
                 playback=side.playback,
                 comparison_title=context.translate(
@@ -194,17 +204,23 @@ class BrokenRuleComparisonPage:
                 ),
             )
             view.commit_indexes = {id: node.commit_index for id, node in side.playback.model.fold.nodes.items()}
-            shapes += move_display_list(draw_panel("cluster", side_context), f"cluster {i}", x, y).shapes
+            cluster = draw_panel("cluster", side_context)
+            shapes += move_display_list(
+                _cut_off_legend(cluster) if is_stacked else cluster, f"cluster {i}", x, y
+            ).shapes
             if logs_height > 0:
                 log_context = replace(side_context, height=logs_height, playground_step=side.playground.current)
                 log_panel = draw_panel("logs", log_context)
-                shapes += move_display_list(log_panel, f"logs {i}", x, y + cluster_height + PANEL_GAP).shapes
+                shapes += move_display_list(log_panel, f"logs {i}", x, logs_y).shapes
+                if is_stacked:
+                    caption = side_context.comparison_title
+                    shapes.append(Text(f"caption {i}", x, logs_y - 13, caption, context.theme.ink, "panel"))
             if not i:
-                shapes += self._circle_violating_nodes(context, side, x, width, cluster_height)
-        top = origins[1][1] + side_height
+                shapes += self._circle_violating_nodes(context, side, x, width, layout_height)
+        top = origins[1][2] + logs_pitch
         if self._visible_violations and logs_height > 0:
             for i, output in enumerate(self._comparison.last_differing_output_lines):
-                x, y = origins[i][0] + width - 16, origins[i][1] + cluster_height + PANEL_GAP + 20
+                x, y = origins[i][0] + width - 16, origins[i][2] + 20
                 shapes.append(
                     Text(f"last words {i}", x, y, output, context.theme.ink, "mono", "e", max_width=width - 80)
                 )
@@ -278,3 +294,11 @@ class BrokenRuleComparisonPage:
             areas.append(ClickableArea(target, button_box))
             right = button_box.x0 - 8
         return DisplayList(tuple(shapes), tuple(areas))
+
+
+def _cut_off_legend(panel: DisplayList) -> DisplayList:
+    """Return a cluster panel without its legend, in a frame that is shorter by `LEGEND_HEIGHT`."""
+    frame, *shapes = panel.shapes
+    assert isinstance(frame, Rect)
+    shorter = replace(frame, y1=frame.y1 - LEGEND_HEIGHT)
+    return DisplayList((shorter, *(shape for shape in shapes if not shape.key.startswith("legend"))))
