@@ -132,7 +132,9 @@ class Raft(Node):
     def on_append_entries_reply(self, peer: int, request: AppendEntries, reply: AppendEntriesReply) -> None:
         self.observe_term(reply.term)
         if self.role != "leader" or request.term != self.current_term:
-            return  # The request was sent in an earlier term, and the logs may have changed since.
+            # The request was sent in an earlier term, and the logs may have changed since. Testing reply.term would
+            # not be enough: a follower that rejects an old request replies with its own term, which may be current.
+            return
 
         old_next_index = self.next_index[peer]
         if reply.success:

@@ -16,6 +16,8 @@ HOME_PAGE_TITLE: Final = "Learn Raft by predicting what it does"
 HOME_PAGE_DESCRIPTION: Final = (
     "Each lesson runs the real Raft code. You can stop at any step, experiment, and then return to the lesson."
 )
+START_LESSON_BUTTON: Final = "Start lesson {number}"
+RESUME_LESSON_BUTTON: Final = "Continue lesson {number}"
 CHAPTER_PROGRESS_LABEL: Final = "{done} of {count} done · {minutes} min"
 CHAPTER_COMPLETE_LABEL: Final = "all done"
 REAL_CLUSTER_LESSON_LABEL: Final = "live"
