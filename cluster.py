@@ -7,7 +7,7 @@
     python cluster.py --restore FILE   start from a backup; `python jobs.py cluster resume` then resumes the queue
     python cluster.py --tasks mine.py  also load your own tasks into the worker
     python cluster.py --raft FILE      run your own Raft from the lab, with its own data directory next to FILE
-    python cluster.py --lesson 4       run a lesson on a temporary cluster; `visualizer.py --learn` has all lessons
+    python cluster.py --lesson 4       run a lesson, by ID, on a temporary cluster; `visualizer.py --learn` has all
 
     python cluster.py logs             print the nodes' event logs as sentences
     python cluster.py members          list the members of the running cluster
@@ -127,7 +127,7 @@ def parse_arguments() -> argparse.Namespace:
     )
     learning = parser.add_mutually_exclusive_group()
     learning.add_argument(
-        "--lesson", type=int, metavar="N", help="run lesson N on a temporary cluster of real processes"
+        "--lesson", type=int, metavar="ID", help="run the lesson with this ID on a temporary cluster of real processes"
     )
     learning.add_argument(
         "--raft", type=Path, metavar="FILE", help="run your own Raft from the lab, with its data next to FILE"

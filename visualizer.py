@@ -3,7 +3,7 @@
 
     python visualizer.py [--config FILE]     attach to the nodes listed in config.json
     python visualizer.py --logs DIR          show the final state and the history of a recorded run
-    python visualizer.py --play [FILE]       play a scenario file or a lesson number on a simulated cluster;
+    python visualizer.py --play [FILE]       play a scenario file or a lesson ID on a simulated cluster;
                                              without an argument, list the scenarios
     python visualizer.py --playground        step through a simulated cluster manually
     python visualizer.py --logs DIR --at 12.5 --svg FILE    save a screenshot; also with --png and --play
@@ -136,16 +136,16 @@ def _read_bundled_chapters() -> Mapping[str, Sequence[CatalogEntry]]:
 
 
 def find_lesson(number: int, part: int) -> CatalogEntry:
-    """Return one part of a numbered lesson. Raises `ConfigError` if the lesson or the part does not exist."""
+    """Return one part of the lesson with an ID. Raises `ConfigError` if the lesson or the part does not exist."""
     lessons = _read_bundled_chapters().get(LESSONS_CHAPTER_TITLE, ())
     parts = [lesson for lesson in lessons if lesson.lesson_number == number]
     if not parts:
         known = {lesson.lesson_number for lesson in lessons}
         firsts, lasts = (sorted(each for each in known if each + step not in known) for step in (-1, 1))
         ranges = ", ".join(f"{first} to {last}" for first, last in zip(firsts, lasts, strict=True))
-        raise ConfigError(f"there is no lesson {number}; the lessons are {ranges}")
+        raise ConfigError(f"there is no lesson with the ID {number}; the IDs are {ranges}")
     if not 1 <= part <= len(parts):
-        raise ConfigError(f"lesson {number} has no part {part}; its parts are 1 to {len(parts)}")
+        raise ConfigError(f"lesson ID {number} has no part {part}; its parts are 1 to {len(parts)}")
     return parts[part - 1]
 
 
@@ -213,7 +213,8 @@ def list_scenarios() -> None:
     for chapter, lessons in _read_bundled_chapters().items():
         lines += ["", chapter, ""]
         for title, file, part, _ in lessons:
-            lines += [f"  {title}", f"      {file.relative_to(ROOT)}" + (f" --part {part}" if part > 1 else "")]
+            name = title.replace("Lesson", "ID", 1) if title.startswith("Lesson ") else title
+            lines += [f"  {name}", f"      {file.relative_to(ROOT)}" + (f" --part {part}" if part > 1 else "")]
     print("\n".join(lines[1:]))
 
 
@@ -274,7 +275,7 @@ def _add_export_options(parser: argparse.ArgumentParser) -> None:
 
 
 def _resolve_scenario(file: Path, part: int) -> tuple[Path, int]:
-    """Return the file and part for the argument of `--play`, which is a path or a lesson number."""
+    """Return the file and part for the argument of `--play`, which is a path or a lesson ID."""
     if not str(file).isdecimal() or file.exists():
         return file, part
     lesson = find_lesson(int(str(file)), part)
@@ -326,8 +327,8 @@ def main() -> int:
         type=Path,
         nargs="?",
         const=Path(),
-        metavar="FILE|NUMBER",
-        help="play a scenario file or a numbered lesson; without an argument, list them",
+        metavar="FILE|ID",
+        help="play a scenario file or the lesson with this ID; without an argument, list them",
     )
     parser.add_argument("--learn", action="store_true", help="open the interactive Raft lessons")
     parser.add_argument(

@@ -6,21 +6,27 @@ from pathlib import Path
 from glassraft.errors import ConfigError
 from glassraft.gui.lesson_catalog import read_lessons
 from glassraft.learning.progress import LearnerProgress
+from glassraft.learning.translations import load_numbering
 from glassraft.playground.challenge_goals import evaluate_challenge
 from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.job_name_mapping import ScenarioWithJobNames
 from glassraft.simulation.scenario import run_transcript, split_by_cluster
 from glassraft.util import text_file_decoding
+from glassraft.util.entry_script_paths import SCRIPTS_DIR
 
 
 def read_scenario(file: Path, part: int) -> tuple[str, str]:
-    """Return the title and script of cluster number `part` in a scenario file. Raises `GlassraftError`."""
+    """Return the title and script of cluster number `part` in a scenario file. Raises `GlassraftError`.
+
+    Both refer to lessons by the numbers that learners see, because a window shows the script's comments.
+    """
     lessons, scenarios = read_lessons(file), split_by_cluster(text_file_decoding.read_text(file))
     if not lessons:
         raise ConfigError(f"{file} is not a scenario file: it needs a line such as `cluster 3`")
     if not 1 <= part <= len(lessons):
         raise ConfigError(f"{file} has no part {part}; its parts are 1 to {len(lessons)}")
-    return lessons[part - 1].title, scenarios[part - 1]
+    numbering = load_numbering(SCRIPTS_DIR / "lessons")
+    return numbering.renumber(lessons[part - 1].title), numbering.renumber(scenarios[part - 1])
 
 
 def record_scenario(script: str, directory: Path) -> None:

@@ -116,7 +116,7 @@ def main(arguments: list[str] | None = None) -> int:
     file = parser.parse_args(arguments).file
     try:
         lesson = read_lesson(file)
-        print(f"Lesson {lesson.number}: {lesson.title}, {lesson.estimated_minutes} min")
+        print(f"Lesson ID {lesson.number}: {lesson.title}, {lesson.estimated_minutes} min")
         try:
             problems = [*find_overlong_texts(lesson), *_check_lesson_steps(lesson)]
         finally:

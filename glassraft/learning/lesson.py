@@ -13,10 +13,11 @@ expected line in the wording of an earlier release is translated when the lesson
 
 import re
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
 from glassraft.errors import GlassraftError
+from glassraft.learning.answer_order import order_choices
 from glassraft.simulation.scenario import (
     LESSON_EXPLANATION_PREFIX,
     QUIZ_CHOICE_PREFIX,
@@ -49,6 +50,13 @@ class LessonStep:
     lines: Sequence[str] = ()
     choices: Sequence[AnswerChoice] = ()
     explanation: str = ""
+    choice_order: Sequence[int] = field(default=(), compare=False)
+    """A permutation of the indexes of `choices`. It is fixed before translation, so every language has the same."""
+
+    @property
+    def displayed_choices(self) -> Sequence[int]:
+        """The indexes of `choices`, in the order in which learners see them."""
+        return self.choice_order or range(len(self.choices))
 
     @property
     def pauses_to_show_result(self) -> bool:
@@ -102,7 +110,7 @@ def _parse_lesson_step(comments: Sequence[str], commands: Sequence[str]) -> Less
         for each in comments
         if each.startswith(QUIZ_CHOICE_PREFIX)
     ]
-    return LessonStep(
+    step = LessonStep(
         " ".join(each for each in comments if not each.startswith((QUIZ_CHOICE_PREFIX, LESSON_EXPLANATION_PREFIX))),
         tuple(commands),
         tuple(AnswerChoice(text.strip(), to_current_wording(_normalise_whitespace(line))) for text, _, line in choices),
@@ -112,6 +120,8 @@ def _parse_lesson_step(comments: Sequence[str], commands: Sequence[str]) -> Less
             if each.startswith(LESSON_EXPLANATION_PREFIX)
         ),
     )
+    order = order_choices(step.text, [choice.text for choice in step.choices], step.explanation)
+    return replace(step, choice_order=order)
 
 
 def find_correct_choice(choices: Sequence[AnswerChoice], transcript: Iterable[str]) -> int | None:

@@ -7,6 +7,9 @@ A file in lessons/languages contains pairs of lines:
 
 A text remains in English if it has no translation, or if the translation changes its placeholders in braces.
 `python -m glassraft.learning.translations german` lists those texts.
+
+A text refers to a lesson by its ID, as in "Lesson 6 shows why". Translation replaces that ID with the number that
+learners see.
 """
 
 import argparse
@@ -30,6 +33,7 @@ from glassraft.learning.course import (
     read_quiz,
 )
 from glassraft.learning.lesson import LessonPart, LessonStep
+from glassraft.learning.numbering import NO_NUMBERING, LessonNumbering
 from glassraft.learning.progress import LearnerProgress
 from glassraft.util import console, text_file_decoding
 from glassraft.util.entry_script_paths import SCRIPTS_DIR
@@ -48,8 +52,18 @@ LANGUAGE_PREFERENCE_KEY: Final = "language"
 class Translator:
     """Translates English texts into one language, falling back to English if a translation is missing."""
 
-    def __init__(self, translations: Mapping[str, str] | None = None) -> None:
-        self._translations = translations or {}
+    def __init__(
+        self, translations: Mapping[str, str] | None = None, numbering: LessonNumbering = NO_NUMBERING
+    ) -> None:
+        self._translations, self._numbering = translations or {}, numbering
+
+    def with_numbering(self, numbering: LessonNumbering) -> "Translator":
+        """Return a translator for the same language that also replaces lesson IDs with the numbers of a course."""
+        return Translator(self._translations, numbering)
+
+    def name_lesson(self, lesson_id: int) -> str:
+        """Return the heading that learners see for a lesson, such as "Lesson 2"."""
+        return self(ui_strings.LESSON_HEADING, number=self._numbering.position_of(lesson_id))
 
     @property
     def language(self) -> str:
@@ -58,7 +72,7 @@ class Translator:
 
     def __call__(self, text: str, **values: object) -> str:
         """Translate `text` and substitute `values` for its placeholders."""
-        translated = self._translations.get(text, text)
+        translated = self._numbering.renumber(self._translations.get(text, text))
         return translated.format(**values) if values else translated
 
     def translate_lesson_part(self, part: LessonPart) -> LessonPart:
@@ -112,6 +126,19 @@ def load_translators(lessons_dir: Path) -> Sequence[Translator]:
             for file in files
         ),
     ]
+
+
+def create_numbering(chapters: Iterable[Chapter], languages: Iterable[Translator]) -> LessonNumbering:
+    """Return the numbering of a course. It finds references in all `languages`, because a teacher may write in any."""
+    return LessonNumbering(
+        {lesson.number: lesson.position for chapter in chapters for lesson in chapter.lessons},
+        [translate(ui_strings.LESSON_HEADING, number="").strip() for translate in languages],
+    )
+
+
+def load_numbering(lessons_dir: Path) -> LessonNumbering:
+    """Return the numbering of the course in a directory. Raise GlassraftError if a language file is unreadable."""
+    return create_numbering(read_course(lessons_dir), load_translators(lessons_dir))
 
 
 def preferred_translator(languages: Iterable[Translator], progress: LearnerProgress) -> Translator:

@@ -157,7 +157,7 @@ def test_next_lesson_follows_the_order_of_the_course(window, screen):
     first.next_step()
     screen.wait_until(lambda: opener.lesson_window is not first)
     with closing(opener.lesson_window) as second:
-        assert second.guide.title == lessons[1].parts[0].title
+        assert second.guide.title == "Lesson 2, §5.3: Log replication"
         assert window.surface.root.state() == "withdrawn"
     assert window.surface.root.state() == "normal"
 
@@ -182,7 +182,7 @@ def test_closing_the_course_closes_the_lesson_that_took_its_place(window):
 @on_tk
 def test_course_stays_open_and_explains_why_a_lesson_cannot_be_opened(window):
     window.activate_element(("lesson", 999))
-    assert "there is no lesson 999" in window.notice
+    assert "there is no lesson with the ID 999" in window.notice
     assert window.surface.root.state() == "normal"
 
 

@@ -15,9 +15,9 @@ LESSON = """\
 # Lesson 24: Two steps
 cluster 3
 
-# Who leads?
-# ? n1 | n1 leads term 1
-# ? n2
+# How many leaders are there?
+# ? 1 | n1 leads term 1
+# ? 0
 timeout n1
 
 # Nothing is asked.
@@ -42,12 +42,13 @@ def lesson_driver(screen: Screen, tmp_path: Path) -> Iterator[WindowDriver]:
 
 def test_answer_key_is_ignored_after_step_has_run(lesson_driver: WindowDriver) -> None:
     runner = lesson_driver.window.guide
-    lesson_driver.press("b")
+    assert runner.current_step.displayed_choices == [1, 0]
+    lesson_driver.press("a", "c")  # A is the second choice in the file, and there is no C.
     lesson_driver.wait_until(lambda: runner.selected_choice == 1)
     lesson_driver.press(" ")
     lesson_driver.wait_until(lambda: runner.has_step_run)
     step = runner.playground.current
-    lesson_driver.press("a", "v")  # only the letters A to F are reserved for answers
+    lesson_driver.press("b", "v")  # only the letters A to F are reserved for answers
     lesson_driver.wait_until(lambda: lesson_driver.window.view.tab == "messages")
     assert (runner.playground.current, runner.selected_choice) == (step, 1)
 

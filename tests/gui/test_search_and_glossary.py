@@ -12,21 +12,22 @@ from glassraft.gui.pages.home import HomePage
 from glassraft.gui.pages.search import SearchPage, search_lessons
 from glassraft.gui.pages.shared_page_drawing import PageRenderContext
 from glassraft.learning.course import Chapter, Lesson
-from glassraft.learning.lesson import LessonPart, LessonStep
+from glassraft.learning.lesson import AnswerChoice, LessonPart, LessonStep
 from glassraft.learning.progress import LearnerProgress
 
 ROOT = Path(__file__).parents[2]
 CONTEXT = PageRenderContext(LIGHT_THEME, lambda text, font: 7.0 * len(text), 1024, 584, None)
 
 
-def make_lesson(number, title, section, text):
-    return Lesson(number, title, section, [LessonPart(f"Lesson {number}: {title}", ["cluster 3"], [LessonStep(text)])])
+def make_lesson(id, position, title, section, text):
+    step = LessonStep(text, choices=[AnswerChoice("The leader retries a snapshot for ever")])
+    return Lesson(id, title, section, [LessonPart(f"Lesson {id}: {title}", ["cluster 3"], [step])], position)
 
 
 LESSONS = [
-    make_lesson(17, "Client sessions", "§8", "A client retries. The leader has a snapshot of 6 jobs."),
-    make_lesson(6, "Old entries", "Figure 8", "n1 is the leader. It raises commitIndex."),
-    make_lesson(11, "Snapshots", "§7", "A follower lags. PreVote is off."),
+    make_lesson(17, 3, "Client sessions", "§8", "A client retries. The leader has a snapshot of 6 jobs."),
+    make_lesson(6, 2, "Old entries", "Figure 8", "n1 is the leader. It raises commitIndex."),
+    make_lesson(11, 1, "Snapshots", "§7", "A follower lags. PreVote is off."),
 ]
 
 
@@ -37,9 +38,10 @@ def page_texts(page):
 @pytest.mark.parametrize(
     ("query", "numbers"),
     [
-        ("", [6, 11, 17]),
-        ("6", [6]),
-        ("Lesson 17", [17]),
+        ("", [11, 6, 17]),
+        ("2", [6]),
+        ("Lesson 3", [17]),
+        ("for ever", []),
         ("99", []),
         ("figure 8", [6]),
         ("snapshot", [11, 17]),
@@ -62,7 +64,35 @@ def test_typing_shows_the_term_and_the_sentence_that_uses_it():
 
 def test_lesson_cards_show_their_numbers(tmp_path):
     page = HomePage([Chapter("All", LESSONS)], (), LearnerProgress(tmp_path / "learning.json"), None)
-    assert {"6", "11", "17"} <= set(page_texts(page))
+    assert set(page_texts(page)) & {"1", "2", "3", "6", "11", "17"} == {"1", "2", "3"}
+
+
+def test_start_button_opens_the_first_unfinished_lesson(tmp_path):
+    progress = LearnerProgress(tmp_path / "learning.json")
+    page = HomePage([Chapter("All", LESSONS[::-1])], (), progress, None)
+    assert page.describe_start_button(CONTEXT.translate) == (("lesson", 11, "start"), "Start lesson 1")
+    progress.save_record_fields("lesson 11", done=True)
+    progress.save_record_fields("lesson 6", step=1)
+    assert page.describe_start_button(CONTEXT.translate) == (("lesson", 6, "start"), "Continue lesson 2")
+    for id in (6, 17):
+        progress.save_record_fields(f"lesson {id}", done=True)
+    assert page.describe_start_button(CONTEXT.translate) is None
+
+
+def test_answer_choice_is_never_the_excerpt():
+    assert [match.excerpt for match in search_lessons(LESSONS, "leader snapshot")] == [
+        "The leader has a snapshot of 6 jobs."
+    ]
+
+
+def test_clearing_the_query_restores_the_cards_and_keeps_accepting_text(tmp_path):
+    home = HomePage([Chapter("All", LESSONS)], (), LearnerProgress(tmp_path / "learning.json"), None)
+    page = SearchPage(LESSONS, (), None, "s", home=home)
+    assert "All" not in page_texts(page)
+    page.handle_click_or_key(("key", "\b"))
+    assert "All" in page_texts(page)
+    page.handle_click_or_key(("key", "d"))
+    assert page.query == "d"
 
 
 def test_glossary_is_read_from_tables_without_markup(tmp_path):

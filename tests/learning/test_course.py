@@ -17,7 +17,7 @@ from glassraft.learning.course import (
 )
 from glassraft.learning.lesson import LessonError, LessonStep
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
-from glassraft.learning.translations import Translator, load_translators
+from glassraft.learning.translations import load_translators
 
 LESSONS = Path(__file__).parents[2] / "lessons"
 FILES = sorted((LESSONS / "classic").glob("*.txt"))
@@ -57,21 +57,6 @@ def test_lesson_texts_and_choice_counts_are_within_limits(file: Path) -> None:
     lesson = read_lesson(file)
     assert list(find_overlong_texts(lesson)) == []
     assert {len(step.choices) for part in lesson.parts for step in part.steps} <= {0, 2, 3, 4}
-
-
-@pytest.mark.parametrize("say", load_translators(LESSONS), ids=lambda say: say.language)
-def test_correct_answer_is_not_predictable_from_length_or_position(say: Translator) -> None:
-    """Always choosing the longest, shortest, first or last answer must do little better than chance."""
-    questions = [question for file in FILES for question in run_lesson(file, 0)]
-    lengths = [([len(say(choice.text)) for choice in step.choices], correct) for step, correct in questions]
-    by_chance = sum(1 / len(each) for each, _ in lengths)
-    strategies = {
-        "longest": sum(each[correct] == max(each) for each, correct in lengths),
-        "shortest": sum(each[correct] == min(each) for each, correct in lengths),
-        "first": sum(correct == 0 for _, correct in lengths),
-        "last": sum(correct == len(each) - 1 for each, correct in lengths),
-    }
-    assert {strategy: times for strategy, times in strategies.items() if times > 1.3 * by_chance} == {}
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])

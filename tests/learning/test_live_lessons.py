@@ -86,7 +86,7 @@ def test_failed_step_is_reported_and_can_be_retried(runner):
 
 
 def test_unknown_live_lesson_error_lists_available_lessons():
-    with pytest.raises(GlassraftError, match="choose one of 1, 3, 4"):
+    with pytest.raises(GlassraftError, match="choose one of the IDs 1, 3, 4"):
         real_cluster_lesson.run_real_cluster_lesson(LESSONS, 99)
 
 

@@ -62,7 +62,7 @@ def test_installed_command_runs_cluster_and_plays_lessons(bin_dir: Path, tmp_pat
             cluster.send_signal(signal.SIGTERM)
         assert cluster.wait(60) == 0
     lessons = run(bin_dir / "glassraft", "window", "--play", directory=tmp_path)
-    assert "Lesson 1, §5.2" in lessons.stdout, lessons.stderr
+    assert "ID 1, §5.2" in lessons.stdout, lessons.stderr
 
 
 def test_installed_command_suggests_only_installed_commands(

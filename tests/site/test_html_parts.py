@@ -6,6 +6,7 @@ import pytest
 
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import Text
+from glassraft.gui.pages.shared_page_drawing import HEADER_HEIGHT
 from tests.support.fake_page import FakePage
 
 PHONE, DESKTOP = (390, 440), (1360, 816)
@@ -194,7 +195,45 @@ def test_search_follows_the_field(visit):
     page.send("contents_search", query="<b>")
     assert page.contents["groups"][0]["description"].startswith("Nothing matches")
     page.send("contents_search", query="6")
-    assert [row["href"] for row in page.contents["groups"][-1]["rows"]] == ["#lesson=6"]
+    assert [row["href"] for row in page.contents["groups"][-1]["rows"]] == ["#lesson=17"]
+    page.send("contents_search", query="")
+    assert (page.contents["name"], len(page.contents["chapters"])) == ("home", 5)
+
+
+def test_course_page_is_numbered_in_order_and_offers_nothing_that_needs_processes(visit):
+    contents = visit("lessons").contents
+    cards = [card for chapter in contents["chapters"] for card in chapter["lessons"]]
+    assert [card["number"] for card in cards] == [*range(1, len(cards) + 1)]
+    assert (cards[1]["href"], contents["start"]) == ("#lesson=3", {"label": "Start lesson 1", "href": "#lesson=1"})
+    assert not re.search(r"\blive\b|My cluster", str(contents))
+
+
+def test_teaching_plan_has_the_numbers_of_the_cards(visit):
+    buttons = [button for group in visit("plan").contents["groups"] for button in group["buttons"]]
+    assert [(button["label"], button["href"]) for button in buttons[1::3]] == [
+        ("Lesson 2", "#lesson=3"),
+        ("Lesson 8, first part", "#lesson=6"),
+    ]
+
+
+@pytest.mark.parametrize(("language", "text"), [("English", "Lesson 8 shows why"), ("Deutsch", "Lektion 8 zeigt")])
+def test_reference_to_another_lesson_has_the_number_of_its_card(visit, language, text):
+    assert text in visit(f"lesson=1&step=5&result&lang={language}").lesson["explanation"]
+
+
+def test_released_link_selects_the_same_answer(visit):
+    answers = visit("lesson=6&step=2&answer=b").lesson["answers"]
+    assert [answer["text"] for answer in answers if answer["is_chosen"]] == ["n3 and n4, but not n2"]
+    assert [answer["letter"] for answer in answers] == ["A", "B", "C"]
+
+
+@pytest.mark.parametrize("rule", ["votes-twice", "half-is-a-majority", "votes-counted-twice"])
+def test_both_clusters_of_a_broken_rule_fit_above_the_text_on_a_phone(visit, rule):
+    page = visit(f"rule={rule}", (390, 544))  # The space above the text on a screen of 390 x 844.
+    shapes = page.app.surface.panels["body"].display_list.shapes
+    bottoms = [shape.y1 for shape in shapes if re.fullmatch(r"cluster \d.frame", shape.key)]
+    assert len(bottoms) == 2
+    assert max(bottoms) <= 544 - HEADER_HEIGHT
 
 
 def test_broken_rule_has_its_commentary_as_html(visit):

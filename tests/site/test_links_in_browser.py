@@ -160,7 +160,7 @@ def test_back_and_forward_return_to_pages_as_they_were_left(page):
     state(page)
     entries = page.evaluate("history.length")
     page.locator("#lesson-next").click()
-    page.locator("#lesson .answer").nth(1).click()
+    page.locator("#lesson .answer[data-choice='1']").click()
     wait_for_fragment(page, "lesson=2&step=2&answer=b")
     assert page.evaluate("history.length") == entries
     page.get_by_role("navigation").get_by_role("link", name="Playground").click()

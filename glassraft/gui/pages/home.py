@@ -83,6 +83,8 @@ class LessonCard(NamedTuple):
     is_in_progress: bool
     has_live_variant: bool
     node_terms: Sequence[int]
+    position: int = 0
+    """The number on the card. `number` is the lesson's ID."""
 
 
 class Activity(NamedTuple):
@@ -138,8 +140,18 @@ class HomePage(StaticPage):
             is_done,
             bool(self._progress.saved_lesson_step(name)) and not is_done,
             lesson.number in self._live_lessons,
-            [lesson.number + (i * 2 >= nodes) for i in range(nodes)],
+            [lesson.position + (i * 2 >= nodes) for i in range(nodes)],
+            lesson.position,
         )
+
+    def describe_start_button(self, translate: Translator) -> tuple[ClickTarget, str] | None:
+        """Return the target and label of the button for the first unfinished lesson, or None if all are done."""
+        cards = (self.describe_lesson(lesson) for chapter in self.chapters for lesson in chapter.lessons)
+        card = next((each for each in cards if not each.is_done), None)
+        if card is None:
+            return None
+        label = ui_strings.RESUME_LESSON_BUTTON if card.is_in_progress else ui_strings.START_LESSON_BUTTON
+        return ("lesson", card.number, "start"), translate(label, number=card.position)
 
     def list_activities(self, translate: Translator) -> Sequence[Activity]:
         describers = (
@@ -205,7 +217,7 @@ class HomePage(StaticPage):
         buttons = self.list_header_buttons(context.translate)
         return draw_page_header(context, context.translate(ui_strings.LEARN_PAGE_HEADING), buttons)
 
-    def draw_body(self, context: PageRenderContext) -> tuple[DisplayList, float]:
+    def draw_body(self, context: PageRenderContext, *, is_searching: bool = False) -> tuple[DisplayList, float]:
         """Draw the chapters on the left and the sidebar on the right. Return the drawing and its height."""
         theme, translate, max_width = context.theme, context.translate, context.width - 2 * PAGE_MARGIN
         shapes: list[Shape] = [
@@ -224,7 +236,16 @@ class HomePage(StaticPage):
         columns = max(1, int((max_width - MIN_SIDEBAR_WIDTH - 20) / (LESSON_CARD_SIZE[0] + LESSON_CARD_GAP)))
         left_edge = PAGE_MARGIN + columns * (LESSON_CARD_SIZE[0] + LESSON_CARD_GAP) - LESSON_CARD_GAP
         y = 55 + paragraph_height(context, translate(ui_strings.HOME_PAGE_DESCRIPTION), max_width)
-        search_row = _draw_search_row(context, Box(PAGE_MARGIN, y, context.width - PAGE_MARGIN, y + 34))
+        row = Box(PAGE_MARGIN, y, context.width - PAGE_MARGIN, y + 34)
+        if start := self.describe_start_button(translate):
+            target, label = start
+            box, is_hovered = row._replace(x1=row.x0 + LESSON_CARD_SIZE[0]), context.hovered == target
+            shapes += draw_button(
+                theme, "start", label, box, background=theme.window, is_hovered=is_hovered, is_primary=True
+            )
+            areas.append(ClickableArea(target, box))
+            row = row._replace(x0=box.x1 + LESSON_CARD_GAP)
+        search_row = _draw_search_row(context, row, is_active=is_searching)
         shapes += search_row.shapes
         areas += search_row.clickable_areas
         y = top = y + 60
@@ -279,7 +300,7 @@ class HomePage(StaticPage):
             context, key, box, is_marked=in_progress, is_hovered=context.hovered == ("lesson", lesson.number)
         )
         yield from _draw_cluster_thumbnail(context, key, lesson, box.x0 + 40, box.y0 + 38)
-        yield Text(f"{key} number", box.x0 + 40, box.y0 + 38, str(lesson.number), theme.ink, "node small", "center")
+        yield Text(f"{key} number", box.x0 + 40, box.y0 + 38, str(lesson.position), theme.ink, "node small", "center")
         for i, line in enumerate(wrap_text(lesson.title, "panel", LESSON_CARD_SIZE[0] - 96, context.measure)[:3]):
             yield Text(f"{key} title {i}", box.x0 + 82, box.y0 + 20 + i * 17, line, theme.ink, "panel")
         resume = context.translate(ui_strings.RESUME_LESSON_LABEL)
@@ -358,7 +379,7 @@ class HomePage(StaticPage):
         return DisplayList(tuple(shapes), tuple(areas)), bottom
 
 
-def _draw_search_row(context: PageRenderContext, bounds: Box) -> DisplayList:
+def _draw_search_row(context: PageRenderContext, bounds: Box, *, is_active: bool) -> DisplayList:
     """Draw the field that opens the search page, and the button for the glossary."""
     label, theme = context.translate(ui_strings.GLOSSARY_TITLE), context.theme
     width = context.measure(label, "strong") + 40
@@ -366,7 +387,7 @@ def _draw_search_row(context: PageRenderContext, bounds: Box) -> DisplayList:
     button = bounds._replace(x0=field.x1 + 8, x1=field.x1 + 8 + width)
     is_hovered = context.hovered == ("glossary",)
     shapes = (
-        *draw_search_field(context, field, "", is_active=False),
+        *draw_search_field(context, field, "", is_active=is_active),
         *draw_button(theme, "glossary", label, button, background=theme.window, is_hovered=is_hovered),
     )
     return DisplayList(shapes, (ClickableArea(("search", ""), field), ClickableArea(("glossary",), button)))
@@ -388,10 +409,8 @@ def _draw_sidebar_panel(context: PageRenderContext, bounds: Box, activity: Activ
     ]
     areas = []
     for number, ((target, _), text, button_box) in enumerate(zip(buttons, texts, boxes, strict=True)):
-        key, is_hovered, is_primary = f"{title} {number}", context.hovered == target, len(buttons) == 1
-        shapes += draw_button(
-            theme, key, text, button_box, background=theme.panel, is_hovered=is_hovered, is_primary=is_primary
-        )
+        key, is_hovered = f"{title} {number}", context.hovered == target
+        shapes += draw_button(theme, key, text, button_box, background=theme.panel, is_hovered=is_hovered)
         areas.append(ClickableArea(target, button_box))
     return DisplayList(tuple(shapes), tuple(areas)), box.y1
 

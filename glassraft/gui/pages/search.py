@@ -1,13 +1,13 @@
 """The page that finds lessons by number, title or text, and glossary entries by term, as the user types."""
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Line, Rect, Shape, Text, ZOrder
 from glassraft.gui.pages.glossary import GlossaryEntry, draw_glossary_entries
-from glassraft.gui.pages.home import PageNavigator, StaticPage
+from glassraft.gui.pages.home import HomePage, PageNavigator, StaticPage
 from glassraft.gui.pages.shared_page_drawing import (
     PAGE_MARGIN,
     SEARCH_FIELD_WIDTH,
@@ -18,7 +18,6 @@ from glassraft.gui.pages.shared_page_drawing import (
 from glassraft.gui.state.view_state import ClickTarget
 from glassraft.learning import ui_strings
 from glassraft.learning.course import Lesson
-from glassraft.learning.translations import iter_lesson_part_texts
 
 MAX_CONTENT_WIDTH: Final = 1000.0
 RESULT_HEIGHT: Final = 50.0
@@ -35,24 +34,32 @@ class LessonMatch(NamedTuple):
 
 
 def search_lessons(lessons: Iterable[Lesson], query: str) -> Sequence[LessonMatch]:
-    """Return the lesson with the number `query`, or else the lessons in which each of its words starts a word.
+    """Return the lesson at the position `query`, or else the lessons in which each of its words starts a word.
 
-    Matches in titles come first, then matches of the whole phrase. An empty query returns all lessons by number.
+    Matches in titles come first, then matches of the whole phrase. An empty query returns all lessons in order.
     """
     number = re.fullmatch(r"(?:lesson)?\s*(\d{1,6})", query.strip(), re.IGNORECASE)
     words, phrase = [_word_pattern(word) for word in query.split()], _word_pattern(query)
     ranked = []
-    for lesson in sorted(lessons, key=lambda lesson: lesson.number):
+    for lesson in sorted(lessons, key=lambda lesson: lesson.position):
         heading = f"{lesson.section} {lesson.title}"
-        texts = list(iter_lesson_part_texts(lesson.parts))[1:]  # The first text repeats the heading.
+        texts = list(_iter_searchable_texts(lesson))[1:]  # The first text repeats the heading.
         sentences = [sentence for text in texts for sentence in re.split(r"(?<=[.?!]) ", text) if sentence]
         text = " ".join((heading, *sentences))
-        if lesson.number != int(number[1]) if number else not all(word.search(text) for word in words):
+        if lesson.position != int(number[1]) if number else not all(word.search(text) for word in words):
             continue
         excerpt = max(sentences, key=lambda each: sum(bool(word.search(each)) for word in (phrase, *words)), default="")
         rank = (all(word.search(heading) for word in words), len(phrase.findall(text))) if words else (True, 0)
         ranked.append((rank, LessonMatch(lesson, excerpt)))
     return [match for _, match in sorted(ranked, key=lambda each: each[0], reverse=True)]
+
+
+def _iter_searchable_texts(lesson: Lesson) -> Iterator[str]:
+    """Yield a lesson's texts without its answer choices, most of which are false."""
+    for part in lesson.parts:
+        yield part.title
+        for step in part.steps:
+            yield from (step.text, step.explanation)
 
 
 def _word_pattern(text: str) -> re.Pattern[str]:
@@ -66,10 +73,21 @@ class SearchPage(StaticPage):
     accepts_text = True
 
     def __init__(
-        self, lessons: Sequence[Lesson], glossary: Sequence[GlossaryEntry], navigator: PageNavigator, query: str = ""
+        self,
+        lessons: Sequence[Lesson],
+        glossary: Sequence[GlossaryEntry],
+        navigator: PageNavigator,
+        query: str = "",
+        *,
+        home: HomePage | None = None,
     ) -> None:
-        self._lessons, self._glossary, self._navigator = lessons, glossary, navigator
+        """Create the page. It shows `home` in place of the results while the query is empty."""
+        self._lessons, self._glossary, self._navigator, self._home = lessons, glossary, navigator, home
         self.set_query(query)
+
+    @property
+    def shown_home_page(self) -> HomePage | None:
+        return None if self.query.strip() else self._home
 
     def set_query(self, query: str) -> None:
         self.query, self.matches = query, search_lessons(self._lessons, query)
@@ -90,11 +108,15 @@ class SearchPage(StaticPage):
                 self._navigator.navigate(target)
 
     def draw_header(self, context: PageRenderContext) -> DisplayList:
+        if home := self.shown_home_page:
+            return home.draw_header(context)
         translate = context.translate
         title = f"{translate(ui_strings.LEARN_PAGE_HEADING)}  /  {translate(ui_strings.SEARCH_TITLE)}"
         return draw_page_header(context, title, ((("glossary",), translate(ui_strings.GLOSSARY_TITLE)),))
 
     def draw_body(self, context: PageRenderContext) -> tuple[DisplayList, float]:
+        if home := self.shown_home_page:
+            return home.draw_body(context, is_searching=True)
         theme, right = context.theme, min(context.width - PAGE_MARGIN, PAGE_MARGIN + MAX_CONTENT_WIDTH)
         field = Box(PAGE_MARGIN, 10, min(right, PAGE_MARGIN + SEARCH_FIELD_WIDTH), 44)
         terms, y = draw_glossary_entries(context, self.terms, Box(PAGE_MARGIN, 60, right, 60))
@@ -119,7 +141,7 @@ def _draw_lesson_match(context: PageRenderContext, match: LessonMatch, box: Box)
     if context.hovered == ("lesson", lesson.number):
         yield Rect(f"{key} over", *box, theme.highlight, layer=ZOrder.BACKGROUND)
     yield Line(f"{key} line", ((box.x0 + 8, box.y0), (right, box.y0)), theme.border)
-    yield Text(f"{key} number", box.x0 + 8, y, str(lesson.number), theme.ink, "node small")
+    yield Text(f"{key} number", box.x0 + 8, y, str(lesson.position), theme.ink, "node small")
     title_width = right - x - context.measure(lesson.section, "mono") - 12
     yield Text(key, x, y, lesson.title, theme.ink, "lesson strong", max_width=title_width)
     yield Text(f"{key} section", right, y, lesson.section, theme.muted, "mono", "e")

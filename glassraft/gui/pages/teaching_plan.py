@@ -24,13 +24,14 @@ from glassraft.gui.scene.buttons import draw_button
 from glassraft.learning import ui_strings
 
 MARKDOWN_LINK_PATTERN: Final = re.compile(r"\[([^]]*)\]\(([^)]*)\)")
-LESSON_NUMBER_PATTERN: Final = re.compile(r"\[(\d+)\]")
+LESSON_NUMBER_PATTERN: Final = re.compile(r"(?:\[(?=\d+\])|/(?=\d+_))(\d+)")
+"""Pattern for a lesson's ID in a link: the whole text of the link, or else the start of the file name."""
 MAX_CONTENT_WIDTH: Final = 1000.0
 TIME_COLUMN_WIDTH: Final = 110.0
 
 
 class ClassroomActivity(NamedTuple):
-    """One activity in a teacher's plan for a class: minutes, lesson (0 for none), question, likely answer and reply."""
+    """One activity in a teacher's plan for a class: minutes, lesson ID or 0, question, likely answer and reply."""
 
     minutes: str
     lesson: int
@@ -100,7 +101,7 @@ class TeachingPlanPage(StaticPage):
             if segment.lesson:
                 target = ("lesson", segment.lesson)
                 button_box = Box(box.x0 + 18, box.y0 + 44, box.x0 + TIME_COLUMN_WIDTH + 4, box.y0 + 74)
-                name = context.translate(ui_strings.LESSON_HEADING, number=segment.lesson)
+                name = context.translate.name_lesson(segment.lesson)
                 is_hovered = context.hovered == target
                 shapes += draw_button(
                     context.theme, f"open {i}", name, button_box, background=context.theme.panel, is_hovered=is_hovered

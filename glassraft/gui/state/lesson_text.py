@@ -19,6 +19,7 @@ class AnswerText(NamedTuple):
     """A multiple-choice answer. `mark` is empty until the result of the step is revealed."""
 
     choice: int
+    """The answer's index in the lesson file. `letter` follows the order on the screen."""
     letter: str
     text: str
     is_chosen: bool
@@ -66,12 +67,13 @@ def final_button_label(*, has_next_lesson: bool) -> str:
 
 def _list_answers(runner: "LessonRunner", *, is_revealed: bool) -> Sequence[AnswerText]:
     """Return all answers or, once the result is revealed, only the chosen and the right one."""
+    step = runner.current_step
     chosen, right = runner.selected_choice, runner.correct_choice_index if is_revealed else None
     return tuple(
         AnswerText(
-            i, ANSWER_LETTERS[i], choice.text, i == chosen, "" if right is None else "right" if i == right else "wrong"
+            i, letter, step.choices[i].text, i == chosen, "" if right is None else "right" if i == right else "wrong"
         )
-        for i, choice in enumerate(runner.current_step.choices)
+        for letter, i in zip(ANSWER_LETTERS, step.displayed_choices, strict=False)
         if not is_revealed or i in (chosen, right)
     )
 

@@ -32,7 +32,7 @@ from glassraft.learning.progress import LearnerProgress
 
 
 def find_real_cluster_lessons(directory: Path) -> dict[int, Path]:
-    """Return the scripts of the lessons that run on real node processes, by lesson number."""
+    """Return the scripts of the lessons that run on real node processes, by lesson ID."""
     return {
         int(file.stem.partition("_")[0]): file
         for file in sorted((directory / REAL_CLUSTER_LESSONS_SUBDIR).glob("[0-9]*_*.txt"))
@@ -75,7 +75,7 @@ class CourseWindow(PageWindow):
             self.texts.translate_broken_rule_lesson(rule) for rule in read_broken_rule_lessons(self.course.directory)
         ]
 
-    def _make_home_page(self) -> Page:
+    def _make_home_page(self) -> HomePage:
         others = [name for name in self.course.languages if name != self.texts.language]
         live = find_real_cluster_lessons(self.course.directory)
         return HomePage(self.course.chapters, self._rules, self._progress, self, live=live, languages=others)
@@ -90,7 +90,8 @@ class CourseWindow(PageWindow):
         glossary: Sequence[GlossaryEntry] = ()
         with suppress(GlassraftError):
             glossary = read_glossary(self._root / GLOSSARY_PATH)
-        self._go_to(("search", query), SearchPage(list(self.course.lessons.values()), glossary, self, query))
+        page = SearchPage(list(self.course.lessons.values()), glossary, self, query, home=self._make_home_page())
+        self._go_to(("search", query), page)
 
     def _make_broken_raft_rules_page(self) -> Page:
         """Return the page of lessons that break a Raft rule, grouped by whether their counterexample is minimal."""
@@ -146,7 +147,7 @@ class CourseWindow(PageWindow):
             match target:
                 case ("home",) | ("key", "Escape"):
                     self._open_home_page()
-                case ("lesson", int(number)):
+                case ("lesson", int(number), *_):
                     self._open_window(WindowRequest("lesson", number))
                 case ("search", str(query), *_):
                     self._open_search_page(query)

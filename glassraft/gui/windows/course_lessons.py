@@ -15,7 +15,13 @@ from glassraft.learning.course import MAX_QUIZ_POINTS, QUIZ_SUBDIR, read_course,
 from glassraft.learning.lesson import LessonPart
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.learning.progress import LearnerProgress
-from glassraft.learning.translations import LANGUAGE_PREFERENCE_KEY, Translator, load_translators, preferred_translator
+from glassraft.learning.translations import (
+    LANGUAGE_PREFERENCE_KEY,
+    Translator,
+    create_numbering,
+    load_translators,
+    preferred_translator,
+)
 
 
 class CourseLessons:
@@ -32,8 +38,9 @@ class CourseLessons:
         self._translate(self.languages[name])
 
     def _translate(self, texts: Translator) -> None:
-        self.texts = texts
-        self.chapters = [texts.translate_chapter(chapter) for chapter in read_course(self.directory)]
+        chapters = read_course(self.directory)
+        self.texts = texts.with_numbering(create_numbering(chapters, self.languages.values()))
+        self.chapters = [self.texts.translate_chapter(chapter) for chapter in chapters]
         self.lessons = {lesson.number: lesson for chapter in self.chapters for lesson in chapter.lessons}
 
     @property
@@ -55,11 +62,11 @@ class CourseLessons:
         elif request.number in self.lessons:
             lesson, name, numbers = self.lessons[request.number], f"lesson {request.number}", list(self.lessons)
             parts, save_progress = lesson.parts, partial(self._save_lesson_step, name)
-            title = f"{self.texts(ui_strings.LESSON_HEADING, number=lesson.number)}: {lesson.title}"
+            title = f"{self.texts.name_lesson(lesson.number)}: {lesson.title}"
             following = next(iter(numbers[numbers.index(lesson.number) + 1 :]), None)
             step = self._progress.saved_lesson_step(name) if step is None else step
         else:
-            raise BadArgument(f"there is no lesson {request.number}; choose one from the list of lessons")
+            raise BadArgument(f"there is no lesson with the ID {request.number}; choose one from the list of lessons")
 
         def save_progress_and_rules(guide: PlaygroundLessonRunner) -> None:
             """Save the progress and the rules seen so far, because the next part starts with a new model."""

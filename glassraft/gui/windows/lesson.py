@@ -97,7 +97,9 @@ class LessonWindowBase(MainWindow, ABC):
         letter = event.character.lower()
         if not letter or letter not in ANSWER_CHOICE_LETTERS or event.shift:
             return super()._on_key_press(event)
-        self.select_choice(ANSWER_CHOICE_LETTERS.index(letter))
+        choices = dict(zip(ANSWER_CHOICE_LETTERS, self.guide.current_step.displayed_choices, strict=False))
+        if letter in choices:
+            self.select_choice(choices[letter])
 
 
 class SimulatedLessonWindow(LessonWindowBase, PlaygroundWindow):

@@ -18,7 +18,7 @@ from glassraft.gui.windows.main import MainWindow
 from glassraft.learning.course import read_lesson_parts
 from glassraft.learning.real_cluster_lesson_commands import LessonCommandExecutor
 from glassraft.learning.real_cluster_runner import RealClusterLessonRunner
-from glassraft.learning.translations import ENGLISH_TRANSLATOR, Translator
+from glassraft.learning.translations import ENGLISH_TRANSLATOR, Translator, load_numbering
 
 TIMELINE_PANEL_HEIGHT: Final = 130.0
 """Height of the timeline panel in a lesson on real processes, in logical pixels."""
@@ -31,7 +31,8 @@ def run_real_cluster_lesson(
     found = find_real_cluster_lessons(directory)
     if number not in found:
         available = ", ".join(map(str, found))
-        raise GlassraftError(f"lesson {number} cannot run on real processes; choose one of {available}")
+        raise GlassraftError(f"lesson ID {number} cannot run on real processes; choose one of the IDs {available}")
+    texts = texts.with_numbering(load_numbering(directory))
     [part] = map(texts.translate_lesson_part, read_lesson_parts(found[number]))
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(contextlib.closing(LessonCommandExecutor(part.setup_lines)))

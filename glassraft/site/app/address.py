@@ -46,7 +46,7 @@ class Address:
 
     place: str = ""
     value: str = ""
-    """The subject of the place, such as a lesson's number, a rule's name or a playground's encoded script."""
+    """The subject of the place, such as a lesson's ID, a rule's name or a playground's encoded script."""
     part: int = 1
     """The position of a scenario in its file."""
     step: int = 0
@@ -54,7 +54,7 @@ class Address:
     has_result: bool = False
     """Whether the step has run, so that its result is shown instead of its question."""
     answer: str = ""
-    """The letter of the chosen answer."""
+    """The chosen answer, as a letter for its position in the lesson file. The page shows it in another order."""
     undo: int = 0
     """The number of the lesson's own steps that the learner undid before making `moves`."""
     moves: str = ""

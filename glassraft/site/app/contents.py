@@ -21,8 +21,8 @@ from glassraft.site.app.bridge import Message
 
 Button = tuple[ClickTarget, str]
 
-_TARGETS_THAT_THE_BROWSER_REPLACES = (("playground",), ("large",))
-"""The navigation bar has a link to the playground, and the browser has its own zoom."""
+_DESKTOP_ONLY_TARGETS = (("playground",), ("large",), ("cluster",))
+"""The navigation bar links to the playground. A browser has its own zoom, and cannot start processes."""
 
 
 def describe_course_page(window: object) -> Message | None:
@@ -34,7 +34,8 @@ def describe_course_page(window: object) -> Message | None:
         (("home",), translate(ui_strings.SEARCH_LESSONS_HEADING)),
         (("glossary",), translate(ui_strings.GLOSSARY_TITLE)),
     ]
-    match page := window.page:
+    search = window.page if isinstance(window.page, SearchPage) else None
+    match page := (search and search.shown_home_page) or window.page:
         case HomePage():
             content, buttons = _describe_home(page, translate), buttons[1:] + page.list_header_buttons(translate)
         case ListPage():
@@ -55,7 +56,8 @@ def describe_course_page(window: object) -> Message | None:
         "notice": window.notice,
         "buttons": _buttons(buttons),
         "description": "",
-        "query": "",
+        "query": search and search.query,
+        "start": None,
         "chapters": [],
         **content,
     }
@@ -99,8 +101,10 @@ def _describe_home(page: HomePage, translate: Translator) -> Message:
         _group(title, status, description, buttons=[(target, translate(label)) for target, label in buttons])
         for title, status, description, buttons in page.list_activities(translate)
     ]
+    start = page.describe_start_button(translate)
     return {
         "name": "home",
+        "start": start and _buttons([start])[0],
         "title": translate(ui_strings.HOME_PAGE_TITLE),
         "description": translate(ui_strings.HOME_PAGE_DESCRIPTION),
         "chapters": chapters,
@@ -110,16 +114,14 @@ def _describe_home(page: HomePage, translate: Translator) -> Message:
 
 def _describe_card(card: LessonCard, translate: Translator) -> Message:
     state = ui_strings.LESSON_DONE_LABEL if card.is_done else ui_strings.RESUME_LESSON_LABEL
-    live = {"target": ("live", card.number), "label": translate(ui_strings.REAL_CLUSTER_LESSON_LABEL)}
     return {
         **_destination(("lesson", card.number)),
-        "number": card.number,
+        "number": card.position,
         "title": card.title,
         "subtitle": card.subtitle,
         "is_done": card.is_done,
         "state": translate(state) if card.is_done or card.is_in_progress else "",
         "node_colours": [LIGHT_THEME.term_colour(term) for term in card.node_terms],  # The dark theme has the same.
-        "live": live if card.has_live_variant else None,
     }
 
 
@@ -141,7 +143,7 @@ def _glossary_row(entry: GlossaryEntry) -> ListRow:
 
 def _describe_search(page: SearchPage, translate: Translator) -> Message:
     lessons = [
-        ListRow(("lesson", lesson.number), f"{lesson.number}. {lesson.title}", excerpt, lesson.section)
+        ListRow(("lesson", lesson.number), f"{lesson.position}. {lesson.title}", excerpt, lesson.section)
         for lesson, excerpt in page.matches
     ]
     terms = [_glossary_row(entry) for entry in page.terms]
@@ -149,7 +151,6 @@ def _describe_search(page: SearchPage, translate: Translator) -> Message:
     return {
         "name": "search",
         "title": translate(ui_strings.SEARCH_TITLE),
-        "query": page.query,
         "groups": [_group(translate(title), rows=rows) for title, rows in results if rows]
         or [_group("", description=translate(ui_strings.SEARCH_NO_RESULTS_MESSAGE))],
     }
@@ -159,9 +160,7 @@ def _describe_teaching_plan(page: TeachingPlanPage, translate: Translator) -> Me
     groups = []
     for activity in page.segments:
         question, *rest = (text for text, _ in activity.paragraphs)
-        label = ", ".join(
-            filter(None, (translate(ui_strings.LESSON_HEADING, number=activity.lesson), activity.lesson_part))
-        )
+        label = ", ".join(filter(None, (translate.name_lesson(activity.lesson), activity.lesson_part)))
         buttons: list[Button] = [(("lesson", activity.lesson), label)] if activity.lesson else []
         groups.append(_group(question, f"{activity.minutes} min", "\n".join(rest), buttons=buttons))
     return {"name": "plan", "title": translate(ui_strings.TEACHING_PLAN_BUTTON), "groups": groups}
@@ -181,9 +180,7 @@ def _group(
 
 def _buttons(buttons: Iterable[Button]) -> list[Message]:
     return [
-        {"label": label, **_destination(target)}
-        for target, label in buttons
-        if target not in _TARGETS_THAT_THE_BROWSER_REPLACES
+        {"label": label, **_destination(target)} for target, label in buttons if target not in _DESKTOP_ONLY_TARGETS
     ]
 
 

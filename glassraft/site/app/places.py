@@ -149,7 +149,7 @@ class Places:
     def _open_course_page(self, address: Address) -> OpenPlace:
         lessons = ROOT / "lessons"
         if address.place == "live" and parse_number(address.value, "live") not in find_real_cluster_lessons(lessons):
-            raise LinkError(f"lesson {address.value} has no version on real processes")
+            raise LinkError(f"lesson ID {address.value} has no version on real processes")
         rules = (file.stem for file in (lessons / BROKEN_RULE_LESSONS_DIR).glob("*.txt"))
         if address.place == "rule" and address.value not in rules:
             raise LinkError(f"there is no broken rule {shorten(address.value)}")

@@ -35,9 +35,7 @@ function lessonCard(lesson) {
   const state = element(`span.state.${lesson.is_done ? "done" : "started"}`, {}, lesson.state);
   const footer = element("span.status", {}, lesson.subtitle, " ", lesson.state && state);
   const card = control(".card.lesson-card", lesson, thumbnail(lesson), " ", element("strong", {}, lesson.title), " ", footer);
-  const live = lesson.live && control(".live", lesson.live, lesson.live.label);
-  live?.setAttribute("aria-label", `${lesson.live.label}: ${lesson.title}`);
-  return element("li", {}, card, live);
+  return element("li", {}, card);
 }
 
 const chapter = ({ title, status, lessons }) =>
@@ -69,13 +67,14 @@ on("contents", ({ page }) => {
   Object.assign(contents, { lang: page.language }).dataset.page = page.name;
   for (const name of ["title", "description", "notice"]) setText(part(name), page[name]);
   Object.assign(field, { placeholder: page.search_prompt, ariaLabel: page.search_prompt });
-  if (focused !== field || page.name !== "search") field.value = page.query;
+  if (focused !== field || page.query === null) field.value = page.query ?? "";
+  part("start").replaceChildren(page.start ? control(".button.primary", page.start, page.start.label) : "");
   part("buttons").replaceChildren(...page.buttons.map((each) => control(".button", each, each.label)));
   part("chapters").replaceChildren(...page.chapters.map(chapter));
   part("groups").replaceChildren(...page.groups.map(group));
   if (previous?.name !== page.name) {
     contents.scrollTop = 0;
-    if (focused !== field) focusQuietly(page.name === "search" ? field : part("title"));
+    if (focused !== field) focusQuietly(page.query === null ? part("title") : field);
   } else if (focusedIndex >= 0) {
     focusQuietly(contents.querySelectorAll("button")[focusedIndex] ?? part("title"));
   }
