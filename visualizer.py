@@ -200,9 +200,14 @@ def _open_playground(
     for _ in range(back):
         playground.undo()
     try:
-        PlaygroundWindow(playground, make_launchers(config), label, theme).run()
+        window, progress = (
+            PlaygroundWindow(playground, make_launchers(config), label, theme),
+            LearnerProgress(default_progress_file()),
+        )
+        window.use_saved_view(progress)
+        window.run()
         if game is not None:
-            save_best_score(LearnerProgress(default_progress_file()), *game, playground.steps)
+            save_best_score(progress, *game, playground.steps)
     finally:
         playground.close()
 
@@ -241,12 +246,15 @@ def _show_main_window(
     config: Path,
 ) -> None:
     from glassraft.gui.windows.main import MainWindow
+    from glassraft.learning.progress import LearnerProgress, default_progress_file
 
     interval = sys.getswitchinterval()
     sys.setswitchinterval(SWITCH_INTERVAL_S)
     try:
         launchers = make_launchers(config)
-        MainWindow(title, members, controls, source, label, launchers, autoplay=autoplay, theme=theme).run()
+        window = MainWindow(title, members, controls, source, label, launchers, autoplay=autoplay, theme=theme)
+        window.use_saved_view(LearnerProgress(default_progress_file()))
+        window.run()
     finally:
         sys.setswitchinterval(interval)
 

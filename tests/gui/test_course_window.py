@@ -331,6 +331,9 @@ def test_best_score_is_saved_only_for_built_in_game(tmp_path, monkeypatch):
         def __init__(self, playground, *_):
             self._playground = playground
 
+        def use_saved_view(self, preferences):
+            pass
+
         def run(self):
             for line in ("hold n1 -> n2", "hold n1 -> n3 AppendEntries", "timeout n1", "timeout n2", "release"):
                 self._playground.run_step(line)

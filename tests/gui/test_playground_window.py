@@ -174,7 +174,7 @@ def test_e_key_shows_cluster_from_perspective_of_node(driver: PlaygroundDriver) 
     def cluster_text() -> str:
         return " ".join(panel_texts(driver, "cluster"))
 
-    driver.wait_until(lambda: "Cluster, as n2 sees it" in cluster_text())
+    driver.wait_until(lambda: "Simulated cluster, as n2 sees it" in cluster_text())
     assert cluster_text().count("no message received") == 3  # n2 has received a message only from n1
     driver.press("Escape")
     driver.wait_until(lambda: "as n2 sees it" not in cluster_text())

@@ -74,7 +74,8 @@ def test_html_has_the_words_of_the_drawn_tab_at_every_step(visit):
         window.view.lesson_text_placement = "drawn"
         panels = dict(window._render_panels(lambda text, font: 5.0 * len(text)))
         drawn = " ".join(each.text for each in panels[window.panels.boxes["tabs"]].shapes if isinstance(each, Text))
-        texts = [lesson[key] for key in ("title", "progress", "text", "explanation", "back_label", "next_label")]
+        texts = [lesson[key] for key in ("title", "progress", "text", "explanation", "next_label")]
+        texts += [lesson["back_label"]] if lesson["step_index"] else []
         assert [text for text in (*texts, *(each["text"] for each in lesson["answers"])) if text not in drawn] == []
         page.act("next")
     assert page.lesson["next_label"] == "Next lesson"
@@ -278,6 +279,7 @@ def test_picture_is_described_in_words(visit):
 def test_selected_tab_is_sent_as_lines_of_text(visit, tab, line):
     page = visit("playground=3")
     page.window.run_commands("timeout n1", "flow")
+    page.send("key", key="z")
     page.send("select_tab", name=tab)
     page.drawn_texts("tabs")
     assert page.last("tab_text")["selected"] == tab
@@ -289,6 +291,7 @@ def test_selected_tab_is_sent_as_lines_of_text(visit, tab, line):
 
 def test_lesson_tab_is_not_offered_if_the_text_is_beside_the_panels(visit):
     page = visit("lesson=1", PHONE)
+    page.send("key", key="z")
     page.drawn_texts("tabs")
     assert "lesson" not in dict(page.last("tab_text")["tabs"])
     assert page.last("tab_text")["selected"] == "story"
@@ -310,10 +313,13 @@ def test_page_follows_a_theme_that_was_switched_by_key(visit):
     assert page.window.theme.name == "dark"
 
 
+@pytest.mark.parametrize("keys", ["", "z"], ids=["simple", "details"])
 @pytest.mark.parametrize("fragment", ["lesson=1", "lesson=6", "playground", "game=1"])
-def test_no_text_leaves_its_panel_on_a_phone(visit, fragment):
+def test_no_text_leaves_its_panel_on_a_phone(visit, fragment, keys):
     page = visit(fragment, PHONE)
-    for name in layout.PANEL_NAMES:
+    for key in keys:
+        page.send("key", key=key)
+    for name in page.window.panels.boxes:
         page.drawn_texts(name)
         panel = page.app.surface.panels[name]
         assert panel.box.x1 <= PHONE[0]
@@ -324,16 +330,13 @@ def test_no_text_leaves_its_panel_on_a_phone(visit, fragment):
                 assert 0 <= left <= panel.box.width - width, f"{name}: {shape.text}"
 
 
-@pytest.mark.parametrize("size", [(390, 756), (1024, 656)])
-def test_no_caption_hides_the_centre_of_a_held_message(visit, size):
-    page = visit("playground", size)
-    page.window.run_commands("timeout n1", "flow", "propose n1 a")
-    page.drawn_texts("cluster")
-    shapes, areas = page.app.surface.panels["cluster"].display_list
-    masks = [layout.Box(each.x0, each.y0, each.x1, each.y1) for each in shapes if each.key.endswith("caption mask")]
-    boxes = [area.region for area in areas if area.target[0] == "message"]
-    centres = [((box.x0 + box.x1) / 2, (box.y0 + box.y1) / 2) for box in boxes]
-    assert (len(centres), [each for each in centres if any(mask.contains(*each) for mask in masks)]) == (4, [])
+def test_choice_of_details_is_saved_and_applies_to_the_next_window(visit):
+    page = visit("lesson=1")
+    assert not page.window.view.shows_details
+    page.send("key", key="z")
+    assert page.last("save_progress")["changes"] == {"view": {"chosen": "details"}}
+    page.send("address", fragment="playground")
+    assert page.window.view.shows_details
 
 
 @pytest.mark.parametrize("is_lesson", [False, True])

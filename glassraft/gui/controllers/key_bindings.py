@@ -90,6 +90,7 @@ KEY_BINDINGS: Final = (
     KeyBinding("E", "show only what the selected node knows", {"e": lambda window: window.toggle_node_perspective()}),
     KeyBinding("T", "try from here: continue in a playground", {"t": lambda window: window.open_playground()}),
     KeyBinding("M", "open the lessons", {"m": lambda window: window.open_course()}),
+    KeyBinding("Z", "show or hide the details", {"z": lambda window: window.toggle_details()}),
     KeyBinding(
         "← →",
         "previous or next tab",

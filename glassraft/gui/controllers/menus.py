@@ -52,7 +52,9 @@ def pending_message_menu_items(
 
 def header_overflow_menu_items(keys: Sequence[KeyBinding], press: Callable[[str], None]) -> Sequence[MenuItem]:
     """Return menu items for the header buttons that do not fit into the window."""
-    return [MenuItem(key.description.capitalize(), partial(press, key.label.lower()), key.shortcut) for key in keys]
+    return [
+        MenuItem(key.description.capitalize(), partial(press, next(iter(key.handlers))), key.shortcut) for key in keys
+    ]
 
 
 def network_link_menu_items(one: int, other: int, runner: UserActionRunner) -> Sequence[MenuItem]:

@@ -5,7 +5,7 @@ down to `MIN_WINDOW_SIZE`. A web page can be much narrower, and then has its pan
 """
 
 import math
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -27,6 +27,7 @@ NARROW_PANEL_WIDTH = 440
 
 MIN_RING_HALF_WIDTH = 120.0
 """Half the width that the ring of nodes keeps in a panel of little height, so that captions do not overlap."""
+SUMMARY_HEIGHT, MIN_LESSON_TEXT_HEIGHT = 196.0, 380.0
 CROWN_HEIGHT = 16.0
 MAX_LOG_COLUMNS = 36
 MIN_LOG_CELL_WIDTH, MAX_LOG_CELL_HEIGHT = 20.0, 56.0
@@ -201,15 +202,46 @@ def layout_one_column(width: float, height: float, nodes: int, *, is_lesson: boo
     order = (
         ("cluster", "logs", "header", "tabs", "time") if is_lesson else ("header", "cluster", "logs", "time", "tabs")
     )
+    return _stack_panels(width, {name: heights[name] for name in order})
+
+
+def _stack_panels(width: float, heights: Mapping[str, float]) -> dict[str, Box]:
     boxes, y = {}, float(COLUMN_MARGIN)
-    for name in order:
+    for name, height in heights.items():
         if name == "header":  # It has no frame, and includes its margins.
-            boxes[name] = Box(0, y - COLUMN_MARGIN, width, y - COLUMN_MARGIN + HEADER_HEIGHT)
+            boxes[name] = Box(0, y - COLUMN_MARGIN, width, y - COLUMN_MARGIN + height)
             y = boxes[name].y1
         else:
-            boxes[name] = Box(COLUMN_MARGIN, y, width - COLUMN_MARGIN, y + heights[name])
+            boxes[name] = Box(COLUMN_MARGIN, y, width - COLUMN_MARGIN, y + height)
             y = boxes[name].y1 + COLUMN_MARGIN
-    return {name: boxes[name] for name in PANEL_NAMES}
+    return {name: boxes[name] for name in PANEL_NAMES if name in boxes}
+
+
+def simplify_layout(boxes: dict[str, Box], nodes: int, *, shown: Collection[str], is_lesson: bool) -> dict[str, Box]:
+    """Rearrange the five panels for the simple view, and keep those in `shown`.
+
+    The text is at the top right, with the logs below it. It keeps its place when another panel appears.
+    """
+    if is_one_column(boxes):  # A page shows a lesson's text below the column.
+        order = ("header", "cluster", "logs", "time") if is_lesson else ("header", "tabs", "cluster", "time", "logs")
+        heights = {name: box.height for name, box in boxes.items()} | {"tabs": SUMMARY_HEIGHT - 20}
+        return _stack_panels(boxes["header"].width, {name: heights[name] for name in order if name in shown})
+    cluster, right, time = boxes["cluster"], boxes["logs"], boxes["time"]
+    bottom, text_bottom = time.y1, right.y0 + SUMMARY_HEIGHT
+    if is_lesson:
+        logs_height = min(right.height + 30, bottom - right.y0 - MIN_LESSON_TEXT_HEIGHT)
+        text_bottom = bottom - PANEL_GAP - max(min_logs_height(nodes), logs_height)
+    simple = {
+        "header": boxes["header"],
+        "cluster": cluster._replace(y1=bottom),
+        "logs": right._replace(y0=text_bottom + PANEL_GAP, y1=bottom),
+        "tabs": right._replace(y1=text_bottom),
+    }
+    if "time" in shown:  # If the logs can spare the space, the nodes need not move.
+        above = "logs" if simple["logs"].height - time.height - PANEL_GAP >= min_logs_height(nodes) else "cluster"
+        simple["time"] = simple[above]._replace(y0=time.y0)
+        simple[above] = simple[above]._replace(y1=time.y0 - PANEL_GAP)
+    return {name: box for name, box in simple.items() if name in shown}
 
 
 def min_cluster_height(nodes: int) -> float:

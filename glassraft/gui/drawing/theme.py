@@ -41,6 +41,8 @@ FONTS: Mapping[str, Font] = {
     "strong": Font("sans", 12, "semibold"),
     "lesson": Font("sans", 14, "medium"),
     "lesson strong": Font("sans", 14, "semibold"),
+    "large": Font("sans", 16, "medium"),
+    "large strong": Font("sans", 16, "semibold"),
     "value": Font("mono", 13, "semibold"),
     "mono": Font("mono", 11),
     "cell": Font("mono", 11, "semibold"),

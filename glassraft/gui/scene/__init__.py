@@ -2,8 +2,9 @@
 
 Nothing here uses tkinter, so panels can be tested and exported without a display. Start with render_context.py,
 then read the five panels: header.py, cluster_panel.py, log_panel.py, tabs.py and timeline.py (history_tree.py in a
-playground, the interactive simulator). The other modules draw tabs, popups and details of those panels; glyphs.py
-and buttons.py are shared, and client_requests.py and lesson_focus.py find what a simulation's script adds to them.
+playground, the interactive simulator). simple_view.py decides what the simple view leaves out, and summary_panel.py
+takes the place of the tabs there. The other modules draw tabs, popups and details of those panels; glyphs.py and
+buttons.py are shared, and client_requests.py and lesson_focus.py find what a simulation's script adds to them.
 """
 
 from collections.abc import Callable, Mapping

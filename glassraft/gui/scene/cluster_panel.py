@@ -6,7 +6,7 @@ nodes are hatched. Nodes that are down or are not members are grey and dotted. A
 exclamation mark until it is repaired.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import combinations
 
 from glassraft.events import ReplayedNode
@@ -32,6 +32,7 @@ from glassraft.gui.scene.lesson_focus import find_lesson_focus
 from glassraft.gui.scene.playback_controls import DISPLAY_LAG_WARNING_S
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.scripted_timers import ABOUT_TO_EXPIRE
+from glassraft.gui.state.view_state import OptionalPart
 from glassraft.narration.node_and_job_wording import NODE_STATE_LABELS, REPAIR_STAGE_LABELS
 from glassraft.util.plurals import format_count
 
@@ -79,9 +80,9 @@ def draw(context: RenderContext) -> DisplayList:
 
 def _draw_title_row(context: RenderContext) -> Iterator[Shape]:
     theme = context.theme
-    title = (
-        "Cluster" if context.view.perspective_node is None else f"Cluster, as n{context.view.perspective_node} sees it"
-    )
+    title = "Cluster" if context.playground_step is None else "Simulated cluster"
+    if context.view.perspective_node is not None:
+        title += f", as n{context.view.perspective_node} sees it"
     title = context.comparison_title or title
     yield Text("title", 15, 20, title, theme.ink, "panel")
     left = 15 + context.measure(title, "panel") + 14
@@ -90,7 +91,7 @@ def _draw_title_row(context: RenderContext) -> Iterator[Shape]:
     hint, colour = notice or _usage_hint_text(context), theme.ink if notice else theme.muted
     note_width = context.measure(note, "label") + 14 if note else 0
     if not notice and context.measure(hint, "label") + note_width > available:
-        hint = hint if _hovered_element_has_hint(context) else SHORT_USAGE_HINT
+        hint = hint if _hovered_element_has_hint(context) or not context.shows("details") else SHORT_USAGE_HINT
     if context.measure(hint, "label") + note_width <= available:
         yield Text("sampled", left, 20, note, theme.muted, "label")
     yield Text("hint", context.width - 17, 20, context.word_hint(hint), colour, "label", "e", max_width=available)
@@ -112,6 +113,8 @@ def _usage_hint_text(context: RenderContext) -> str:
             return undelivered_messages.hover_text_for_timer_or_message(context, kind, index)
     if link_hint := network_links.hover_hint(context):
         return link_hint
+    if not context.shows("details"):
+        return "right-click a node for more actions" if context.does_click_kill_node else ""
     if context.playground_step is not None:
         return "click a message, a timer, a node or a link, or press ?"
     return "click a node or a link, or press ?" if context.features.can_fault_links else "click a node, or press ?"
@@ -259,19 +262,23 @@ def node_caption_text(context: RenderContext, node: ReplayedNode, state: str) ->
     """Return the caption below a node, such as "follower · voted n5"."""
     if state == "outside":
         return ""
+    if state in ("killed", "stopped", "down") and context.does_click_kill_node:
+        return context.word_hint("click to restart")
     if state == "stopped":
         return f"term {node.term} · commit {context.commit_index(node.id):,}"
     if state not in ("running", "waiting"):
-        return context.format_last_contact(node.id)
+        return context.format_last_contact(node.id) if context.shows("details") else ""
     if node.repair is not None:
         return REPAIR_STAGE_LABELS[node.repair.stage]
     if node.role == "leader":
-        return f"leader · commit {context.commit_index(node.id):,}"
+        return f"leader · commit {context.commit_index(node.id):,}" if context.shows("commit index") else "leader"
     if node.role == "candidate":
         return f"candidate · {len(node.votes_granted)} of {format_count(len(node.members) or 1, 'vote')}"
     if node.pre_votes_granted:
         members = len(node.members) or 1
         return f"follower · {len(node.pre_votes_granted)} of {members} PreVotes"
+    if node.leader_id and not context.shows("details"):
+        return "follower"  # Its vote no longer matters.
     if node.voted_for:
         return f"follower · voted n{node.voted_for}"
     if node.leader_id:
@@ -287,7 +294,10 @@ def _draw_legend(context: RenderContext) -> Iterator[Shape]:
     x = 24.0
     is_wide = context.width > 620
     gap = 22 if is_wide else 9 if context.width >= NARROW_PANEL_WIDTH else 13
-    for key, text, half in _LEGEND_ITEMS:
+    has_pre_vote = any(node.settings.get("pre_vote") for node in context.model.fold.nodes.values())
+    items = [("pre-vote", "PreVote", 11.0)] * has_pre_vote + [item for item in _LEGEND_ITEMS if context.shows(item[0])]
+    items.insert(len(items) if context.shows("details") else 0, ("timer", "election timer", 9.0))
+    for key, text, half in items:
         if not is_wide:
             text = text.removeprefix("election ")
         if x + half + 6 + context.measure(text, "label") > context.width - 6:
@@ -297,12 +307,11 @@ def _draw_legend(context: RenderContext) -> Iterator[Shape]:
         x += half + 6 + context.measure(text, "label") + gap + half
 
 
-_LEGEND_ITEMS = (
+_LEGEND_ITEMS: Sequence[tuple[OptionalPart, str, float]] = (
     ("vote", "RequestVote", 11.0),
     ("append", "AppendEntries", 15.0),
     ("beat", "heartbeat", 5.0),
     ("reply", "replies", 9.0),
-    ("timer", "election timer", 9.0),
 )
 
 
@@ -313,6 +322,8 @@ def _draw_legend_glyph(
     match key:
         case "vote":
             return glyphs.draw_vote_request(name, x, y, colour, ink)
+        case "pre-vote":
+            return glyphs.draw_vote_request(name, x, y, timer, background)
         case "append":
             return glyphs.draw_append_request(name, x, y, colour, ink, 3)
         case "beat":
@@ -324,15 +335,17 @@ def _draw_legend_glyph(
 
 def _message_animation_notice(context: RenderContext) -> str:
     """Return a label that warns that the animated messages are sampled, slowed down, late or awaiting delivery."""
+    if context.model.event_replay_lag_s > DISPLAY_LAG_WARNING_S:
+        return f"the display is {context.model.event_replay_lag_s:.0f} s behind"
+    if context.is_polling_slowly:
+        return "messages are not shown"
+    if not context.shows("details"):
+        return ""
     if context.playground_step is not None and context.is_message_delivery_manual:
         observer = context.view.perspective_node
         count = sum(observer in (None, message.sender) for message in context.playground_step.held_messages)
         return f"{format_count(count, 'message') if count else 'no messages'} in flight"
     if not context.features.is_live or (context.playback is not None and context.playback.is_in_slow_motion):
         return ""
-    if context.model.event_replay_lag_s > DISPLAY_LAG_WARNING_S:
-        return f"the display is {context.model.event_replay_lag_s:.0f} s behind"
-    if context.is_polling_slowly:
-        return "messages are not shown"
     one_in = context.model.traffic.messages_per_animated_message(context.model.now)
     return f"1 in {one_in:,} messages shown, slowed down" if one_in > 1 else "messages slowed down"

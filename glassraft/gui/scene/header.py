@@ -1,4 +1,7 @@
-"""The bar at the top of the window: leader, term, commit index, throughput, safety status and action buttons."""
+"""The bar at the top of the window: leader, term, commit index, throughput, safety status and action buttons.
+
+The simple view has only a few buttons here, and the safety status if it reports a violation.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -6,7 +9,7 @@ from glassraft.events import INVARIANTS
 from glassraft.gui.drawing.layout import COLUMN_MARGIN, NARROW_PANEL_WIDTH, Box
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Polygon, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import blend_colours
-from glassraft.gui.scene import glyphs, verdict_banner
+from glassraft.gui.scene import glyphs, playback_controls, verdict_banner
 from glassraft.gui.scene.buttons import draw_button
 from glassraft.gui.scene.jobs_tab import format_rate
 from glassraft.gui.scene.render_context import RenderContext
@@ -22,7 +25,7 @@ NO_QUORUM_LABEL = "no quorum:"
 COMMIT_LATENCY_LABEL = "commit p50"
 
 OPTIONAL_STATISTICS = ("term", "commit", "jobs", COMMIT_LATENCY_LABEL)
-"""The statistics that are left out, from the right, if the first button would otherwise not fit."""
+"""The statistics that are left out, from the right, if the essential buttons would otherwise not fit."""
 STATISTIC_TEXTS_FOR_SIZING = {"leader": "none", "commit": "100,000", "jobs": "1,000/s", COMMIT_LATENCY_LABEL: "10.0 ms"}
 """Wide sample values that reserve space for the header's statistics, so that updates do not move the buttons."""
 
@@ -41,21 +44,9 @@ def draw(context: RenderContext) -> DisplayList:
     if is_narrow:
         x, right = COLUMN_MARGIN, context.width - COLUMN_MARGIN
     controls_left = x if is_narrow else right - _min_controls_width(context, buttons, badge_width)
-    for name, value in () if is_narrow else header_statistics(context):
-        widest = STATISTIC_TEXTS_FOR_SIZING.get(name, "00") if context.features.is_live else "00"
-        label_width = context.measure(name, "label") + 7
-        width = label_width + max(context.measure(each, "value") for each in (value, widest)) + 20
-        if name in OPTIONAL_STATISTICS and x + width > controls_left:
-            break
-        colour = theme.ink if name == NO_QUORUM_LABEL else theme.muted
-        shapes.append(Text(f"{name} label", x, HEADER_CENTRE_Y, name, colour, "label"))
-        shapes.append(Text(f"{name} value", x + label_width, HEADER_CENTRE_Y, value, theme.ink, "value"))
-        x += width
-    quorum_status = compute_quorum_status(context.model)
-    if quorum_status.is_lost and (available := controls_left - x - 21) > 0:
-        why = describe_missing_voters(context.model, quorum_status)
-        shapes.append(Text("why", x, HEADER_CENTRE_Y, why, theme.ink, "label", max_width=available))
-        x += min(available, context.measure(why, "label")) + 20
+    if not is_narrow:
+        status, x = _draw_status(context, x, controls_left)
+        shapes += status
     areas: list[ClickableArea] = []
     if badge_width:
         invariants = _draw_invariants_badge(
@@ -70,7 +61,7 @@ def draw(context: RenderContext) -> DisplayList:
             str(target[-1] if target[0] == "key" else target[0]),
             Box(left, HEADER_CENTRE_Y - 15, right, HEADER_CENTRE_Y + 15),
         )
-        is_hovered, is_primary = context.view.hovered == target, key == "s"
+        is_hovered, is_primary = context.view.hovered == target, key == "s" and context.lesson_runner is None
         shapes += draw_button(
             theme, key, text, box, background=theme.window, is_hovered=is_hovered, is_primary=is_primary
         )
@@ -84,24 +75,52 @@ def draw(context: RenderContext) -> DisplayList:
     return DisplayList((*shapes, *banner.shapes), (*areas, *banner.clickable_areas))
 
 
+def _draw_status(context: RenderContext, x: float, right: float) -> tuple[Sequence[Shape], float]:
+    """Draw the statistics that fit between `x` and `right`. Return them, and the x coordinate of their end."""
+    theme, quorum_status = context.theme, compute_quorum_status(context.model)
+    shapes: list[Shape] = []
+    for name, value in header_statistics(context):
+        if not context.shows("details") and (name != NO_QUORUM_LABEL or context.lesson_runner is None):
+            continue  # The summary has these facts. A lesson has no summary, and must still show a lost quorum.
+        widest = STATISTIC_TEXTS_FOR_SIZING.get(name, "00") if context.features.is_live else "00"
+        font = "panel" if name == NO_QUORUM_LABEL else "label"
+        label_width = context.measure(name, font) + 7
+        width = label_width + max(context.measure(each, "value") for each in (value, widest)) + 20
+        if name in OPTIONAL_STATISTICS and x + width > right:
+            break
+        label_colour, colour = theme.muted, theme.ink
+        if name == NO_QUORUM_LABEL:
+            label_colour = colour = theme.button_text
+            box = Box(x - 10, HEADER_CENTRE_Y - 17, x + width - 10, HEADER_CENTRE_Y + 17)
+            shapes.append(Rect("no quorum", *box, fill=theme.button, radius=5, background=theme.window))
+        shapes.append(Text(f"{name} label", x, HEADER_CENTRE_Y, name, label_colour, font))
+        shapes.append(Text(f"{name} value", x + label_width, HEADER_CENTRE_Y, value, colour, "value"))
+        x += width
+    if shapes and quorum_status.is_lost and (available := right - x - 21) > 0:
+        why = describe_missing_voters(context.model, quorum_status)
+        shapes.append(Text("why", x, HEADER_CENTRE_Y, why, theme.ink, "label", max_width=available))
+        x += min(available, context.measure(why, "label")) + 20
+    return shapes, x
+
+
 def _available_buttons(context: RenderContext) -> Sequence[tuple[str, str]]:
     """Return the shortcut key and label of each available button, the most frequently used first."""
-    features = context.features
+    features, has_details, runner = context.features, context.shows("details"), context.lesson_runner
+    is_playground = context.playground_step is not None
+    can_try = features.can_open_playground and not is_playground and not context.runs_student_code
+    can_act = has_details or runner is None or runner.is_learner_experimenting
+    can_pause = features.is_live and not is_playground and not has_details and runner is None
     offered = (
-        ("s", "Submit jobs", features.can_submit),
-        ("a", "Add node", features.can_add_node),
-        (
-            "t",
-            "Try from here",
-            features.can_open_playground and context.playground_step is None and not context.runs_student_code,
-        ),
-        ("w", "Save as script", context.playground_step is not None),
-        ("m", "Lessons", features.has_lessons),
+        ("s", "Submit a job", features.can_submit and can_act),
+        (" ", "Pause" if playback_controls.is_playing(context) else "Resume", can_pause),
+        ("m", "Lessons", features.has_lessons and runner is not None),  # It is the way back, so it comes early.
+        ("z", "Hide details" if has_details else "Show details", not context.runs_student_code),
+        ("a", "Add node", features.can_add_node and has_details),
+        ("t", "Try from here", can_try and has_details),
+        ("w", "Save as script", is_playground and has_details),
+        ("m", "Lessons", features.has_lessons and runner is None),
     )
-    buttons = [(key, text) for key, text, is_available in offered if is_available]
-    if context.lesson_runner is not None:  # In a lesson, "Lessons" is the way back, so keep it out of the menu.
-        buttons.sort(key=lambda button: button[0] not in ("s", "m"))
-    return buttons
+    return [(key, text) for key, text, is_available in offered if is_available]
 
 
 def _button_width(context: RenderContext, text: str) -> float:
@@ -109,8 +128,9 @@ def _button_width(context: RenderContext, text: str) -> float:
 
 
 def _min_controls_width(context: RenderContext, buttons: Sequence[tuple[str, str]], badge_width: float) -> float:
-    """Return the width needed for the safety status, the first button and, if there are more, the "More" menu."""
-    text = [text for _, text in buttons[:1]] + [MORE_BUTTON_LABEL] * (len(buttons) > 1)
+    """Return the width needed for the safety status, the essential buttons and, for any others, the "More" menu."""
+    count = next((number for number, (key, _) in enumerate(buttons, 1) if key == "z"), 1)
+    text = [text for _, text in buttons[:count]] + [MORE_BUTTON_LABEL] * (len(buttons) > count)
     return badge_width + sum(_button_width(context, each) + 8 for each in text)
 
 
@@ -129,6 +149,7 @@ def _fit_buttons(
     shown: list[tuple[ClickTarget, str]] = [(("key", key), text) for key, text in buttons[:count]]
     if count < len(buttons):
         shown.append((("more", *(key for key, _ in buttons[count:])), MORE_BUTTON_LABEL))
+    shown.sort(key=lambda button: button[0] == ("key", "z"))  # At the right edge, it does not move when it is used.
     return shown[::-1]
 
 
@@ -163,7 +184,9 @@ def _invariants_label(context: RenderContext) -> str:
 
 
 def _invariants_badge_width(context: RenderContext) -> float:
-    """Return the width of the safety status label, including the gap after it, or 0 if no node is known yet."""
+    """Return the width of the safety status label, including the gap after it, or 0 if it is not shown."""
+    if not context.shows("details") and not context.violated_invariants:
+        return 0.0
     return (
         context.measure(_invariants_label(context), "strong") + 44 + GAP_AFTER_INVARIANTS_BADGE
         if context.latest_cluster_model.verdict
@@ -179,6 +202,8 @@ def _draw_invariants_badge(context: RenderContext, box: Box) -> DisplayList:
     is_broken = has_verdict or bool(context.violated_invariants)
     target = ("verdict",) if has_verdict else ("invariants",)
     colour = theme.violation_colour if is_broken else theme.success
+    if not is_broken and compute_quorum_status(context.model).is_lost:
+        colour = theme.muted  # Good news must not outshine the lost quorum.
     fill = blend_colours(colour, theme.window, 0.22 if context.view.hovered == target else 0.13)
     mark = glyphs.scale_polygon(glyphs.CROSS_VERTICES if is_broken else glyphs.CHECK_MARK_VERTICES, 5.5)
     return DisplayList(

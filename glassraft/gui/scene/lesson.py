@@ -39,6 +39,7 @@ class TextStyle(NamedTuple):
     bold_font: str
     line_height: float
     choice_height: float
+    choice_font: str = "body"
 
 
 TEXT_STYLES_LARGEST_FIRST: Final = (
@@ -46,6 +47,9 @@ TEXT_STYLES_LARGEST_FIRST: Final = (
     TextStyle("body", "strong", 16.0, 23.0),
 )
 """The font sizes for a lesson's text, largest first. The first size at which the text fits is used."""
+
+LARGE_TEXT_STYLE: Final = TextStyle("large", "large strong", 23.0, 36.0, "lesson")
+"""The size that the simple view, which has more room, tries first."""
 
 
 def draw(context: RenderContext) -> DisplayList:
@@ -55,12 +59,19 @@ def draw(context: RenderContext) -> DisplayList:
     is_playing = context.playback is not None and context.playback.is_playing
     lesson = describe_lesson(runner, is_playing=is_playing, has_next_lesson=context.has_next_lesson)
     head, buttons = _draw_heading(context, lesson), _draw_navigation_buttons(context, lesson, runner.translate)
-    for style in TEXT_STYLES_LARGEST_FIRST:
+    for style in (
+        TEXT_STYLES_LARGEST_FIRST if context.shows("details") else (LARGE_TEXT_STYLE, *TEXT_STYLES_LARGEST_FIRST)
+    ):
         body, bottom = _draw_lesson_step(context, lesson, style)
-        if bottom <= context.height - FOOTER_HEIGHT:
+        widest = max((context.measure(answer.text, style.choice_font) for answer in lesson.answers), default=0)
+        if bottom <= context.height - FOOTER_HEIGHT and widest <= context.width - 2 * PADDING - 44:
             break
     shapes = (*head, *body.shapes, *_draw_progress_dots(context, lesson, buttons), *buttons.shapes)
     return DisplayList(shapes, (*body.clickable_areas, *buttons.clickable_areas))
+
+
+def _heading_y(context: RenderContext) -> float:
+    return CONTENT_TOP_Y if context.shows("details") else 24.0  # The simple view has no tab bar.
 
 
 def _draw_heading(context: RenderContext, lesson: LessonText) -> tuple[Text, Text]:
@@ -69,10 +80,10 @@ def _draw_heading(context: RenderContext, lesson: LessonText) -> tuple[Text, Tex
     is_finished = lesson.step_index == lesson.step_count
     if not is_finished and context.measure(title, "panel") + context.measure(progress, "label") > width:
         progress = f"{lesson.step_index + 1}/{lesson.step_count}"
-    title_width = width - context.measure(progress, "label")
+    title_width, y = width - context.measure(progress, "label"), _heading_y(context)
     return (
-        Text("lesson title", PADDING, CONTENT_TOP_Y, title, context.theme.ink, "panel", max_width=title_width),
-        Text("lesson place", context.width - PADDING, CONTENT_TOP_Y, progress, context.theme.muted, "label", "e"),
+        Text("lesson title", PADDING, y, title, context.theme.ink, "panel", max_width=title_width),
+        Text("lesson place", context.width - PADDING, y, progress, context.theme.muted, "label", "e"),
     )
 
 
@@ -81,14 +92,14 @@ def _draw_lesson_step(context: RenderContext, lesson: LessonText, style: TextSty
     max_width, ink = context.width - 2 * PADDING, context.theme.ink
     shapes: list[Shape] = []
     areas: list[ClickableArea] = []
-    y = CONTENT_TOP_Y + style.line_height + 4
+    y = _heading_y(context) + style.line_height + 4
     for i, line in enumerate(wrap_text(lesson.text, style.regular_font, max_width, context.measure)):
         shapes.append(Text(f"said {i}", PADDING, y, line, ink, style.regular_font))
         y += style.line_height
     y += style.line_height * 0.3
     for answer in lesson.answers:
         box = Box(PADDING, y - 6, PADDING + max_width, y - 6 + style.choice_height - 4)
-        shapes += _draw_answer_choice(context, answer, box)
+        shapes += _draw_answer_choice(context, answer, box, style.choice_font)
         areas.append(ClickableArea(("choice", answer.choice), box))
         y += style.choice_height
     if lesson.explanation:
@@ -99,7 +110,7 @@ def _draw_lesson_step(context: RenderContext, lesson: LessonText, style: TextSty
     return DisplayList(tuple(shapes), tuple(areas)), y - style.line_height / 2
 
 
-def _draw_answer_choice(context: RenderContext, answer: AnswerText, box: Box) -> Iterator[Shape]:
+def _draw_answer_choice(context: RenderContext, answer: AnswerText, box: Box, font: str) -> Iterator[Shape]:
     """Draw one multiple-choice answer. The chosen one is outlined, and the correct one is ticked once revealed."""
     theme, key = context.theme, f"choice {answer.choice}"
     is_hovered = context.view.hovered == ("choice", answer.choice) and not answer.mark
@@ -118,9 +129,7 @@ def _draw_answer_choice(context: RenderContext, answer: AnswerText, box: Box) ->
         mark = glyphs.scale_polygon(figure, 5.5)
         yield Polygon(f"{key} mark", box.x0 + 16, middle, mark, colour, background=fill, layer=ZOrder.TOP)
     ink = theme.muted if answer.mark == "wrong" else theme.ink
-    yield Text(
-        f"{key} words", box.x0 + 34, middle, answer.text, ink, "body", max_width=box.width - 44, layer=ZOrder.TOP
-    )
+    yield Text(f"{key} words", box.x0 + 34, middle, answer.text, ink, font, max_width=box.width - 44, layer=ZOrder.TOP)
 
 
 def _draw_progress_dots(context: RenderContext, lesson: LessonText, buttons: DisplayList) -> Iterator[Shape]:
@@ -143,15 +152,12 @@ def _draw_navigation_buttons(context: RenderContext, lesson: LessonText, transla
     width = max(context.measure(translate(label), "strong") for label in longest_labels) + 24
     boxes = {"on": Box(right - width, y, right, y + 30), "back": Box(right - width - 78, y, right - width - 8, y + 30)}
     shapes: list[Shape] = []
-    for name, text in (("back", lesson.back_label), ("on", lesson.next_label)):
+    if lesson.step_index == 0:
+        del boxes["back"]
+    for name, box in boxes.items():
+        text = lesson.next_label if name == "on" else lesson.back_label
         is_hovered = context.view.hovered == ("lesson", name)
         shapes += draw_button(
-            theme,
-            f"lesson {name}",
-            text,
-            boxes[name],
-            background=theme.panel,
-            is_hovered=is_hovered,
-            is_primary=name == "on",
+            theme, f"lesson {name}", text, box, background=theme.panel, is_hovered=is_hovered, is_primary=name == "on"
         )
     return DisplayList(tuple(shapes), tuple(ClickableArea(("lesson", name), box) for name, box in boxes.items()))

@@ -67,7 +67,8 @@ def draw(context: RenderContext) -> DisplayList:
     return DisplayList(tuple(shapes), tuple(areas))
 
 
-def _is_playing(context: RenderContext) -> bool:
+def is_playing(context: RenderContext) -> bool:
+    """Return whether the displayed time advances."""
     return (context.features.is_live and context.shows_latest_state) or (
         context.playback is not None and context.playback.is_playing
     )
@@ -88,19 +89,19 @@ def _draw_play_pause_button(context: RenderContext, x: float, *, is_hovered: boo
     theme = context.theme
     fill = theme.button_hover if is_hovered else theme.button
     yield Circle("time hold", x, CONTROLS_CENTRE_Y, PAUSE_BUTTON_RADIUS, fill=fill, background=theme.panel)
-    is_playing = _is_playing(context)
+    is_running = is_playing(context)
     for number, left in enumerate((-4.0, 1.5)):
-        half = 4.5 if is_playing else 0.0
+        half = 4.5 if is_running else 0.0
         yield Rect(
             f"time hold bar {number}",
             x + left,
             CONTROLS_CENTRE_Y - half,
-            x + left + (2.5 if is_playing else 0.0),
+            x + left + (2.5 if is_running else 0.0),
             CONTROLS_CENTRE_Y + half,
-            fill=theme.button_text if is_playing else "",
+            fill=theme.button_text if is_running else "",
             layer=ZOrder.TOP,
         )
-    if not is_playing:
+    if not is_running:
         corners = ((-3.0, -5.0), (5.0, 0.0), (-3.0, 5.0))
         yield Polygon("time hold go", x, CONTROLS_CENTRE_Y, corners, fill=theme.button_text, layer=ZOrder.TOP)
 

@@ -10,7 +10,7 @@ from glassraft.gui.scene.render_context import RenderContext
 ROW_HEIGHT = 22.0
 WRAPPED_LINE_HEIGHT = 16.0
 MIN_COLUMN_WIDTH = 400.0
-MAX_ROWS_PER_COLUMN = 16
+MAX_ROWS_PER_COLUMN = 20
 
 SHORTCUT_DESCRIPTION_INDENT = 96.0
 

@@ -102,6 +102,12 @@ class RenderContext:
             else self.playback.violated_invariants()
         )
 
+    @property
+    def does_click_kill_node(self) -> bool:
+        """Whether a click on a node kills or restarts it at once, as in the simple view of a running cluster."""
+        is_watching = self.lesson_runner is None and self.shows_latest_state and not self.is_message_delivery_manual
+        return is_watching and self.features.can_submit and not self.shows("details")  # Others are read-only.
+
     def shows(self, part: OptionalPart) -> bool:
         """Return whether to draw a part of the picture that the simple view leaves out until it is needed."""
         return self.view.shows_details or part in self.view.revealed

@@ -12,6 +12,7 @@ from glassraft.gui.scene import (
     raft_rules_tab,
     scenario_script_tab,
     spacetime_diagram,
+    summary_panel,
 )
 from glassraft.gui.scene.render_context import RenderContext
 
@@ -35,7 +36,9 @@ PRESS_END_KEY_HINT_TEXTS = ("press End for the latest", "End ↓")
 
 
 def draw(context: RenderContext) -> DisplayList:
-    """Draw the tab bar and the content of the selected tab."""
+    """Draw the tab bar and the content of the selected tab. The simple view has only a lesson's text or a summary."""
+    if not context.shows("details"):
+        return (summary_panel if context.lesson_runner is None else lesson).draw(context)
     theme = context.theme
     shapes: list[Shape] = [
         Line("tabs rule", ((1, TAB_BAR_BOTTOM_Y), (context.width - 1, TAB_BAR_BOTTOM_Y)), theme.border)

@@ -28,7 +28,7 @@ from glassraft.gui.event_sources.down_node_detection import DownNodeDetector
 from glassraft.gui.event_sources.lazy_event_batch_parsing import UnparsedEventBatch, summarise_event_batch
 from glassraft.gui.event_sources.reorder_buffer import ReorderBuffer
 from glassraft.gui.state.client_latency import ClientLatencyTracker
-from glassraft.gui.state.elections import ElectionLog
+from glassraft.gui.state.elections import DISRUPTION_RULE, DisruptionDetector, ElectionLog
 from glassraft.gui.state.event_history import position_after_time
 from glassraft.gui.state.message_animation import MessageAnimator
 from glassraft.gui.state.metrics import ClusterMetrics
@@ -87,6 +87,7 @@ class ClusterModel:
         self.timelines: dict[int, RoleTimeline] = {id: RoleTimeline() for id in members}
         self.client_latency = ClientLatencyTracker()
         self.elections = ElectionLog()
+        self._disruptions = DisruptionDetector()
         self.traffic = MessageAnimator()
         self.metrics = ClusterMetrics()
         self.last_rule_uses: dict[str, RuleUse] = {}
@@ -197,6 +198,10 @@ class ClusterModel:
     def is_link_cut(self, one: int, other: int) -> bool:
         """Return whether fault injection blocks all messages between two nodes in both directions."""
         return self.link_fault(one, other).is_cut and self.link_fault(other, one).is_cut
+
+    def can_communicate(self, one: int, other: int) -> bool:
+        """Return whether messages can pass between two nodes in both directions, so that an RPC can complete."""
+        return not (self.link_fault(one, other).is_cut or self.link_fault(other, one).is_cut)
 
     def has_link_fault(self, one: int, other: int) -> bool:
         """Return whether delay or loss is injected into the messages between two nodes in either direction."""
@@ -426,6 +431,11 @@ class ClusterModel:
 
     def _replay_event(self, event: Event, name: str, at: float, *, animate: bool) -> None:
         self._narrate_event(event, at)
+        if name == "role" and (text := self._disruptions.describe_role_change(event, self.fold)):
+            sentence = self._narrator.create_sentence(
+                at, event["node"], event["term"], text, DISRUPTION_RULE, position=self._position
+            )
+            insert_sentence(self.sentences, sentence)
         self.metrics.record_event(event, self.fold)
         # Nodes are polled separately, so a message's receipt may have been applied before its send.
         received = self.fold.messages.get(event["id"]) if name == "send" else None

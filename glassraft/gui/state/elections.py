@@ -1,15 +1,19 @@
-"""The elections found in a cluster's events, and the choice of those that are shown in slow motion."""
+"""The elections found in a cluster's events: which are shown in slow motion, and which were needless."""
 
 from bisect import bisect_right, insort
+from collections import Counter
 from dataclasses import dataclass
 from typing import Final
 
-from glassraft.events import Event
+from glassraft.events import Event, Fold
 
 MAX_RETAINED_ELECTIONS: Final = 1000
 
 ELECTION_LEAD_IN_S: Final = 0.01
 """Seconds by which an election's start is backdated, because a node logs a timeout as several events in a row."""
+
+DISRUPTION_RULE: Final = "may_grant_pre_vote"
+"""The rule that is cited for a needless election, because PreVote would have prevented it."""
 
 
 @dataclass(slots=True)
@@ -38,6 +42,10 @@ class ElectionLog:
         self._elections: list[Election] = []
         self._latest: dict[int, Election] = {}
         """Each node's latest attempt, until the node follows a leader, commits as leader or restarts."""
+        self.first_since_startup: Election | None = None
+        """The earliest election, if its node had known no leader since it started."""
+        self._starting: set[int] = set()
+        """The nodes that have started and do not know a leader yet."""
 
     def record_event(self, event: Event, at: float) -> None:
         id = event["node"]
@@ -55,8 +63,10 @@ class ElectionLog:
                 self._latest.pop(id).first_commit_at = at
             case "leader" | "role" if event["leader_id"] not in (None, id):
                 self._latest.pop(id, None)
+                self._starting.discard(id)
             case "start":
                 self._latest.pop(id, None)
+                self._starting.add(id)
 
     def next_slowed(self, after: float) -> Election | None:
         """Return the first election to show in slow motion that starts later than `after`."""
@@ -72,8 +82,38 @@ class ElectionLog:
     def _begin(self, id: int, at: float) -> Election:
         election = self._latest[id] = Election(id, at - ELECTION_LEAD_IN_S, is_retry=id in self._latest)
         insort(self._elections, election, key=_start_time)
+        if election is self._elections[0] and id in self._starting:
+            self.first_since_startup = election
         del self._elections[:-MAX_RETAINED_ELECTIONS]
         return election
+
+
+class DisruptionDetector:
+    """Finds the leaders that a returning node deposes, although they still reach a majority (diss. §9.6)."""
+
+    def __init__(self) -> None:
+        self._disruptors: dict[int, int] = {}
+        """The node that timed out while a leader was healthy, by the ID of that leader."""
+
+    def describe_role_change(self, event: Event, fold: Fold) -> str:
+        """Return the text for a leader that a `role` event deposes needlessly, or "". Call this before `fold.apply`."""
+        node = fold.nodes.get(event["node"])
+        if node is None or node.runs_student_code:
+            return ""
+        if event["role"] == "candidate" and node.role == "follower":
+            # If the leader had failed, the other followers would have missed its heartbeats too.
+            halfway = node.timer_started + node.timer_duration / 2
+            followed = Counter(each.leader_id for each in fold.nodes.values() if each.timer_started > halfway)
+            for leader, count in followed.items():
+                if leader and count + 1 > len(node.members) / 2:
+                    self._disruptors[leader] = node.id
+        disruptor = self._disruptors.pop(node.id, 0)
+        if not disruptor or event.get("why") != "term_is_newer" or fold.nodes[disruptor].term != event["term"]:
+            return ""
+        return (
+            f"was a healthy leader, but n{disruptor} came back with a higher term and deposed it; "
+            "the lesson on PreVote shows how to prevent this"
+        )
 
 
 def _start_time(election: Election) -> float:

@@ -10,6 +10,7 @@ from typing import Final
 
 from glassraft.gui.event_sources.base import ConnectionState, NodeConnectionStatus
 from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.state.elections import Election
 from glassraft.gui.state.event_history import EventHistory, TimestampedHistoryRecord, position_after_time
 from glassraft.gui.state.message_animation import NO_MESSAGE_ARRIVAL_TIMES, MessageAnimator
 from glassraft.gui.state.slow_motion import SlowMotionReplay
@@ -27,6 +28,9 @@ CATCH_UP_SPEED: Final = 4.0
 
 HURRY_LAG_S, MAX_LAG_S = 8.0, 15.0
 """Seconds of lag behind a running cluster above which slow motion speeds up, and above which it is abandoned."""
+
+FIRST_TIMEOUT_LEAD_S, FIRST_TIMEOUT_SPEED = 0.55, 0.25
+"""Seconds before a cluster's first election from which it is shown, and the speed until the election starts."""
 
 MAX_CATCH_UP_ITEMS_PER_FRAME: Final = 500
 """Number of events in one frame above which a cluster is too busy to catch up with, so that the window skips ahead."""
@@ -59,6 +63,10 @@ class Playback:
         self._is_trailing = False
         """Whether the window lags behind a running cluster because of an election, not because the user rewound."""
         self._elections_shown_until = -math.inf
+        self._missed_election: Election | None = None
+        """The election that a cluster held before the window opened, while it is being shown."""
+        self._is_pause_of_present = False
+        """Whether the user paused a running cluster and has not moved in time since."""
 
     @property
     def is_showing_present(self) -> bool:
@@ -116,18 +124,19 @@ class Playback:
 
     def _show_present(self) -> None:
         self.model, self.is_playing = self.present, False
-        self._replay, self._is_trailing = None, False
+        self._replay, self._is_trailing, self._missed_election = None, False, None
         self.present.traffic.remove_delivered_election_messages()
 
     def toggle_pause(self) -> None:
         """Pause or resume playback. At the end of a recorded run, play it from the beginning."""
         self._reading_pause_s = 0.0
         if self._is_trailing:
-            self._is_trailing = False
+            self._is_trailing, self._is_pause_of_present = False, True
         elif not self.is_showing_present:
             self.is_playing = not self.is_playing
         elif self._live:
             self.seek(self.present.now)
+            self._is_pause_of_present = True
         else:
             self.seek(self._history.start_time or self.present.now)
             self.is_playing = True
@@ -180,7 +189,8 @@ class Playback:
         if not self.is_scripted_scenario:
             self._replay = self._replay or SlowMotionReplay(self.model, self._position, self.present, self._history)
             self._advance_replay(self._replay, elapsed_s, self.speed)
-            has_ended = self._replay.has_reached_present
+            is_uneventful = not self._replay.is_slowed and self.present.elections.next_slowed(self.model.now) is None
+            has_ended = self._replay.has_reached_present or (self._is_pause_of_present and is_uneventful)
         elif not (has_ended := timestamp >= self.present.now):
             self._show_history_position(position_after_time(timestamp))
         if has_ended:
@@ -197,6 +207,8 @@ class Playback:
         """
         if not self.is_showing_present or self.present.watched_since is None:
             return
+        if self._missed_election is not None and self._replay is not None:
+            return self._show_missed_election(self._missed_election, self._replay, elapsed_s)
         election = self.present.elections.next_slowed(max(self._elections_shown_until, self.present.watched_since))
         if election is not None and election.start <= self.model.now:
             self._start_slow_motion(election.start)
@@ -211,6 +223,25 @@ class Playback:
             elif is_too_busy or self._replay.has_reached_present:
                 self._show_present()
         if self.present.now - self.model.now > MAX_LAG_S:
+            self.go_to_present()
+
+    def start_missed_election(self) -> None:
+        """Play a running cluster's first election from its beginning, if it began before the window opened."""
+        election, watched_since = self.present.elections.first_since_startup, self.present.watched_since
+        if election is None or watched_since is None or not self.is_showing_present:
+            return
+        start = max(election.start - FIRST_TIMEOUT_LEAD_S, self.present.start_time or 0.0)
+        if self._elections_shown_until == -math.inf and start < min(election.start, watched_since):
+            self._start_slow_motion(start)
+            self._missed_election = election
+
+    def _show_missed_election(self, election: Election, replay: SlowMotionReplay, elapsed_s: float) -> None:
+        """Advance until a leader has committed an entry, however far behind that is, and then skip to the present."""
+        speed = FIRST_TIMEOUT_SPEED if self.model.now < election.start else 1.0
+        self._advance_replay(replay, min(elapsed_s, MAX_SLOW_MOTION_STEP_S), speed)
+        leader = self.model.leader
+        is_decided = leader is not None and leader.term_at(leader.commit_index) == leader.term
+        if not replay.is_slowed and (is_decided or self.model.now > election.start + MAX_LAG_S):
             self.go_to_present()
 
     def _start_slow_motion(self, timestamp: float) -> None:
@@ -253,7 +284,7 @@ class Playback:
         else:
             items = self._history.records_between_positions(self._position, position)
         self._replay_history_items(model, items, position.at)
-        self.model, self._position = model, position
+        self.model, self._position, self._is_pause_of_present = model, position, False
         self._replay, self._is_trailing = None, False
 
     def _replay_history_items(

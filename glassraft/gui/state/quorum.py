@@ -23,14 +23,9 @@ class QuorumStatus(NamedTuple):
 
 def compute_quorum_status(model: ClusterModel) -> QuorumStatus:
     running = [id for id in model.voters if model.is_node_running(id)]
-    groups = [[other for other in running if _can_communicate(model, id, other)] for id in running]
+    groups = [[other for other in running if model.can_communicate(id, other)] for id in running]
     unknown = sum(model.node_availability(id) == "unknown" for id in model.voters)
     return QuorumStatus(model.voters, max(groups, key=len, default=[]), unknown)
-
-
-def _can_communicate(model: ClusterModel, id: int, other: int) -> bool:
-    """Return whether messages can pass between two nodes in both directions, so that an RPC can complete."""
-    return not (model.link_fault(id, other).is_cut or model.link_fault(other, id).is_cut)
 
 
 def describe_missing_voters(model: ClusterModel, status: QuorumStatus) -> str:

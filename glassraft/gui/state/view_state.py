@@ -1,7 +1,7 @@
 """The user's view of a window, independent of tkinter: selected node, active tab, hover target and scrolling."""
 
 import math
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
@@ -14,8 +14,11 @@ DEFAULT_TABS: tuple[tuple[TabName, str], ...] = (
     ("rules", "Rules"),
 )
 
-OptionalPart = Literal["details", "progress"]
-"""A part of the picture that the simple view leaves out. "progress" is the leader's matchIndex and nextIndex."""
+OptionalPart = Literal["details", "logs", "commit index", "progress", "vote", "append", "beat", "reply"]
+"""A part of the picture that the simple view leaves out until it is needed, or always in the case of "details".
+
+"progress" is the leader's matchIndex and nextIndex. The last four are the legend's items for messages.
+"""
 
 ClickTarget = tuple[str | int, ...]
 """The identifier of a clickable element, for example `("node", 3)`."""
@@ -76,7 +79,7 @@ class ViewState:
     selected: int | None = None
     shows_details: bool = True
     """Whether the window shows everything, or else the simple view."""
-    revealed: Collection[OptionalPart] = ()
+    revealed: set[OptionalPart] = field(default_factory=set)
     """The optional parts that are shown even in the simple view."""
     tabs: Sequence[tuple[TabName, str]] = DEFAULT_TABS
     tab: TabName = "story"

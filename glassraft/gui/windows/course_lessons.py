@@ -88,6 +88,7 @@ class CourseLessons:
         except BaseException:
             guide.close()
             raise
+        window.use_saved_view(self._progress)
         window.on_close(lambda: self._save_seen_raft_rules(window.model.last_rule_uses))
         window.on_close(guide.close)
         return window

@@ -224,7 +224,7 @@ class ClusterWindowBase(Window):
     def _switch_cluster(self, source: EventSource) -> None:
         """Discard all state and switch to `source`, because a different cluster runs at the same addresses."""
         self.panels.close_overlay()
-        self.view = ViewState(tabs=self.view.tabs, tab=self.view.tab)
+        self.view = ViewState(tabs=self.view.tabs, tab=self.view.tab, shows_details=self.view.shows_details)
         self._attach_event_source(source)
         source.start()
         self._show_notice("a different cluster now runs at these addresses")

@@ -1,7 +1,8 @@
 """The main window, which adds mouse and keyboard handling and explanatory pop-ups to the drawing of a cluster."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from glassraft.errors import GlassraftError
@@ -14,7 +15,8 @@ from glassraft.gui.controllers.key_bindings import (
     KeyBinding,
     index_bindings_by_key_name,
 )
-from glassraft.gui.drawing.layout import Box
+from glassraft.gui.controllers.node_and_network_actions import KILL_NODE_ACTION, RESTART_NODE_ACTION, RESUME_NODE_ACTION
+from glassraft.gui.drawing.layout import Box, simplify_layout
 from glassraft.gui.drawing.shapes import DisplayList, TextWidthFunction
 from glassraft.gui.narration import explanation_popup_text
 from glassraft.gui.narration.raft_rule_source_lookup import find_function_source
@@ -27,6 +29,7 @@ from glassraft.gui.scene import (
     popups,
     raft_rules_tab,
     scenario_script_tab,
+    simple_view,
     spacetime_diagram,
     timeline,
 )
@@ -46,6 +49,7 @@ from glassraft.gui.surface import (
 )
 from glassraft.gui.windows.frame_loop import ClusterWindowBase
 from glassraft.gui.windows.panels import OVERLAY_PANEL
+from glassraft.learning.progress import LearnerProgress
 from glassraft.narration.history_position import HistoryPosition
 from glassraft.playground.cluster_state_import import (
     cluster_state_to_script,
@@ -59,6 +63,8 @@ PRE_VOTE_DISABLED_SCRIPT_COMMENT = (
 )
 """A comment for generated playground scripts, warning that the playground lacks the original cluster's pre-vote."""
 
+VIEW_PREFERENCE_KEY = "view"
+
 
 class MainWindow(ClusterWindowBase):
     """The interactive window for a live or recorded cluster. Raises `DisplayMissing` without a display."""
@@ -67,6 +73,54 @@ class MainWindow(ClusterWindowBase):
 
     _partial_scroll = Scrolled("", 0.0)
     """The distance that a touchpad has scrolled since the last whole notch."""
+
+    _preferences: LearnerProgress | None = None
+    _simple_view_panels: Collection[str] | None = None
+    """The panels for which the simple view was laid out, or None if the details were."""
+
+    # The simple view
+
+    def use_saved_view(self, preferences: LearnerProgress) -> None:
+        """Show the simple view, unless the user last chose the details. Save later choices in `preferences`."""
+        self._preferences = preferences
+        self.view.shows_details = preferences.preference(VIEW_PREFERENCE_KEY) == "details"
+        self._update_simple_view()
+
+    def toggle_details(self) -> None:
+        view = self.view
+        view.shows_details = not view.shows_details
+        view.tab = "lesson" if "lesson" in dict(view.tabs) else "story"
+        if self._preferences is not None:
+            chosen = "details" if view.shows_details else "simple"
+            self._preferences.save_record_fields(VIEW_PREFERENCE_KEY, chosen=chosen)
+        self._update_simple_view()
+
+    def _follow_present(self, elapsed_s: float) -> None:
+        if "lesson" not in dict(self.view.tabs):  # A lesson begins where its text says.
+            self.playback.start_missed_election()
+        super()._follow_present(elapsed_s)
+
+    def _update_model_and_view(self) -> None:
+        super()._update_model_and_view()
+        self._update_simple_view()
+
+    def _update_simple_view(self) -> None:
+        """Reveal the parts that the displayed moment needs, and make room for any new panel."""
+        view, context = self.view, self._make_render_context(Box(0, 0, *self.surface.size))
+        # A key may select a tab that only the details have. The summary would give reasons for a student's code.
+        view.shows_details |= view.tab not in ("lesson", "story") or context.runs_student_code
+        if not view.shows_details and not (needed := simple_view.find_needed_parts(context)) <= view.revealed:
+            view.revealed |= needed
+            self.panels.request_redraw()
+        shown = None if view.shows_details else simple_view.choose_panels(context)
+        if shown != self._simple_view_panels:
+            self._simple_view_panels, is_lesson = shown, context.lesson_runner is not None
+            self.panels.simplify_layout = (
+                None if shown is None else partial(simplify_layout, shown=shown, is_lesson=is_lesson)
+            )
+            self.lay_out_panels()
+
+    # Input
 
     def _on_input(self, event: InputEvent) -> None:
         super()._on_input(event)
@@ -108,6 +162,10 @@ class MainWindow(ClusterWindowBase):
         self.runner.queried_job = ""
         name, target = event.panel, self.panels.clickable_element_at(event)
         match target:
+            case ("node", int(id)) if event.button == "left" and self._does_click_kill_node():
+                self.view.selected = id
+                if not event.is_double:  # The second click would undo the first.
+                    self._kill_or_restart_node(id)
             case ("node", int(id)):
                 self.view.selected = id
                 self.panels.request_redraw()
@@ -177,6 +235,15 @@ class MainWindow(ClusterWindowBase):
                 self.view.selected = None
                 self.view.lasso = [(event.x, event.y)] if event.button == "left" else []
         self.panels.request_redraw()
+
+    def _does_click_kill_node(self) -> bool:
+        return self._make_render_context(self.panels.boxes["cluster"]).does_click_kill_node
+
+    def _kill_or_restart_node(self, id: int) -> None:
+        """Kill a node that is drawn as running, and otherwise bring it back."""
+        actions = {"running": KILL_NODE_ACTION, "paused": RESUME_NODE_ACTION}
+        self.runner.run_on_node(actions.get(self.playback.model.node_availability(id), RESTART_NODE_ACTION), id)
+        self.playback.go_to_present()  # Slow motion of an earlier election would hide the effect.
 
     # Explanations
 

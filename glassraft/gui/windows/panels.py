@@ -33,6 +33,8 @@ class WindowPanels:
 
     def __init__(self, surface: Surface, theme: Theme) -> None:
         self.compute_layout: LayoutFunction = layout.layout_panels
+        self.simplify_layout: Callable[[dict[str, Box], int], dict[str, Box]] | None = None
+        """In the simple view, a function that rearranges the result of `compute_layout` for a number of nodes."""
         self.boxes: dict[str, Box] = {}
         self.display_lists: dict[str, DisplayList] = {}
         """The current content of each panel."""
@@ -55,7 +57,10 @@ class WindowPanels:
         """Position the panels on the surface, with space for `node_count` nodes."""
         size = self._surface.size
         banner_height = verdict_banner.measure_height(verdict, *size, self._surface.measure_text_width)
-        before, self.boxes = self.boxes, layout.extend_header(self.compute_layout(*size, node_count), banner_height)
+        boxes = self.compute_layout(*size, node_count)
+        if self.simplify_layout is not None:
+            boxes = self.simplify_layout(boxes, node_count)
+        before, self.boxes = self.boxes, layout.extend_header(boxes, banner_height)
         for name in before.keys() - self.boxes.keys():
             self._remove_panel(name)
         if before.keys() != self.boxes.keys():

@@ -40,7 +40,8 @@ def describe_lesson_place(window: object) -> Message:
     if not isinstance(window, LessonWindowBase) or window.view.lesson_text_placement != "over tab":
         return {"box": None, "is_covered": False}
     tabs = window.panels.boxes["tabs"]
-    box = Box(tabs.x0 + 1, tabs.y0 + TAB_BAR_BOTTOM_Y + 1, tabs.x1 - 1, tabs.y1 - 1)  # Inside the panel's border.
+    top = tabs.y0 + (TAB_BAR_BOTTOM_Y if window.view.shows_details else 4)
+    box = Box(tabs.x0 + 1, top + 1, tabs.x1 - 1, tabs.y1 - 1)  # Inside the panel's border.
     return {"box": box, "is_covered": window.view.tab != "lesson"}
 
 

@@ -44,7 +44,9 @@ def describe_selected_tab(window: object) -> Message | None:
     The texts of one item, such as the cells of a row or a number and its label, are drawn one after another with keys
     that begin with the same two words. Each item becomes one line.
     """
-    if not isinstance(window, MainWindow) or (drawn := window.panels.display_lists.get("tabs")) is None:
+    if not isinstance(window, MainWindow) or not window.view.shows_details:
+        return None
+    if (drawn := window.panels.display_lists.get("tabs")) is None:
         return None
     targets = {area.target for area in drawn.clickable_areas}
     tabs = [(name, label) for name, label in window.view.tabs if ("tab", name) in targets]

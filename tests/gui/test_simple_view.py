@@ -1,0 +1,285 @@
+"""Tests of the simple view: its few controls, its summary, and the parts that a lesson reveals step by step."""
+
+import re
+from contextlib import ExitStack, closing
+from itertools import combinations, groupby
+
+import pytest
+
+from glassraft.gui.drawing import layout
+from glassraft.gui.drawing.shapes import Rect
+from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.state.playground_state import PlaygroundDisplayState
+from glassraft.gui.state.summary import summarise
+from glassraft.gui.surface import PointerPressed, WindowRequest
+from glassraft.gui.windows.simulated import SimulatedWindows
+from glassraft.learning.course import read_lessons_by_id
+from glassraft.learning.progress import LearnerProgress
+from glassraft.playground.playground import Playground
+from tests.gui import event_streams
+from tests.gui.drivers import WindowDriver, on_tk, panel_texts
+from tests.gui.event_streams import MEMBERS, EventScript, FakeClusterSource
+from tests.support.scripts import ROOT
+
+PARTS_OF_THE_PICTURE = ("node", "timer", "link", "cell", "message")
+LAPTOP_SIZE = (1366, 728)
+
+
+@pytest.fixture
+def progress(tmp_path):
+    return LearnerProgress(tmp_path / "learning.json")
+
+
+@pytest.fixture
+def simple_window(live_window, progress):
+    driver, source = live_window
+    driver.window.use_saved_view(progress)
+    driver.wait_for_frames(2)
+    return driver, source
+
+
+@pytest.fixture
+def open_lesson(screen, progress):
+    with ExitStack() as windows:
+
+        def open_at_step(id, step=0):
+            surface = screen.create_surface()
+            surface.size, surface.prefers_reduced_motion = LAPTOP_SIZE, True
+            window = SimulatedWindows(ROOT, progress).create(WindowRequest("lesson", id), surface, step=step)
+            return WindowDriver(windows.enter_context(closing(window)), screen)
+
+        yield open_at_step
+
+
+def list_controls(driver):
+    areas = driver.window.panels.clickable_areas.values()
+    return [area.target for panel in areas for area in panel if area.target[0] not in PARTS_OF_THE_PICTURE]
+
+
+def summary_text(driver):
+    return " ".join(panel_texts(driver, "tabs"))
+
+
+def test_first_screen_has_four_controls_a_summary_and_a_hint(simple_window):
+    driver, _ = simple_window
+    assert set(list_controls(driver)) == {("key", key) for key in "s mz"}
+    assert set(driver.window.panels.boxes) == {"header", "cluster", "logs", "tabs"}
+    assert "n3 is the leader in term 1" in summary_text(driver)
+    assert "Click the leader to kill it" in summary_text(driver)
+
+
+def test_choice_of_details_is_remembered(simple_window, open_window, progress):
+    driver, _ = simple_window
+    driver.click("header", ("key", "z"))
+    driver.wait_until(lambda: "Hide details" in panel_texts(driver, "header"))
+    assert driver.window.panels.boxes == layout.layout_panels(*driver.window.surface.size, 5)
+    later = open_window(FakeClusterSource(), MEMBERS)
+    later.window.use_saved_view(LearnerProgress(progress.store))
+    assert later.window.view.shows_details
+    later.press("z")
+    assert LearnerProgress(progress.store).preference("view") == "simple"
+
+
+@pytest.mark.parametrize(("key", "tab"), [("v", "messages"), ("Right", "jobs")])
+def test_key_that_selects_a_tab_shows_the_details_without_saving_that(simple_window, progress, key, tab):
+    driver, _ = simple_window
+    driver.press(key)
+    driver.wait_until(lambda: "time" in driver.window.panels.boxes)
+    assert driver.window.view.tab == tab
+    assert progress.preference("view") == ""
+
+
+@on_tk
+def test_click_kills_a_node_and_the_next_click_restarts_it(simple_window, fake_controls):
+    driver, source = simple_window
+    driver.click("cluster", ("node", 1))
+    driver.wait_until(lambda: fake_controls.calls == [("kill", 1)])
+    source.kill(1)
+    fake_controls.rejections = {}
+    driver.wait_until(lambda: "click to restart" in panel_texts(driver, "cluster"))
+    driver.click("cluster", ("node", 2), "right")  # It also keeps Tk from reporting a double click.
+    assert "Isolate n2" in driver.wait_for_menu()
+    driver.press("Escape")
+    driver.wait_until(lambda: not driver.screen.menu_items())
+    driver.click("cluster", ("node", 1))
+    driver.wait_until(lambda: fake_controls.calls == [("kill", 1), ("restart", 1)])
+
+
+def test_second_click_of_a_double_click_does_nothing(simple_window, fake_controls):
+    driver, _ = simple_window
+    region = next(each.region for each in driver.window.panels.clickable_areas["cluster"] if each.target == ("node", 1))
+    driver.window.surface.send(PointerPressed("cluster", region.x0 + 30, region.y0 + 30, is_double=True))
+    driver.wait_for_frames(2)
+    assert (fake_controls.calls, driver.screen.menu_items()) == ([], {})
+
+
+def test_click_in_a_read_only_window_opens_the_menu(simple_window, fake_controls):
+    driver, _ = simple_window
+    fake_controls.rejections = dict.fromkeys(("submit", "kill", "restart", "pause", "resume"), "it is read-only")
+    driver.click("cluster", ("node", 1))
+    assert "Show only what n1 knows" in driver.wait_for_menu()
+    driver.wait_until(lambda: "Click" not in summary_text(driver))
+
+
+def test_lost_quorum_inverts_the_summary(simple_window):
+    driver, source = simple_window
+    for id in (1, 2, 3):
+        source.kill(id)
+    driver.wait_until(lambda: "No quorum: 2 of 5 nodes" in summary_text(driver))
+    assert "n1, n2 and n3 killed" in summary_text(driver)
+    assert "Click n1 to restart it." in summary_text(driver)
+    shapes = driver.window.panels.display_lists["tabs"].shapes
+    assert driver.window.theme.button in [shape.fill for shape in shapes if isinstance(shape, Rect)]
+
+
+def test_pause_shows_the_timeline_without_moving_the_nodes_and_resume_returns_to_the_present(simple_window):
+    driver, _ = simple_window
+    window = driver.window
+    cluster = window.panels.boxes["cluster"]
+    driver.click("header", ("key", " "))
+    driver.wait_until(lambda: "time" in window.panels.boxes and window.model.now > window.playback.model.now + 5)
+    assert window.panels.boxes["cluster"] == cluster
+    assert "Resume" in panel_texts(driver, "header")
+    driver.click("header", ("key", " "))
+    driver.wait_for_frames(3)
+    assert window.playback.model is window.model
+    assert "time" not in window.panels.boxes
+
+
+class LateSource(FakeClusterSource):
+    """A cluster whose first election ended `age_s` seconds before the window opens."""
+
+    def __init__(self, age_s):
+        super().__init__()
+        self._age_s = age_s
+
+    def start(self):
+        script = self.script
+        script.elapsed_s = event_streams.time.time() - self._age_s - 1
+        script.start(*self.members)
+        script.elapsed_s += 1
+        followers = [id for id in self.members if id != self.leader]
+        script.elect(self.leader, *followers)
+        script.commit(self.leader, 1, 0, self.members)
+
+
+@pytest.mark.parametrize("age_s", [0.1, 5, 600])
+def test_first_election_is_played_from_its_beginning_however_late_the_window_opens(open_window, progress, age_s):
+    driver = open_window(LateSource(age_s), MEMBERS)
+    window, headlines = driver.window, []
+    window.use_saved_view(progress)
+    while not (window.model.leader and window.playback.model is window.model):
+        driver.wait_for_frames(1)
+        headlines.append(panel_texts(driver, "tabs")[0])
+    assert [headline for headline, _ in groupby(headlines)] == [
+        "Waiting for the nodes",
+        "There is no leader",
+        "n3 is a candidate in term 1",
+        "n3 is the leader in term 1",
+    ]
+
+
+# The summary
+
+
+def summarise_script(*lines):
+    with closing(Playground.from_script("\n".join(lines))) as playground:
+        model = PlaygroundDisplayState(playground).model
+    return " / ".join(summarise(model, model.sentences))
+
+
+@pytest.mark.parametrize(
+    ("lines", "expected"),
+    [
+        (["cluster 5"], "There is no leader / The first node whose election timer runs out"),
+        (["cluster 5 leader=n1", "crash n1"], "There is no leader / n1 was killed, so its heartbeats have stopped"),
+        (["cluster 5 leader=n1", "pause n1"], "There is no leader / n1 is paused, so its heartbeats have stopped"),
+        (["cluster 5", "hold * -> *", "timeout n2"], "n2 is a candidate in term 1 / It asks .* has 1 of the 3"),
+        (["cluster 5", "hold * -> *", "timeout n2", "timeout n4"], "n2 and n4 are candidates in term 1 / "),
+        (["cluster 3", "timeout n2"], "n2 is the leader in term 1 / n2 becomes leader of term 1, elected by"),
+        (["cluster 3 leader=n1", "cut n1 | n2 n3"], "n1 is the leader in term 1 / It is cut off from the majority"),
+        (["cluster 3 leader=n1", "cut n3 | n1 n2", "timeout n3"], "n1 is the leader .* n3 is cut off from it"),
+        (["cluster 3 leader=n1", "hold * -> *", "propose n1 x"], "n1 is the leader .* It replicates entry 2"),
+        (["cluster 4 leader=n1", "cut n1 n2 | n3 n4"], "No quorum: 2 of 4 nodes / With n3 and n4 cut off"),
+        (["cluster 1", "crash n1"], "No quorum: 0 of 1 node / "),
+    ],
+)
+def test_summary_names_the_state_and_its_cause(lines, expected):
+    assert re.match(expected, summarise_script(*lines))
+
+
+def depose_leader(*, is_leader_silent):
+    """Return the summary after n5 has timed out and its higher term has made the leader n1 step down."""
+    script = EventScript()
+    script.start(*MEMBERS)
+    script.elect(1, 2, 3, 4, 5)
+    script.elapsed_s = 0.9
+    for follower in () if is_leader_silent else (2, 3, 4):
+        script.replicate(1, follower)
+    script.elapsed_s = 1.0
+    script.start_election(5)
+    script.set_term(1, 2)
+    script.write(1, "role", "term_is_newer", role="follower", was="leader", leader_id=None)
+    model = ClusterModel(MEMBERS)
+    model.load_recorded_events(iter(script.events))
+    return summarise(model, model.sentences).explanation
+
+
+def test_summary_explains_a_needless_election_and_names_the_lesson():
+    assert "n1 was a healthy leader, but n5 came back with a higher term" in depose_leader(is_leader_silent=False)
+    assert "the lesson on PreVote" in depose_leader(is_leader_silent=False)
+    assert sum("PreVote" in lesson.title for lesson in read_lessons_by_id(ROOT / "lessons").values()) == 1
+
+
+def test_election_after_the_leader_fell_silent_is_not_called_needless():
+    assert "healthy" not in depose_leader(is_leader_silent=True)
+
+
+# Lessons
+
+
+def test_first_lesson_starts_with_the_cluster_its_text_and_one_primary_button(open_lesson):
+    driver = open_lesson(1)
+    panels = driver.window.panels
+    assert set(panels.boxes) == {"header", "cluster", "tabs"}
+    assert set(list_controls(driver)) == {("lesson", "on"), ("key", "m"), ("key", "z")}
+    shapes = [shape for each in panels.display_lists.values() for shape in each.shapes]
+    dark = [shape.key for shape in shapes if isinstance(shape, Rect) and shape.fill == driver.window.theme.button]
+    assert dark == ["lesson on"]
+    assert [shape.text for shape in shapes if shape.key.endswith(" words")] == ["election timer"]
+
+
+def test_logs_appear_when_the_first_lesson_mentions_them_and_the_text_stays_in_place(open_lesson):
+    driver = open_lesson(1)
+    window, text_box = driver.window, driver.window.panels.boxes["tabs"]
+    while "logs" not in window.panels.boxes:
+        assert " log" not in window.guide.current_step.text
+        driver.press(" ")
+        driver.wait_for_frames(2)
+    assert " log" in window.guide.current_step.text
+    assert window.panels.boxes["tabs"] == text_box
+    assert "matchIndex" not in panel_texts(driver, "logs")
+
+
+def test_lesson_about_match_index_draws_its_marks(open_lesson):
+    assert "matchIndex" in panel_texts(open_lesson(81, step=2), "logs")
+
+
+def test_history_and_submitting_appear_while_the_learner_experiments(open_lesson):
+    driver = open_lesson(1)
+    driver.click("cluster", ("timer", 2))
+    driver.wait_until(lambda: {("key", "s"), ("key", "f")} <= set(list_controls(driver)))
+    assert "RequestVote" in panel_texts(driver, "cluster")
+    driver.click("tabs", ("lesson", "on"))
+    driver.wait_until(lambda: "time" not in driver.window.panels.boxes)
+
+
+@pytest.mark.parametrize("size", [(390, 760), (860, 560), layout.MIN_WINDOW_SIZE, LAPTOP_SIZE, (2560, 1440)])
+@pytest.mark.parametrize("nodes", [1, 3, 5, 9])
+@pytest.mark.parametrize("is_lesson", [False, True])
+def test_panels_of_the_simple_view_do_not_overlap(size, nodes, is_lesson):
+    detailed = layout.layout_page_panels(*size, nodes, is_lesson=is_lesson)
+    boxes = layout.simplify_layout(detailed, nodes, shown=layout.PANEL_NAMES, is_lesson=is_lesson)
+    assert all(box.height > 50 and box.x1 <= size[0] for box in boxes.values())
+    for one, other in combinations(boxes.values(), 2):
+        assert one.x1 <= other.x0 or other.x1 <= one.x0 or one.y1 <= other.y0 or other.y1 <= one.y0
