@@ -127,6 +127,8 @@ class LeaderClient:
                 continue
             with contextlib.suppress(GlassraftError):
                 reply = self.connection(node).call("Ping", timeout_s=LEADER_CHECK_TIMEOUT_S)
+                if reply.get("leader_id") == 0:
+                    continue  # Without PreVote, a partitioned node has the highest term.
                 term, is_leader = reply.get("term", 0), reply.get("role") == "leader"
                 has_leader = is_leader if term > highest_term else has_leader or (is_leader and term == highest_term)
                 highest_term = max(highest_term, term)

@@ -105,7 +105,9 @@ def _find_newest_report(reports: Mapping[Address, Report]) -> Report | None:
 
 
 def _rank(report: Report) -> tuple[int, bool, int]:
-    return report["term"], report["role"] == "leader", report.get("last_applied", 0)
+    # Without PreVote, a partitioned node has the highest term. Only a term that has a leader counts.
+    term = 0 if report.get("leader_id") == 0 else report["term"]
+    return term, report["role"] == "leader", report.get("last_applied", 0)
 
 
 def _summarise(reports: Mapping[Address, Report], known_ids: Mapping[Address, int]) -> Survey:

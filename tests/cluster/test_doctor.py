@@ -197,6 +197,14 @@ def test_removed_node_is_not_reported_as_down(make_config: MakeConfig, monkeypat
     assert [finding.about for finding in check_nodes(config, load_user_credentials(config))[0]] == ["n1", "n2", "n3"]
 
 
+def test_removed_node_with_highest_term_is_reported_as_removed(make_config: MakeConfig) -> None:
+    """Without PreVote, a node that missed its own removal increments its term at every timeout."""
+    states = {id: make_state(members=(1, 2)) for id in (1, 2)}
+    states[3] = make_state(members=(1, 2, 3)) | {"term": 40, "commit_index": 8, "leader_id": 0}
+    (finding,) = check_membership(make_config(3), states)
+    assert (finding.about, finding.is_so) == ("n3", "is listed in config.json, but is not a member")
+
+
 def test_member_without_leader_is_attributed_to_missing_majority(make_config: MakeConfig) -> None:
     states = {1: make_state(members=(1, 2, 3)) | {"leader_id": 0}}
     assert list(check_membership(make_config(3), states)) == [

@@ -362,6 +362,22 @@ def test_client_abandons_silent_leader_once_another_is_elected(
         client.close()
 
 
+def test_client_abandons_silent_leader_although_partitioned_node_has_highest_term(
+    nodes: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Without PreVote, the partitioned node increments its term at every timeout."""
+    monkeypatch.setattr(leader_client, "CHECK_FOR_NEW_LEADER_AFTER_S", 0.05)
+    with socket.create_server(("127.0.0.1", 0)) as paused:
+        nodes.kill(0)
+        nodes.addresses[0] = ("127.0.0.1", paused.getsockname()[1])
+        nodes.set_leader(1)
+        nodes.ping_fields = [{}, {"term": 3, "role": "leader"}, {"term": 9, "role": "candidate", "leader_id": 0}]
+        client = LeaderClient(nodes.addresses, timeout_s=20.0, try_timeout_s=20.0)
+        client.known_nodes.leader = 0
+        assert client.call("Act") == "from 1"
+        client.close()
+
+
 def test_client_does_not_abandon_slow_leader_for_deposed_one(
     nodes: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -31,6 +31,14 @@ def test_leader_of_highest_term_counts_and_lag_is_measured_against_it(monkeypatc
     assert [(node.id, node.lag) for node in survey.status.nodes] == [(1, 10), (2, 0), (3, None)]
 
 
+def test_leader_counts_although_partitioned_node_has_higher_term(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without PreVote, the partitioned node increments its term at every timeout."""
+    reports = {("n1", 1): make_report(1, "leader", 4, 90), ("n2", 1): make_report(2, "candidate", 9, 80)}
+    reports["n2", 1]["leader_id"] = 0
+    survey = survey_twice(monkeypatch, [("n1", 1)], reports)
+    assert (survey.leader, survey.status.problem) == (("n1", 1), "")
+
+
 def test_removed_node_is_left_out_and_most_up_to_date_node_is_read_first(monkeypatch: pytest.MonkeyPatch) -> None:
     reports = {(f"n{id}", 1): make_report(id, "follower", 5, 10 * id, members=2) for id in (1, 2)}
     reports["n3", 1] = make_report(3, "follower", 4, 5)

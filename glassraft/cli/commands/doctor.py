@@ -390,7 +390,8 @@ def _have_same_cluster_id(states: Mapping[int, Mapping[str, Any]]) -> bool:
 
 
 def _most_up_to_date_node_status(states: Mapping[int, Mapping[str, Any]]) -> Mapping[str, Any]:
-    return max(states.values(), key=lambda state: (state["term"], state["commit_index"]))
+    # Without PreVote, a partitioned or removed node has the highest term, but it knows of no leader.
+    return max(states.values(), key=lambda state: (state["term"] if state["leader_id"] else 0, state["commit_index"]))
 
 
 def _member_ids(states: Mapping[int, Mapping[str, Any]]) -> set[int]:
