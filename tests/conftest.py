@@ -39,6 +39,14 @@ def pytest_configure(config: pytest.Config) -> None:
     hypothesis.settings.load_profile("search" if config.getoption("--new-seeds") else "seeded")
 
 
+@pytest.fixture(scope="session", autouse=True)
+def ignore_saved_preferences(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Keep the windows that tests start from reading the developer's choice of view and language."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
+        yield
+
+
 @pytest.fixture(autouse=True)
 def check_for_leaks() -> Iterator[None]:
     """Fail the test if a thread or a child process that it started outlives it."""

@@ -33,7 +33,7 @@ def test_each_header_action_has_a_button_or_a_menu_item_in_the_smallest_window(m
         model = PlaygroundDisplayState(playground).model
     context = RenderContext(model, ViewState(), LIGHT_THEME, measure, box.width, box.height, features=features)
     areas = sorted(header.draw(context).clickable_areas, key=lambda area: area.region.x0)
-    assert sorted(key for area in areas for key in area.target[1:]) == ["a", "m", "s", "z"]
+    assert sorted(key for area in areas for key in area.target[1:]) == ["a", "j", "m", "s", "z"]
     assert all(left.region.x1 <= right.region.x0 for left, right in combinations(areas, 2))
 
 

@@ -27,7 +27,7 @@ NARROW_PANEL_WIDTH = 440
 
 MIN_RING_HALF_WIDTH = 120.0
 """Half the width that the ring of nodes keeps in a panel of little height, so that captions do not overlap."""
-SUMMARY_HEIGHT, MIN_LESSON_TEXT_HEIGHT = 196.0, 380.0
+SUMMARY_HEIGHT, MIN_LESSON_TEXT_HEIGHT = 196.0, 350.0
 CROWN_HEIGHT = 16.0
 MAX_LOG_COLUMNS = 36
 MIN_LOG_CELL_WIDTH, MAX_LOG_CELL_HEIGHT = 20.0, 56.0
@@ -229,7 +229,7 @@ def simplify_layout(boxes: dict[str, Box], nodes: int, *, shown: Collection[str]
     cluster, right, time = boxes["cluster"], boxes["logs"], boxes["time"]
     bottom, text_bottom = time.y1, right.y0 + SUMMARY_HEIGHT
     if is_lesson:
-        logs_height = min(right.height + 30, bottom - right.y0 - MIN_LESSON_TEXT_HEIGHT)
+        logs_height = min(right.height + 80, bottom - right.y0 - MIN_LESSON_TEXT_HEIGHT)
         text_bottom = bottom - PANEL_GAP - max(min_logs_height(nodes), logs_height)
     simple = {
         "header": boxes["header"],

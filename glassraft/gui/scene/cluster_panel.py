@@ -291,20 +291,21 @@ def _draw_legend(context: RenderContext) -> Iterator[Shape]:
     leader = context.model.leader
     term = leader.term if leader else max((node.term for node in context.model.fold.nodes.values()), default=0)
     colour, ink = (theme.term_colour(term), theme.text_colour_on_term(term)) if term else (theme.muted, theme.panel)
-    x = 24.0
+    x = 15.0
     is_wide = context.width > 620
-    gap = 22 if is_wide else 9 if context.width >= NARROW_PANEL_WIDTH else 13
+    gap = 18 if is_wide else 10
     has_pre_vote = any(node.settings.get("pre_vote") for node in context.model.fold.nodes.values())
     items = [("pre-vote", "PreVote", 11.0)] * has_pre_vote + [item for item in _LEGEND_ITEMS if context.shows(item[0])]
     items.insert(len(items) if context.shows("details") else 0, ("timer", "election timer", 9.0))
     for key, text, half in items:
         if not is_wide:
             text = text.removeprefix("election ")
+        x += half
         if x + half + 6 + context.measure(text, "label") > context.width - 6:
             break
         yield from _draw_legend_glyph(key, x, y, colour, ink, theme.panel, theme.timer)
         yield Text(f"legend {key} words", x + half + 6, y, text, theme.muted, "label")
-        x += half + 6 + context.measure(text, "label") + gap + half
+        x += half + 6 + context.measure(text, "label") + gap
 
 
 _LEGEND_ITEMS: Sequence[tuple[OptionalPart, str, float]] = (
