@@ -22,6 +22,7 @@ def create_parser() -> argparse.ArgumentParser:
     build.add_argument("directory", type=Path, metavar="DIR", help="a new or empty directory, or an earlier build")
     build.add_argument("--no-docs", action="store_true", help="leave out the documentation site")
     build.add_argument("--no-compile", action="store_true", help="ship Python source, for tracebacks with source lines")
+    build.add_argument("--no-pictures", action="store_true", help="leave out the lessons' still pictures")
     serve = commands.add_parser("serve", help="serve a built site on the loopback interface")
     serve.add_argument("directory", type=Path, metavar="DIR", help="the directory that 'build' wrote")
     serve.add_argument("--port", type=int, default=8000, help="0 selects a free port (default: %(default)s)")
@@ -35,7 +36,12 @@ def main(arguments: Sequence[str] | None = None) -> int:
     try:
         if options.command == "build":
             print("Building the site. The first build downloads Pyodide, and may take a few minutes.", flush=True)
-            build_site(options.directory, docs=not options.no_docs, compiles=not options.no_compile)
+            build_site(
+                options.directory,
+                docs=not options.no_docs,
+                compiles=not options.no_compile,
+                pictured_lessons=() if options.no_pictures else None,
+            )
             print(f"Built the site. To view it, run: {PROGRAM} serve {quote_command(str(options.directory))}")
         else:
             with SiteServer(options.directory, options.port, options.prefix) as server:

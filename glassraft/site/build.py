@@ -1,7 +1,7 @@
 """Assembly of the static site.
 
     index.html      the page, and the only file that a browser has to check for changes
-    app-HASH/       the files of static/, CodeMirror, the first picture and the archive of Glassraft
+    app-HASH/       the files of static/, CodeMirror, the first pictures and the archive of Glassraft
     python-HASH/    Pyodide, which changes much less often
     docs/           the documentation site
     licences.txt
@@ -12,12 +12,13 @@ file of another build.
 
 import json
 import re
+from collections.abc import Collection
 from pathlib import Path
 from typing import Final
 
 from glassraft.site.build_cache import Files, hash_files, move_into, read_files
 from glassraft.site.documentation import PAGE_WITHOUT_DOCUMENTATION, build_documentation
-from glassraft.site.first_picture import render_first_pictures
+from glassraft.site.first_picture import render_first_pictures, render_lesson_pictures
 from glassraft.site.licence_notices import format_licences
 from glassraft.site.npm_packages import NpmPackages
 from glassraft.site.output_directory import read_previous_files, write_site
@@ -34,13 +35,16 @@ CONTENT_SECURITY_POLICY: Final = (
 _ADDRESS_ATTRIBUTE: Final = re.compile(r'\b(src|srcset|href)="(?:\./)?([^"]+)"')
 
 
-def build_site(directory: Path, *, docs: bool = True, compiles: bool = True) -> None:
+def build_site(
+    directory: Path, *, docs: bool = True, compiles: bool = True, pictured_lessons: Collection[int] | None = None
+) -> None:
     """Build the site in `directory`, which must be new, empty or the result of an earlier build.
 
     Args:
         directory: The directory to which the site is written.
         docs: Whether to include the documentation site.
         compiles: Whether to ship bytecode. Source code starts more slowly, but tracebacks show its lines.
+        pictured_lessons: The IDs of the lessons that are shown while Python loads, or None for all lessons.
 
     Raises:
         GlassraftError: The directory contains other files, Node.js is missing, or a step of the build failed.
@@ -52,7 +56,7 @@ def build_site(directory: Path, *, docs: bool = True, compiles: bool = True) -> 
 
     app = {name: content for name, content in read_files(STATIC_DIRECTORY, "**/*").items() if name[0] != "."}
     page = app.pop("index.html").decode()
-    app |= render_first_pictures()
+    app |= render_first_pictures() | move_into("lessons", render_lesson_pictures(pictured_lessons))
     app["vendor/codemirror.js"] = packages.bundle_editor()
     app["glassraft.pack"] = build_app_archive(packages, compiles=compiles)
     app["python_files.js"] = _describe_python_files(packages, runtime_directory, runtime, app["glassraft.pack"])

@@ -13,11 +13,13 @@ from glassraft.errors import GlassraftError
 from glassraft.site import build
 from glassraft.site.__main__ import main
 from glassraft.site.build_cache import CACHE_ENV_VAR, cached_directory, read_files
-from glassraft.site.first_picture import render_first_pictures
+from glassraft.site.first_picture import render_first_pictures, render_lesson_pictures
 from glassraft.site.licence_notices import read_python_licence
 from glassraft.site.npm_packages import NPM_PROJECT
 from glassraft.site.python_archives import collect_app_files
 from glassraft.site.serve import COMPRESSIBLE_TYPES
+from tests.site.visitor import visit
+from tests.support.site import PICTURED_LESSONS
 
 MAX_DOWNLOAD_BYTES = 12_000_000
 
@@ -72,6 +74,28 @@ def test_first_pictures_are_reproducible_and_show_a_leader() -> None:
     assert all(b"leader" in picture.lower() for picture in pictures.values())
 
 
+def test_recorded_steps_have_the_texts_that_their_links_open_and_four_pictures() -> None:
+    files = render_lesson_pictures([1])
+    recorded = json.loads(files["1.json"])
+    for language, steps in recorded["texts"].items():
+        assert len(steps) == len(recorded["places"]) == steps[0]["content"]["step_count"]
+        with visit(f"lesson=1&step={len(steps)}&lang={language}") as visitor:
+            assert visitor.page.last("lesson") == steps[-1]
+    pictures = [files[f"1-{len(steps)}{suffix}.svg"] for suffix in ("", "-dark", "-narrow", "-narrow-dark")]
+    assert len(set(pictures)) == 4
+    assert all(b"leader" in picture.lower() for picture in pictures)
+
+
+@pytest.mark.thorough
+@pytest.mark.lengthy
+def test_every_step_of_every_lesson_is_recorded() -> None:
+    lessons = [json.loads(content) for name, content in render_lesson_pictures().items() if name.endswith(".json")]
+    assert len(lessons) > 20
+    for lesson in lessons:
+        assert len(lesson["places"]) == lesson["texts"]["English"][0]["content"]["step_count"]
+        assert all(place["box"] for place in lesson["places"])
+
+
 def test_browser_code_imports_only_modules_that_are_shipped() -> None:
     grimp = pytest.importorskip("grimp")  # import-linter installs it.
     graph = grimp.build_graph("glassraft", exclude_type_checking_imports=True, cache_dir=None)
@@ -85,7 +109,7 @@ def test_browser_code_imports_only_modules_that_are_shipped() -> None:
 
 @pytest.mark.thorough
 def test_whole_download_is_under_12_mb(site_directory: Path) -> None:
-    """The sum includes the editor and both pictures, so it is more than any one visit needs."""
+    """The sum includes the editor and many pictures, so it is more than any one visit needs."""
     files = read_files(site_directory, "index.html", "app-*/**/*", "python-*/*")
     sizes = (
         len(gzip.compress(content, 6) if Path(name).suffix in COMPRESSIBLE_TYPES else content)
@@ -124,13 +148,13 @@ def test_edit_renames_only_the_directory_of_the_app(
     def hashed_directories(site: Path) -> set[str]:
         return {path.name for path in site.glob("*-*") if path.is_dir()}
 
-    build.build_site(tmp_path / "site", docs=False)
+    build.build_site(tmp_path / "site", docs=False, pictured_lessons=PICTURED_LESSONS)
     assert read_files(tmp_path / "site", "**/*") == read_files(site_directory, "**/*")
 
     static = shutil.copytree(build.STATIC_DIRECTORY, tmp_path / "static")
     (static / "main.js").write_text("// edited")
     monkeypatch.setattr(build, "STATIC_DIRECTORY", static)
-    build.build_site(tmp_path / "site", docs=False)
+    build.build_site(tmp_path / "site", docs=False, pictured_lessons=PICTURED_LESSONS)
     before, after = hashed_directories(site_directory), hashed_directories(tmp_path / "site")
     assert len(after) == 2
     assert [name.partition("-")[0] for name in before & after] == ["python"]

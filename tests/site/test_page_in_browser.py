@@ -67,6 +67,50 @@ def test_text_picture_and_progress_bar_appear_before_python(chromium, site_url):
         expect_introduction(page)
 
 
+HOLD_BACK_PYTHON = """const RealWorker = Worker;
+window.Worker = class {
+    constructor(...options) { window.startPython = () => Object.assign(this.real = new RealWorker(...options), this); }
+    postMessage(message) { this.real.postMessage(message); }
+};"""
+
+
+@pytest.mark.parametrize(
+    ("options", "fragment", "picture"),
+    [
+        ({"viewport": {"width": 1366, "height": 768}}, "lesson=1", "1-1.svg"),
+        ({**PHONE, "color_scheme": "dark"}, "lesson=1&step=2&lang=Deutsch&embed", "1-2-narrow-dark.svg"),
+    ],
+)
+def test_linked_lesson_is_shown_in_its_final_place_before_python(chromium, site_url, options, fragment, picture):
+    with open_page(chromium, site_url, **options) as page:
+        page.add_init_script(HOLD_BACK_PYTHON)
+        page.goto(f"#{fragment}")
+        lesson, still = page.locator("#lesson"), page.locator("#lesson-picture")
+        expect(lesson).to_be_visible()
+        assert still.evaluate("(image) => image.decode().then(() => image.currentSrc)").endswith(picture)
+        expect(page.get_by_role("progressbar", name="Python")).to_be_in_viewport()
+        expect(page.locator("#lesson-next")).to_be_disabled()
+        before = lesson.inner_text(), lesson.bounding_box()
+        page.evaluate("void startPython()")
+        state(page)
+        assert (lesson.inner_text(), lesson.bounding_box()) == before
+        expect(still).to_have_count(0)
+        expect(page.locator("#lesson-next")).to_be_enabled()
+
+
+def test_still_lesson_follows_the_saved_progress_and_disappears_for_other_links(chromium, site_url):
+    with open_page(chromium, site_url) as page:
+        page.add_init_script(HOLD_BACK_PYTHON + """localStorage["glassraft.progress"] = '{"lesson 1": {"step": 2}}';""")
+        page.goto("")
+        for fragment in ("lesson=1&step=99", "lesson=999", "lesson=", "playground"):
+            page.evaluate("location.hash = 'lesson=1'")
+            expect(page.locator("#lesson-progress")).to_be_visible()
+            expect(page.locator("#lesson")).to_have_attribute("data-step", "3")
+            page.evaluate("(fragment) => location.hash = fragment", fragment)
+            expect(page.locator("#lesson")).to_be_hidden()
+            expect(page.locator("#lesson-picture")).to_have_count(0)
+
+
 def test_page_without_javascript_says_so(chromium, site_url):
     with open_page(chromium, site_url, java_script_enabled=False) as page:
         page.goto("#lesson=6")

@@ -11,12 +11,15 @@ from glassraft.site.npm_packages import find_node_problem
 from glassraft.site.serve import SiteRequestHandler, SiteServer
 from tests.support.requirements import skip_or_fail
 
+PICTURED_LESSONS = (1,)
+"""The lessons whose still pictures the tests need. Recording all lessons would make every build slow."""
+
 
 def build_or_skip(directory: Path) -> Path:
     """Build the site without the documentation, or skip the test if Node.js is missing."""
     if problem := find_node_problem():
         skip_or_fail(problem)
-    build_site(directory, docs=False)
+    build_site(directory, docs=False, pictured_lessons=PICTURED_LESSONS)
     return directory
 
 

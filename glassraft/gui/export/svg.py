@@ -10,7 +10,7 @@ from html import escape
 from typing import Final
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import DisplayList, Text, text_after_truncation
+from glassraft.gui.drawing.shapes import Circle, DisplayList, Text, text_after_truncation
 from glassraft.gui.drawing.shapes_to_polygons import Outline, shape_to_filled_outlines
 from glassraft.gui.drawing.theme import FONT_FAMILIES, FONTS
 
@@ -67,6 +67,8 @@ def render_svg(title: str, size: tuple[int, int], background: str, panels: Seque
         for shape in sorted(display_list.shapes, key=lambda shape: shape.layer):
             if isinstance(shape, Text):
                 lines.append(_format_text_element(shape))
+            elif isinstance(shape, Circle) and not (shape.dash or shape.hatch):
+                lines.append(_format_circle_element(shape))  # Its outlines would take twenty times the space.
             else:
                 lines += [
                     f'<path fill="{colour}" d="{_format_svg_path(outline)}"/>'
@@ -86,6 +88,13 @@ def _font_css_rules() -> Iterator[str]:
 
 def _css_class_name(font: str) -> str:
     return font.replace(" ", "-")
+
+
+def _format_circle_element(shape: Circle) -> str:
+    return (
+        f'<circle cx="{shape.x:.2f}" cy="{shape.y:.2f}" r="{shape.r:.2f}" fill="{shape.fill or "none"}" '
+        f'stroke="{shape.outline or "none"}" stroke-width="{shape.width:g}"/>'
+    )
 
 
 def _format_text_element(shape: Text) -> str:

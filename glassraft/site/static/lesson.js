@@ -48,7 +48,8 @@ function showAnswers(answers, isNewQuestion) {
   });
 }
 
-on("lesson", ({ content }) => {
+/** Show a step, or nothing. The buttons of a still step are disabled, because Python cannot answer yet. */
+export function showLesson({ content }, { isStill = false } = {}) {
   const previous = shown;
   shown = content;
   lesson.hidden = !content;
@@ -64,12 +65,14 @@ on("lesson", ({ content }) => {
   setText(part("next"), content.next_label);
   Object.assign(part("bar"), { max: content.step_count, value: content.step_index + 1 });
   showAnswers(content.answers, isNewStep);
+  for (const button of lesson.querySelectorAll("button")) button.disabled = isStill;
   lesson.dataset.step = content.step_index + 1;
   if (!previous) focusQuietly(part("title"));
   if (isNewStep) part("body").scrollTop = 0;
   const hasNewResult = ["verdict", "explanation", "violation"].some((key) => content[key] && content[key] !== previous?.[key]);
   if (hasNewResult) revealResult();
-});
+}
+on("lesson", showLesson);
 
 /** Scroll the lesson, but not the page or a page that embeds it, until as much of the result as fits is visible. */
 function revealResult() {
@@ -77,7 +80,7 @@ function revealResult() {
   part("body").scrollBy(0, Math.max(0, Math.min(result.bottom + 8 - view.bottom, result.top - view.top)));
 }
 
-on("lesson_place", ({ box, is_covered }) => {
+export function placeLesson({ box, is_covered }) {
   lesson.classList.toggle("over-tab", Boolean(box));
   lesson.classList.toggle("covered", is_covered);
   if (!box) return;
@@ -85,7 +88,8 @@ on("lesson_place", ({ box, is_covered }) => {
   for (const [name, pixels] of Object.entries({ left, top, width: right - left, height: bottom - top })) {
     lesson.style.setProperty(`--${name}`, `${pixels}px`);
   }
-});
+}
+on("lesson_place", placeLesson);
 
 // In a low window the panels scroll, and the text that lies over one of them has to follow.
 document.getElementById("surface").addEventListener("scroll", ({ target }) => {

@@ -8,6 +8,7 @@ import "./contents.js";
 import "./failure.js";
 import "./inspection.js";
 import "./progress.js";
+import "./first_picture.js";
 import "./address.js";
 import "./run_files.js";
 import "./lab.js";

@@ -8,7 +8,7 @@ const MAX_LENGTH = 100_000;
 const isObject = (value) => typeof value === "object" && value !== null && !Array.isArray(value);
 
 /** Return the stored records, or none if the storage is blocked or its content is damaged. */
-function readRecords() {
+export function readRecords() {
   try {
     const text = localStorage.getItem(KEY);
     const records = text.length <= MAX_LENGTH && JSON.parse(text);
