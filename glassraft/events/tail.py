@@ -32,8 +32,9 @@ next one starts with the node's full state.
 class NodeLogTail:
     """Reads one node's events, including rotated and gzipped files. Each read continues where the last one ended.
 
-    Of a segment that `is_wanted` rejects, only the `state` event is read. With `recent_only`, reading starts at the
-    last segment of the newest file. `warn` receives a description of any data that cannot be read.
+    Of a segment that `is_wanted` rejects, only the `state` event is read, unless it leads up to a wanted segment or
+    ends a file. With `recent_only`, reading starts at the last segment of the newest file. `warn` receives a
+    description of any data that cannot be read.
     """
 
     def __init__(
@@ -74,7 +75,7 @@ class NodeLogTail:
                 if first_line != self._first_line:
                     self._first_line, self._offset = first_line, 0
                 try:
-                    yield from self._read_file(path, file, is_newest=file is files[0][1])
+                    yield from self._read_file(path, file)
                 except (EOFError, zlib.error, gzip.BadGzipFile) as error:
                     self._warn_once_per_file(first_line, f"{path.name}: the gzip data is corrupt ({error})")
 
@@ -97,18 +98,22 @@ class NodeLogTail:
                     break
         return opened
 
-    def _read_file(self, path: Path, file: BinaryFile, *, is_newest: bool) -> Iterator[Event]:
+    def _read_file(self, path: Path, file: BinaryFile) -> Iterator[Event]:
         file.seek(self._offset)
+        unwanted = b""
         for segment, is_last in _read_segments(file):
             self._offset += len(segment)
             if self._recent_only and not is_last:
                 continue
             self._recent_only = False
-            first_line = segment[: segment.find(b"\n") + 1]
-            may_grow = is_newest and is_last  # The next call needs the state that these events lead to.
-            is_skipped = not may_grow and _STATE_EVENT_MARKER in first_line and not self._is_wanted(segment)
-            yield from self._parse_lines(path, [first_line] if is_skipped else segment.split(b"\n")[:-1])
-            self._has_skipped = is_skipped
+            if is_last or _STATE_EVENT_MARKER not in _first_line(segment) or self._is_wanted(segment):
+                yield from self._parse_lines(path, (unwanted + segment).split(b"\n")[:-1])
+                unwanted = b""
+                continue
+            if unwanted:
+                yield from self._parse_lines(path, [_first_line(unwanted)])
+                self._has_skipped = True
+            unwanted = segment
 
     def _parse_lines(self, path: Path, lines: Sequence[bytes]) -> Iterator[Event]:
         for start in range(0, len(lines), LINES_PER_PARSE_BATCH):
@@ -147,6 +152,10 @@ class PollMerger:
         count = max((position for position, event in enumerate(merged, 1) if id(event) in due), default=0)
         self._held = merged[count:]
         return merged[:count]
+
+
+def _first_line(lines: bytes) -> bytes:
+    return lines[: lines.find(b"\n") + 1]
 
 
 def _read_segments(file: BinaryFile) -> Iterator[tuple[bytes, bool]]:

@@ -115,6 +115,10 @@ FIELD_VALIDATORS_BY_TYPE_NAME: Mapping[str, FieldValueType] = {
         "[[index, term, kind, operation], ...]",
         _make_list_validator(_make_tuple_validator(_is_int, _is_int, _is_string, _is_string)),
     ),
+    "causes": FieldValueType(
+        "[[index, number of job state changes, cause, name], ...]",
+        _make_list_validator(_make_tuple_validator(_is_int, _is_int, _is_string, _is_string)),
+    ),
     "moves": FieldValueType(
         "[[job ID, old state, new state], ...]",
         _make_list_validator(
@@ -380,6 +384,11 @@ EVENT_TYPES: Mapping[str, EventType] = _index_event_types_by_name(
             "last": Field("int", "the last applied index"),
             "jobs": Field(
                 "moves", 'the resulting job state changes; "" is the state before submission and after deletion'
+            ),
+            "causes": Field(
+                "causes",
+                "the entry and cause of each run of `jobs`; the name is a submission's task or a claim's worker",
+                optional=True,
             ),
         },
         "The node applied committed entries to its state machine, the job queue.",

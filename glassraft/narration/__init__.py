@@ -5,6 +5,6 @@ repeated_event_summaries.py, node_and_job_wording.py, job_names.py and network_f
 why_question_for_event.py and history_position.py link a sentence to its explanation and its point in time. For a
 student's Raft, student_event_descriptions.py supplies sentences that give no reasons.
 
-The `logs` command is log_command.py (options), log_printer.py (output), log_narrator.py (sentences as final lines) and
-log_filter.py (selection).
+The `logs` command is log_command.py (options), log_printer.py (output), log_narrator.py (sentences as final lines),
+job_narrator.py (one job's life) and log_filter.py (selection).
 """

@@ -44,7 +44,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
         metavar="KIND",
         help=f"show only this kind of event (repeatable): {', '.join(EVENT_TYPES_BY_KIND)}",
     )
-    parser.add_argument("--job", metavar="ID", help="show only this job's state changes")
+    parser.add_argument("--job", metavar="ID", help="show this job's life: its state changes and their log entries")
     parser.add_argument(
         "-f", "--follow", action="store_true", help="print recent events, then new ones as they occur, until Ctrl-C"
     )

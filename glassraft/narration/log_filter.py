@@ -57,7 +57,8 @@ class LogFilter:
         if self.terms and not any(b'term":%d,' % term in lines for term in self.terms):
             return False
         if self.job is not None:
-            return format_job_id(self.job).encode() in lines or b"[%d," % self.job in lines
+            markers = format_job_id(self.job).encode(), b"[%d," % self.job, b'"event":"role"'
+            return any(marker in lines for marker in markers)
         if (not self.kinds or "replication" in self.kinds) and b'"success":false' in lines:
             return True
         return self._event_type_pattern.search(lines) is not None

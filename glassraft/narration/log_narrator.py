@@ -4,12 +4,10 @@ The window replaces a summary such as "commits entries 2 to 7" as it grows. A pr
 summary is held back until another sentence follows or `SUMMARY_INTERVAL_S` has passed.
 """
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from typing import Final, NamedTuple
 
 from glassraft.events import Event, Fold, ReplayedNode
-from glassraft.jobqueue.ids import format_job_id
-from glassraft.narration import node_and_job_wording
 from glassraft.narration.history_position import HISTORY_START_POSITION
 from glassraft.narration.log_filter import LogFilter, kind_of_event, term_of_event
 from glassraft.narration.narrator import EventSentence, Narrator
@@ -50,12 +48,9 @@ class LogNarrator:
         """The latest version of each summary that has not been printed, oldest first."""
         self._summaries_since = 0.0
         self._last_serial = 0
-        self._job_state, self._job_reported_up_to = "", 0
 
     def narrate(self, event: Event) -> list[LogLine]:
         """Return the lines that are complete after this event. A malformed event may raise an exception."""
-        if self._selection.job is not None:
-            return self._accepted(self._describe_job(event, self._selection.job))
         lines = self._describe_event(event)
         if lines or (self._summaries and not 0 <= event["ts"] - self._summaries_since < SUMMARY_INTERVAL_S):
             return self.finish_summaries() + lines
@@ -120,24 +115,6 @@ class LogNarrator:
             self._summaries_since = line.ts
         self._summaries.pop(key, None)
         self._summaries[key] = line
-
-    def _describe_job(self, event: Event, job: int) -> list[LogLine]:
-        """Describe each of the job's state changes once, for the first node that applies it."""
-        if event["event"] != "apply" or event["last"] <= self._job_reported_up_to:
-            return []
-        ids = (format_job_id(job), job)
-        changes = [(before, after) for id, before, after in event["jobs"] if id in ids]
-        if not changes:
-            return []
-        if event["first"] <= self._job_reported_up_to:  # Nodes apply the same entries in different batches.
-            while changes and changes[0][0] != self._job_state:
-                del changes[0]
-        entries, lines = node_and_job_wording.format_entry_range(event["first"], event["last"]), []
-        for before, self._job_state in changes:
-            change = node_and_job_wording.describe_job_state_changes((Counter([(before, self._job_state)]), job))
-            lines.append(LogLine(event["ts"], event["node"], event["term"], "job", f"applies {entries}: {change}"))
-        self._job_reported_up_to = event["last"]
-        return lines
 
     def _accepted(self, lines: list[LogLine]) -> list[LogLine]:
         return [line for line in lines if self._selection.accepts(line.term, line.kind)] if lines else lines

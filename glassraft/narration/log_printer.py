@@ -9,6 +9,7 @@ from typing import Final, TextIO
 
 from glassraft.events import Event, list_node_ids, merge_by_time
 from glassraft.events.tail import NodeLogTail, PollMerger
+from glassraft.narration.job_narrator import JobNarrator
 from glassraft.narration.log_filter import LogFilter
 from glassraft.narration.log_narrator import LogLine, LogNarrator
 from glassraft.util.console import escape_to_single_line
@@ -39,7 +40,11 @@ class LogPrinter:
         self._as_json = as_json
         self._tails: dict[int, NodeLogTail] = {}
         self._find_new_nodes(recent_only=recent_only)
-        self._narrator = LogNarrator(selection, include_followers=bool(selection.nodes) or len(self._tails) == 1)
+        self._narrator = (
+            LogNarrator(selection, include_followers=bool(selection.nodes) or len(self._tails) == 1)
+            if selection.job is None
+            else JobNarrator(selection, selection.job)
+        )
         self._merger = PollMerger()
         self._day: date | None = None
         self._has_seen_malformed_event = False

@@ -8,6 +8,7 @@ from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
+from json.encoder import encode_basestring_ascii
 from typing import Any
 
 from glassraft.events.writer import EventWriter
@@ -176,7 +177,8 @@ class EventRecorder:
             state for outcome in outcomes for _, _, state in outcome.transitions if state in FINISHED_STATES
         )
         jobs = ",".join(_encode_job_transitions(outcomes))
-        encoded = f'{{"first":{entries[0].index},"last":{entries[-1].index},"jobs":[{jobs}]}}'
+        causes = ",".join(_encode_causes(entries, outcomes))
+        encoded = f'{{"first":{entries[0].index},"last":{entries[-1].index},"jobs":[{jobs}],"causes":[{causes}]}}'
         self.writer.write_encoded("apply", self._term(), encoded)
         for outcome in outcomes:
             for name, due_ms, action, job, reason in outcome.schedule_events:
@@ -205,6 +207,17 @@ def _encode_job_transitions(outcomes: Sequence[EntryApplyResult]) -> list[str]:
         for old_state, numbers in outcome.removed:
             end = f'","{old_state}",""]'
             fragments.append('["' + ids.join_ids(numbers, f'{end},["') + end)
+    return fragments
+
+
+def _encode_causes(entries: Sequence[Entry], outcomes: Sequence[EntryApplyResult]) -> list[str]:
+    """Return the causes of the job state changes as JSON fragments, in the order of `_encode_job_transitions`."""
+    fragments = []
+    for entry, outcome in zip(entries, outcomes, strict=True):
+        for count, cause, name in outcome.causes:
+            fragments.append(f'[{entry.index},{count},"{cause}",{encode_basestring_ascii(name)}]')
+        for _, numbers in outcome.removed:
+            fragments.append(f'[{entry.index},{len(numbers)},"deleted",""]')
     return fragments
 
 

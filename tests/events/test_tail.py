@@ -65,14 +65,14 @@ def test_log_of_a_fresh_cluster_is_read_from_its_start(make_node, tmp_path):
     assert seqs(log.read_new_events()) == [1, 2]
 
 
-def test_unwanted_segments_yield_only_their_state_event(make_node, tmp_path):
+def test_unwanted_segment_is_read_only_if_it_precedes_a_wanted_one(make_node, tmp_path):
     node = make_node(ring=10)
-    write_entries(node, 15)
+    write_entries(node, 30)
     node.writer.close()
-    events = list(NodeLogTail(tmp_path, 1, pytest.fail, lambda lines: b"[[6," in lines).read_new_events())
+    events = list(NodeLogTail(tmp_path, 1, pytest.fail, lambda lines: b"[[11," in lines).read_new_events())
     indexes = [event["entries"][0][0] for event in events if event["event"] == "append"]
-    assert indexes == [6, 7, 8, 9, 10]
-    assert [event["event"] for event in events].count("state") == 4
+    assert indexes == [*range(6, 16), *range(26, 31)]
+    assert [event["event"] for event in events].count("state") == 7
 
 
 def test_recent_only_starts_at_the_last_state_event(make_node, tmp_path):

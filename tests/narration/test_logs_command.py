@@ -203,7 +203,59 @@ def test_burst_of_commits_is_printed_once_with_its_final_range(tmp_path, logs):
     ]
 
 
-def test_job_filter_shows_each_state_change_once(tmp_path, logs):
+def change_job(script, node, index, before, after, cause, name=""):
+    """Apply an entry that changes another job and then job a200."""
+    jobs = [["a201", "scheduled", "ready"], ["a200", before, after]]
+    script.write(
+        node, "apply", first=index, last=index, jobs=jobs, causes=[[index, 1, "came_due", ""], [index, 1, cause, name]]
+    )
+
+
+def test_job_filter_tells_the_jobs_life_across_a_change_of_leader(tmp_path, logs):
+    script = elected_script()
+    script.append(1, 3)
+    script.commit(1, 2, 0, [1, 2])
+    change_job(script, 1, 2, "", "ready", "submitted", "{nap}")
+    script.append(2, 3, term=1)
+    change_job(script, 2, 2, "", "ready", "submitted", "{nap}")
+    record(script, tmp_path, 1, "killed")
+    script.elect(2, 3)  # Its no-op entry replaces entry 4.
+    script.commit(2, 4, 2, [2, 3])
+    change_job(script, 2, 3, "ready", "running", "taken", "w1")
+    script.append(2, 1)
+    script.commit(2, 5, 4, [2, 3])
+    change_job(script, 2, 5, "running", "dead", "lease_expired")
+    record(script, tmp_path, 2, "killed")
+    assert logs(save(script, tmp_path), "--job", "a200") == [
+        "n1 appends entry 2 and starts to replicate it",
+        "n1 appends entry 3 and starts to replicate it",
+        "n1 commits entry 2, stored on n2 and itself (2 of 3)",
+        "n1 applies entry 2: job a200 is submitted (task {nap})",
+        "n1 is killed by the launcher",
+        "n2 becomes leader of term 2",
+        "n2 commits entry 3, stored on n3 and itself (2 of 3)",
+        "n2 applies entry 3: job a200 is claimed by worker w1",
+        "n2 appends entry 5 and starts to replicate it",
+        "n2 commits entry 5, stored on n3 and itself (2 of 3)",
+        "n2 applies entry 5: job a200 has failed and is dead (its lease expired)",
+    ]
+    assert logs(tmp_path, "--job", "a300") == []
+
+
+def test_job_filter_omits_an_overwritten_entry_with_the_same_index(tmp_path, logs):
+    script = elected_script()
+    script.append(1, 2)
+    script.append(2, 1, term=1)
+    script.elect(2, 3)
+    script.append(2, 1)
+    change_job(script, 2, 3, "", "ready", "submitted", "nap")
+    assert logs(save(script, tmp_path), "--job", "a200") == [
+        "n2 appends entry 3 and starts to replicate it",
+        "n2 applies entry 3: job a200 is submitted (task nap)",
+    ]
+
+
+def test_job_filter_shows_each_state_change_once_in_logs_without_causes(tmp_path, logs):
     script = elected_script()
     submitted, claimed = ("a200", "", "ready"), ("a200", "ready", "running")
     script.apply(1, 2, 2, submitted, ("a201", "", "ready"))

@@ -375,6 +375,8 @@ def test_apply_events_record_job_state_changes(leader: ReplicaHarness) -> None:
     events = [json.loads(line) for line in leader.writer.since(0, 4_000)[0]]
     moves = [move for event in events if event["event"] == "apply" for move in event["jobs"]]
     assert moves == [[job, "", "ready"], [job, "ready", "running"]]
+    causes = [cause for event in events if event["event"] == "apply" for cause in event["causes"]]
+    assert causes == [[2, 1, "submitted", "nothing"], [3, 1, "taken", "take"]]
 
 
 def test_apply_event_lists_job_removals_after_other_state_changes(leader: ReplicaHarness) -> None:

@@ -63,6 +63,8 @@ class EntryApplyResult:
     """Index of the log entry that executed the command. For a duplicate, this is the index of the original."""
     removed: Sequence[tuple[str, Sequence[int]]] = ()
     """The jobs that this log entry deleted after its state changes, as groups of (state, ascending job IDs)."""
+    causes: Sequence[tuple[int, str, str]] = ()
+    """The cause of each run of `transitions`: (length, job event, a submission's task or a claim's worker or "")."""
 
 
 def _count_job_ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
@@ -230,7 +232,9 @@ class StateMachine:
         rejection = response if isinstance(response, Rejection) else None
         response = None if isinstance(response, Rejection) else response
         effects = (store.transitions, store.schedule_events, store.events)
-        return EntryApplyResult(response, rejection, *effects, store.rows_read, store.executed_index, store.removed)
+        return EntryApplyResult(
+            response, rejection, *effects, store.rows_read, store.executed_index, store.removed, store.causes
+        )
 
     def flush(self) -> None:
         """Write all in-memory state to the tables. Call this once per transaction, before committing."""

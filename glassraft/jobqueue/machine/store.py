@@ -196,6 +196,7 @@ class Store:
         self.batch_transitions: dict[tuple[int, str, str], int] = {}
         self._last_position = ids.IDS_PER_LOG_ENTRY
         self.transitions: list[tuple[int, str, str]] = []
+        self.causes: list[tuple[int, str, str]] = []
         self.removed: list[tuple[str, Sequence[int]]] = []
         self.events: list[tuple[str, dict[str, Any]]] = []
         self.schedule_events: list[PeriodicScheduleEvent] = []
@@ -233,6 +234,7 @@ class Store:
         self.index = index
         self.term = term
         self.transitions = []
+        self.causes = []
         self.removed = []
         self.schedule_events = []
         self.events = []
@@ -309,6 +311,8 @@ class Store:
         The caller then updates the jobs' rows with these numbers. A history keeps the last 50 transitions. Pass
         `token` and `worker` if the transition starts an attempt.
         """
+        if jobs:
+            self.causes.append((len(jobs), event, worker or ""))
         numbers = []
         partitioned = self.partitions.partitioned_queues
         for (queue, before), similar_jobs in groupby(jobs, _get_queue_and_state):

@@ -5,6 +5,7 @@ debounce.py has the rules that are specific to debounced submissions.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import groupby
 from typing import Any, Final, TypeAlias
 
 from glassraft.jobqueue import ids
@@ -174,6 +175,8 @@ def _insert_jobs(
             store.partitions.record_job_transition(queue, get("partition"), STATE_OF_NONEXISTENT_JOB, READY)
         if "key" in item:
             claims.append((queue, item["key"], job, None))
+    for task, same_task in groupby([item["task"] for _, item in new]):
+        store.causes.append((len(list(same_task)), "submitted", task))
     for (queue, state), count in moves.items():
         check_transition("submitted", STATE_OF_NONEXISTENT_JOB, state)
         store.counts.record_transition(queue, "submitted", STATE_OF_NONEXISTENT_JOB, state, count)
