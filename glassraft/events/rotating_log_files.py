@@ -45,8 +45,8 @@ def find_event_files(directory: Path) -> dict[int, list[tuple[int, Path]]]:
 
 
 def is_event_file(name: str) -> bool:
-    """Return whether `name`, a file name without a directory, is that of an event file."""
-    return _EVENT_FILE_NAME_PATTERN.fullmatch(name) is not None
+    """Return whether `name`, a file name without a directory, is that of a node's or the launcher's event file."""
+    return name == LAUNCHER_FILE_NAME or _EVENT_FILE_NAME_PATTERN.fullmatch(name) is not None
 
 
 class EventFile:

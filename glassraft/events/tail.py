@@ -54,7 +54,7 @@ class NodeLogTail:
         self._last_seq, self._last_ts = 0, 0.0
         self._has_skipped = False
         self._damaged_files: set[bytes] = set()
-        self._launcher_events = LauncherEventInserter(directory, node)
+        self._launcher_events = LauncherEventInserter(directory)
 
     def read_new_events(self) -> Iterator[Event]:
         """Yield the events written since the last call, including the launcher's events about the node.

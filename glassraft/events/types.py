@@ -273,10 +273,12 @@ EVENT_TYPES: Mapping[str, EventType] = _index_event_types_by_name(
         "fault",
         {
             "kind": Field("str", '"kill", "pause", "resume" or "damage"'),
-            "text": Field("str", "what is damaged", optional=True),
+            "text": Field("str", "what is damaged, or the reason for an exit that was not requested", optional=True),
+            "process": Field("int", "in launcher.jsonl, the process ID", optional=True),
             "indexes": Field("indexes", "the damaged log entries", optional=True),
         },
-        "The simulator acted on the node, which cannot log that itself. It occurs only in recordings of scenarios.",
+        "The simulator or the launcher acted on the node, which cannot log that itself. "
+        "It occurs only in recordings of scenarios and in launcher.jsonl.",
     ),
     EventType(
         "lab_call",

@@ -12,7 +12,7 @@ from glassraft.events import Event, ReplayedNode
 from glassraft.jobqueue.ids import format_job_id
 from glassraft.jobqueue.states import UNFINISHED_STATES
 from glassraft.narration.log_filter import LogFilter
-from glassraft.narration.log_narrator import LogLine, describe_launcher_event
+from glassraft.narration.log_narrator import LogLine, describe_fault
 from glassraft.narration.node_and_job_wording import describe_job_state_changes, format_entry_range, format_nodes
 
 _WORDING_BY_CAUSE: Final = {
@@ -77,8 +77,8 @@ class JobNarrator:
             self._hold(event, "replication", "commits entry {}, " + stored, range(event["was"] + 1, event["index"] + 1))
         elif name == "role" and is_unfinished:
             self._hold(event, "election", f"becomes leader of term {node.term}")
-        elif name == "launcher" and is_unfinished:
-            self._held.append(_HeldLine(describe_launcher_event(event)))
+        elif name == "fault" and is_unfinished:
+            self._held.append(_HeldLine(describe_fault(event)))
 
     def _hold_state_changes(self, event: Event, node: ReplayedNode) -> None:
         """Describe each of the job's state changes once, for the first node that applies it."""

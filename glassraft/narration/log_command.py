@@ -1,14 +1,19 @@
 """The options and error handling of the `logs` command, which cluster.py and the `glassraft` program share."""
 
 import argparse
+import re
 import sys
+from itertools import islice
+from operator import itemgetter
 from pathlib import Path
 from typing import Final
 
 from glassraft import config
 from glassraft.errors import BadArgument
 from glassraft.events import list_node_ids
-from glassraft.jobqueue.ids import parse_job_id
+from glassraft.events.tail import NodeLogTail
+from glassraft.jobqueue.ids import IDS_PER_LOG_ENTRY, make_job_id, parse_job_id
+from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_offset
 from glassraft.narration.log_filter import EVENT_TYPES_BY_KIND, LogFilter
 from glassraft.narration.log_printer import LogPrinter
 from glassraft.narration.node_and_job_wording import format_nodes
@@ -44,7 +49,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
         metavar="KIND",
         help=f"show only this kind of event (repeatable): {', '.join(EVENT_TYPES_BY_KIND)}",
     )
-    parser.add_argument("--job", metavar="ID", help="show this job's life: its state changes and their log entries")
+    parser.add_argument("--job", metavar="ID", help="show one job's life; give its ID, or its number in the window")
     parser.add_argument(
         "-f", "--follow", action="store_true", help="print recent events, then new ones as they occur, until Ctrl-C"
     )
@@ -63,11 +68,11 @@ def run(options: argparse.Namespace, config_file: Path | str | None, *, as_json:
         BadArgument: The job ID is invalid, or the logs are missing or unreadable.
         ConfigError: The configuration is needed and cannot be loaded.
     """
-    job = None if options.job is None else parse_job_id(options.job)
-    selection = LogFilter(options.node, options.term, options.kind, job)
     directory = options.directory or config.load(config_file).folders.logs
-    recent_only = options.follow and not options.term and job is None
+    recent_only = options.follow and not options.term and options.job is None
     try:
+        job = None if options.job is None else _parse_job(options.job, directory)
+        selection = LogFilter(options.node, options.term, options.kind, job)
         if problem := _describe_missing_logs(directory, selection):
             if not options.follow:
                 raise BadArgument(problem)
@@ -98,6 +103,18 @@ def _describe_missing_logs(directory: Path, selection: LogFilter) -> str:
     if missing := set(selection.nodes) - set(present):
         return f"{directory} has no event log for {format_nodes(missing)}, only for {format_nodes(present)}"
     return ""
+
+
+def _parse_job(text: str, directory: Path) -> int:
+    """Parse a job ID, or the window's short name (job_names.py) for a job of the cluster that logged last."""
+    name = re.fullmatch(r"(\d{1,16})(?:\.(\d{1,4}))?", text)
+    if name is None or int(name[2] or 0) >= IDS_PER_LOG_ENTRY:
+        return parse_job_id(text)
+    nodes = list_node_ids(directory) if directory.is_dir() else []
+    tails = [NodeLogTail(directory, node, lambda _: None, recent_only=True) for node in nodes]
+    states = [state for tail in tails for state in islice(tail.read_new_events(), 1)]
+    cluster_id = max(states, key=itemgetter("ts"), default={}).get("cluster_id", "")
+    return make_job_id(derive_log_index_to_job_id_offset(cluster_id) + int(name[1]), int(name[2] or 0))
 
 
 def _parse_node(text: str) -> int:

@@ -16,7 +16,7 @@ EVENT_TYPES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {
     "snapshot": ("compact", "snapshot", "doubt", "install"),
     "membership": ("membership",),
     "network": ("links", "lost"),
-    "node": ("start", "stop", "launcher", "remark"),
+    "node": ("start", "stop", "fault", "remark"),
     "repair": ("damage", "repair"),
     "warning": ("trouble", "answer"),
 }

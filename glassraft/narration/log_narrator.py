@@ -5,6 +5,7 @@ summary is held back until another sentence follows or `SUMMARY_INTERVAL_S` has 
 """
 
 from collections import defaultdict
+from itertools import dropwhile
 from typing import Final, NamedTuple
 
 from glassraft.events import Event, Fold, ReplayedNode
@@ -15,12 +16,7 @@ from glassraft.narration.repeated_event_summaries import EventTimeAndHistoryPosi
 
 SUMMARY_INTERVAL_S: Final = 1.0
 
-_LAUNCHER_ACTION_WORDING: Final = {
-    "killed": "is killed by the launcher",
-    "paused": "is paused by the launcher",
-    "resumed": "is resumed by the launcher",
-    "exited": "exits: {reason}",
-}
+_FAULT_PARTICIPLES: Final = {"kill": "killed", "pause": "paused", "resume": "resumed", "damage": "damaged"}
 
 
 class LogLine(NamedTuple):
@@ -62,7 +58,7 @@ class LogNarrator:
             self._hold_summary_sentence(sentence)
         self._narrator.end_commit_summary()
         self._follower_summarisers.clear()
-        lines = sorted(self._summaries.values(), key=lambda line: line.kind == "job")  # Commit comes before apply.
+        lines = list(self._summaries.values())
         self._summaries.clear()
         return self._accepted(lines)
 
@@ -73,9 +69,7 @@ class LogNarrator:
 
     def _describe_event(self, event: Event) -> list[LogLine]:
         name, node = event["event"], self._fold.nodes.get(event["node"])
-        if name == "launcher":
-            return self._accepted([describe_launcher_event(event)])
-        lines = []
+        lines = self._accepted([describe_fault(event)]) if name == "fault" else []
         for sentence in self._narrator.narrate(event, self._fold):
             if sentence.summary_topic:
                 self._hold_summary_sentence(sentence)
@@ -113,15 +107,22 @@ class LogNarrator:
     def _hold_summary(self, key: object, line: LogLine) -> None:
         if not self._summaries:
             self._summaries_since = line.ts
+        later = list(dropwhile(lambda item: item[0] != key, self._summaries.items()))[1:]
         self._summaries.pop(key, None)
         self._summaries[key] = line
+        for other_key, other in later:
+            if (line.kind, other.kind, other.node) == ("replication", "job", line.node):  # Commit comes before apply.
+                self._summaries[other_key] = self._summaries.pop(other_key)._replace(ts=line.ts)
 
     def _accepted(self, lines: list[LogLine]) -> list[LogLine]:
         return [line for line in lines if self._selection.accepts(line.term, line.kind)] if lines else lines
 
 
-def describe_launcher_event(event: Event) -> LogLine:
-    text = _LAUNCHER_ACTION_WORDING[event["action"]].format(reason=event["reason"])
+def describe_fault(event: Event) -> LogLine:
+    """Describe what the launcher or a scenario's script did to a node, or an exit that the launcher observed."""
+    text = f"is {_FAULT_PARTICIPLES[event['kind']]} by the {'launcher' if 'process' in event else 'script'}"
+    if event["kind"] == "kill" and event.get("text"):
+        text = f"exits: {event['text']}"
     return LogLine(event["ts"], event["node"], event["term"], "node", text)
 
 

@@ -62,8 +62,8 @@ class ManagedProcess:
         on_exit: Called with a `ProcessExit` after each exit.
         on_line: Called with the process's name and each line of stdout except the ready line.
         shown_errors: Pattern of the lines of stderr that are passed to `on_line` too.
-        record: Called for each pause, resumption, kill and failure, with the process ID, the action, its Unix time
-            and the reason for a failure.
+        record: Called with the process ID, "pause", "resume" or "kill", the Unix time, and a reason. The reason is
+            empty unless the "kill" is a failure that was not requested.
     """
 
     def __init__(
@@ -186,7 +186,7 @@ class ManagedProcess:
                 raise SupervisorError(f"{self.name} is already paused")
             child, now = self._require_running_child(), time.time()
             child.pause()
-            self._record(child.pid, "paused", now, "")
+            self._record(child.pid, "pause", now, "")
             self._set_status("paused")
 
     def resume(self) -> None:
@@ -199,7 +199,7 @@ class ManagedProcess:
             if self._status != "paused":
                 raise SupervisorError(f"{self.name} is not paused")
             child = self._require_running_child()
-            self._record(child.pid, "resumed", time.time(), "")  # first, so that it precedes the process's events
+            self._record(child.pid, "resume", time.time(), "")  # first, so that it precedes the process's events
             child.resume()
             self._set_status("running" if self._ready else "starting")
 
@@ -255,9 +255,9 @@ class ManagedProcess:
             exit_info = ProcessExit(self.name, child.pid, returncode, requested, reason, errors)
             self.last_exit = exit_info
             if requested == "killed":
-                self._record(child.pid, "killed", self._exit_requested_at, "")
+                self._record(child.pid, "kill", self._exit_requested_at, "")
             elif returncode != 0:
-                self._record(child.pid, "exited", time.time(), reason)
+                self._record(child.pid, "kill", time.time(), reason)
             self._set_status("killed" if requested == "killed" else "exited")
         self._on_exit(exit_info)
 

@@ -11,8 +11,10 @@ import pytest
 import visualizer
 from glassraft.errors import GlassraftError
 from glassraft.gui.event_sources.base import RecordedEventSource
+from glassraft.gui.export import screenshot
 from glassraft.util.console import quote_command
 from tests.gui.event_files import write_logs
+from tests.narration.log_files import elected_script, record, save
 
 
 @pytest.fixture
@@ -30,6 +32,23 @@ def test_archive_has_same_events_as_log_directory(packed_run: Path) -> None:
     assert list(source.events()) == list(unpacked.events())
     source.stop()
     assert not source.directory.exists()
+
+
+def test_packed_run_shows_the_launchers_pause_and_kill_at_their_times(tmp_path: Path) -> None:
+    script = elected_script()
+    record(script, tmp_path, 2, "pause")
+    record(script, tmp_path, 3, "kill")
+    record(script, tmp_path, 2, "resume")
+    for node in (1, 2):
+        script.reset_timer(node)
+    visualizer.pack_run(tmp_path / "run.pyz", save(script, tmp_path))
+    source = RecordedEventSource(tmp_path / "run.pyz")
+    shown = []
+    for at_s in (0.5, 2.0, 4.0, 5.5):
+        model = screenshot._load_recording_at_time(source, at_s, real_timing=False).model
+        shown.append((model.node_availability(2), model.node_availability(3)))
+    source.stop()
+    assert shown == [("running", "running"), ("paused", "running"), ("paused", "killed"), ("running", "killed")]
 
 
 def test_pack_prints_quoted_commands_to_open_archive(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -3,6 +3,7 @@
 import io
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -15,7 +16,7 @@ from glassraft.gui.controllers import node_and_network_actions as actions
 from glassraft.narration.log_filter import EVENT_TYPES_BY_KIND, LogFilter
 from glassraft.narration.log_printer import LogPrinter
 from tests.explain.harness import ScenarioHarness
-from tests.gui.event_streams import EventScript
+from tests.narration.log_files import elected_script, record, save
 from tests.support.scripts import ROOT
 
 FAILOVER = """
@@ -58,29 +59,6 @@ def sentences(output):
     return [line.split("  ", 1)[1] for line in output.splitlines() if not line.startswith("--")]
 
 
-def save(script, directory):
-    for node in script.members:
-        lines = [json.dumps(event, separators=(",", ":")) + "\n" for event in script.events if event["node"] == node]
-        (directory / f"node-{node}.jsonl").write_text("".join(lines), encoding="ascii")
-    return directory
-
-
-def record(script, directory, node, action, **fields):
-    """Append an event to the launcher's log, with a second of idle time before and after it."""
-    now = script.start_time + script.elapsed_s + 1
-    script.elapsed_s += 2
-    event = {"ts": now, "mono": now, "clock": 0, "node": node, "seq": 0, "event": "launcher"}
-    with (directory / "launcher.jsonl").open("a", encoding="ascii") as file:
-        print(json.dumps(event | {"process": 1000 + node, "action": action, "reason": ""} | fields), file=file)
-
-
-def elected_script():
-    script = EventScript(members=[1, 2, 3])
-    script.start(1, 2, 3)
-    script.elect(1, 2, 3)
-    return script
-
-
 def test_election_is_in_causal_order_and_fits_one_screen(failover, logs):
     lines = logs(failover, "--term", "2")
     steps = ("n2 times out and sends PreVote", "would vote for n2", "n2 wins the PreVote", "n2 sends RequestVote")
@@ -105,15 +83,19 @@ def test_pre_vote_is_shown_with_the_term_that_the_node_is_in(failover, capsys):
     assert {line["term"] for line in lines if "sends PreVote" in line["text"] or "would" in line["text"]} == {1}
 
 
+def test_scripted_kill_is_listed(failover, logs):
+    assert "n1 is killed by the script" in logs(failover, "--kind", "node")
+
+
 def test_launchers_events_are_listed_in_time_order(tmp_path, logs):
     script = elected_script()
-    record(script, tmp_path, 2, "paused")
-    record(script, tmp_path, 3, "killed")
+    record(script, tmp_path, 2, "pause")
+    record(script, tmp_path, 3, "kill")
     script.send_message(1, 3, "AppendEntries", lost="not connected")
-    record(script, tmp_path, 3, "exited", process=77, reason="exit status 3: port in use")
-    record(script, tmp_path, 2, "resumed")
+    record(script, tmp_path, 3, "kill", process=77, text="exit status 3: port in use")
+    record(script, tmp_path, 2, "resume")
     script.write(3, "start", pid=78)
-    record(script, tmp_path, 3, "killed", process=78)
+    record(script, tmp_path, 3, "kill", process=78)
     assert logs(save(script, tmp_path))[-7:] == [
         "n2 is paused by the launcher",
         "n3 is killed by the launcher",
@@ -128,7 +110,7 @@ def test_launchers_events_are_listed_in_time_order(tmp_path, logs):
 @pytest.mark.parametrize("restart", [{}, {"mono": 5.0}], ids=["same boot", "after a reboot"])
 def test_kill_keeps_its_place_if_the_clock_is_set_back(tmp_path, logs, restart):
     script = elected_script()
-    record(script, tmp_path, 1, "killed", ts=900.0)
+    record(script, tmp_path, 1, "kill", ts=900.0)
     script.write(1, "start", pid=78, ts=800.0, **restart)
     assert logs(save(script, tmp_path), "--node", "1")[-3:] == [
         "n1 appends a no-op entry for term 1 at index 1",
@@ -141,9 +123,9 @@ def test_launchers_events_of_an_earlier_run_and_damaged_ones_are_omitted(tmp_pat
     script = elected_script()
     before = logs(save(script, tmp_path))
     (tmp_path / "launcher.jsonl").write_bytes(b'\xff\n[]\n{"ts":\n')
-    record(script, tmp_path, 1, "killed", ts=5.0, mono=5.0)
-    record(script, tmp_path, 1, "killed", ts=5.0, process=9)
-    record(script, tmp_path, 1, "killed", mono="soon")
+    record(script, tmp_path, 1, "kill", ts=5.0, mono=5.0)
+    record(script, tmp_path, 1, "kill", ts=5.0, process=9)
+    record(script, tmp_path, 1, "kill", mono="soon")
     record(script, tmp_path, 1, "teleported")
     assert logs(tmp_path) == before
 
@@ -152,7 +134,7 @@ def test_following_prints_a_kill_once(tmp_path):
     script, output = elected_script(), io.StringIO()
     printer = LogPrinter(save(script, tmp_path), LogFilter(kinds=["node"]), output, pytest.fail, recent_only=True)
     printer.print_existing()
-    record(script, tmp_path, 1, "killed")
+    record(script, tmp_path, 1, "kill")
     for _ in range(4):
         printer.poll()
     assert sentences(output.getvalue()).count("n1 is killed by the launcher") == 1
@@ -203,6 +185,24 @@ def test_burst_of_commits_is_printed_once_with_its_final_range(tmp_path, logs):
     ]
 
 
+def test_summaries_are_in_time_order_and_commit_comes_before_apply(tmp_path, capsys):
+    script = elected_script()
+    for index in range(2, 50):
+        script.elapsed_s += 0.3
+        script.commit(1, index, index - 1, [1, 2])
+        if index % 7 == 0:
+            script.write(2, "trouble", about="disk", text="low", over=False)
+        script.apply(1, index, index, ("a100", "", "ready"))
+    assert main(["logs", "--json", "--directory", str(save(script, tmp_path))]) == 0
+    lines = [json.loads(line) for line in capsys.readouterr().out.splitlines()]
+    assert lines == sorted(lines, key=lambda line: line["ts"])
+    committed = 0
+    for line in lines:
+        if found := re.match(r"(commits|applies) entr\w+ (?:\d+ to )?(\d+)", line["text"]):
+            committed = int(found[2]) if found[1] == "commits" else committed
+            assert int(found[2]) <= committed
+
+
 def change_job(script, node, index, before, after, cause, name=""):
     """Apply an entry that changes another job and then job a200."""
     jobs = [["a201", "scheduled", "ready"], ["a200", before, after]]
@@ -218,14 +218,14 @@ def test_job_filter_tells_the_jobs_life_across_a_change_of_leader(tmp_path, logs
     change_job(script, 1, 2, "", "ready", "submitted", "{nap}")
     script.append(2, 3, term=1)
     change_job(script, 2, 2, "", "ready", "submitted", "{nap}")
-    record(script, tmp_path, 1, "killed")
+    record(script, tmp_path, 1, "kill")
     script.elect(2, 3)  # Its no-op entry replaces entry 4.
     script.commit(2, 4, 2, [2, 3])
     change_job(script, 2, 3, "ready", "running", "taken", "w1")
     script.append(2, 1)
     script.commit(2, 5, 4, [2, 3])
     change_job(script, 2, 5, "running", "dead", "lease_expired")
-    record(script, tmp_path, 2, "killed")
+    record(script, tmp_path, 2, "kill")
     assert logs(save(script, tmp_path), "--job", "a200") == [
         "n1 appends entry 2 and starts to replicate it",
         "n1 appends entry 3 and starts to replicate it",
@@ -240,6 +240,15 @@ def test_job_filter_tells_the_jobs_life_across_a_change_of_leader(tmp_path, logs
         "n2 applies entry 5: job a200 has failed and is dead (its lease expired)",
     ]
     assert logs(tmp_path, "--job", "a300") == []
+
+
+def test_job_filter_accepts_the_windows_name_for_a_job(tmp_path, logs):
+    script = elected_script()
+    for event in script.events:
+        event["cluster_id"] = "4.20-seed"  # The IDs of this cluster start at entry 32.
+    script.apply(1, 2, 2, ("b1200", "", "ready"), ("b1201", "", "scheduled"))
+    assert logs(save(script, tmp_path), "--job", "2") == ["n1 applies entry 2: job b1200 is submitted"]
+    assert logs(tmp_path, "--job", "2.1") == ["n1 applies entry 2: job b1201 is scheduled for later"]
 
 
 def test_job_filter_omits_an_overwritten_entry_with_the_same_index(tmp_path, logs):

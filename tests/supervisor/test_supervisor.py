@@ -371,11 +371,11 @@ def test_pauses_kills_and_unexpected_exits_are_recorded(make_supervisor: MakeSup
     assert supervisor.node(2).wait_gone(60)
     supervisor.stop(3, grace_s=60)
     events = read_file(config.folders.logs / "launcher.jsonl")
-    assert [(event["node"], event["process"], event["action"], event["reason"]) for event in events] == [
-        (1, first, "paused", ""),
-        (1, first, "resumed", ""),
-        (1, first, "killed", ""),
-        (2, second, "exited", "killed by signal 9 (SIGKILL)"),
+    assert [(event["node"], event["process"], event["kind"], event["text"]) for event in events] == [
+        (1, first, "pause", ""),
+        (1, first, "resume", ""),
+        (1, first, "kill", ""),
+        (2, second, "kill", "killed by signal 9 (SIGKILL)"),
     ]
 
 

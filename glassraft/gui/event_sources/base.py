@@ -6,12 +6,14 @@ A source never blocks the window: `drain` returns immediately.
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any, Final, Literal, Protocol
 
 from glassraft.errors import GlassraftError
-from glassraft.events import Event, merge_by_time, read_file
+from glassraft.events import Event, read_file
 from glassraft.events.background_reader import read_events_in_background
+from glassraft.events.launcher_log import merge_with_launcher_events
 from glassraft.events.rotating_log_files import find_event_files
 from glassraft.gui.event_sources.lazy_event_batch_parsing import UnparsedEventBatch
 from glassraft.gui.event_sources.run_archive import unpack_run_archive
@@ -127,7 +129,8 @@ class RecordedEventSource:
     def events(self) -> Iterator[Event]:
         """Return an iterator over all events of the run in chronological order."""
         self.read_problems = []
-        return align_send_times(read_events_in_background(self.directory, merge_by_time, self.read_problems))
+        merge = partial(merge_with_launcher_events, self.directory)
+        return align_send_times(read_events_in_background(self.directory, merge, self.read_problems))
 
     def log_and_return_read_warning(self) -> str:
         """Log a warning about the unreadable parts of the event files. Call this after all events have been read.

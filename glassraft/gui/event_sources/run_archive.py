@@ -11,7 +11,7 @@ from shutil import copyfileobj
 from typing import Final
 
 from glassraft.errors import GlassraftError
-from glassraft.events.rotating_log_files import find_event_files, is_event_file
+from glassraft.events.rotating_log_files import is_event_file
 
 ARCHIVE_MAIN_SCRIPT: Final = """\
 import sys
@@ -32,8 +32,8 @@ def pack_run_archive(directory: Path, file: Path, checkout: Path) -> None:
         raise GlassraftError("packing a run needs the visualizer's source files; run --pack from a checkout")
     try:
         with zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
-            for node_files in find_event_files(directory).values():
-                for _age, path in node_files:
+            for path in sorted(directory.iterdir()):
+                if is_event_file(path.name):
                     archive.write(path, path.name)
             archive.writestr("__main__.py", ARCHIVE_MAIN_SCRIPT)
             for path in sources:

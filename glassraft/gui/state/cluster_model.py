@@ -360,7 +360,7 @@ class ClusterModel:
         if self.start_time is None or at < self.start_time:  # A node that is contacted later may report earlier events.
             self.start_time = at
         if name == "fault":
-            return self._apply_simulated_fault(event, at)
+            return self._apply_fault(event, at)
         if "pid" in event:
             self._detect_node_restart(id, event, at)
         if (status := self.statuses.get(id)) and self._shows_node_running_again(event, at, status):
@@ -417,8 +417,8 @@ class ClusterModel:
         # A script writes comments and cut links to the file of a paused node too.
         return status.state == "silent" and at > status.since and event["event"] not in ("state", "remark", "links")
 
-    def _apply_simulated_fault(self, event: Event, at: float) -> None:
-        """Apply a kill, a pause, a resumption or damage at the moment at which the script caused it."""
+    def _apply_fault(self, event: Event, at: float) -> None:
+        """Apply a kill, a pause, a resumption or damage at the moment at which a script or the launcher caused it."""
         id, state = event["node"], _STATE_BY_FAULT.get(event["kind"])
         self._replay_event(event, "fault", at, animate=False)
         if state is not None:
