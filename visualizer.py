@@ -143,7 +143,7 @@ def find_lesson(number: int, part: int) -> CatalogEntry:
         known = {lesson.lesson_number for lesson in lessons}
         firsts, lasts = (sorted(each for each in known if each + step not in known) for step in (-1, 1))
         ranges = ", ".join(f"{first} to {last}" for first, last in zip(firsts, lasts, strict=True))
-        raise ConfigError(f"there is no lesson with the ID {number}; the IDs are {ranges}")
+        raise ConfigError(f"no lesson has the ID {number}; the IDs are {ranges}")
     if not 1 <= part <= len(parts):
         raise ConfigError(f"lesson ID {number} has no part {part}; its parts are 1 to {len(parts)}")
     return parts[part - 1]

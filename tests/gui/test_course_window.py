@@ -182,7 +182,7 @@ def test_closing_the_course_closes_the_lesson_that_took_its_place(window):
 @on_tk
 def test_course_stays_open_and_explains_why_a_lesson_cannot_be_opened(window):
     window.activate_element(("lesson", 999))
-    assert "there is no lesson with the ID 999" in window.notice
+    assert "no lesson has the ID 999" in window.notice
     assert window.surface.root.state() == "normal"
 
 

@@ -43,7 +43,7 @@ def lesson_driver(screen: Screen, tmp_path: Path) -> Iterator[WindowDriver]:
 def test_answer_key_is_ignored_after_step_has_run(lesson_driver: WindowDriver) -> None:
     runner = lesson_driver.window.guide
     assert runner.current_step.displayed_choices == [1, 0]
-    lesson_driver.press("a", "c")  # A is the second choice in the file, and there is no C.
+    lesson_driver.press("a", "c")  # A is the second choice in the file, and C does not exist.
     lesson_driver.wait_until(lambda: runner.selected_choice == 1)
     lesson_driver.press(" ")
     lesson_driver.wait_until(lambda: runner.has_step_run)

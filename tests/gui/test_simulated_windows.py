@@ -47,7 +47,7 @@ def test_windows_take_turns_on_one_surface_without_threads_or_processes(windows,
 @pytest.mark.parametrize(
     ("request_", "message"),
     [
-        (WindowRequest("lesson", 999), "there is no lesson with the ID 999"),
+        (WindowRequest("lesson", 999), "no lesson has the ID 999"),
         (WindowRequest("playground", script="cluster many"), "many"),
         (WindowRequest("scenario", file="../tests/requirements.txt"), "there is no scenario"),
         (GAME._replace(part=0), "has no part 0"),

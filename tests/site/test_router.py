@@ -67,7 +67,7 @@ def test_handwritten_link_may_have_a_capital_answer_or_a_file_suffix(typed, frag
         ("lesson", "`lesson` must be a whole number"),
         ("lesson=6.", "`lesson` must be a whole number"),
         ("lesson=²", "`lesson` must be a whole number"),
-        ("lesson=77", "there is no lesson with the ID 77"),
+        ("lesson=77", "no lesson has the ID 77"),
         ("lesson=6&step=-1", "`step` must be a whole number"),
         ("lesson=1&step=999", "it names step 999, but there are only"),
         ("lesson=6&step=2&answer=ab", "step 2 has no answer 'ab'"),

@@ -66,7 +66,7 @@ class CourseLessons:
             following = next(iter(numbers[numbers.index(lesson.number) + 1 :]), None)
             step = self._progress.saved_lesson_step(name) if step is None else step
         else:
-            raise BadArgument(f"there is no lesson with the ID {request.number}; choose one from the list of lessons")
+            raise BadArgument(f"no lesson has the ID {request.number}; choose one from the list of lessons")
 
         def save_progress_and_rules(guide: PlaygroundLessonRunner) -> None:
             """Save the progress and the rules seen so far, because the next part starts with a new model."""
