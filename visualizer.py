@@ -5,7 +5,7 @@
     python visualizer.py --logs DIR          show the final state and the history of a recorded run
     python visualizer.py --play [FILE]       play a scenario file or a lesson ID on a simulated cluster;
                                              without an argument, list the scenarios
-    python visualizer.py --playground        step through a simulated cluster manually
+    python visualizer.py --playground        run a simulated cluster, or step through it
     python visualizer.py --logs DIR --at 12.5 --svg FILE    save a screenshot; also with --png and --play
     python visualizer.py --logs DIR --pack FILE             pack the run into one file that --logs can open
 
@@ -201,7 +201,7 @@ def _open_playground(
         playground.undo()
     try:
         window, progress = (
-            PlaygroundWindow(playground, make_launchers(config), label, theme),
+            PlaygroundWindow(playground, make_launchers(config), label, theme, autoplay=isinstance(script, int)),
             LearnerProgress(default_progress_file()),
         )
         window.use_saved_view(progress)
@@ -347,7 +347,7 @@ def main() -> int:
         nargs="?",
         const="5",
         metavar="NODES|FILE",
-        help="step through a simulated cluster of 3 to 7 nodes (default: 5), or continue from a scenario file",
+        help="run a simulated cluster of 3 to 7 nodes (default: 5), or continue from a scenario file",
     )
     parser.add_argument(
         "--back",

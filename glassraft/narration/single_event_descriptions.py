@@ -71,10 +71,11 @@ class EventDescriber:
         pid = event.get("pid", "?")
         if node.is_restart_for_repair(event):
             return None
+        process = "" if event.get("host") == "sim" else f" as process {pid}"  # A simulated node has no process.
         if event["seq"] <= EVENT_SEQ_THRESHOLD_FOR_RESTART:
-            return f"starts as process {pid}", ""
+            return f"starts{process}", ""
         has_crashed = node.alive and node.pid != pid
-        return f"restarts{' after a crash' if has_crashed else ''} as process {pid}", ""
+        return f"restarts{' after a crash' if has_crashed else ''}{process}", ""
 
     def _describe_node_stop(self, event: Event, node: ReplayedNode) -> EventTextAndRaftRule | None:
         reason = event.get("reason") or "on request"

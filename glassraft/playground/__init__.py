@@ -1,4 +1,4 @@
-"""The playground: a simulated cluster that advances only when the user acts.
+"""The playground: a simulated cluster that the user can run, pause, step through and rewind.
 
 Each action is a scenario command (docs/correctness.md), so a session can be saved, edited and tested. Read in this
 order: playground.py, history_tree.py, job_name_mapping.py, cluster_state_import.py, challenge_goals.py,

@@ -3,6 +3,7 @@
 This module contains only data, so the window can draw the history without the simulator.
 """
 
+import re
 from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -30,6 +31,8 @@ class UndeliveredMessage:
     """Position, counted from 1, among the undelivered messages with the same kind, sender and receiver."""
     is_set_aside: bool = False
     """Whether the user chose to delay this message, so that it stays undelivered when all others are delivered."""
+    progress: float = 0.0
+    """The fraction of the way to its receiver that the message has travelled while the simulation ran."""
 
     @property
     def as_scenario_command_args(self) -> str:
@@ -66,6 +69,12 @@ class HistoryStep:
     """Steps that directly follow this step, with the most recently executed last."""
     is_from_link: bool = False
     """Whether the step was restored from a link to the website, and so may not be the visitor's own."""
+
+    @property
+    def played_s(self) -> float:
+        """The simulated seconds of this step if it only lets the simulation run, and otherwise 0."""
+        found = re.fullmatch(r"play (\d+(\.\d+)?)", self.line)
+        return float(found[1]) if found and not self.error else 0.0
 
     def until(self, timestamp: float) -> "HistoryStep":
         """Return a copy of this step with only the commands, events and output up to the event at `timestamp`."""

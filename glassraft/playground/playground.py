@@ -26,6 +26,7 @@ from glassraft.playground.history_tree import (
 from glassraft.playground.job_name_mapping import ScenarioWithJobNames
 from glassraft.raft.server import Server
 from glassraft.simulation.scenario import Scenario, ScenarioError, parse_transcript, regenerate_transcript
+from glassraft.simulation.scenario.network import MESSAGE_TRAVEL_MS
 from glassraft.simulation.scenario.transcript import TranscriptBlock
 from glassraft.simulation.world.node import Node
 from glassraft.util.suggested_commands import format_command
@@ -34,6 +35,9 @@ SETUP_COMMAND_NAMES: Final = ("goal", "given", "holds", "begin", "sent", "hold")
 """Scenario commands that count as setup, and so cannot be undone, if they directly follow the `cluster` command."""
 
 ALLOWED_CLUSTER_SIZES: Final = range(3, 8)
+
+MAX_PLAY_STEP_S: Final = 1.0
+"""Simulated seconds after which a running playground starts a new step, to which the user can return."""
 
 
 class StudentRaft(NamedTuple):
@@ -90,13 +94,14 @@ class Playground:
     def with_node_count(cls, size: int, student_raft: StudentRaft | None = None) -> "Playground":
         """Create a playground of `size` nodes whose messages await manual delivery.
 
-        A message carries at most one log entry, unless a student's code decides that.
+        Unless a student's code runs, a message carries at most one log entry, and heartbeats are few enough to follow.
         """
         if size not in ALLOWED_CLUSTER_SIZES:
             raise ScenarioError(
                 f"a playground needs {ALLOWED_CLUSTER_SIZES[0]} to {ALLOWED_CLUSTER_SIZES[-1]} nodes, not {size}"
             )
-        return cls([f"cluster {size}" + ("" if student_raft else " batch=1"), HOLD_ALL_MESSAGES_COMMAND], student_raft)
+        options = "" if student_raft else " batch=1 heartbeat=0.25"
+        return cls([f"cluster {size}{options}", HOLD_ALL_MESSAGES_COMMAND], student_raft)
 
     @classmethod
     def from_script(cls, text: str, student_raft: StudentRaft | None = None) -> "Playground":
@@ -137,6 +142,25 @@ class Playground:
             self.current.children.remove(child)
         self.current.children.append(child)
         self.current = child
+
+    def play(self, duration_ms: int) -> None:
+        """Let the simulation run for a multiple of `TICK_MS`. Raise ScenarioError if it cannot continue.
+
+        This lengthens the current step if that is a short run too. An election ends a step, so that it gets a label.
+        """
+        step = self.current
+        has_election = any(event["event"] == "role" and event["role"] == "leader" for event in step.events)
+        if not 0 < step.played_s < MAX_PLAY_STEP_S or step.children or has_election:
+            return self.run_step(f"play {duration_ms / 1000:g}")
+        more = HistoryStep(f"play {duration_ms / 1000:g}", step, step.serial)
+        self._execute_step(more)
+        step.line = f"play {step.played_s + more.played_s:g}"
+        step.events, step.transcript = [*step.events, *more.events], [*step.transcript, *more.transcript]
+        step.transcript_times = [*step.transcript_times, *more.transcript_times]
+        step.held_messages, step.process_states = more.held_messages, more.process_states
+        step.timers, step.has_failed = more.timers, more.has_failed
+        assert self._simulation is not None
+        self._simulation.current_step = step
 
     def _execute_step(self, step: HistoryStep) -> None:
         """Execute a new step and store its results. After an undo, first rerun the steps that lead to it."""
@@ -234,7 +258,7 @@ class _PlaygroundSimulation:
         command_times: list[float] = []
         step.command_times, step.transcript_times = command_times, self._scenario.line_times
         events: list[Event] = []
-        verdict = None
+        verdict, started_at = None, self._scenario.now
         if not step.error:
             try:
                 for line in step.line.splitlines():
@@ -252,7 +276,8 @@ class _PlaygroundSimulation:
                     raise
                 step.has_failed = True
         self.current_step = step
-        events += self._read_new_events()
+        if self._scenario.now != started_at:  # Most frames of a running playground have no events.
+            events += self._read_new_events()
         if verdict is not None:
             events.append(self._make_verdict_event(verdict))
         return events, self._scenario.lines
@@ -290,9 +315,8 @@ class _PlaygroundSimulation:
             message = in_flight.message
             key = (type(message).__name__, message.sender, message.receiver)
             counts[key] += 1
-            held.append(
-                UndeliveredMessage(in_flight.input_event.metadata.id, *key, counts[key], in_flight.is_set_aside)
-            )
+            id, progress = in_flight.input_event.metadata.id, in_flight.travelled_ms / MESSAGE_TRAVEL_MS
+            held.append(UndeliveredMessage(id, *key, counts[key], in_flight.is_set_aside, progress))
         return held
 
     def node_process_states(self) -> Mapping[int, NodeProcessState]:

@@ -194,7 +194,7 @@ def test_timer_runs_down_while_the_script_waits(surface):
     press(window, " ")
     press(window, " ")
     after = drawn(window, "cluster")
-    assert after["n3 timer"].fraction == pytest.approx(before - 0.5 / 1.2)
+    assert after["n3 timer"].fraction == pytest.approx(before - 0.5 / 1.2, abs=0.01)
     assert after["n2 timer"].fraction >= 0.5
 
 

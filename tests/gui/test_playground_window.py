@@ -93,8 +93,15 @@ def test_branch_keeps_its_name_when_extended(driver: PlaygroundDriver) -> None:
 def test_impossible_action_shows_notice(driver: PlaygroundDriver) -> None:
     driver.click("time", ("key", " "))
     driver.wait_until(lambda: "no messages are in flight" in driver.window.view.notice)
-    driver.click("header", ("key", "s"))
+    driver.click("header", ("key", "a"))
     driver.wait_until(lambda: "there is no leader" in driver.window.view.notice)
+
+
+def test_job_waits_for_a_leader_while_the_playground_is_paused(driver: PlaygroundDriver) -> None:
+    driver.press("s")
+    driver.fire_timer(2)
+    driver.click_control("f")
+    assert driver.playground.current.line == "propose n2 a"
 
 
 def test_menus_open_explanations_for_node_and_denied_vote(driver: PlaygroundDriver) -> None:

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.site.visitor import PAUSED_PLAYGROUND
 from tests.support.firefox import launch_firefox, wait_for
 
 pytestmark = pytest.mark.thorough
@@ -12,7 +13,7 @@ IS_PAINTED = """[...document.querySelectorAll("#surface canvas")].some(
 
 def test_playground_and_lesson_work_in_firefox(site_url, tmp_path):
     with launch_firefox(tmp_path) as firefox:
-        firefox.call("Navigate", url=f"{site_url}#playground")
+        firefox.call("Navigate", url=f"{site_url}#{PAUSED_PLAYGROUND}")
         wait_for(lambda: firefox.evaluate("document.body.dataset.python") in ("ready", "failed"))
         assert firefox.evaluate("document.getElementById('failure')?.textContent") is None
         wait_for(lambda: firefox.evaluate(IS_PAINTED))

@@ -16,6 +16,7 @@ from glassraft.gui.scenario_files import record_scenario
 from glassraft.playground.playground import Playground
 from glassraft.site.app.script_encoding import encode_steps
 from tests.site.browsing import go_to, locate, state, texts, wait_for
+from tests.site.visitor import PAUSED_PLAYGROUND
 from tests.support.browser import TIMEOUT_MS, open_page
 
 if TYPE_CHECKING:
@@ -135,7 +136,7 @@ def build_figure_8(user: PlaygroundUser) -> None:
 
 
 def test_figure_8_is_built_by_clicks_and_its_link_opens_in_a_new_profile(page, chromium, site_url):
-    go(page, "playground", "playground")
+    go(page, PAUSED_PLAYGROUND, "playground")
     entries = page.evaluate("history.length")
     with closing(Playground.with_node_count(5)) as mirror:
         build_figure_8(PlaygroundUser(page, mirror))

@@ -13,7 +13,7 @@ from glassraft.gui.event_sources.run_archive import pack_run_archive
 from glassraft.gui.scenario_files import record_scenario
 from glassraft.site.app import run_files
 from glassraft.site.app.places import ROOT
-from tests.site.visitor import visit
+from tests.site.visitor import PAUSED_PLAYGROUND, visit
 
 
 @pytest.fixture(scope="module")
@@ -67,7 +67,7 @@ def test_packed_run_opens(run_directory, tmp_path):
 
 
 def test_script_that_was_saved_in_a_playground_opens_there_again():
-    with visit("playground") as visitor:
+    with visit(PAUSED_PLAYGROUND) as visitor:
         visitor.press("1", "t", "f", "w")
         link, saved = visitor.fragment, visitor.page.last("download")
         visitor.open("playground=3")

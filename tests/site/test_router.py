@@ -7,7 +7,7 @@ from glassraft.gui.scenario_files import read_scenario
 from glassraft.site.app.address import Address, parse_address
 from glassraft.site.app.places import GAME_FILE, ROOT
 from glassraft.site.app.script_encoding import decode_steps, encode_steps
-from tests.site.visitor import Visitor, visit
+from tests.site.visitor import PAUSED_PLAYGROUND, Visitor, visit
 
 ELECTION = "play=paper/5_2_an_election"
 
@@ -156,7 +156,7 @@ def test_language_of_a_link_is_used_but_not_saved():
 
 
 def test_playground_link_keeps_steps_of_several_commands_and_undone_steps():
-    with visit("playground") as sender:
+    with visit(PAUSED_PLAYGROUND) as sender:
         sender.press("1", "t", "f")
         sender.window.run_commands("propose n1 a", "propose n1 b")
         sender.press("f", ",")
@@ -168,6 +168,16 @@ def test_playground_link_keeps_steps_of_several_commands_and_undone_steps():
             assert (other.events, receiver.fragment) == (one.events, sender.fragment)
 
 
+def test_new_playground_runs_and_its_link_holds_the_moment_at_which_it_is_paused():
+    with visit("playground=3") as sender:
+        sender.page.run_frames(lambda: sender.window.playground.current.played_s)
+        assert sender.fragment == "playground=3"
+        sender.press(" ")
+        with visit(sender.fragment) as receiver:
+            assert not receiver.window.clock.is_running
+            assert receiver.window.playground.current.timers == sender.window.playground.current.timers
+
+
 def test_link_of_the_first_format_keeps_working():
     assert decode_steps("1.eNpLziktLkktUjDmysjPSVHQUtC1U9Di4irJzE3NLy1RyDPk4krLyS8HAPDJC8w") == [
         "cluster 3\nhold * -> *",
@@ -177,7 +187,7 @@ def test_link_of_the_first_format_keeps_working():
 
 
 def test_playground_that_outgrows_a_link_says_so_until_the_step_is_undone():
-    with visit("playground") as visitor:
+    with visit(PAUSED_PLAYGROUND) as visitor:
         visitor.press("1", "t")
         before = visitor.fragment
         visitor.window.run_commands("wait 100000")

@@ -6,6 +6,7 @@ import pytest
 
 from glassraft.gui.windows.playground import PlaygroundWindow
 from tests.site.browsing import go_to, locate, state, texts, wait_for
+from tests.site.visitor import PAUSED_PLAYGROUND
 from tests.support.browser import open_page
 
 pytestmark = pytest.mark.thorough
@@ -36,7 +37,7 @@ def elect(page, node):
 
 
 def test_playground_explains_an_entry_names_a_branch_and_saves_files(page):
-    go_to(page, "playground")
+    go_to(page, PAUSED_PLAYGROUND)
     elect(page, 2)
     page.mouse.click(**locate(page, "cell", 2, 1))
     page.wait_for_selector("canvas[data-panel=overlay]")
@@ -56,7 +57,7 @@ def test_playground_explains_an_entry_names_a_branch_and_saves_files(page):
 
 
 def test_no_key_of_the_playground_raises_an_exception(page):
-    go_to(page, "playground")
+    go_to(page, PAUSED_PLAYGROUND)
     elect(page, 1)
     names = {"Left": "ArrowLeft", "Right": "ArrowRight", "Up": "ArrowUp", "Down": "ArrowDown"}
     names |= {"Prior": "PageUp", "Next": "PageDown"}

@@ -5,7 +5,11 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
+from glassraft.site.app.script_encoding import encode_steps
 from tests.support.fake_page import FakePage
+
+PAUSED_PLAYGROUND = "playground=" + encode_steps(["cluster 5 batch=1 heartbeat=0.25\nhold * -> *"])
+"""The address of a new playground that does not start to run, so that a test controls every step."""
 
 
 class Visitor:

@@ -16,12 +16,15 @@ from glassraft.gui.controllers.base import (
 )
 from glassraft.gui.controllers.node_and_network_actions import UserActionRunner
 from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
 
 SCENARIO_COMMAND_BY_OPERATION = {"kill": "crash", "restart": "restart", "pause": "pause", "resume": "resume"}
 """The scenario script command that performs each operation on a simulated node, such as killing or pausing it."""
 
 JOBS_PER_BURST = 5
+
+WAITING_FOR_LEADER_MESSAGE = "the client waits, and submits as soon as there is a leader"
 
 
 class SynchronousActionRunner(UserActionRunner):
@@ -35,6 +38,8 @@ class PlaygroundControls:
     def __init__(self, playground: Playground, get_model: Callable[[], ClusterModel]) -> None:
         """Create the controls. `get_model` returns the model that the window currently shows."""
         self._playground, self._get_model = playground, get_model
+        self._waiting_jobs: list[HistoryStep] = []
+        """For each job that waits for a leader, the step at which the user submitted it."""
 
     def can_perform_operation(self, action: ClusterOperation, id: int) -> tuple[bool, str]:
         state = self._playground.current.process_states.get(id)
@@ -99,11 +104,25 @@ class PlaygroundControls:
         )
 
     def submit_sample_jobs(self) -> str:
-        return self.submit_job(self._leader_id())
+        """Submit a job to the leader. Without one, keep the job for `submit_waiting_jobs`, as a client would retry."""
+        if self._get_model().leader is not None:
+            return self.submit_job(self._leader_id())
+        self._waiting_jobs.append(self._playground.current)
+        return WAITING_FOR_LEADER_MESSAGE
+
+    def submit_waiting_jobs(self) -> Sequence[str]:
+        """Submit the waiting jobs if there is a leader, except those of undone steps. Return the status messages."""
+        current = self._playground.current
+        if not self._waiting_jobs or self._get_model().leader is None or current.children:
+            return ()
+        steps, self._waiting_jobs = self._waiting_jobs, []
+        return [self.submit_sample_jobs() for step in steps if step in current.path_from_root]
 
     def submit_many_jobs(self) -> str:
         messages = [self.submit_sample_jobs() for _ in range(JOBS_PER_BURST)]
-        return f"{len(messages)} jobs were submitted"
+        return (
+            WAITING_FOR_LEADER_MESSAGE if self._get_model().leader is None else f"{len(messages)} jobs were submitted"
+        )
 
     def submit_job(self, id: int) -> str:
         """Submit a job with an unused name to the given node, and return a status message."""
@@ -125,5 +144,5 @@ class PlaygroundControls:
         """Return the ID of the leader with the highest term. Raises `GlassraftError` if no node is the leader."""
         leader = self._get_model().leader
         if leader is None:
-            raise GlassraftError("there is no leader; click an election timer, then deliver the messages")
+            raise GlassraftError("there is no leader")
         return leader.id

@@ -49,9 +49,8 @@ TIMER_ARC_RESOLUTION = 1 / 120
 def draw(context: RenderContext) -> DisplayList:
     layout = layout_node_ring(context.width, context.height, context.model.node_ids)
     shapes: list[Shape] = list(_draw_title_row(context))
-    message_list = (undelivered_messages if context.is_message_delivery_manual else moving_messages).draw(
-        context, layout
-    )
+    are_held = context.is_message_delivery_manual or context.is_simulation_running
+    message_list = (undelivered_messages if are_held else moving_messages).draw(context, layout)
     areas = list(message_list.clickable_areas)
     focused_nodes = find_lesson_focus(context).nodes
     for id, (x, y) in layout.centres.items():
@@ -115,7 +114,7 @@ def _usage_hint_text(context: RenderContext) -> str:
         return link_hint
     if not context.shows("details"):
         return "right-click a node for more actions" if context.does_click_kill_node else ""
-    if context.playground_step is not None:
+    if context.playground_step is not None and not context.is_simulation_running:
         return "click a message, a timer, a node or a link, or press ?"
     return "click a node or a link, or press ?" if context.features.can_fault_links else "click a node, or press ?"
 
@@ -235,6 +234,7 @@ def _remaining_timer_fraction(context: RenderContext, node: ReplayedNode, paused
     model = context.model
     if context.playground_step is not None or (context.playback is not None and context.playback.is_scripted_scenario):
         fraction = context.latest_cluster_model.scripted_timers.remaining_fraction(node.id, model.now)
+        fraction = round(fraction / TIMER_ARC_RESOLUTION) * TIMER_ARC_RESOLUTION
         runner = context.lesson_runner if context.shows_latest_state else None
         return min(fraction, ABOUT_TO_EXPIRE) if runner and node.id in runner.nodes_about_to_time_out else fraction
     if node.timer_kind != "election" or not node.timer_duration:

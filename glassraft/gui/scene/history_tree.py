@@ -8,28 +8,29 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from glassraft.gui.drawing.layout import NARROW_PANEL_WIDTH, Box
+from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import (
     Circle,
     ClickableArea,
     DisplayList,
     Line,
     Polygon,
-    Rect,
     Shape,
     Text,
     ZOrder,
     wrap_text,
 )
 from glassraft.gui.scene import glyphs
+from glassraft.gui.scene.buttons import draw_button
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.state.view_state import ClickTarget
 from glassraft.playground.challenge_goals import evaluate_challenge
 from glassraft.playground.history_tree import list_branches
 
 if TYPE_CHECKING:
     from glassraft.playground.history_tree import HistoryStep
 
-LEFT_MARGIN, RIGHT_MARGIN, CONTENT_TOP_Y = 36.0, 36.0, 40.0
+LEFT_MARGIN, RIGHT_MARGIN, BUTTON_ROW_HEIGHT = 36.0, 36.0, 32.0
 MAX_BRANCH_ROW_HEIGHT: Final = 46.0
 
 MIN_BRANCH_ROW_HEIGHT: Final = 26.0
@@ -55,13 +56,19 @@ class HistoryStepLabel(NamedTuple):
 
 
 def draw(context: RenderContext, current_step: "HistoryStep") -> DisplayList:
+    if context.is_simulation_running:
+        return _draw_title_row(context, current_step, "")
     rows = [  # During its animation, the current step is a copy with only what has happened so far.
         row._replace(steps=[current_step if step.serial == current_step.serial else step for step in row.steps])
         for row in list_branches(current_step.path_from_root[0])
     ]
     on_path = {step.serial for step in current_step.path_from_root}
     current_row = next(i for i, row in enumerate(rows) if current_step in row.steps)
-    top = CONTENT_TOP_Y + HINT_LINE_HEIGHT * len(_wrap_hint_below_buttons(context, current_step))
+    top = (
+        _lay_out_buttons(context)[-1][2].y1
+        + 5
+        + HINT_LINE_HEIGHT * len(_wrap_hint_below_buttons(context, current_step))
+    )
     max_rows = max(1, int((context.height - top - 14) / MIN_BRANCH_ROW_HEIGHT))
     first = max(0, min(current_row - max_rows // 2 + context.view.branch_list_scroll, len(rows) - max_rows))
     shown = range(first, min(len(rows), first + max_rows))
@@ -96,26 +103,36 @@ BUTTON_SHORTCUTS_AND_LABELS: Final = (
 )
 
 
+def _lay_out_buttons(context: RenderContext) -> Sequence[tuple[ClickTarget, str, Box]]:
+    """Return the target, label and box of each button. Those that do not fit continue in a second row."""
+    buttons: list[tuple[ClickTarget, str, str]] = []  # With the widest label, so that a button keeps its size.
+    if (clock := context.simulation_clock) is not None:
+        buttons.append((("key", "u"), "Pause" if clock.is_running else "Play", "Pause"))
+        buttons.append((("speed",), f"Speed {clock.speed:g}x", "Speed 0.5x"))
+    if not context.is_simulation_running:
+        buttons += [(("key", key), label, label) for key, label in BUTTON_SHORTCUTS_AND_LABELS]
+    placed, x, y = [], 10.0, 9.0
+    for target, label, widest in buttons:
+        width = context.measure(widest, "strong") + 18
+        if x + width > context.width - 2:
+            x, y = 10.0, y + BUTTON_ROW_HEIGHT
+        placed.append((target, label, Box(x, y, x + width, y + 26)))
+        x += width + 6
+    return placed
+
+
 def _draw_title_row(context: RenderContext, current_step: "HistoryStep", count: str) -> DisplayList:
-    """Draw the top row of the history panel: title, buttons, and a hint or the progress of the lesson's exercise."""
-    theme = context.theme
+    """Draw the top row of the history panel: the buttons, and a hint or the progress of the lesson's exercise."""
+    theme, buttons = context.theme, _lay_out_buttons(context)
     shapes: list[Shape] = []
-    areas, x = [], 10.0
-    if context.width >= NARROW_PANEL_WIDTH:
-        shapes.append(Text("title", 20, 22, "History", theme.ink, "panel"))
-        x = 36 + context.measure("History", "panel")
-    for key, label in BUTTON_SHORTCUTS_AND_LABELS:
-        box = Box(x, 9, x + context.measure(label, "strong") + 18, 35)
-        fill = theme.highlight if context.view.hovered == ("key", key) else theme.panel
-        shapes.append(Rect(f"control {key}", *box, fill=fill, outline=theme.border, width=1, radius=5))
-        middle = (box.x0 + box.x1) / 2
-        shapes.append(Text(f"control {key} text", middle, 22, label, theme.ink, "strong", "center", layer=ZOrder.TOP))
-        areas.append(ClickableArea(("key", key), box))
-        x = box.x1 + 6
+    for target, label, box in buttons:
+        is_hovered = context.view.hovered == target
+        shapes += draw_button(theme, f"control {target[-1]}", label, box, background=theme.panel, is_hovered=is_hovered)
+    areas, x, y = [ClickableArea(target, box) for target, _, box in buttons], box.x1 + 6, box.y1 + 14
     hint, colour, font = _hint_with_colour_and_font(context, current_step)
     if lines := _wrap_hint_below_buttons(context, current_step):
         shapes += [
-            Text(f"runs hint {i}", 12, 49 + i * HINT_LINE_HEIGHT, line, colour, font) for i, line in enumerate(lines)
+            Text(f"runs hint {i}", 12, y + i * HINT_LINE_HEIGHT, line, colour, font) for i, line in enumerate(lines)
         ]
     else:
         available = context.width - x - context.measure(count, "label") - 50
@@ -126,8 +143,10 @@ def _draw_title_row(context: RenderContext, current_step: "HistoryStep", count: 
 
 def _hint_with_colour_and_font(context: RenderContext, current_step: "HistoryStep") -> tuple[str, str, str]:
     theme, goal = context.theme, evaluate_challenge(current_step)
+    if context.is_simulation_running:
+        return "Pause to deliver each message yourself, or to go back in time", theme.muted, "label"
     if goal is None:
-        return "acting on an earlier step starts a new branch; all branches are kept", theme.muted, "label"
+        return "History: acting on an earlier step starts a new branch", theme.muted, "label"
     return goal.message, theme.success if goal.is_over else theme.ink, "strong"
 
 

@@ -14,6 +14,7 @@ from glassraft.narration.narrator import EventSentence
 
 if TYPE_CHECKING:
     from glassraft.explain import MajorityOverlap, PeerKnowledge
+    from glassraft.gui.state.simulation_clock import SimulationClock
     from glassraft.learning.lesson_runner_base import LessonRunner
     from glassraft.playground.history_tree import HistoryStep
 
@@ -67,11 +68,17 @@ class RenderContext:
     """Whether the course has another lesson after the one that `lesson_runner` runs."""
     is_touch: bool = False
     """Whether the user points with a finger, and probably has no keyboard."""
+    simulation_clock: "SimulationClock | None" = None
+    """Whether a playground runs, and how fast. None in other windows, including lessons and challenges."""
+
+    @property
+    def is_simulation_running(self) -> bool:
+        return self.simulation_clock is not None and self.simulation_clock.is_running
 
     @property
     def is_message_delivery_manual(self) -> bool:
-        """Whether messages wait for the user to deliver them, as in the interactive simulator except during replay."""
-        return self.playground_step is not None and self.shows_latest_state
+        """Whether messages wait for the user to deliver them, as in a playground that neither runs nor replays."""
+        return self.playground_step is not None and self.shows_latest_state and not self.is_simulation_running
 
     @property
     def latest_cluster_model(self) -> ClusterModel:

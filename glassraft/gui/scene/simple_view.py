@@ -40,7 +40,7 @@ def find_needed_parts(context: RenderContext) -> set[OptionalPart]:
 
 
 def _find_drawn_messages(context: RenderContext) -> Iterator[MessageRecord]:
-    if context.playground_step is not None and context.is_message_delivery_manual:
+    if context.playground_step is not None and context.shows_latest_state:
         messages = context.model.fold.messages
         return (messages[each.id] for each in context.playground_step.held_messages if each.id in messages)
     return (animation.flight for animation in context.model.traffic.animations.values())

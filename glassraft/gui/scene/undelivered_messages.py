@@ -1,4 +1,4 @@
-"""Drawing of the messages that wait between nodes until the user of the interactive simulator delivers them."""
+"""Drawing of a playground's messages, which travel while it runs, and otherwise wait for the user to deliver them."""
 
 import math
 from collections import Counter
@@ -47,8 +47,12 @@ def position_messages(
         path = moving_messages.message_path(ring, message.sender, message.receiver)
         if path is None:
             continue
-        if key not in positions or any(
-            box.contains(*moving_messages.point_on_path(path, positions[key])) for box in obstacles
+        is_travelling = context.is_simulation_running and not message.is_set_aside
+        if is_travelling or (key not in positions and message.progress and key[1] == 1):
+            positions[key] = message.progress
+        if key not in positions or (
+            not is_travelling
+            and any(box.contains(*moving_messages.point_on_path(path, positions[key])) for box in obstacles)
         ):
             positions[key] = _choose_message_position(path, occupied, obstacles)
         occupied.append(moving_messages.point_on_path(path, positions[key]))
@@ -99,7 +103,7 @@ def draw(context: RenderContext, ring: NodeRingLayout) -> DisplayList:
     areas = (
         ClickableArea(("message", index), _hit_box(*centres[index], centres.values())) for index in reversed(centres)
     )
-    return DisplayList(tuple(shapes), tuple(areas))
+    return DisplayList(tuple(shapes), () if context.is_simulation_running else tuple(areas))
 
 
 def _hit_box(x: float, y: float, centres: Iterable[tuple[float, float]]) -> Box:

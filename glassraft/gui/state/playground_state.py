@@ -23,21 +23,25 @@ class PlaygroundDisplayState:
     def __init__(self, playground: Playground) -> None:
         self.playground = playground
         self.step: HistoryStep | None = None
+        self._applied_count = 0
+        """The number of the events of `step` that the model has applied."""
         self.refresh()
 
     model: ClusterModel
     playback: Playback
 
     def refresh(self) -> None:
-        """Update the model to the playground's current step. After a single step forward, apply only its events."""
-        current = self.playground.current
-        is_next_step = current.parent is not None and current.parent is self.step
-        if not is_next_step:
+        """Update the model to the playground's current step. After a move forward, apply only the new events."""
+        path = self.playground.current.path_from_root
+        if self.step is None or self.step not in path:
             self._history = EventHistory(lead_in_s=math.inf)  # A held message can be arbitrarily old.
-            self.model = ClusterModel(tuple(current.path_from_root[0].process_states), self._history)
-        for step in (current,) if is_next_step else current.path_from_root:
-            self.model.apply_playground_step(step.events, step.timers)
-        self.step = current
+            self.model = ClusterModel(tuple(path[0].process_states), self._history)
+            self.step, self._applied_count = path[0], 0
+        for step in path[path.index(self.step) :]:  # The last step that was applied may have grown since.
+            self.model.apply_playground_step(
+                step.events[self._applied_count if step is self.step else 0 :], step.timers
+            )
+        self.step, self._applied_count = path[-1], len(path[-1].events)
         # Node statuses are known, so kills need not be inferred.
         self.playback = Playback(self.model, self._history, live=True)
 

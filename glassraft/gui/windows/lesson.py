@@ -105,7 +105,8 @@ class LessonWindowBase(MainWindow, ABC):
 class SimulatedLessonWindow(LessonWindowBase, PlaygroundWindow):
     """A window that runs a lesson on simulated clusters. Raises `DisplayMissing` without a display."""
 
-    key_bindings = add_lesson_key_bindings(PlaygroundWindow.key_bindings)
+    key_bindings = add_lesson_key_bindings([key for key in PlaygroundWindow.key_bindings if key.label != "U"])
+    can_run_simulation = False
     guide: PlaygroundLessonRunner
 
     def __init__(

@@ -1,8 +1,10 @@
-"""The playground window, in which time is frozen and the user delivers messages and fires timers by clicking.
+"""The playground window. While its simulation is paused, the user delivers messages and fires timers by clicking.
 
 Unlike the main window, it can undo steps, and it shows the branches of its history in place of the timeline.
 """
 
+import math
+import time
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
@@ -20,8 +22,10 @@ from glassraft.gui.lesson_catalog import EMPTY_WINDOW_LAUNCHERS, WindowLaunchers
 from glassraft.gui.narration import explanation_popup_text
 from glassraft.gui.scene import RenderContext, undelivered_messages
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
+from glassraft.gui.state.simulation_clock import SimulationClock
 from glassraft.gui.state.view_state import DEFAULT_TABS
 from glassraft.gui.surface import MenuItem, PointerPressed, Surface
+from glassraft.gui.windows.frame_loop import MAX_PLAYBACK_STEP_S
 from glassraft.gui.windows.main import MainWindow
 from glassraft.playground.cluster_state_diff import compare_cluster_at_steps
 from glassraft.playground.history_tree import list_branches
@@ -33,7 +37,10 @@ def _playground_key_bindings() -> Sequence[KeyBinding]:
     playback_keys = {" ", ",", ".", "[", "]", "n", "t"}
     kept = [key for key in KEY_BINDINGS if not playback_keys & set(key.handlers)]
     return (
-        KeyBinding("Space", "deliver the oldest message", {" ": lambda window: window.deliver_next_message()}),
+        KeyBinding("U", "play or pause the simulation", {"u": lambda window: window.toggle_simulation()}),
+        KeyBinding(
+            "Space", "pause, or else deliver the oldest message", {" ": lambda window: window.deliver_next_message()}
+        ),
         KeyBinding(
             "F", "deliver all messages, and those they cause", {"f": lambda window: window.run_commands("flow")}
         ),
@@ -74,19 +81,23 @@ class PlaygroundWindow(MainWindow):
         theme: Theme = LIGHT_THEME,
         *,
         surface: Surface | None = None,
+        autoplay: bool = False,
     ) -> None:
+        """Create the window. With `autoplay` the simulation runs at once, unless the user prefers reduced motion."""
         self.set_playground(playground)
+        self.clock = SimulationClock()
         title, members = "Glassraft: playground", tuple(playground.current.process_states)
         super().__init__(
             title,
             members,
             self._playground_controls,
             EmptyEventSource(),
-            label,
+            label or "Simulation",
             launchers,
             theme=theme,
             surface=surface,
         )
+        self.clock.is_running = autoplay and not self.surface.prefers_reduced_motion
         self.view.tabs = (("script", "Script"), *DEFAULT_TABS)
         if playground.current.children:
             self._announce_redoable_steps()
@@ -104,22 +115,69 @@ class PlaygroundWindow(MainWindow):
         for notice in self.runner.drain_status_messages():
             self._show_notice(notice)
         if self.playground.current is not self._playground_state.step:
+            self.clock.reset_idle_time()
             self._playground_state.refresh()
             self._show_current_step()
+            self._submit_waiting_jobs()
+        if self.clock.is_running:
+            self._run_simulation(min(time.monotonic() - self._advanced_at, MAX_PLAYBACK_STEP_S))
         super()._update_model_and_view()
+
+    def _run_simulation(self, elapsed_s: float) -> None:
+        """Advance the simulation by the time that corresponds to `elapsed_s` seconds on the screen."""
+        duration_ms = self.clock.take_due_ms(elapsed_s)
+        if not duration_ms:
+            return
+        self.clock.is_running = False  # An error must not repeat in every frame.
+        try:
+            self.playground.play(duration_ms)
+        except GlassraftError as error:
+            self._show_notice(str(error))
+            return self.panels.request_redraw()
+        self._playground_state.refresh()
+        self.playback = self._playground_state.playback
+        self._forget_hovered_message()
+        self._submit_waiting_jobs()
+        self.clock.is_running = not self.clock.is_idle_too_long and not self.playground.current.has_failed
+        if self.clock.is_idle_too_long:
+            self.view.show_notice("paused after a long time without input; press Play", 0.0, math.inf)
+        if not self.clock.is_running:
+            self.panels.request_redraw()
+
+    def _submit_waiting_jobs(self) -> None:
+        try:
+            for notice in self._playground_controls.submit_waiting_jobs():
+                self._show_notice(notice)
+                self._playground_state.refresh()
+                self._show_current_step()
+        except GlassraftError as error:
+            self._show_notice(f"could not submit a job: {error}")
+
+    @property
+    def _is_animating(self) -> bool:
+        return self.clock.is_running or super()._is_animating
+
+    @property
+    def can_run_simulation(self) -> bool:
+        """Whether the window offers Play. A challenge does not, because it counts the player's moves."""
+        return "\ngoal " not in self.playground.root.line
 
     def _show_current_step(self) -> None:
         """Switch the window to the model of the playground's current step, and redraw."""
         self.model, self.playback = self._playground_state.model, self._playground_state.playback
         self.runner = SynchronousActionRunner(self._playground_controls, self.model)
         self.view.event_list_scroll = self.view.logs_scroll = self.view.branch_list_scroll = 0
-        if self.view.hovered and self.view.hovered[0] == "message":
-            self.view.hovered = None  # Another message may have taken its index.
+        self._forget_hovered_message()
         self.panels.request_redraw()
         self._report_change()
 
+    def _forget_hovered_message(self) -> None:
+        if self.view.hovered and self.view.hovered[0] == "message":
+            self.view.hovered = None  # Another message may have taken its index.
+
     def _make_render_context(self, box: Box) -> RenderContext:
-        return replace(super()._make_render_context(box), playground_step=self._playground_state.displayed_step)
+        step, clock = self._playground_state.displayed_step, self.clock if self.can_run_simulation else None
+        return replace(super()._make_render_context(box), playground_step=step, simulation_clock=clock)
 
     @property
     def cluster_state(self) -> ClusterState:
@@ -139,7 +197,9 @@ class PlaygroundWindow(MainWindow):
         self.panels.close_overlay()
         target = self.panels.clickable_element_at(event)
         match target:
-            case ("message", int(index)):
+            case ("speed",):
+                self.clock.cycle_speed()
+            case ("message", int(index)) if not self.clock.is_running:
                 self._open_message_menu(index, event)
             case ("timer", int(id)):
                 self.fire_node_timer(id)
@@ -151,6 +211,7 @@ class PlaygroundWindow(MainWindow):
             case ("step", _) if event.is_double and event.panel == "time":
                 self.rename_history_branch()
             case ("step", int(serial)):
+                self.clock.is_running = False
                 self.playground.go_to_step(self.playground.steps[serial])
             case _:
                 return super()._on_click(event)
@@ -182,6 +243,14 @@ class PlaygroundWindow(MainWindow):
 
     # Actions
 
+    def toggle_simulation(self) -> None:
+        """Pause the simulation, or let it run from the displayed step."""
+        if not self.can_run_simulation:
+            return self._show_notice("only a playground without a goal can run by itself")
+        self.clock.is_running = not self.clock.is_running
+        self.clock.reset_idle_time()
+        self.view.notice, self._advanced_at = "", time.monotonic()
+
     def run_commands(self, *lines: str) -> None:
         """Execute scenario commands in the playground, and show a notice if they fail."""
         try:
@@ -191,7 +260,7 @@ class PlaygroundWindow(MainWindow):
 
     def continue_in_playground(self, lines: Sequence[str], name: str = "") -> None:
         """Let the user step through the commands `lines`: add them as a history branch `name`, and rewind it."""
-        before = self.playground.current
+        before, self.clock.is_running = self.playground.current, False
         for line in lines:
             self.playground.run_step(line, record_errors=True)
         run = self.playground.current.first_step_of_branch
@@ -231,7 +300,9 @@ class PlaygroundWindow(MainWindow):
         self.run_commands(f"{undelivered_messages.choose_timer_command(self.model.node(id))} n{id}")
 
     def deliver_next_message(self) -> None:
-        """Deliver the oldest pending message, skipping those that the user chose to delay."""
+        """Deliver the oldest pending message, skipping those that the user chose to delay. If running, only pause."""
+        if self.clock.is_running:
+            return self.toggle_simulation()
         first = next((each for each in self.playground.current.held_messages if not each.is_set_aside), None)
         if first is None:
             self._show_notice("no messages are in flight: click a node's timer, or submit a job")
@@ -244,6 +315,7 @@ class PlaygroundWindow(MainWindow):
 
     def undo(self) -> None:
         """Go back one step. The undone step remains in the playground's history tree."""
+        self.clock.is_running = False
         if not self.playground.undo():
             self._show_notice("there is nothing to undo")
 
@@ -254,6 +326,7 @@ class PlaygroundWindow(MainWindow):
 
     def cycle_history_branch(self, by: int) -> None:
         """Go to the end of the next (`by=1`) or previous (`by=-1`) branch of the history, wrapping around."""
+        self.clock.is_running = False
         ends = [run.steps[-1] for run in list_branches(self.playground.root)]
         index = ends.index(self.playground.current.last_step_of_branch)
         self.playground.go_to_step(ends[(index + by) % len(ends)])

@@ -106,6 +106,6 @@ def _create_playground_window(script: str, back: int, label: str, surface: Surfa
     playground = Playground.from_script(script) if script else Playground.with_node_count(DEFAULT_PLAYGROUND_NODES)
     for _ in range(min(back, len(playground.steps))):
         playground.undo()
-    window = PlaygroundWindow(playground, label=label, theme=theme, surface=surface)
+    window = PlaygroundWindow(playground, label=label, theme=theme, surface=surface, autoplay=not script)
     window.on_close(playground.close)
     return window

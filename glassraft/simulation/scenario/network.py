@@ -9,7 +9,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 from random import Random
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from glassraft.raft.messages import Message
 from glassraft.replica.loop_inputs import MessageArrived, MessageLost, MessageMetadata
@@ -20,6 +20,12 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
 
 MessageFilter = Callable[[Message], bool]
+
+TICK_MS: Final = 2
+"""The step in which `play` advances time. Playing twice therefore has exactly the effect of playing the sum."""
+
+MESSAGE_TRAVEL_MS: Final = 100
+"""The time that a message takes during `play`."""
 
 
 def match_any_message(message: Message) -> bool:
@@ -36,6 +42,7 @@ class InFlightMessage:
     """Callback that reports to the requesting node why its request failed, if this message is lost."""
     is_set_aside: bool = False
     """Whether this withheld message is skipped when the script's `flow` command delivers the others."""
+    travelled_ms: int = 0
 
     @property
     def message(self) -> Message:
@@ -51,6 +58,8 @@ class ScriptedNetwork(Network):
         self.hold_filters: dict[str, MessageFilter] = {}
         """Filters, by name, that select which newly sent messages are withheld instead of delivered."""
         self.held: list[InFlightMessage] = []
+        self.has_latency = False
+        """Whether every message is withheld until `move_withheld_messages` has moved it to its receiver."""
         self._pending_deliveries: deque[Callable[[], None]] = deque()
 
     # Delivery
@@ -92,7 +101,9 @@ class ScriptedNetwork(Network):
         self._send_or_withhold(InFlightMessage(MessageArrived(reply, origin), requester, incarnation, on_lost))
 
     def _send_or_withhold(self, in_flight: InFlightMessage) -> None:
-        if any(matches(in_flight.message) for matches in self.hold_filters.values()):
+        if self.has_latency:
+            self.held.append(in_flight)
+        elif any(matches(in_flight.message) for matches in self.hold_filters.values()):
             self.held.append(in_flight)
             self._scenario_world.observer.held(in_flight.message)
         else:
@@ -166,6 +177,17 @@ class ScriptedNetwork(Network):
             self._scenario_world.deliver_all_messages()
         finally:
             self.hold_filters = filters
+
+    def move_withheld_messages(self) -> None:
+        """Move the messages that are not set aside by one tick, and send those that arrive. A cut link ends halfway."""
+        moving, self.held = self.held, []
+        for in_flight in moving:
+            in_flight.travelled_ms += 0 if in_flight.is_set_aside else TICK_MS
+            distance_ms = MESSAGE_TRAVEL_MS / 2 if self._is_network_link_cut(in_flight) else MESSAGE_TRAVEL_MS
+            if in_flight.is_set_aside or in_flight.travelled_ms < distance_ms:
+                self.held.append(in_flight)
+            else:
+                self._schedule_delivery(in_flight)
 
     def reverse_withheld_messages(self, matches: MessageFilter = match_any_message) -> None:
         """Reverse the order of the matching withheld messages, leaving the others in their positions."""

@@ -20,7 +20,7 @@ from glassraft.raft.settings import Settings as RaftSettings
 from glassraft.replica.cluster_clock import ClusterClock
 from glassraft.replica.loop_inputs import Input, MessageMetadata, ReadConfirmed, RequestResult
 from glassraft.simulation.checks.raft_invariants import PropertyViolation, RaftChecks
-from glassraft.simulation.scenario.network import ScriptedNetwork
+from glassraft.simulation.scenario.network import TICK_MS, ScriptedNetwork
 from glassraft.simulation.scenario.repair_requests import ScriptedMembershipAdmin
 from glassraft.simulation.settings import Settings
 from glassraft.simulation.single_run import make_node_in_memory
@@ -165,6 +165,17 @@ class ScenarioWorld(SimulatedWorld):
             return False
 
         self.run(seconds, until=deliver_and_continue)
+
+    def play_for(self, seconds: float) -> None:
+        """Advance time like `run_for`, but let messages travel. Those in flight at the end remain withheld."""
+        self.network.has_latency = True
+        try:
+            for _ in range(round(seconds * 1000 / TICK_MS)):
+                self.network.move_withheld_messages()
+                self.deliver_all_messages()
+                self.run_for(TICK_MS / 1000)
+        finally:
+            self.network.has_latency = False
 
     def fire_timer(self, node: Node) -> None:
         """Advance one node's clocks to its server's next deadline and fire that timer."""

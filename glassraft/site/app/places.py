@@ -112,16 +112,17 @@ class Places:
             )
         try:
             undo_steps(playground, address.back)
-            window = PlaygroundWindow(playground, theme=self._theme, surface=self._surface)
+            window = PlaygroundWindow(playground, theme=self._theme, surface=self._surface, autoplay=not has_script)
         except Exception:
             playground.close()
             raise
         window.on_close(playground.close)
 
         def describe() -> Address:
-            if not has_script and len(playground.steps) == 1:
+            is_running = window.clock.is_running
+            if not has_script and all(is_running and step.played_s for step in playground.steps[1:]):
                 return Address("playground", address.value)
-            script, back = describe_script(playground)
+            script, back = describe_script(playground, is_running=is_running)
             return Address("playground", script, back=back)
 
         return OpenPlace(window, describe)

@@ -6,12 +6,14 @@ from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
 from glassraft.site.app.address import LinkError
 from glassraft.site.app.script_encoding import decode_steps, encode_steps
-from glassraft.site.app.script_limits import add_steps, check_steps
+from glassraft.site.app.script_limits import MAX_HELD_MESSAGES, MAX_TRANSCRIPT_LINES, add_steps, check_steps
 from glassraft.util.plurals import format_count
 
 
-def describe_script(playground: Playground) -> tuple[str, int]:
+def describe_script(playground: Playground, *, is_running: bool = False) -> tuple[str, int]:
     """Return the encoded steps of the current branch, including those that can be redone, and the number of those.
+
+    While the simulation runs, the step that is still growing is left out: browsers limit how often an address changes.
 
     Raises:
         LinkError: A link with these steps would be rejected.
@@ -21,6 +23,12 @@ def describe_script(playground: Playground) -> tuple[str, int]:
         last = last.children[-1]
     steps = [step for step in last.path_from_root if not step.error]
     back = len(steps) - sum(not step.error for step in playground.current.path_from_root)
+    if is_running and not back and last.played_s:
+        steps.pop()
+    if sum(len(step.transcript) + 1 for step in steps[: len(steps) - back]) > MAX_TRANSCRIPT_LINES:
+        raise LinkError(f"its script causes more than {MAX_TRANSCRIPT_LINES:,} messages and state changes")
+    if any(len(step.held_messages) > MAX_HELD_MESSAGES for step in steps[: len(steps) - back]):
+        raise LinkError(f"its script has more than {MAX_HELD_MESSAGES} messages in flight")
     lines = tuple(step.line for step in steps)
     if back and isinstance(_try_encode(lines), LinkError):  # The current moment may fit without the undone steps.
         lines, back = lines[:-back], 0

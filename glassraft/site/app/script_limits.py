@@ -21,7 +21,8 @@ from glassraft.site.app.address import LinkError, shorten
 ALLOWED_COMMANDS: Final = frozenset(
     {
         *("cluster", "given", "holds", "begin", "sent", "goal"),
-        *("timeout", "heartbeat", "wait", "run", "rate", "crash", "unplug", "restart", "machine", "pause", "resume"),
+        *("timeout", "heartbeat", "wait", "run", "play", "rate"),
+        *("crash", "unplug", "restart", "machine", "pause", "resume"),
         *("stall", "unstall", "empty", "damage", "scrub", "repair", "copy", "restore"),
         *("cut", "heal", "hold", "release", "drop", "duplicate", "aside", "flow", "reorder"),
         *("propose", "submit", "post", "late", "again", "read", "take", "extend", "complete", "fail", "return"),
@@ -35,13 +36,14 @@ MAX_LINES: Final = 1_500
 MAX_LINE_LENGTH: Final = 1_000
 MAX_NODES: Final = 9
 MAX_RUN_S: Final = 120
-"""Total simulated seconds of all `run` commands, during which timers fire."""
+"""Total simulated seconds of all `run` commands, during which timers fire, and also of all `play` commands."""
 MAX_WAIT_S: Final = 86_400
 MAX_CLOCK_RATE: Final = 20
 MAX_INITIAL_NUMBER: Final = 20_000
 """The highest term or index in an initial state, and the number of entries in all its logs together."""
 MAX_JOBS: Final = 500
 MIN_CHUNK_BYTES: Final = 1_000
+MIN_HEARTBEAT_S: Final = 0.05
 
 MAX_HELD_MESSAGES: Final = 300
 MAX_TRANSCRIPT_LINES: Final = 12_000
@@ -65,7 +67,7 @@ def check_steps(steps: Iterable[str]) -> None:
     counts = Counter(name for name, *_ in commands)
     for name in ("cluster", "begin"):
         _require_at_most(counts[name], 1, f"`{name}` commands")
-    for name, limit in (("run", MAX_RUN_S), ("wait", MAX_WAIT_S)):
+    for name, limit in (("run", MAX_RUN_S), ("play", MAX_RUN_S), ("wait", MAX_WAIT_S)):
         seconds = sum(_size(word) for words in commands if words[0] == name for word in words[1:])
         _require_at_most(seconds, limit, f"seconds in `{name}` commands")
     job_count = sum(max(1, len(words) - 2) for words in commands if words[0] in ("propose", "submit", "post", "holds"))
@@ -94,6 +96,8 @@ def _check_cluster(arguments: Sequence[str]) -> None:
     _require_at_most(sum(map(_size, [*arguments[:1], options.get("spare", "")])), MAX_NODES, "nodes")
     if "chunk" in options and _size(options["chunk"]) < MIN_CHUNK_BYTES:
         raise LinkError(f"its script has snapshot chunks of less than {MIN_CHUNK_BYTES:,} bytes")
+    if "heartbeat" in options and _size(options["heartbeat"]) < MIN_HEARTBEAT_S:
+        raise LinkError(f"its script has a heartbeat interval of less than {MIN_HEARTBEAT_S} s")
     for key in options:
         if "." in key:  # Such an option replaces a constant of a module, for the whole page.
             raise LinkError(f"its script changes the constant {shorten(key)}, which only a script in a file may do")

@@ -19,6 +19,7 @@ from glassraft.simulation.scenario.syntax import (
     parse_node_id,
     parse_on_off,
     parse_options,
+    parse_positive_float,
     parse_positive_int,
     scenario_command,
 )
@@ -53,6 +54,7 @@ RAFT_SETTINGS_BY_OPTION: Final[dict[str, tuple[str, Callable[[str, str], Any]]]]
     "chunk": ("chunk_bytes", parse_positive_int),
     "kept": ("kept_entries", parse_positive_int),
     "compact": ("compact_entries", parse_positive_int),
+    "heartbeat": ("heartbeat_s", parse_positive_float),
     "pre_vote": ("pre_vote", parse_on_off),
     "check_quorum": ("check_quorum", parse_on_off),
     "leases": ("lease_reads", parse_on_off),

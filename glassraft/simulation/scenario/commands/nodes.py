@@ -53,6 +53,12 @@ def run_for_seconds(scenario: "Scenario", args: list[str]) -> None:
     scenario.world.run_for(parse_positive_float(args[0], "the time to run"))
 
 
+@scenario_command("play 5", help="like `run`, but every message takes 0.1 s, including those that are withheld")
+def play_for_seconds(scenario: "Scenario", args: list[str]) -> None:
+    check_arg_count(args, 1, 1)
+    scenario.world.play_for(parse_positive_float(args[0], "the time to play"))
+
+
 @scenario_command(
     "crash n1 n2",
     "crash n1 before send [3]",
