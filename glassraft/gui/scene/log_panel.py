@@ -289,6 +289,7 @@ def _draw_legend(context: RenderContext, cells: LogGrid) -> Iterator[Shape]:
     items += ["matchIndex", "nextIndex"] if context.shows("progress") else []
     items += [] if cells.text_lines == 3 else ["term"]
     theme, colour, x, y = context.theme, context.theme.muted, 21.0, context.height - 17
+    term = max((node.last_term for node in context.model.fold.nodes.values()), default=0)
     for name in (*items, "bookkeeping"):
         key, end = f"legend {name} symbol", x + 10 + context.measure(name, "label")
         if end > context.width - 4:
@@ -300,7 +301,7 @@ def _draw_legend(context: RenderContext, cells: LogGrid) -> Iterator[Shape]:
             "bookkeeping": replace(swatch, fill=blend_colours(colour, theme.panel, 0.3)),
             "matchIndex": Circle(key, x, y, 3.5, theme.ink),
             "nextIndex": Polygon(key, x, y, glyphs.scale_polygon(glyphs.TRIANGLE_VERTICES, 6), fill=colour),
-            "term": Text(key, x, y, "1", theme.ink, "cell", "center"),
+            "term": Text(key, x, y, str(term or 1), theme.ink, "cell", "center"),
         }
         yield symbols[name]
         yield Text(f"legend {name} words", x + 10, y, name, colour, "label")
