@@ -223,8 +223,9 @@ def _draw_entry_text(
         right -= MARKER_WIDTH * context.shows("progress")
     lines = _list_wordings(label, has_two_lines=cells.text_lines > 1)
     fonts = ("mono" if label.is_bookkeeping else "strong" if cells.text_lines == 3 else "cell", "tiny")
-    if label.task and "job" in lines and context.measure(f"{label.subject} {label.task}", fonts[0]) <= right - left:
-        lines["job"] = [f"{label.subject} {label.task}"]
+    with_task = f"{label.subject} {label.task}" if label.task and label.action == "submit" else ""
+    if with_task and "job" in lines and context.measure(with_task, fonts[0]) <= right - left:
+        lines["job"] = [with_task]
     for i, (name, wordings) in enumerate(lines.items()):
         choices = [(text, font) for text in wordings for font in fonts]
         text, font = next((each for each in choices if context.measure(*each) <= right - left), choices[-1])
