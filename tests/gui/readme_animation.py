@@ -16,32 +16,35 @@ import time
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from pathlib import Path
+from typing import get_args
 
 import matplotlib as mpl
 from PIL import Image
 
 from glassraft.client.client import JobQueue
-from glassraft.gui.drawing.layout import Box
+from glassraft.gui.drawing.layout import Box, simplify_layout
 from glassraft.gui.drawing.shapes import DisplayList
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export import png, typeface
+from glassraft.gui.state.view_state import OptionalPart
 from tests.gui.simulated_viewing import LEADER_KILL_RECORDING, watch_leader_kill
 from tests.support.live_cluster import Cluster, PortAllocator, write_config
 from tests.support.scripts import ROOT
 
 OUTPUT = ROOT / "docs" / "election.gif"
-SIZE = 1100, 700
+SIZE = 1200, 640
 FRAME_S = 0.08
-BEFORE_KILL_S, MAX_DURATION_S = 1.2, 20.0
+BEFORE_KILL_S, AFTER_KILL_S = 2.0, 13.0
 LAST_FRAME_S = 2.0
 PALETTE_SAMPLE_COUNT = 8
 
-JOBS_BEFORE_KILL, JOBS_AFTER_KILL, SUBMIT_INTERVAL_S = 7, 6, 0.7
-RECORDED_AFTER_KILL_S = 16.0
+STEP_INTERVAL_S = 1.5
+IDLE_AFTER_KILL_S = 8.0
+"""Seconds between the kill and the next job, in which the window shows the election and catches up."""
 
 
 def record() -> None:
-    """Run five nodes with the settings of config.json and a few jobs, kill the leader, and save the event files."""
+    """Run five nodes with the settings of config.json and a job, kill the leader, run another job and save the events."""
     ports = PortAllocator()
     with tempfile.TemporaryDirectory() as directory:
         shipped = json.loads((ROOT / "config.json").read_text(encoding="utf-8"))
@@ -50,10 +53,12 @@ def record() -> None:
         try:
             cluster.start()
             with JobQueue(tuple(config.addresses().values())) as queue:
-                _submit_jobs(queue, JOBS_BEFORE_KILL, SUBMIT_INTERVAL_S)
+                _run_job(queue)
+                time.sleep(BEFORE_KILL_S)
                 cluster.kill(cluster.leader().id)
-                time.sleep(RECORDED_AFTER_KILL_S / 4)
-                _submit_jobs(queue, JOBS_AFTER_KILL, RECORDED_AFTER_KILL_S * 3 / 4 / JOBS_AFTER_KILL)
+                time.sleep(IDLE_AFTER_KILL_S)
+                _run_job(queue)
+                time.sleep(BEFORE_KILL_S)
         finally:
             cluster.close()
             ports.close()
@@ -62,27 +67,31 @@ def record() -> None:
             (LEADER_KILL_RECORDING / f"{file.name}.gz").write_bytes(gzip.compress(file.read_bytes(), mtime=0))
 
 
-def _submit_jobs(queue: JobQueue, count: int, interval_s: float) -> None:
-    for _ in range(count):
-        queue.submit("nap", 1.0)
-        time.sleep(interval_s)
+def _run_job(queue: JobQueue) -> None:
+    """Submit, claim and complete a job, slowly enough to see each entry arrive."""
+    queue.submit("nap", 1.0)
+    time.sleep(STEP_INTERVAL_S)
+    [claim] = queue.take("worker")
+    time.sleep(STEP_INTERVAL_S)
+    queue.complete(claim["id"], claim["token"])
+    time.sleep(STEP_INTERVAL_S)
 
 
 def render_frames() -> Iterator[Image.Image]:
-    """Yield the window's frames from just before the kill until it has caught up with the cluster again."""
-    viewing, has_lagged = watch_leader_kill(BEFORE_KILL_S), False
-    for number, _ in enumerate(viewing.frames(MAX_DURATION_S, FRAME_S / 4)):
+    """Yield the frames of the simple view from just before the kill until the second job is done."""
+    viewing = watch_leader_kill(BEFORE_KILL_S)
+    viewing.view.shows_details = False
+    viewing.view.revealed = {*get_args(OptionalPart)} - {"details", "commit index", "progress"}
+    shown = ("header", "cluster", "logs", "tabs")
+    boxes = simplify_layout(viewing.panel_boxes(SIZE), len(viewing.present.node_ids), shown=shown, is_lesson=False)
+    for number, _ in enumerate(viewing.frames(BEFORE_KILL_S + AFTER_KILL_S, FRAME_S / 4)):
         if number % 4:
             continue
         frame = Image.new("RGB", SIZE, LIGHT_THEME.window)
-        for name, box in viewing.panel_boxes(SIZE).items():
+        for name, box in boxes.items():
             shapes = DisplayList(viewing.draw(name, box, png.measure_text).shapes)
             frame.paste(_render_panel(round(box.width), round(box.height), shapes), (round(box.x0), round(box.y0)))
         yield frame
-        is_lagging = viewing.playback.slow_motion_lag_s is not None
-        if has_lagged and not is_lagging:
-            return
-        has_lagged |= is_lagging
 
 
 @lru_cache(maxsize=10)

@@ -21,6 +21,9 @@ from glassraft.gui.state.view_state import ViewState
 LEADER_KILL_RECORDING = Path(__file__).with_name("leader_kill")
 """The event files of five real nodes whose leader is killed. `readme_animation.py` records them."""
 
+PRE_VOTE_RECORDING = Path(__file__).with_name("leader_kill_with_pre_vote")
+"""A similar run of nodes that use PreVote."""
+
 KILL_DETECTION_DELAY_S = 0.06
 
 ALL_CAPABILITIES = WindowCapabilities(
@@ -68,9 +71,9 @@ class SimulatedViewing:
         return layout.layout_panels(*size, len(self.present.node_ids))
 
 
-def watch_leader_kill(lead_s: float) -> SimulatedViewing:
+def watch_leader_kill(lead_s: float, recording: Path = LEADER_KILL_RECORDING) -> SimulatedViewing:
     """Return a view of the recorded cluster `lead_s` seconds before its leader is killed."""
-    events = list(RecordedEventSource(LEADER_KILL_RECORDING).events())
+    events = list(RecordedEventSource(recording).events())
     last_event_times = {event["node"]: event["ts"] for event in events}
     killed_at, leader = min((at, id) for id, at in last_event_times.items())
     kill = NodeConnectionStatus(leader, "refusing", killed_at + KILL_DETECTION_DELAY_S)

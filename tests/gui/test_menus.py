@@ -64,7 +64,7 @@ def test_header_buttons_that_do_not_fit_move_to_overflow_menu(
     more = next(target for target in targets if target[0] == "more")
     visible_keys = [target[1] for target in reversed(targets) if target[0] == "key"]
     assert (visible_keys[0], visible_keys[-1]) == ("s", "z"), "what is used most has room"
-    assert [*visible_keys[1:-1], *more[1:]] == ["j", "a", "t", "m"]
+    assert [*visible_keys[1:-1], *more[1:]] == ["m", "a", "t", "j"]
     small_window.click("header", more)
     small_window.choose_menu_item(list(small_window.wait_for_menu())[more.index("a", 1) - 1])
     small_window.wait_until(lambda: fake_controls.calls == [("add", 0)])

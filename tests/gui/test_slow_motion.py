@@ -14,7 +14,7 @@ from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.playback import MAX_LAG_S, Playback
 from tests.gui.event_streams import MEMBERS, EventScript
-from tests.gui.simulated_viewing import SimulatedViewing, watch_leader_kill
+from tests.gui.simulated_viewing import PRE_VOTE_RECORDING, SimulatedViewing, watch_leader_kill
 
 FRAME_S = 0.05
 ELECTION_AT_S = 3.0
@@ -126,7 +126,15 @@ def leader_kill() -> tuple[list[Frame], int]:
 
 
 def test_real_election_is_drawn_in_causal_order(leader_kill: tuple[list[Frame], int]) -> None:
-    assert_stages(*leader_kill, pre_vote=True)
+    assert_stages(*leader_kill)
+
+
+def test_real_election_with_pre_vote_is_drawn_in_causal_order_and_the_legend_names_it(leader_kill) -> None:
+    viewing = watch_leader_kill(0.0, PRE_VOTE_RECORDING)
+    frames = watch(viewing, 14.0)
+    assert_stages(frames, viewing.present.leader.id, pre_vote=True)
+    assert "PreVote" in frames[0].texts.values()
+    assert "PreVote" not in leader_kill[0][0].texts.values()
 
 
 def test_term_and_log_change_only_when_a_drawn_message_arrives(leader_kill: tuple[list[Frame], int]) -> None:
@@ -155,7 +163,7 @@ def test_election_without_pre_vote_is_drawn_in_causal_order(viewing: SimulatedVi
     assert viewing.playback.model is viewing.present
 
 
-def test_election_before_the_window_opened_is_not_replayed() -> None:
+def test_election_before_the_window_opened_is_not_replayed_unless_the_window_asks() -> None:
     assert open_window(make_script()).playback.slow_motion_lag_s is None
 
 

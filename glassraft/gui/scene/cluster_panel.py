@@ -253,7 +253,9 @@ def _draw_node_caption(context: RenderContext, layout: NodeRingLayout, id: int, 
     if is_ring_crowded(context.width, len(layout.centres)):
         text = text.rpartition(" · ")[2].removeprefix("last seen ")  # The node's shape shows its role.
     width = context.measure(text, "label")
-    x, y = layout.caption_centre(id, width, has_crown=context.is_leader(id) or context.model.node(id).role == "leader")
+    is_paused_leader = context.model.node_availability(id) == "paused" and context.model.node(id).role == "leader"
+    has_crown = context.is_leader(id) or is_paused_leader
+    x, y = layout.caption_centre(id, width, has_crown=has_crown)
     x = max(width / 2 + 9, min(context.width - 9 - width / 2, x))
     yield Text(f"n{id} caption", x, y, text, context.theme.muted, "label", "center")
 

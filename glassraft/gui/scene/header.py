@@ -113,13 +113,12 @@ def _available_buttons(context: RenderContext) -> Sequence[tuple[str, str]]:
     offered = (
         ("s", "Submit a job", features.can_submit and can_act),
         (" ", "Pause" if playback_controls.is_playing(context) else "Resume", can_pause),
-        ("m", "Lessons", features.has_lessons and runner is not None),  # It is the way back, so it comes early.
+        ("m", "Lessons", features.has_lessons),
         ("z", "Hide details" if has_details else "Show details", not context.runs_student_code),
-        ("j", "Submit many", features.can_submit and has_details and runner is None),
         ("a", "Add node", features.can_add_node and has_details),
         ("t", "Try from here", can_try and has_details),
         ("w", "Save as script", is_playground and has_details),
-        ("m", "Lessons", features.has_lessons and runner is None),
+        ("j", "Submit many", features.can_submit and has_details and runner is None),
     )
     return [(key, text) for key, text, is_available in offered if is_available]
 

@@ -1,6 +1,7 @@
 """The simple view's text: a headline about the cluster, an explanation, and a hint for the next action."""
 
 from glassraft.gui.drawing.shapes import DisplayList, Rect, Shape, Text, ZOrder, wrap_text
+from glassraft.gui.scene import playback_controls
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.quorum import compute_quorum_status
 from glassraft.gui.state.summary import Summary, summarise
@@ -54,6 +55,8 @@ def choose_hint(context: RenderContext) -> str:
     if context.is_message_delivery_manual:
         is_waiting = context.playground_step is not None and context.playground_step.held_messages
         return "Click a message to deliver or drop it." if is_waiting else "Click the ring of a node to fire its timer."
+    if features.is_live and not playback_controls.is_playing(context):
+        return "Click “Resume” to continue, or the timeline to rewind."
     if not context.shows_latest_state or not (features.is_live or context.playground_step):
         return "Click the timeline to go to another moment."
     if not context.does_click_kill_node:
