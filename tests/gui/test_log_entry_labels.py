@@ -113,7 +113,7 @@ def test_entries_that_were_applied_together_are_not_given_each_others_jobs():
     script = start_cluster("Submit", "Submit", "Take", "Take", "Complete")
     jobs = [job_id(2), job_id(3), job_id(3, 1)]
     script.apply(1, 1, 6, *((job, "", "ready") for job in jobs), *((job, "ready", "running") for job in jobs))
-    assert read_cells(load(script))[1:] == ["submit job 2", "submit 2 jobs", "claim", "claim", "done no effect"]
+    assert read_cells(load(script))[1:] == ["submit job 2", "submit 2 jobs", "claim", "claim", "done no job"]
 
     script.append(2, 3, term=1)
     script.append(2, 2, "Take", term=1)

@@ -64,7 +64,7 @@ def label_entry(context: RenderContext, index: int, term: int, scripted: Mapping
         is_pending = operation == "Submit" and all(node.last_applied < index for node in holders)
         return EntryLabel(action, f"job {index}" if is_pending and not is_scripted(context) else "")
     if jobs.job_count == 0:
-        return EntryLabel(action, "no effect", is_bookkeeping=True)
+        return EntryLabel(action, "no job", is_bookkeeping=True)
     if jobs.job_count > 1:
         return EntryLabel(action, f"{jobs.job_count:,} jobs", f"the first is job {jobs.name}")
     recent = model.metrics.jobs.get(jobs.id)
