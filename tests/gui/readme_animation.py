@@ -44,7 +44,7 @@ IDLE_AFTER_KILL_S = 8.0
 
 
 def record() -> None:
-    """Run five nodes with the settings of config.json and a job, kill the leader, run another job and save the events."""
+    """On five nodes with the settings of config.json, run a job before and after killing the leader."""
     ports = PortAllocator()
     with tempfile.TemporaryDirectory() as directory:
         shipped = json.loads((ROOT / "config.json").read_text(encoding="utf-8"))
