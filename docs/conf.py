@@ -69,6 +69,8 @@ def improve_accessibility(_app: Sphinx, _page: str, _template: str, context: dic
     context["furo_navigation_tree"] = navigation.replace('role="heading"', 'role="heading" aria-level="2"')
     if "body" in context:
         context["body"] = re.sub(r'<(pre\b|div(?= class="table-wrapper))', r'<\1 tabindex="0"', context["body"])
+        # Sphinx indents the parameters of a long signature with a definition list that has no terms.
+        context["body"] = context["body"].replace("<dl>\n<dd>", '<dl role="presentation">\n<dd>')
 
 
 def setup(app: Sphinx) -> None:

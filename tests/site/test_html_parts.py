@@ -352,6 +352,10 @@ def test_panels_of_a_page_fit_its_width_and_do_not_overlap(size, nodes, is_lesso
         assert all(box.x1 <= b.x0 or b.x1 <= box.x0 or box.y1 <= b.y0 or b.y1 <= box.y0 for b in panels[:i])
 
 
+def test_toolbar_comes_first_on_a_phone_so_that_the_text_of_a_lesson_never_covers_it():
+    assert layout.layout_page_panels(*PHONE, 5, is_lesson=True)["header"].y0 == 0
+
+
 def test_wide_page_has_the_desktop_layout():
     size = layout.DEFAULT_WINDOW_SIZE
     assert layout.layout_page_panels(*size, 5) == layout.layout_panels(*size, 5)

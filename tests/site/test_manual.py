@@ -1,7 +1,9 @@
-"""Tests that the links and commands in docs/browser.md work."""
+"""Tests of the manual on the website, and that the links and commands in docs/browser.md work."""
 
 import re
+import runpy
 import shlex
+import sys
 
 import pytest
 
@@ -28,6 +30,16 @@ def test_link_opens(fragment: str) -> None:
         assert app.router.address.place == fragment.partition("=")[0]
     finally:
         app.router.close_window()
+
+
+def test_sidebar_headings_get_a_level_and_wide_content_a_tab_stop(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    context = {"furo_navigation_tree": '<p role="heading">', "body": '<pre>a</pre><div class="table-wrapper"><div>'}
+    runpy.run_path(str(ROOT / "docs" / "conf.py"))["improve_accessibility"](None, "", "", context, None)
+    assert context == {
+        "furo_navigation_tree": '<p role="heading" aria-level="2">',
+        "body": '<pre tabindex="0">a</pre><div tabindex="0" class="table-wrapper"><div>',
+    }
 
 
 def test_limits_are_current() -> None:

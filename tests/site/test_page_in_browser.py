@@ -248,10 +248,25 @@ def test_first_step_has_no_back_button(desktop):
     expect(desktop.locator("#lesson-next")).to_be_focused()
 
 
-def test_lab_opens_at_the_code_on_a_laptop(chromium, site_url):
+def test_lab_opens_at_the_code_on_a_laptop_and_asks_once_for_persistent_storage(chromium, site_url):
     with open_page(chromium, site_url, viewport={"width": 1366, "height": 768}) as page:
+        page.add_init_script("window.requests = 0; navigator.storage.persist = async () => ++window.requests;")
         go_to(page, "lab")
         expect(page.locator(".cm-line", has_text="def on_election_timeout")).to_be_in_viewport()
+        page.locator(".cm-content").press_sequentially("ab")
+        expect(page.locator("#lab-saved")).to_contain_text("may delete it")
+        assert page.evaluate("window.requests") == 1
+
+
+def test_click_that_ends_the_opening_tap_chooses_no_menu_item(phone):
+    go_to(phone, "lesson=1&step=1")
+    phone.touchscreen.tap(**locate(phone, "node", 1))
+    # Older iOS reports the click of a tap as that of a mouse.
+    click = "(item) => item.dispatchEvent(new PointerEvent('click', {detail: 1, pointerType: 'mouse'}))"
+    phone.get_by_role("menuitem").first.evaluate(click)
+    expect(phone.get_by_role("menu")).to_be_visible()
+    phone.get_by_role("menuitem").first.press("Enter")
+    expect(phone.get_by_role("menu")).to_have_count(0)
 
 
 def test_reduced_motion_follows_the_system_while_a_lesson_is_open(desktop):

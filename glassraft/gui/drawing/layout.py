@@ -199,9 +199,7 @@ def layout_one_column(width: float, height: float, nodes: int, *, is_lesson: boo
     heights: dict[str, float] = {"header": HEADER_HEIGHT, "logs": min_logs_height(nodes), "time": 150, "tabs": 340}
     free = height - sum(heights[name] + COLUMN_MARGIN for name in ("header", "logs", "time")) - 2 * COLUMN_MARGIN
     heights["cluster"] = round(max(min_cluster_height(nodes), 0.6 * width if is_lesson else min(free, width)))
-    order = (
-        ("cluster", "logs", "header", "tabs", "time") if is_lesson else ("header", "cluster", "logs", "time", "tabs")
-    )
+    order = ("header", "cluster", "logs", *(("tabs", "time") if is_lesson else ("time", "tabs")))
     return _stack_panels(width, {name: heights[name] for name in order})
 
 

@@ -2,10 +2,12 @@
 
 import { on, send } from "./bridge.js";
 import { element, focusQuietly, setText } from "./elements.js";
+import { surface } from "./panels.js";
 
 const lesson = document.getElementById("lesson");
 const part = (name) => document.getElementById(`lesson-${name}`);
 const MARKS = { right: "✓", wrong: "✗" };
+const PANEL_MARGIN_PX = 8;
 
 let shown;
 
@@ -74,6 +76,15 @@ export function showLesson({ content }, { isStill = false } = {}) {
 }
 on("lesson", showLesson);
 
+// If the panels do not fit above the text, the window's header scrolls away as a whole and leaves its space to them.
+on("lesson", ({ content }) => {
+  const header = surface.querySelector("canvas[data-panel=header]");
+  if (!content || !header || document.body.dataset.view !== "lesson" || lesson.classList.contains("over-tab")) return;
+  const distance = header.offsetHeight - PANEL_MARGIN_PX;
+  const overflow = surface.scrollHeight - surface.clientHeight;
+  if (surface.scrollTop <= distance) surface.scrollTop = overflow >= distance ? distance : 0;
+});
+
 /** Scroll the lesson, but not the page or a page that embeds it, until as much of the result as fits is visible. */
 function revealResult() {
   const [view, result] = [part("body"), part("result")].map((each) => each.getBoundingClientRect());
@@ -92,6 +103,6 @@ export function placeLesson({ box, is_covered }) {
 on("lesson_place", placeLesson);
 
 // In a low window the panels scroll, and the text that lies over one of them has to follow.
-document.getElementById("surface").addEventListener("scroll", ({ target }) => {
+surface.addEventListener("scroll", ({ target }) => {
   lesson.style.setProperty("--scrolled", `${target.scrollTop}px`);
 });
