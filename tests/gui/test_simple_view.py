@@ -127,7 +127,7 @@ def test_lost_quorum_inverts_the_summary(simple_window):
         source.kill(id)
     driver.wait_until(lambda: "No quorum: 2 of 5 nodes" in summary_text(driver))
     assert "n1, n2 and n3 killed" in summary_text(driver)
-    assert "Click n1 to restart it." in summary_text(driver)
+    assert "Click a grey node to restart it." in summary_text(driver)
     shapes = driver.window.panels.display_lists["tabs"].shapes
     assert driver.window.theme.button in [shape.fill for shape in shapes if isinstance(shape, Rect)]
 
@@ -196,9 +196,12 @@ def summarise_script(*lines):
         (["cluster 5 leader=n1", "pause n1"], "There is no leader / n1 is paused, so its heartbeats have stopped"),
         (["cluster 5", "hold * -> *", "timeout n2"], "n2 is a candidate in term 1 / It asks .* has 1 of the 3"),
         (["cluster 5", "hold * -> *", "timeout n2", "timeout n4"], "n2 and n4 are candidates in term 1 / "),
-        (["cluster 3", "timeout n2"], "n2 is the leader in term 1 / n2 becomes leader of term 1, elected by"),
+        (["cluster 3", "timeout n2"], "n2 is the leader in term 1 / It won the election and committed a no-op"),
         (["cluster 3 leader=n1", "cut n1 | n2 n3"], "n1 is the leader in term 1 / It is cut off from the majority"),
-        (["cluster 3 leader=n1", "cut n3 | n1 n2", "timeout n3"], "n1 is the leader .* n3 is cut off from it"),
+        (
+            ["cluster 3 leader=n1", "cut n3 | n1 n2", "timeout n3"],
+            "n1 is the leader .* n3 is cut off and gets no heartbeats",
+        ),
         (["cluster 3 leader=n1", "hold * -> *", "propose n1 x"], "n1 is the leader .* It replicates entry 2"),
         (["cluster 4 leader=n1", "cut n1 n2 | n3 n4"], "No quorum: 2 of 4 nodes / With n3 and n4 cut off"),
         (["cluster 1", "crash n1"], "No quorum: 0 of 1 node / "),
@@ -226,7 +229,7 @@ def depose_leader(*, is_leader_silent):
 
 
 def test_summary_explains_a_needless_election_and_names_the_lesson():
-    assert "n1 was a healthy leader, but n5 came back with a higher term" in depose_leader(is_leader_silent=False)
+    assert "n1 had to step down although it was healthy, because n5" in depose_leader(is_leader_silent=False)
     assert "the lesson on PreVote" in depose_leader(is_leader_silent=False)
     assert sum("PreVote" in lesson.title for lesson in read_lessons_by_id(ROOT / "lessons").values()) == 1
 

@@ -274,6 +274,8 @@ def node_caption_text(context: RenderContext, node: ReplayedNode, state: str) ->
         return REPAIR_STAGE_LABELS[node.repair.stage]
     if node.role == "leader":
         return f"leader · commit {context.commit_index(node.id):,}" if context.shows("commit index") else "leader"
+    if node.role == "candidate" and not context.shows("details") and context.lesson_runner is None:
+        return "candidate"  # The summary counts its votes.
     if node.role == "candidate":
         return f"candidate · {len(node.votes_granted)} of {format_count(len(node.members) or 1, 'vote')}"
     if node.pre_votes_granted:
@@ -315,6 +317,7 @@ _LEGEND_ITEMS: Sequence[tuple[OptionalPart, str, float]] = (
     ("append", "AppendEntries", 15.0),
     ("beat", "heartbeat", 5.0),
     ("reply", "replies", 9.0),
+    ("lost", "lost", 9.0),
 )
 
 
@@ -329,6 +332,8 @@ def _draw_legend_glyph(
             return glyphs.draw_vote_request(name, x, y, timer, background)
         case "append":
             return glyphs.draw_append_request(name, x, y, colour, ink, 3)
+        case "lost":
+            return glyphs.draw_append_reply(name, x, y, timer, False, background)
         case "beat":
             return glyphs.draw_heartbeat(name, x, y, colour)
         case "reply":

@@ -29,7 +29,7 @@ def _draw_slow_motion_badge(context: RenderContext) -> Iterator[Shape]:
         return
     text = "slow motion" if playback.is_in_slow_motion else "catching up"
     if playback.slow_motion_lag_s is not None:
-        text += f" · {playback.slow_motion_lag_s:.0f} s behind"
+        text += f" · {playback.slow_motion_lag_s:.0f} s behind real time"
     right, y = context.width - 15, network_links.FAULT_SUMMARY_Y
     left = right - context.measure(text, "strong") - 20
     yield Rect("slow motion", left, y - 12, right, y + 12, fill=theme.highlight, radius=5)

@@ -47,6 +47,8 @@ def _find_drawn_messages(context: RenderContext) -> Iterator[MessageRecord]:
 
 
 def _choose_legend_item(message: MessageRecord) -> OptionalPart:
+    if message.lost is not None:
+        return "lost"
     if message.kind.endswith("Reply"):
         return "reply"
     if message.kind == "RequestVote":

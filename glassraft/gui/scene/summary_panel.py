@@ -56,7 +56,7 @@ def choose_hint(context: RenderContext) -> str:
         is_waiting = context.playground_step is not None and context.playground_step.held_messages
         return "Click a message to deliver or drop it." if is_waiting else "Click the ring of a node to fire its timer."
     if features.is_live and not playback_controls.is_playing(context):
-        return "Click “Resume” to continue, or the timeline to rewind."
+        return "Paused. Click “Resume”, or the timeline to rewind."
     if not context.shows_latest_state or not (features.is_live or context.playground_step):
         return "Click the timeline to go to another moment."
     if not context.does_click_kill_node:
@@ -67,7 +67,8 @@ def choose_hint(context: RenderContext) -> str:
     if any(model.has_link_fault(*link) for id in states for link in model.network_links_of_node(id)):
         return "Click “Heal all” to repair the network."
     if killed := [id for id, state in states.items() if state in ("killed", "stopped", "down")]:
-        return f"Click n{killed[0]} to restart it{', or another node to kill it' if model.leader else ''}."
+        node = f"n{killed[0]}" if len(killed) == 1 else "a grey node"
+        return f"Click {node} to restart it{', or another node to kill it' if model.leader else ''}."
     if paused := [id for id, state in states.items() if state == "paused"]:
         return f"Click n{paused[0]} to resume it."
-    return "Click the leader to kill it, or submit a job."
+    return "Click the leader to kill it and see an election, or submit a job."

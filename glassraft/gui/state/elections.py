@@ -111,8 +111,8 @@ class DisruptionDetector:
         if not disruptor or event.get("why") != "term_is_newer" or fold.nodes[disruptor].term != event["term"]:
             return ""
         return (
-            f"was a healthy leader, but n{disruptor} came back with a higher term and deposed it; "
-            "the lesson on PreVote shows how to prevent this"
+            f"had to step down although it was healthy, because n{disruptor} came back with a higher term; "
+            "the lesson on PreVote shows how to avoid this needless election"
         )
 
 

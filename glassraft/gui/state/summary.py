@@ -17,6 +17,11 @@ from glassraft.util.plurals import format_count
 DISRUPTION_DISPLAY_S: Final = 20.0
 """Seconds for which a needless election is explained, although that election has led to later events."""
 
+IDLE_LEADER_TEXT: Final = (
+    "It won the election and committed a no-op, the empty entry with which a leader begins its term. "
+    "Its heartbeats keep restarting the followers' timers."
+)
+
 
 class Summary(NamedTuple):
     """The state of a cluster in a few words, and its cause or the latest event."""
@@ -32,8 +37,8 @@ def summarise(model: ClusterModel, sentences: Sequence[EventSentence]) -> Summar
     if quorum.is_lost:
         return Summary(
             f"No quorum: {len(quorum.reachable)} of {format_count(len(quorum.voters), 'node')}",
-            f"With {describe_missing_voters(model, quorum)}, no group has a majority of {majority}. "
-            "No election can be won, and no entry can be committed.",
+            f"With {describe_missing_voters(model, quorum)}, no {majority} nodes can reach each other. "
+            "Without such a majority, no election can be won and no entry can be committed.",
         )
     if not running:
         return Summary("Waiting for the nodes")
@@ -95,13 +100,15 @@ def _summarise_leadership(
     if len(reachable) < majority:
         return Summary(headline, "It is cut off from the majority, so it cannot commit anything.")
     if rival := next((node for node in running if node.role == "candidate" and node.term > leader.term), None):
-        cause = "has timed out" if rival in reachable else "is cut off from it and gets no heartbeats"
-        return Summary(headline, f"n{rival.id} {cause}, so it has become a candidate in term {rival.term}.")
+        cause = "has timed out" if rival in reachable else "is cut off and gets no heartbeats, so it keeps timing out"
+        return Summary(headline, f"n{rival.id} {cause}. It is a candidate in term {rival.term}.")
     if leader.last_index > leader.commit_index:
         entries = format_entry_range(leader.commit_index + 1, leader.last_index)
         return Summary(headline, f"It replicates {entries}, and commits once {majority} nodes have confirmed a copy.")
     latest = next(filter(_is_notable, reversed(sentences)), None)
-    return Summary(headline, _format_sentence(latest) if latest else "It sends heartbeats to its followers.")
+    if leader.last_term == leader.term and (latest is None or latest.raft_rule == "is_majority"):
+        return Summary(headline, IDLE_LEADER_TEXT)
+    return Summary(headline, _format_sentence(latest) if latest else "")
 
 
 def _is_notable(sentence: EventSentence) -> bool:

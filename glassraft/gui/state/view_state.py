@@ -14,10 +14,10 @@ DEFAULT_TABS: tuple[tuple[TabName, str], ...] = (
     ("rules", "Rules"),
 )
 
-OptionalPart = Literal["details", "logs", "commit index", "progress", "vote", "append", "beat", "reply"]
+OptionalPart = Literal["details", "logs", "commit index", "progress", "vote", "append", "beat", "reply", "lost"]
 """A part of the picture that the simple view leaves out until it is needed, or always in the case of "details".
 
-"progress" is the leader's matchIndex and nextIndex. The last four are the legend's items for messages.
+"progress" is the leader's matchIndex and nextIndex. The last five are the legend's items for messages.
 """
 
 ClickTarget = tuple[str | int, ...]

@@ -163,7 +163,6 @@ class MainWindow(ClusterWindowBase):
         name, target = event.panel, self.panels.clickable_element_at(event)
         match target:
             case ("node", int(id)) if event.button == "left" and self._does_click_kill_node():
-                self.view.selected = id
                 if not event.is_double:  # The second click would undo the first.
                     self._kill_or_restart_node(id)
             case ("node", int(id)):
