@@ -103,3 +103,13 @@ def test_term_survives_a_crash_even_before_persist_is_used(start, changes):
     playground = start(load_variant(*changes))
     run(playground, "timeout n1", "crash n1", "restart n1")
     assert model_of(playground).node(1).term == 1
+
+
+def test_running_playground_elects_a_leader_or_stops_at_the_exception(start):
+    working, failing = start(load_variant()), start(load_variant(RAISES))
+    while not failing.current.has_failed:
+        failing.play(100)
+    for _ in range(15):
+        working.play(100)
+    assert model_of(working).leader is not None
+    assert "AttributeError" in model_of(failing).verdict.explanation

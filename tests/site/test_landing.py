@@ -127,3 +127,17 @@ def test_random_clicks_break_no_invariant_and_the_picture_follows_them():
         assert window.model.violations == []
         for id in window.cluster.node_ids:
             assert window.model.is_node_running(id) == window.cluster.is_node_running(id)
+
+
+def test_restarted_leader_is_never_shown_with_its_old_role():
+    with open_landing() as landing:
+        model = landing.window.model
+        first = model.leader.id
+        landing.window.toggle_node(first)
+        landing.run_for(1)
+        landing.window.toggle_node(first)
+        for _ in range(20):
+            landing.now += 0.02
+            landing.window._update_model_and_view()
+            assert model.leader is None or model.leader.id != first
+        assert model.is_node_running(first)
