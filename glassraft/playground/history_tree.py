@@ -55,7 +55,7 @@ class HistoryStep:
     transcript_times: Sequence[float] = ()
     """For each line of `line` and of `transcript`, the timestamp of the last event before it."""
     timers: Mapping[int, float] = field(default_factory=dict)
-    """What is left of each running node's election timer after the step, as a fraction of the longest timeout."""
+    """The remainder of each running node's election timer after the step, as a fraction of the longest timeout."""
     held_messages: Sequence[UndeliveredMessage] = ()
     """Messages that await delivery after the step, oldest first."""
     process_states: Mapping[int, NodeProcessState] = field(default_factory=dict)

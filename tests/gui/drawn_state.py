@@ -1,4 +1,4 @@
-"""What a window draws of each node, what the events say about it, and a comparison of the two.
+"""Checks that compare the drawing of each node with the state that the events give it.
 
 The expected state does not come from the GUI's model. Roles, terms and logs are folded here from the events. Whether
 a process runs is read from the simulator whenever any node writes an event.

@@ -1,4 +1,4 @@
-"""Tests of a playground that runs by itself: play, pause, speed, and the script that reproduces a session."""
+"""Tests of a running playground: play, pause, speed, and the script that reproduces a session."""
 
 from collections.abc import Iterator
 from contextlib import closing

@@ -17,7 +17,7 @@ ABOUT_TO_EXPIRE: Final = 0.1
 
 
 class ScriptedTimers:
-    """What is left of each node's election timer over time, as a fraction of the longest timeout."""
+    """The remainder of each node's election timer over time, as a fraction of the longest timeout."""
 
     def __init__(self) -> None:
         self._readings: dict[int, list[tuple[float, float]]] = defaultdict(list)

@@ -246,7 +246,7 @@ class PlaygroundWindow(MainWindow):
     def toggle_simulation(self) -> None:
         """Pause the simulation, or let it run from the displayed step."""
         if not self.can_run_simulation:
-            return self._show_notice("only a playground without a goal can run by itself")
+            return self._show_notice("a challenge has no Play button, because it counts your moves")
         self.clock.is_running = not self.clock.is_running
         self.clock.reset_idle_time()
         self.view.notice, self._advanced_at = "", time.monotonic()
