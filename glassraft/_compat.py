@@ -26,7 +26,7 @@ PREFIX = "glassraft."
 NEVER = float("inf")
 """The value of a released constant that the code now spells `math.inf`."""
 
-WIDEST, TRIED = "candidate · 1 of 5 votes", (0.0, 0.06, -0.06, 0.12, -0.12, 0.18, -0.18)
+WIDEST, TRIED, TOP = "candidate · 1 of 5 votes", (0.0, 0.06, -0.06, 0.12, -0.12, 0.18, -0.18), 40.0
 """The values of released constants that the code no longer needs."""
 
 _COMMANDS = {
@@ -1288,7 +1288,7 @@ NAMES = {
     "gui.scene.header": "MIDDLE=HEADER_CENTRE_Y PADDING=BUTTON_PADDING MORE=MORE_BUTTON_LABEL "
     "SIGN_GAP=GAP_AFTER_INVARIANTS_BADGE LOST=NO_QUORUM_LABEL COMMIT_TIME=COMMIT_LATENCY_LABEL "
     "WIDEST=STATISTIC_TEXTS_FOR_SIZING picture=draw facts=header_statistics",
-    "gui.scene.history_tree": "LEFT=LEFT_MARGIN RIGHT=RIGHT_MARGIN TOP=CONTENT_TOP_Y PITCH=MAX_BRANCH_ROW_HEIGHT "
+    "gui.scene.history_tree": "LEFT=LEFT_MARGIN RIGHT=RIGHT_MARGIN TOP=_compat:TOP PITCH=MAX_BRANCH_ROW_HEIGHT "
     "TIGHT=MIN_BRANCH_ROW_HEIGHT WIDEST_STEP=MAX_STEP_SPACING_PX LEAST_NAMES=MIN_BRANCH_NAME_WIDTH "
     "MOST_NAMES=MAX_BRANCH_NAME_WIDTH BEND=SEGMENTS_PER_BRANCH_CURVE REACH=STEP_CLICK_RADIUS_PX Mark=HistoryStepLabel "
     "picture=draw CONTROLS=BUTTON_SHORTCUTS_AND_LABELS SAID=STEP_LABELS_BY_INJECTED_FAULT "

@@ -14,7 +14,7 @@ from glassraft.gui.drawing.theme import DARK_THEME, LIGHT_THEME, Theme
 from glassraft.gui.export import svg
 from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.state.view_state import LEGEND_PARTS, ViewState
 from glassraft.gui.windows.lesson import SimulatedLessonWindow
 from glassraft.learning.course import read_lessons_by_id
 from glassraft.learning.translations import ENGLISH_TRANSLATOR, load_translators
@@ -57,7 +57,7 @@ def render_first_pictures() -> Files:
 
 
 def _render(model: ClusterModel, theme: Theme, size: tuple[int, int]) -> bytes:
-    view = ViewState(notice=_NOTICE, notice_until=math.inf, is_first_look=True)
+    view = ViewState(notice=_NOTICE, notice_until=math.inf, shows_details=False, revealed={*LEGEND_PARTS})
     panels = [
         (box, draw_panel(name, RenderContext(model, view, theme, svg.measure_text, box.width, box.height)))
         for name, box in layout_landing_panels(*size, len(model.node_ids)).items()

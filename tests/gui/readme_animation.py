@@ -16,7 +16,6 @@ import time
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from pathlib import Path
-from typing import get_args
 
 import matplotlib as mpl
 from PIL import Image
@@ -26,7 +25,7 @@ from glassraft.gui.drawing.layout import Box, simplify_layout
 from glassraft.gui.drawing.shapes import DisplayList
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export import png, typeface
-from glassraft.gui.state.view_state import OptionalPart
+from glassraft.gui.state.view_state import LEGEND_PARTS
 from tests.gui.simulated_viewing import LEADER_KILL_RECORDING, watch_leader_kill
 from tests.support.live_cluster import Cluster, PortAllocator, write_config
 from tests.support.scripts import ROOT
@@ -81,7 +80,7 @@ def render_frames() -> Iterator[Image.Image]:
     """Yield the frames of the simple view from just before the kill until the second job is done."""
     viewing = watch_leader_kill(BEFORE_KILL_S)
     viewing.view.shows_details = False
-    viewing.view.revealed = {*get_args(OptionalPart)} - {"details", "commit index", "progress"}
+    viewing.view.revealed = {*LEGEND_PARTS, "lost"}
     shown = ("header", "cluster", "logs", "tabs")
     boxes = simplify_layout(viewing.panel_boxes(SIZE), len(viewing.present.node_ids), shown=shown, is_lesson=False)
     for number, _ in enumerate(viewing.frames(BEFORE_KILL_S + AFTER_KILL_S, FRAME_S / 4)):

@@ -40,9 +40,9 @@ def test_all_nodes_are_shown_as_killed_if_all_crashed(tmp_path: Path) -> None:
     assert {model.node_availability(id) for id in model.node_ids} == {"killed"}
 
 
-def test_restarted_and_silent_nodes_are_shown_as_running(tmp_path: Path) -> None:
+def test_restarted_and_silent_nodes_are_shown_as_running_and_a_paused_node_as_paused(tmp_path: Path) -> None:
     model = run_and_load(tmp_path, "crash n1", "restart n1", "pause n2", "timeout n4")
-    assert {model.node_availability(id) for id in model.node_ids} == {"running"}
+    assert [model.node_availability(id) for id in model.node_ids] == ["running", "paused", *["running"] * 3]
 
 
 def test_votes_are_narrated_before_election_win(tmp_path: Path) -> None:

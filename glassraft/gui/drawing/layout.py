@@ -215,11 +215,16 @@ def _stack_panels(width: float, heights: Mapping[str, float]) -> dict[str, Box]:
     return {name: boxes[name] for name in PANEL_NAMES if name in boxes}
 
 
-def simplify_layout(boxes: dict[str, Box], nodes: int, *, shown: Collection[str], is_lesson: bool) -> dict[str, Box]:
+def simplify_layout(
+    boxes: dict[str, Box], nodes: int, *, shown: Collection[str], is_lesson: bool, has_history: bool = True
+) -> dict[str, Box]:
     """Rearrange the five panels for the simple view, and keep those in `shown`.
 
     The text is at the top right, with the logs below it. It keeps its place when another panel appears.
+    Without `has_history`, the time panel has room only for its buttons.
     """
+    if not has_history:
+        boxes = boxes | {"time": boxes["time"]._replace(y0=boxes["time"].y1 - (80 if is_one_column(boxes) else 44))}
     if is_one_column(boxes):  # A page shows a lesson's text below the column.
         order = ("header", "cluster", "logs", "time") if is_lesson else ("header", "tabs", "cluster", "time", "logs")
         heights = {name: box.height for name, box in boxes.items()} | {"tabs": SUMMARY_HEIGHT - 20}

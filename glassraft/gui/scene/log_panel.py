@@ -313,7 +313,7 @@ def _hover_text_and_colour(context: RenderContext, max_width: float, *, is_scrol
     hovered = context.view.hovered
     if hovered is not None and hovered[0] == "cell":
         return describe_entry(context, int(hovered[1]), int(hovered[2])), context.theme.ink
-    if context.view.is_first_look or not context.shows("details"):
+    if not context.shows("details"):
         return "", context.theme.muted
     if is_scrollable:
         return "scroll for earlier entries", context.theme.muted

@@ -61,7 +61,7 @@ def _draw_messages(context: RenderContext, ring: NodeRingLayout) -> Iterator[Sha
 
 
 def find_areas_covered_by_labels(context: RenderContext, ring: NodeRingLayout) -> Sequence[Box]:
-    """Return the rectangles in which a message that stands still would overlap a network fault's symbol."""
+    """Return the rectangles in which a stationary message would overlap a network fault's symbol."""
     return [Box(x - 24, y - 20, x + 24, y + 20) for x, y in network_links.fault_marker_positions(context, ring)]
 
 

@@ -5,7 +5,7 @@ A lesson's needs are found in its texts, so lesson files need no markup for them
 
 import re
 from collections.abc import Collection, Iterator, Mapping
-from typing import Final
+from typing import Final, TypedDict
 
 from glassraft.events import MessageRecord
 from glassraft.gui.drawing.layout import PANEL_NAMES
@@ -18,6 +18,14 @@ PATTERNS_BY_PART: Final[Mapping[OptionalPart, re.Pattern[str]]] = {
     "progress": re.compile(r"(match|next) ?Index", re.IGNORECASE),
 }
 """The words with which a lesson introduces each part."""
+
+
+class LayoutOptions(TypedDict):
+    """The keyword arguments of `layout.simplify_layout`."""
+
+    shown: Collection[str]
+    is_lesson: bool
+    has_history: bool
 
 
 def find_needed_parts(context: RenderContext) -> set[OptionalPart]:
@@ -56,12 +64,13 @@ def _choose_legend_item(message: MessageRecord) -> OptionalPart:
     return "append" if message.fields.get("count") else "beat"
 
 
-def choose_panels(context: RenderContext) -> Collection[str]:
-    """Return the names of the panels to show. The history appears while there is a reason to move through it."""
+def choose_layout_options(context: RenderContext) -> LayoutOptions:
+    """Choose the panels to show. The history appears while there is a reason to move through it."""
     runner = context.lesson_runner
     if runner is not None:
         needs_history = runner.is_learner_experimenting
     else:
         needs_history = not (context.features.is_live and context.shows_latest_state)
     is_needed = {"logs": context.shows("logs"), "time": needs_history}
-    return [name for name in PANEL_NAMES if is_needed.get(name, True)]
+    shown = [name for name in PANEL_NAMES if is_needed.get(name, True)]
+    return LayoutOptions(shown=shown, is_lesson=runner is not None, has_history=not context.is_simulation_running)

@@ -20,6 +20,9 @@ OptionalPart = Literal["details", "logs", "commit index", "progress", "vote", "a
 "progress" is the leader's matchIndex and nextIndex. The last five are the legend's items for messages.
 """
 
+LEGEND_PARTS: frozenset[OptionalPart] = frozenset(("vote", "append", "beat", "reply"))
+"""The legend's items for the messages that every election has."""
+
 ClickTarget = tuple[str | int, ...]
 """The identifier of a clickable element, for example `("node", 3)`."""
 
@@ -87,8 +90,6 @@ class ViewState:
     """Whether the Lesson tab is drawn, is left blank beneath a web page's HTML, or is left out in favour of it."""
     shows_product_name: bool = True
     """Whether the header begins with "Glassraft". A web page has the name in its own header."""
-    is_first_look: bool = False
-    """Whether the logs offer no details, as on the landing page."""
     hovered: ClickTarget | None = None
     lasso: list[tuple[float, float]] = field(default_factory=list)
     """The points of the lasso that the user is drawing around nodes."""

@@ -1,6 +1,6 @@
 """The main window, which adds mouse and keyboard handling and explanatory pop-ups to the drawing of a cluster."""
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -75,8 +75,8 @@ class MainWindow(ClusterWindowBase):
     """The distance that a touchpad has scrolled since the last whole notch."""
 
     _preferences: LearnerProgress | None = None
-    _simple_view_panels: Collection[str] | None = None
-    """The panels for which the simple view was laid out, or None if the details were."""
+    _simple_layout_options: simple_view.LayoutOptions | None = None
+    """The options with which the simple view was laid out, or None if the details were."""
 
     # The simple view
 
@@ -112,12 +112,10 @@ class MainWindow(ClusterWindowBase):
         if not view.shows_details and not (needed := simple_view.find_needed_parts(context)) <= view.revealed:
             view.revealed |= needed
             self.panels.request_redraw()
-        shown = None if view.shows_details else simple_view.choose_panels(context)
-        if shown != self._simple_view_panels:
-            self._simple_view_panels, is_lesson = shown, context.lesson_runner is not None
-            self.panels.simplify_layout = (
-                None if shown is None else partial(simplify_layout, shown=shown, is_lesson=is_lesson)
-            )
+        options = None if view.shows_details else simple_view.choose_layout_options(context)
+        if options != self._simple_layout_options:
+            self._simple_layout_options = options
+            self.panels.simplify_layout = None if options is None else partial(simplify_layout, **options)
             self.lay_out_panels()
 
     # Input

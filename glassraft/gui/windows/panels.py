@@ -25,7 +25,7 @@ LayoutFunction = Callable[[float, float, int], dict[str, Box]]
 OVERLAY_PANEL: Final = "overlay"
 
 MENU_MARGINS: Final = 70.0
-"""The approximate width of a menu beyond that of its labels: its padding, its shortcuts and the gap beside it."""
+"""The approximate width of a menu beyond that of its labels: its padding, its shortcuts and the gap next to it."""
 
 
 class WindowPanels:

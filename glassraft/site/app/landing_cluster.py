@@ -13,6 +13,7 @@ from glassraft.events.reader import Event, read_events_after_seq
 from glassraft.gui.controllers.base import ClusterOperation, NodeOperation, ReadOnlyClusterControls
 from glassraft.gui.event_sources.base import EventBatch, EventBatchOrStatusUpdate, NodeConnectionStatus, wall_clock
 from glassraft.raft.settings import Settings as RaftSettings
+from glassraft.simulation.actors.workers import Worker
 from glassraft.simulation.settings import Settings
 from glassraft.simulation.single_run import make_node_in_memory
 from glassraft.simulation.world.clock import START_WALL_CLOCK_MS
@@ -41,12 +42,25 @@ MAX_STEP_S: Final = 0.5
 """The most that one frame simulates. After a longer gap, as in a hidden tab, the cluster continues where it was."""
 
 
+JOB_DURATION_S: Final = 0.5
+
+
+class _ReliableWorker(Worker):
+    """A worker that completes every job. The simulator's own also fails, releases and loses some."""
+
+    def _start_job(self, job: str, token: int) -> None:
+        self._world.call_later(JOB_DURATION_S, lambda: self._complete_jobs_together([(job, token)]))
+
+
 class _ClickableWorld(SimulatedWorld):
     """A simulation whose only faults are the nodes that the user kills."""
 
     def __init__(self, directory: Path) -> None:
         super().__init__(0, SETTINGS, UNMUTATED_NODE_COMPONENTS, make_node_in_memory, directory)
         self.is_fault_free = False  # Otherwise the checks expect progress, even without a majority.
+
+    def _make_worker(self, slot: int) -> Worker:
+        return _ReliableWorker(self, "w1", self.random_stream("w1"))
 
     def kill_node(self, node: Node) -> None:
         self._stop_process(node, power=False)

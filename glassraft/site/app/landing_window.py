@@ -9,6 +9,7 @@ from glassraft.gui.drawing.layout import COLUMN_MARGIN, Box, min_logs_height
 from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.event_sources.base import wall_clock
 from glassraft.gui.state.cluster_model import INITIAL_EVENT_BUFFERING_S
+from glassraft.gui.state.view_state import LEGEND_PARTS
 from glassraft.gui.surface import InputEvent, KeyPressed, PointerMoved, PointerPressed, Surface
 from glassraft.gui.windows.frame_loop import ClusterWindowBase
 from glassraft.site.app.landing_cluster import SelfRunningCluster
@@ -79,7 +80,7 @@ class LandingWindow(ClusterWindowBase):
             self.cluster.stop()
             self.cluster = self._controls = SelfRunningCluster(self._clock)
             self._switch_cluster(self.cluster)
-        self.view.is_first_look = True  # A new cluster gets a new view.
+        self.view.shows_details, self.view.revealed = False, {*LEGEND_PARTS}  # A new cluster gets a new view.
         if self.model.watched_since is None:
             self._show_head_start()
         super()._update_model_and_view()
