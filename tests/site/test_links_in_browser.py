@@ -147,7 +147,7 @@ def test_figure_8_is_built_by_clicks_and_its_link_opens_in_a_new_profile(page, c
     wait_for(lambda: page.evaluate("location.href") == link)
     assert page.evaluate("history.length") == entries
     assert len(link.partition("#")[2]) < 400
-    with open_page(chromium, site_url, viewport=VIEWPORT) as other:
+    with open_page(chromium, site_url, viewport=VIEWPORT, has_touch=True) as other:
         other.goto(link)
         assert state(other)["nodes"] == state(page)["nodes"]
         assert texts(other, "logs", "tabs") == texts(page, "logs", "tabs")
@@ -190,12 +190,12 @@ def test_damaged_link_gets_a_message_that_is_only_text(page):
 
 def test_click_kills_a_node_of_the_landing_cluster_and_a_tap_restarts_it(page):
     go(page, "", "landing")
-    hint = wait_for(lambda: re.search(r"click the leader, n(\d)", texts(page, "cluster")))
+    hint = wait_for(lambda: re.search(r"tap the leader, n(\d)", texts(page, "cluster")))
     leader = int(hint[1])
     page.mouse.click(**locate(page, "node", leader))
-    wait_for(lambda: re.search(rf"n\d leads; click n{leader} to restart it", texts(page, "cluster")))
+    wait_for(lambda: re.search(rf"n\d leads; tap n{leader} to restart it", texts(page, "cluster")))
     page.touchscreen.tap(**locate(page, "node", leader))
-    wait_for(lambda: "click the leader" in texts(page, "cluster"))
+    wait_for(lambda: "tap the leader" in texts(page, "cluster"))
 
 
 def test_landing_cluster_is_paused_and_resumed_with_a_button(page):

@@ -166,8 +166,9 @@ def test_node_is_killed_by_touch_in_a_lesson(phone):
 
 
 def test_next_window_starts_at_the_top_of_the_column(phone):
-    go_to(phone, "lesson=6")
-    phone.locator("canvas[data-panel=time]").scroll_into_view_if_needed()
+    go_to(phone, "lesson=6&step=4")
+    phone.locator("canvas[data-panel=logs]").evaluate("(logs) => logs.scrollIntoView()")
+    expect(phone.locator("canvas[data-panel=cluster]")).not_to_be_in_viewport(ratio=0.85)
     go_to(phone, "lesson=3")
     expect(phone.locator("canvas[data-panel=cluster]")).to_be_in_viewport(ratio=0.85)
 
@@ -224,12 +225,15 @@ def test_lesson_text_can_be_selected_and_the_picture_has_a_description(desktop):
 
 def test_another_tab_is_chosen_by_keyboard_and_has_its_text_in_the_page(desktop):
     go_to(desktop, "lesson=6&step=3")
+    desktop.keyboard.press("z")  # Only the detailed view has tabs.
     choice = desktop.get_by_role("combobox", name="Selected tab")
     tab_to(desktop, choice)
     desktop.keyboard.press("ArrowDown")
     expect(desktop.get_by_role("region", name="Text of the selected tab")).to_contain_text("timeout n5")
     expect(choice).to_have_value("script")
     expect(choice).to_be_focused()
+    desktop.locator("#surface").press("z")
+    expect(choice).to_be_hidden()
 
 
 def test_dark_mode_follows_the_system_while_a_lesson_is_open(desktop):

@@ -49,7 +49,7 @@ def test_playground_explains_an_entry_names_a_branch_and_saves_files(page):
     page.keyboard.press(".")
     wait_for(lambda: "my election" in texts(page))
 
-    for key, content in (("w", b"n2"), ("i", b"Cluster")):
+    for key, content in (("w", b"n2"), ("i", b"<svg")):
         with page.expect_download() as download:
             page.keyboard.press(key)
         data = download.value.path().read_bytes()
