@@ -47,6 +47,7 @@ toc_object_entries_show_parents = "hide"
 
 html_theme = "furo"
 html_title = "Glassraft"
+html_favicon = "../glassraft/site/static/logo.svg"
 html_show_copyright = False
 html_search_scorer = str(DOCS / "_ext" / "search_scorer.js")
 html_static_path = ["_static"]
