@@ -1,4 +1,4 @@
-"""What the page shows while Python loads: SVG pictures of the landing page, and of every step of every lesson.
+"""The still pictures that the page shows while Python loads: of the landing page, and of every step of every lesson.
 
 A lesson's pictures and texts are recorded from the site's own Python, so they cannot differ from what follows them.
 `static/first_picture.js` shows them.
