@@ -328,7 +328,7 @@ def test_best_score_is_saved_only_for_built_in_game(tmp_path, monkeypatch):
     class WinningWindow:
         """A replacement for `PlaygroundWindow` that plays a winning sequence of moves."""
 
-        def __init__(self, playground, *_):
+        def __init__(self, playground, *_, autoplay):
             self._playground = playground
 
         def use_saved_view(self, preferences):
