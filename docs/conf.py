@@ -53,7 +53,8 @@ html_search_scorer = str(DOCS / "_ext" / "search_scorer.js")
 html_static_path = ["_static"]
 html_css_files = ["site.css"]
 templates_path = ["_templates"]
-html_additional_pages = {"index": "redirect.html"}
+html_context = {"redirects": {"index": root_doc, "docs/reference": "docs/reference/options"}}
+html_additional_pages = dict.fromkeys(html_context["redirects"], "redirect.html")
 
 PAGES_OUTSIDE_NAVIGATION = ("README", "logs/README")
 """Pages that other pages link to, but that need no entry in a toctree."""

@@ -594,7 +594,7 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
     def set_cluster(self, **settings: Any) -> ClusterSettings:
         """Change the given cluster-wide settings and leave the others as they are.
 
-        Passing None restores a setting's default. docs/reference.md lists the defaults and ranges. The settings are:
+        Passing None restores a setting's default. docs/reference/options.md has the defaults and ranges of:
 
         - `payload_bytes`: Maximum size of each of a job's `args`, `kwargs` and result, as JSON.
         - `max_unfinished`: Maximum number of unfinished jobs per queue.

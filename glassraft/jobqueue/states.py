@@ -1,7 +1,7 @@
 """The job states and the table of allowed transitions between them.
 
 The state machine calls `check_transition` before it changes a job's state, so no other transition can occur.
-docs/reference.md shows the same table.
+docs/reference/options.md shows the same table.
 """
 
 from collections.abc import Mapping

@@ -117,10 +117,10 @@ def errors_tree(error: type[GlassraftError] = GlassraftError, depth: int = 0) ->
 
 
 SECTION_GENERATORS: dict[tuple[str, str], Callable[[], Sequence[str]]] = {
-    ("reference.md", "states"): states_table,
-    ("reference.md", "transitions"): transitions_table,
-    ("reference.md", "settings"): settings_table,
-    ("reference.md", "errors"): errors_tree,
+    ("reference/options.md", "states"): states_table,
+    ("reference/options.md", "transitions"): transitions_table,
+    ("reference/options.md", "settings"): settings_table,
+    ("reference/options.md", "errors"): errors_tree,
     ("reference/cli.md", "statuses"): lambda: code_block(exit_codes.HELP_EPILOG),
     ("lab.md", "budgets"): budgets_table,
     ("lab-mistakes.md", "mistakes"): mistakes_tables,

@@ -17,7 +17,7 @@ def read_page(name: str) -> str:
 
 
 def test_every_job_option_is_documented() -> None:
-    page = read_page("reference.md")
+    page = read_page("reference/options.md")
     assert [option for option in job_options.JOB_OPTION_VALIDATORS if f"`{option}`" not in page] == []
 
 

@@ -31,7 +31,7 @@ TERMS_BY_PAGE = {
     "how-to/submit-jobs.md": ["enqueue", "serialization"],
     "how-to/workers.md": ["concurrency", "graceful shutdown", "visibility timeout"],
     "performance.md": ["benchmark", "scaling"],
-    "reference.md": ["timestamp"],
+    "reference/options.md": ["timestamp"],
     "reference/cli.md": ["environment variable"],
 }
 

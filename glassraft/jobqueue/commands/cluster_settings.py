@@ -1,8 +1,8 @@
 """Cluster-wide limits and retention settings, which are replicated so that all nodes apply the same values.
 
 Limits that depend on the queue's state (unfinished jobs, sessions, retention) are enforced only when a command is
-applied. The leader checks the payload size and the database size before it proposes a command. docs/reference.md
-shows the same table.
+applied. The leader checks the payload size and the database size before it proposes a command.
+docs/reference/options.md shows the same table.
 """
 
 from collections.abc import Mapping

@@ -1,6 +1,6 @@
 """The options with which a job can be submitted, and a validator for each.
 
-docs/reference.md shows the same table.
+docs/reference/options.md shows the same table.
 """
 
 from collections.abc import Mapping

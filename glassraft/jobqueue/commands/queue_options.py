@@ -1,6 +1,6 @@
 """The settings of a queue with their validators, and the weighted order in which a worker polls queues.
 
-docs/reference.md shows the same settings.
+docs/reference/options.md shows the same settings.
 """
 
 from collections.abc import Callable, Mapping, Sequence
