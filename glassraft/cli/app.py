@@ -20,6 +20,7 @@ from glassraft.cli.commands import (
     cluster,
     completion,
     doctor,
+    init,
     inspect_data,
     inspect_jobs,
     launch_programs,
@@ -42,6 +43,7 @@ from glassraft.util.build_id import compute_build_id
 from glassraft.worker.signals import has_leftover_threads_or_processes, schedule_forced_exit
 
 COMMAND_MODULES: Final = (
+    init,
     submit,
     inspect_jobs,
     monitor_and_export,

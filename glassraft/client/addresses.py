@@ -11,6 +11,7 @@ from glassraft.auth.credentials import basic_auth_tokens_from_env, credentials_f
 from glassraft.config import DEFAULT_PATH, load
 from glassraft.errors import BadArgument
 from glassraft.rpc.client_credentials import NodeAddressesAndCredentials, encode_basic_auth_token
+from glassraft.util.suggested_commands import format_command
 
 CLUSTER_ENV_VAR: Final = "GLASSRAFT_CLUSTER"
 """Environment variable that holds the default cluster, as comma-separated addresses or a config.json path."""
@@ -54,7 +55,8 @@ def default_cluster_location() -> str | Path:
         return DEFAULT_PATH
     raise BadArgument(
         "no cluster is specified: use --cluster FILE or --cluster HOST:PORT,HOST:PORT (in Python, JobQueue(...)), "
-        f"set {CLUSTER_ENV_VAR}, or change to the directory that contains config.json"
+        f"set {CLUSTER_ENV_VAR}, or change to the directory that contains config.json. "
+        f"To create a config.json, run {format_command('init')}"
     )
 
 

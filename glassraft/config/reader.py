@@ -26,6 +26,7 @@ from glassraft.config.model import (
 from glassraft.errors import BadArgument, ConfigError
 from glassraft.util import host_port, text_file_decoding
 from glassraft.util.entry_script_paths import IS_INSTALLED_PACKAGE, SCRIPTS_DIR
+from glassraft.util.suggested_commands import format_command
 
 DEFAULT_PATH = Path("config.json") if IS_INSTALLED_PACKAGE else SCRIPTS_DIR / "config.json"
 """The file to use if none is specified: the checkout's, or once installed, the one in the current directory."""
@@ -91,13 +92,14 @@ def load_with_student_raft(path: Path | str | None, student_raft: Path | None) -
 
 
 def _missing_file_hint(path: Path | str | None) -> str:
+    remedy = f"; run {format_command('init')} to create a config.json"
     if path is None:
-        return "; use --config FILE to specify a different one"
+        return f"{remedy}, or use --config FILE"
     if _HOST_NAME_PATTERN.fullmatch(str(path)) and not str(path).endswith(".json"):
         return f"; a node address needs a port, as in {path}:7401"
     if str(path).count(":") > 1:
         return "; an IPv6 node address needs brackets and a port, as in [fd00::1]:7401"
-    return "" if Path(path).is_absolute() else f" in {Path.cwd()}"
+    return remedy if Path(path).is_absolute() else f" in {Path.cwd()}{remedy}"
 
 
 def parse(text: str, path: Path) -> Config:

@@ -16,8 +16,10 @@ from importlib import import_module
 from importlib.util import find_spec
 from typing import TYPE_CHECKING
 
+from glassraft.util.suggested_commands import format_install_command
+
 if find_spec("django") is None:
-    raise ImportError('glassraft.django needs Django: run pip install "glassraft[django]"')
+    raise ImportError(f"glassraft.django needs Django: run {format_install_command('django')}")
 
 if TYPE_CHECKING:
     from glassraft.django.backend import Backend

@@ -15,6 +15,7 @@ from django.views.decorators.csrf import csrf_exempt
 
 from glassraft.client.client import JobQueue
 from glassraft.django.clients import get_queue
+from glassraft.util.suggested_commands import format_install_command
 
 _ACCESS_KEY: Final = "glassraft.django.access"
 """The key of the WSGI environment that passes the view's decision to the dashboard."""
@@ -49,7 +50,7 @@ def dashboard_urls(
         ImproperlyConfigured: The `web` extra is not installed.
     """
     if find_spec("flask") is None:
-        raise ImproperlyConfigured('the dashboard needs Flask: run pip install "glassraft[web]"')
+        raise ImproperlyConfigured(f"the dashboard needs Flask: run {format_install_command('web')}")
     applications: dict[JobQueue, Any] = {}
     lock = threading.Lock()
 

@@ -4,11 +4,13 @@ from importlib import import_module
 from importlib.util import find_spec
 from typing import Any, Final
 
+from glassraft.util.suggested_commands import format_install_command
+
 _IS_BUILT_IN: Final = find_spec("django.tasks") is not None
 _PACKAGE: Final = "django.tasks" if _IS_BUILT_IN else "django_tasks"
 
 if find_spec(_PACKAGE) is None:
-    raise ImportError('before Django 6, the tasks API is a separate package: run pip install "glassraft[django]"')
+    raise ImportError(f"before Django 6, the tasks API is separate: run {format_install_command('django')}")
 
 _base: Final = import_module(f"{_PACKAGE}.base")
 _exceptions: Final = import_module(f"{_PACKAGE}.exceptions")

@@ -31,6 +31,7 @@ from glassraft.tasks.options import CallOptions, TaskOptions, check_options
 from glassraft.tasks.outcomes import GiveUp
 from glassraft.tasks.task_definition_location import MAIN_MODULE_NAMES, find_registration_location
 from glassraft.tasks.typed_calls import TASKS_BY_NAME, EncodedArguments
+from glassraft.util.suggested_commands import format_install_command
 
 if TYPE_CHECKING:
     from glassraft.tasks.pydantic_codec import CallCodec
@@ -318,7 +319,7 @@ def _make_codec(name: str, function: Callable[..., Any]) -> "CallCodec":
         is_supported = tuple(map(int, pydantic.VERSION.split(".")[:2])) >= (2, 11)
     if not is_supported:
         raise BadArgument(
-            f'task {name!r} has typed=True, which needs pydantic 2.11 or later: run pip install "glassraft[typed]"'
+            f"task {name!r} has typed=True, which needs pydantic 2.11 or later: run {format_install_command('typed')}"
         )
     from glassraft.tasks.pydantic_codec import CallCodec
 
@@ -389,7 +390,7 @@ def task(
             allows a retry after any exception.
         give_up_on: One or more exception classes that make the job dead immediately. This overrides `retry_on`.
         typed: Validate and convert arguments and results according to the function's annotations, which allows
-            pydantic models, dataclasses, `datetime`, `UUID`, `Decimal`, enums and paths. Needs `glassraft[typed]`.
+            pydantic models, dataclasses, `datetime`, `UUID`, `Decimal`, enums and paths. Needs pydantic 2.11.
         **options: Default options for the task's jobs. `JobQueue.submit` describes them, and `TaskOptions` lists
             those that apply here.
 

@@ -13,6 +13,14 @@ from glassraft.util.console import quote_command
 from glassraft.util.entry_script_paths import IS_INSTALLED_PACKAGE
 
 PROGRAM_NAME: Final = "glassraft"
+MODULE_COMMAND: Final = "python -m glassraft"
+
+REQUIREMENTS_BY_EXTRA: Final = {
+    "django": ("django>=5.2", "django-tasks>=0.12"),
+    "typed": ("pydantic>=2.11",),
+    "web": ("flask>=3.1", "waitress>=3.0.1"),
+}
+"""The contents of the files in requirements/, which are not installed."""
 
 SCRIPT_COMMAND_BY_SUBCOMMAND: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
     ("node",): ("node.py",),
@@ -30,9 +38,19 @@ def format_command(subcommand: str, *arguments: object) -> str:
     "python cluster.py remove 2". `subcommand` is split at spaces, and each of `arguments` is one word.
     """
     words = [*subcommand.split(), *map(str, arguments)]
+    if sys.argv and sys.argv[0].startswith(MODULE_COMMAND):
+        return f"{MODULE_COMMAND} {quote_command(*words)}"
     if _uses_installed_command():
         return quote_command(PROGRAM_NAME, *words)
     return quote_command("python", *_translate_to_script(words))
+
+
+def format_install_command(extra: str) -> str:
+    """Return the command that installs the packages of an extra.
+
+    It names the packages themselves, because Glassraft is not on PyPI and may be running from a checkout.
+    """
+    return "pip install " + " ".join(f'"{requirement}"' for requirement in REQUIREMENTS_BY_EXTRA[extra])
 
 
 def _translate_to_script(words: Sequence[str]) -> list[str]:

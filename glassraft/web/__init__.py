@@ -7,8 +7,10 @@ data is in history.py. docs/how-to/dashboard.md is the user's guide.
 
 from importlib.util import find_spec
 
+from glassraft.util.suggested_commands import format_install_command
+
 if find_spec("flask") is None:
-    raise ModuleNotFoundError('the dashboard needs Flask: run pip install "glassraft[web]"', name="flask")
+    raise ModuleNotFoundError(f"the dashboard needs Flask: run {format_install_command('web')}", name="flask")
 
 from glassraft.web.app import create_app
 

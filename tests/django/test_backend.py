@@ -72,4 +72,4 @@ def test_worker_command_runs_discovered_tasks_and_no_others(address: str, queue:
 def test_missing_extra_is_reported_with_the_pip_command(missing: list[str], name: str, tmp_path: Path) -> None:
     script = f"import sys; sys.modules.update(dict.fromkeys({missing})); import {name}"
     process = run([sys.executable, "-c", script], tmp_path, project_environment())
-    assert process.stderr.endswith('run pip install "glassraft[django]"\n')
+    assert process.stderr.endswith('run pip install "django>=5.2" "django-tasks>=0.12"\n')

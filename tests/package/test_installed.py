@@ -1,6 +1,8 @@
 """Tests of the wheel in a fresh virtual environment: the command, the library, a cluster and a worker."""
 
 import json
+import re
+import shlex
 import signal
 import subprocess
 from pathlib import Path
@@ -8,8 +10,10 @@ from pathlib import Path
 import pytest
 
 from tests.conftest import MakeCluster
-from tests.package.commands import run
+from tests.package.commands import clean_environment, run
+from tests.support.examples import find_examples
 from tests.support.live_cluster import PortAllocator
+from tests.support.scripts import ROOT
 
 TASK_MODULE = """
 from glassraft import task
@@ -63,6 +67,36 @@ def test_installed_command_runs_cluster_and_plays_lessons(bin_dir: Path, tmp_pat
         assert cluster.wait(60) == 0
     lessons = run(bin_dir / "glassraft", "window", "--play", directory=tmp_path)
     assert "ID 1, §5.2" in lessons.stdout, lessons.stderr
+
+
+@pytest.mark.thorough
+def test_three_commands_finish_a_job_as_in_the_tutorial(bin_dir: Path, tmp_path: Path, ports: PortAllocator) -> None:
+    tutorial = ROOT / "docs" / "tutorials" / "first-task.md"
+    printed = re.findall(r"^    (.*)", run(bin_dir / "glassraft", "init", directory=tmp_path).stdout, re.MULTILINE)
+    assert all(f"    {line}\n" in tutorial.read_text(encoding="utf-8") for line in printed)
+    tasks, script = find_examples(tutorial)
+    assert (tmp_path / "tasks.py").read_text() == tasks
+    config, free_ports = tmp_path / "config.json", iter(ports.take(3))
+    config.write_text(re.sub(r"740\d", lambda _: str(next(free_ports)), config.read_text()))
+    start, submit = ([str(bin_dir / "glassraft"), *shlex.split(line)[1:]] for line in printed)
+    with subprocess.Popen(start, cwd=tmp_path, env=clean_environment(), stdout=subprocess.PIPE, text=True) as cluster:
+        try:
+            assert cluster.stdout is not None
+            assert any("is the leader in term" in line for line in cluster.stdout)
+            process = run(*submit, directory=tmp_path)
+            assert process.stdout == "Hello, Ada!\n", process.stderr
+            process = run(bin_dir / "python", "-c", script, directory=tmp_path)
+            assert process.stdout.endswith(" Hello, Grace!\n"), process.stderr
+        finally:
+            cluster.send_signal(signal.SIGTERM)
+        assert cluster.wait(60) == 0
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("command", ["list", "cluster run --headless", "node --id 1", "doctor", "logs", "inspect"])
+def test_missing_config_names_the_init_command(command: str, bin_dir: Path, tmp_path: Path) -> None:
+    process = run(bin_dir / "glassraft", *command.split(), directory=tmp_path)
+    assert "run glassraft init" in process.stdout + process.stderr
 
 
 def test_installed_command_suggests_only_installed_commands(

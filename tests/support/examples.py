@@ -27,7 +27,9 @@ def run_examples(page: Path, directory: Path) -> dict[str, Any]:
     opened: set[object] = set()
     for example in examples:
         example = re.sub(r'Queue\(("config.json")?\)', "Queue.inline()", example)
-        example = example.replace("from mail_tasks import welcome\n", "")  # an example above is that file
+        example = re.sub(
+            r"from (mail_tasks import welcome|tasks import greet)\n", "", example
+        )  # an example above is that file
         example = re.sub(r'"(\w+\.db)"', lambda match: repr(str(directory / match[1])), example)
         exec(compile(example, page.name, "exec"), names)
         opened |= {names.get("queue"), default_queue._configured_queue}

@@ -32,7 +32,7 @@ def add_commands(commands: CommandRegistry) -> None:
 
 
 def _print_completion_script_command(options: argparse.Namespace) -> None:
-    print(generate_script(options.shell, Path(sys.argv[0]).name, options.parser()))
+    print(generate_script(options.shell, Path(sys.argv[0]).name.split()[-1], options.parser()))
 
 
 def generate_script(shell: str, program: str, parser: argparse.ArgumentParser) -> str:

@@ -11,6 +11,7 @@ from glassraft.cli import options as args
 from glassraft.cli.options import CommandRegistry
 from glassraft.errors import BadArgument, ConfigError
 from glassraft.util.host_port import MAX_PORT, format_address
+from glassraft.util.suggested_commands import format_install_command
 
 DEFAULT_PORT: Final = 7400
 LOGIN_ENV_VAR: Final = "GLASSRAFT_WEB_LOGIN"
@@ -45,7 +46,7 @@ def add_commands(commands: CommandRegistry) -> None:
 
 def _serve_dashboard_command(options: argparse.Namespace) -> None:
     if find_spec("flask") is None or find_spec("waitress") is None:
-        raise ConfigError('the dashboard needs Flask and waitress: run pip install "glassraft[web]"')
+        raise ConfigError(f"the dashboard needs Flask and waitress: run {format_install_command('web')}")
     from glassraft.web import create_app
     from glassraft.web.hosts import is_loopback_host
     from glassraft.web.server import serve
