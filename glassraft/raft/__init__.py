@@ -5,13 +5,14 @@ package, and README.md maps each rule of Figure 2 to a function. Basic Raft is c
 
 1. messages.py: the RPCs.
 2. core.py: the state of a server, and its role changes.
-3. dispatch.py: the handler for each input, and the rule that a higher term makes a server a follower.
+3. dispatch.py: the rules for every role, such as that a higher term makes a server a follower.
 4. election.py: leader election (§5.2, §5.4.1).
 5. replication.py: log replication and commitment (§5.3, §5.4.2).
 6. rules.py: the paper's conditions, as named predicates.
 
 They use the data types in inputs.py, ready.py, log.py, progress.py and settings.py, and check the invariants in
 assertions.py. server.py adds configuration.py and the modules in extensions/ to make the `Server` that a node runs.
+Its `INPUT_HANDLERS` table lists the function that handles each input.
 
 "§" refers to Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)", and
 "diss. §" to Ongaro's dissertation, "Consensus: Bridging Theory and Practice".

@@ -12,11 +12,11 @@ from collections.abc import Callable, Iterable, Mapping
 from random import Random
 from typing import Any, ClassVar, Literal
 
-from glassraft.raft import dispatch, replication
+from glassraft.raft import dispatch, election, replication
 from glassraft.raft.assertions import Assertions
-from glassraft.raft.inputs import RaftInput
+from glassraft.raft.inputs import Persisted, Propose, RaftInput, RequestUndelivered, TimerTick
 from glassraft.raft.log import Log
-from glassraft.raft.messages import AppendEntries, Entry, Message
+from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry, Message, RequestVote, RequestVoteReply
 from glassraft.raft.progress import Progress
 from glassraft.raft.ready import (
     INITIAL_HARD_STATE,
@@ -39,7 +39,7 @@ Role = Literal["follower", "candidate", "leader"]
 class CoreServer:
     """One member of a fixed cluster, running Raft without any extension.
 
-    It accepts only the inputs in `dispatch.INPUT_HANDLERS`, and ignores the settings of the extensions, so its peers
+    It accepts only the inputs in its `INPUT_HANDLERS`, and ignores the settings of the extensions, so its peers
     must also be `CoreServer`s. Many methods take `why`, the name of the rule that decided. The algorithm never reads
     it: it goes into the trace, into replies, and into the rejections that clients see.
 
@@ -57,7 +57,17 @@ class CoreServer:
         noop_command: Given the time, returns the command of the no-op entry that starts a leader's term.
     """
 
-    INPUT_HANDLERS: ClassVar[Mapping[type, Callable[[Any, Any], None]]] = dispatch.INPUT_HANDLERS
+    INPUT_HANDLERS: ClassVar[Mapping[type, dispatch.Handler]] = {
+        TimerTick: dispatch.on_tick,
+        Persisted: dispatch.on_persisted,
+        Propose: replication.on_propose,
+        RequestUndelivered: replication.on_request_undelivered,
+        RequestVote: dispatch.with_term_check(election.on_request_vote),
+        RequestVoteReply: dispatch.with_term_check(election.on_request_vote_reply),
+        AppendEntries: dispatch.with_term_check(replication.on_append_entries),
+        AppendEntriesReply: dispatch.with_term_check(replication.on_append_entries_reply),
+    }
+    """The handlers of a server without extensions. A node uses the table in server.py instead."""
 
     def __init__(
         self,
@@ -303,7 +313,13 @@ class CoreServer:
             fields["holders"] = holders
         self.trace("commit", why, **fields)
 
-    # The election timer
+    # Timers
+
+    def on_heartbeat_timeout(self) -> None:
+        replication.heartbeat(self)
+
+    def on_election_timeout(self) -> None:
+        election.start_election(self, "election_timeout_elapsed")
 
     def election_timeout_range(self) -> tuple[float, float]:
         """Return the shortest and the longest election timeout, in seconds."""

@@ -1,11 +1,14 @@
-"""The handler for each input of basic Raft, and the rules that apply in every role (Figure 2)."""
+"""The rules that apply in every role: higher terms, expired timers and completed disk writes (Figure 2).
+
+A node runs every function in this module. `INPUT_HANDLERS` in server.py lists its handler for each input.
+"""
 
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from glassraft.raft import election, replication
-from glassraft.raft.inputs import Persisted, Propose, RequestUndelivered, TimerTick
-from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Message, RequestVote, RequestVoteReply
+from glassraft.raft.inputs import Persisted, TimerTick
+from glassraft.raft.messages import Message
 
 if TYPE_CHECKING:
     from glassraft.raft.core import CoreServer
@@ -34,9 +37,9 @@ def on_tick(server: "CoreServer", event: TimerTick) -> None:
     """Send a heartbeat or start an election, if its timer has expired (§5.2)."""
     if server.role == "leader":
         if server.now >= server.heartbeat_due:
-            replication.heartbeat(server)
+            server.on_heartbeat_timeout()
     elif server.now >= server.election_deadline:
-        election.start_election(server, "election_timeout_elapsed")
+        server.on_election_timeout()
 
 
 def on_persisted(server: "CoreServer", event: Persisted) -> None:
@@ -48,15 +51,3 @@ def on_persisted(server: "CoreServer", event: Persisted) -> None:
     election.count_own_vote(server)
     if server.role == "leader":
         replication.advance_commit_index(server)
-
-
-INPUT_HANDLERS: dict[type, Handler] = {
-    TimerTick: on_tick,
-    Persisted: on_persisted,
-    Propose: replication.on_propose,
-    RequestUndelivered: replication.on_request_undelivered,
-    RequestVote: with_term_check(election.on_request_vote),
-    RequestVoteReply: with_term_check(election.on_request_vote_reply),
-    AppendEntries: with_term_check(replication.on_append_entries),
-    AppendEntriesReply: with_term_check(replication.on_append_entries_reply),
-}

@@ -38,7 +38,11 @@ def heartbeat(server: "CoreServer") -> None:
 
 
 def send_to_followers(server: "CoreServer") -> None:
-    """Send AppendEntries to each follower that lacks entries or is due a heartbeat (§5.3)."""
+    """Send AppendEntries to each follower that lacks entries or is due a heartbeat (§5.3).
+
+    A node does not run this loop. Its `Server.replicate` calls the one in extensions/flow_control.py, which uses the
+    same two functions below.
+    """
     for peer, progress in server.followers():
         with_entries = can_send_entries(server, progress)
         if with_entries or progress.must_send:

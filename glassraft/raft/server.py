@@ -1,13 +1,14 @@
 """The Raft server that a node runs: basic Raft (core.py) plus all extensions (extensions/).
 
 `Server` holds one state object per extension, and overrides the methods of `CoreServer` in which an extension takes
-part. extensions/handlers.py does the same for the input handlers.
+part. `INPUT_HANDLERS` lists the function that a node runs for each input.
 """
 
 import math
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from glassraft.raft import dispatch, inputs, messages
 from glassraft.raft.configuration import Configuration, ConfigurationHistory, encode_configuration, parse_configuration
 from glassraft.raft.core import CoreServer
 from glassraft.raft.extensions import (
@@ -19,11 +20,41 @@ from glassraft.raft.extensions import (
     pre_vote,
     reads,
     snapshots,
+    state_machine_repair,
     transfer,
 )
+from glassraft.raft.extensions.handlers import wrap_with_peer_and_term_checks
 from glassraft.raft.messages import EMPTY_LOG_POSITION, Entry, LogPosition, SnapshotMeta
 from glassraft.raft.progress import Progress
 from glassraft.raft.ready import Ready, SnapshotInstallation
+
+INPUT_HANDLERS: dict[type, dispatch.Handler] = {
+    inputs.TimerTick: handlers.on_tick,
+    inputs.Persisted: dispatch.on_persisted,
+    inputs.Propose: handlers.on_propose,
+    inputs.RequestUndelivered: handlers.on_request_undelivered,
+    inputs.EntriesPartlyApplied: handlers.on_entries_partly_applied,
+    inputs.ShutdownStarted: handlers.on_shutdown_started,
+    inputs.LeaderGone: check_quorum.on_leader_gone,
+    inputs.Read: reads.on_read,
+    inputs.ChangeMembership: membership.on_change_membership,
+    inputs.TransferLeadership: transfer.on_transfer_leadership,
+    inputs.PauseReplication: flow_control.on_pause_replication,
+    inputs.SnapshotNeedReported: state_machine_repair.on_snapshot_need_reported,
+    inputs.StateMachineSynced: compaction.on_state_machine_synced,
+    inputs.SnapshotMade: snapshots.on_snapshot_made,
+    inputs.SnapshotFailed: snapshots.on_snapshot_failed,
+    inputs.SnapshotVerified: snapshots.on_snapshot_verified,
+    inputs.SnapshotDamaged: snapshots.on_snapshot_damaged,
+    messages.RequestVote: wrap_with_peer_and_term_checks(handlers.on_request_vote),
+    messages.RequestVoteReply: wrap_with_peer_and_term_checks(handlers.on_request_vote_reply),
+    messages.AppendEntries: wrap_with_peer_and_term_checks(handlers.on_append_entries),
+    messages.AppendEntriesReply: wrap_with_peer_and_term_checks(handlers.on_append_entries_reply),
+    messages.InstallSnapshot: wrap_with_peer_and_term_checks(handlers.on_install_snapshot),
+    messages.InstallSnapshotReply: wrap_with_peer_and_term_checks(snapshots.on_install_snapshot_reply),
+    messages.TimeoutNow: wrap_with_peer_and_term_checks(transfer.on_timeout_now),
+    messages.TimeoutNowReply: wrap_with_peer_and_term_checks(transfer.on_timeout_now_reply),
+}
 
 SnapshotChunkReader = Callable[[SnapshotMeta, int, int], bytes]
 """A function that takes a local snapshot, an offset and a maximum size, and returns those bytes of the snapshot."""
@@ -53,7 +84,7 @@ class Server(CoreServer):
         **options: The keyword arguments of `CoreServer`.
     """
 
-    INPUT_HANDLERS = handlers.INPUT_HANDLERS
+    INPUT_HANDLERS = INPUT_HANDLERS
 
     RUNS_STUDENT_CODE = False
     """True in the lab's subclass, whose decisions are made by a student's code."""
@@ -186,7 +217,7 @@ class Server(CoreServer):
         """Send the requests that are due, and step down if this leader's own removal is committed."""
         is_removed = membership.is_removed(self)
         if is_removed:
-            handlers.on_heartbeat_timer(self)  # It shows the followers that the removal is committed.
+            self.on_heartbeat_timeout()  # It shows the followers that the removal is committed.
         flow_control.send_to_followers(self)
         transfer.send_timeout_now(self)
         if is_removed:
@@ -248,7 +279,13 @@ class Server(CoreServer):
             self.configurations.reset(meta.configuration_index, meta.configuration)
             membership.use_newest_configuration(self, "snapshot_is_ahead")
 
-    # The election timer
+    # Timers
+
+    def on_heartbeat_timeout(self) -> None:
+        handlers.on_heartbeat_timer(self)
+
+    def on_election_timeout(self) -> None:
+        handlers.on_election_timeout(self)
 
     def election_timeout_range(self) -> tuple[float, float]:
         if self.now < self.check_quorum.fast_election_until:

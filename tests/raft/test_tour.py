@@ -56,3 +56,15 @@ def test_table_names_functions_of_the_reference_and_the_core():
         for file, names in ("../lab/reference.py", reference_names), (core_file, core_names):
             for name in re.findall(r"\w+", names):
                 assert f"def {name}(" in (TOUR.parent / file).read_text("utf-8")
+
+
+def test_quoted_row_is_in_the_table_of_handlers():
+    [row] = re.findall(r"^    messages\..*$", TOUR.read_text("utf-8"), re.MULTILINE)
+    assert row in (TOUR.parent / "server.py").read_text("utf-8").splitlines()
+
+
+def test_functions_named_beside_a_link_are_in_that_file():
+    places = re.findall(r"(\w+)`\s+(?:in |\()\[[\w/.]+]\((\S+?\.py)\)", TOUR.read_text("utf-8"))
+    assert len(places) >= 8
+    for name, file in places:
+        assert re.search(rf"def {name}\(|^{name}:", (TOUR.parent / file).read_text("utf-8"), re.MULTILINE), name

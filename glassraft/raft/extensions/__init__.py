@@ -11,5 +11,5 @@
 - state_machine_repair.py: a server that has lost its state machine keeps voting, and is sent a snapshot.
 - lost_entries.py: detection of logs that have lost acknowledged or committed entries.
 
-handlers.py combines them with the handlers of basic Raft. The basic modules never import this package.
+handlers.py runs them around the handlers of basic Raft. The basic modules never import this package.
 """

@@ -1,7 +1,7 @@
-"""The handlers through which `Server` passes messages and timer ticks to both basic Raft and the extensions.
+"""The steps that the extensions add before and after the handlers of basic Raft.
 
-Most of them run the extensions before or after the handler of basic Raft. `on_tick` and
-`wrap_with_peer_and_term_checks` replace their counterparts in dispatch.py.
+`INPUT_HANDLERS` in server.py lists the handler for each input. A handler here that has the name of one in
+dispatch.py, election.py or replication.py calls it, unless an extension has dealt with the input.
 """
 
 from typing import TYPE_CHECKING, Any
@@ -28,15 +28,15 @@ if TYPE_CHECKING:
 
 def wrap_with_peer_and_term_checks(handler: Handler) -> Handler:
     """Wrap a message handler, so that it ignores unknown senders and first adopts a higher term (§5.1)."""
+    check_term_and_handle = dispatch.with_term_check(handler)
 
     def handle(server: "Server", message: Any) -> None:
         if not membership.accepts_message_sender(server, message):
             return
-        if server.rules.term_is_newer(message.term, server.current_term) and not should_keep_current_term(
-            server, message
-        ):
-            dispatch.update_term(server, message)
-        handler(server, message)
+        if should_keep_current_term(server, message):
+            handler(server, message)
+        else:
+            check_term_and_handle(server, message)
 
     return handle
 
@@ -49,16 +49,13 @@ def should_keep_current_term(server: "Server", message: messages.Message) -> boo
 
 
 def on_tick(server: "Server", event: inputs.TimerTick) -> None:
-    """Act on expired timers, including those of leadership transfer and check-quorum."""
+    """Check the deadlines of leadership transfer and check-quorum, and then the timers of basic Raft."""
     if server.now >= transfer.leadership_transfer_deadline(server):
         transfer.abort_leadership_transfer(server, "election_timeout_elapsed")
-    if server.role == "leader":
-        if server.now >= check_quorum.step_down_deadline(server):
-            server.become_follower(server.current_term, None, "leads_until")
-        elif server.now >= server.heartbeat_due:
-            on_heartbeat_timer(server)
-    elif server.now >= server.election_deadline:
-        on_election_timeout(server)
+    if server.role == "leader" and server.now >= check_quorum.step_down_deadline(server):
+        server.become_follower(server.current_term, None, "leads_until")
+    else:
+        dispatch.on_tick(server, event)
 
 
 def on_election_timeout(server: "Server") -> None:
@@ -178,32 +175,3 @@ def on_shutdown_started(server: "Server", event: inputs.ShutdownStarted) -> None
     reads.reject_all_pending_reads(server, "shutting_down")
     membership.reject_pending_adds(server, "shutting_down")
     transfer.abort_leadership_transfer(server, "shutting_down", "shutting_down")
-
-
-INPUT_HANDLERS: dict[type, Handler] = {
-    inputs.TimerTick: on_tick,
-    inputs.Persisted: dispatch.on_persisted,
-    inputs.Propose: on_propose,
-    inputs.RequestUndelivered: on_request_undelivered,
-    inputs.EntriesPartlyApplied: on_entries_partly_applied,
-    inputs.ShutdownStarted: on_shutdown_started,
-    inputs.LeaderGone: check_quorum.on_leader_gone,
-    inputs.Read: reads.on_read,
-    inputs.ChangeMembership: membership.on_change_membership,
-    inputs.TransferLeadership: transfer.on_transfer_leadership,
-    inputs.PauseReplication: flow_control.on_pause_replication,
-    inputs.SnapshotNeedReported: state_machine_repair.on_snapshot_need_reported,
-    inputs.StateMachineSynced: compaction.on_state_machine_synced,
-    inputs.SnapshotMade: snapshots.on_snapshot_made,
-    inputs.SnapshotFailed: snapshots.on_snapshot_failed,
-    inputs.SnapshotVerified: snapshots.on_snapshot_verified,
-    inputs.SnapshotDamaged: snapshots.on_snapshot_damaged,
-    messages.RequestVote: wrap_with_peer_and_term_checks(on_request_vote),
-    messages.RequestVoteReply: wrap_with_peer_and_term_checks(on_request_vote_reply),
-    messages.AppendEntries: wrap_with_peer_and_term_checks(on_append_entries),
-    messages.AppendEntriesReply: wrap_with_peer_and_term_checks(on_append_entries_reply),
-    messages.InstallSnapshot: wrap_with_peer_and_term_checks(on_install_snapshot),
-    messages.InstallSnapshotReply: wrap_with_peer_and_term_checks(snapshots.on_install_snapshot_reply),
-    messages.TimeoutNow: wrap_with_peer_and_term_checks(transfer.on_timeout_now),
-    messages.TimeoutNowReply: wrap_with_peer_and_term_checks(transfer.on_timeout_now_reply),
-}
