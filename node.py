@@ -1,5 +1,8 @@
 """Run one node of a Glassraft cluster: an XML-RPC server that takes part in Raft and serves the job queue.
 
+To learn how a node works, read examples/minimal_node.py first. It is a whole node in 250 lines, and
+docs/tutorials/minimal-node.md lists what this production node adds to it.
+
     python node.py --id 1                  start the node that has ID 1 in config.json
     python node.py --id 1 --new            start the node for the first time and create its files
     python node.py --id 1 --new --from FILE

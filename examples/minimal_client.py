@@ -1,0 +1,41 @@
+"""Send a command to a cluster of minimal nodes: submit TEXT, take, finish ID or list."""
+
+import argparse
+import json
+import sys
+import time
+
+from minimal_node import HEARTBEAT_S, PORTS, connect
+
+PATIENCE_S = 10
+
+
+def execute(words: list[str], ports: list[int]) -> object:
+    """Try each node until the leader returns a result. If a reply is lost, the retry executes the command again."""
+    errors: dict[int, Exception] = {}
+    deadline = time.monotonic() + PATIENCE_S
+    while time.monotonic() < deadline:
+        for port in ports:
+            try:
+                return json.loads(connect(port).Execute(json.dumps(words)))
+            except Exception as error:
+                errors[port] = error
+        time.sleep(HEARTBEAT_S)
+    reasons = "".join(f"\n  port {port}: {error}" for port, error in errors.items())
+    sys.exit(f"No leader confirmed the command, which may still take effect. Start a majority of the nodes.{reasons}")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("words", nargs="+", metavar="WORD", help="the command and its argument")
+    parser.add_argument("--ports", type=int, nargs="+", default=PORTS, help="the ports of the nodes")
+    args = parser.parse_args()
+    match args.words:
+        case ["submit", _] | ["take"] | ["finish", _] | ["list"]:
+            print(execute(args.words, args.ports))
+        case _:
+            parser.error('the commands are submit "TEXT", take, finish ID and list')
+
+
+if __name__ == "__main__":
+    main()

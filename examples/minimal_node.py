@@ -1,0 +1,250 @@
+"""A whole node in one sitting: the network, disk, timers and job queue around glassraft/lab/reference.py.
+
+The Raft file makes every decision, and `Server` connects it to the world. A node has one thread for the timers, one
+for each peer and one for each incoming call. They share one lock, which no thread holds while it waits for the
+network. docs/tutorials/minimal-node.md runs a cluster and lists what the production node adds.
+"""
+
+import argparse
+import json
+import logging
+import os
+import random
+import runpy
+import signal
+import sys
+import threading
+import time
+from collections import deque
+from collections.abc import Callable
+from pathlib import Path
+from socketserver import ThreadingMixIn
+from typing import Any
+from xmlrpc.client import Fault, ServerProxy, Transport
+from xmlrpc.server import SimpleXMLRPCServer
+
+HOST = "127.0.0.1"  # There is no authentication, so only this machine may connect.
+PORTS = [7501, 7502, 7503]
+HEARTBEAT_S = 0.1
+ELECTION_TIMEOUT_S = (0.6, 1.2)
+COMMIT_TIMEOUT_S = 2.0
+RPC_TIMEOUT_S = 3.0
+CHECKOUT = Path(__file__).resolve().parents[1]
+
+
+class JobQueue:
+    """The state machine. It is never saved: a restarted node rebuilds it by applying the log again."""
+
+    def __init__(self) -> None:
+        self.jobs: dict[str, str] = {}  # The text of each unfinished job by ID, in the order of delivery.
+
+    def apply(self, index: int, command: list[str]) -> object:
+        """Execute the command at a log index and return its result. A job's ID is the index of its submission."""
+        match command:
+            case ["submit", text]:
+                self.jobs[str(index)] = text
+                return index
+            case ["take"] if self.jobs:
+                job_id = next(iter(self.jobs))
+                self.jobs[job_id] = self.jobs.pop(job_id)  # It only moves to the back, because its worker may die.
+                return {job_id: self.jobs[job_id]}
+            case ["finish", job_id]:
+                return self.jobs.pop(job_id, None) is not None
+            case ["list"]:  # Even a read goes through the log, or a deposed leader could return stale jobs (§8).
+                return self.jobs
+        return None
+
+
+class Server:
+    """The lab's `Environment`. Messages and entries are the named tuples of glassraft/lab/interface.py."""
+
+    def __init__(self, raft_class: Any, id: int, ports: dict[int, int]) -> None:
+        self.lab = sys.modules["glassraft.lab"]  # The message classes, which the Raft file has imported.
+        self.raft = raft_class(id, [peer for peer in ports if peer != id], self)
+        self.lock = threading.Condition()  # Guards all state. Waiting on it releases it.
+        # A full outbox drops its oldest request, so nothing piles up for a dead peer. Raft tolerates the loss.
+        self.outboxes: dict[int, deque[Any]] = {peer: deque(maxlen=16) for peer in self.raft.peers}
+        self.queue = JobQueue()
+        self.applied_index = 0
+        self.results: dict[tuple[int, Any], str | None] = {}  # By index and entry, for the clients that are waiting.
+        self.path = Path(f"minimal-{ports[id]}-of-{len(ports)}.json")  # A cluster of another size starts afresh.
+        self.saved = ""  # The text that `persist` last wrote.
+        if self.path.exists():
+            try:
+                self.raft.current_term, self.raft.voted_for, log = json.loads(self.path.read_bytes())
+                self.raft.log = [self.lab.Entry(*entry) for entry in log]
+            except (ValueError, TypeError):  # Starting empty would forget a vote and acknowledged entries.
+                sys.exit(f"{self.path} is damaged. Run without this node, or delete all nodes' files to start again.")
+        self.persist()  # The previous process may have died before it had synced the file.
+        self.reset_election_timer()
+        self.handle(self.raft.on_start)
+
+    def log_event(self, event: str, **fields: object) -> None:
+        details = "".join(f" {name}={value}" for name, value in fields.items())
+        logging.info("n%d term=%d %s%s", self.raft.id, self.raft.current_term, event, details)
+
+    def handle(self, handler: Callable[..., Any], *args: object) -> Any:
+        """Run one of Raft's handlers under the lock, and return its reply. Every input passes through here."""
+        with self.lock:
+            old_role = self.raft.role
+            try:
+                reply = handler(*args)
+            except BaseException:  # After a bug or a failed write, memory and disk may differ. Only a crash is safe.
+                logging.exception("n%d crashed", self.raft.id)
+                os._exit(1)
+            if self.raft.role != old_role:
+                self.log_event("became", role=self.raft.role)
+                if old_role == "leader":
+                    self.reset_election_timer()
+                elif self.raft.role == "leader":  # Committing a no-op commits the entries of earlier terms (§8).
+                    self.handle(self.raft.on_command, '["no-op"]')
+            self.lock.notify_all()  # There may be requests to send or results to return.
+            return reply
+
+    # The four methods that Raft calls, always from a handler
+
+    def send(self, peer: int, request: Any) -> None:
+        """Queue a request. The peer's thread needs the lock to get it, so it leaves after the handler has persisted."""
+        if isinstance(request, self.lab.AppendEntries):
+            request = request._replace(entries=list(request.entries))  # Raft may change its own list later.
+        self.outboxes[peer].append(request)
+
+    def reset_election_timer(self) -> None:
+        self.election_due = time.monotonic() + random.uniform(*ELECTION_TIMEOUT_S)
+
+    def persist(self) -> None:
+        """Replace the state file atomically: a crash leaves the old state or the new one, never a mixture."""
+        state = json.dumps([self.raft.current_term, self.raft.voted_for, self.raft.log])
+        if state == self.saved:
+            return
+        with open(self.path.with_suffix(".tmp"), "w", encoding="ascii") as file:
+            file.write(state)
+            file.flush()
+            os.fsync(file.fileno())
+        os.replace(file.name, self.path)
+        if os.name == "posix":  # The rename survives a power failure only once the directory is synced too.
+            directory = os.open(self.path.parent, os.O_RDONLY)
+            os.fsync(directory)
+            os.close(directory)
+        self.saved = state
+        self.log_event("persisted", voted_for=self.raft.voted_for, last_index=len(self.raft.log) - 1)
+
+    def apply(self, entry: Any) -> None:
+        self.applied_index += 1
+        result = self.queue.apply(self.applied_index, json.loads(entry.command or "[]"))  # None is also a no-op.
+        self.log_event("applied", index=self.applied_index, command=entry.command)
+        if (self.applied_index, entry) in self.results:  # Another leader's entry at this index has another term.
+            self.results[self.applied_index, entry] = json.dumps(result)
+
+    # The XML-RPC methods. A reply leaves after the handler has returned, and therefore after it has persisted.
+
+    def request_vote(self, *fields: int) -> list[Any]:
+        request = self.lab.RequestVote(*fields)
+        with self.lock:
+            reply = self.handle(self.raft.on_request_vote, request)
+            self.log_event("voted", candidate=request.candidate_id, granted=reply.vote_granted)
+        return list(reply)
+
+    def append_entries(self, *fields: Any) -> list[Any]:
+        request = self.lab.AppendEntries(*fields)
+        request = request._replace(entries=[self.lab.Entry(*entry) for entry in request.entries])
+        return list(self.handle(self.raft.on_append_entries, request))
+
+    def execute(self, words: Any) -> str:
+        """Commit a client's command and return its result. Both are JSON, which escapes what XML cannot carry."""
+        command = json.dumps([str(word) for word in json.loads(words)])  # Bad input must fail here, not in `apply`.
+        with self.lock:
+            if self.raft.role != "leader":
+                raise Fault(1, "not the leader")
+            key = (len(self.raft.log), self.lab.Entry(self.raft.current_term, command))
+            self.results[key] = None
+            self.handle(self.raft.on_command, command)
+            self.lock.wait_for(lambda: self.results[key], COMMIT_TIMEOUT_S)
+            if (result := self.results.pop(key)) is None:
+                raise Fault(2, "not committed yet")  # It still may be, so a client's retry can execute it twice.
+            return result
+
+    # The threads
+
+    def run_timers(self) -> None:
+        while True:
+            time.sleep(HEARTBEAT_S)
+            with self.lock:
+                if self.raft.role == "leader":
+                    self.handle(self.raft.on_heartbeat_timeout)
+                elif time.monotonic() >= self.election_due:
+                    self.election_due = float("inf")  # The timer expires once per reset.
+                    self.handle(self.raft.on_election_timeout)
+
+    def run_sender(self, peer: int, port: int) -> None:
+        """Send one peer's requests, one at a time. Each peer has its own thread, so a slow one delays no other."""
+        was_reachable = True
+        while True:
+            with self.lock:
+                self.lock.wait_for(lambda: self.outboxes[peer])
+                request = self.outboxes[peer].popleft()
+            try:
+                if isinstance(request, self.lab.RequestVote):
+                    reply = self.lab.RequestVoteReply(*connect(port).RequestVote(*request))
+                    handler = self.raft.on_request_vote_reply
+                else:  # XML-RPC cannot encode a named tuple, so each entry travels as a list.
+                    fields = request._replace(entries=[list(entry) for entry in request.entries])
+                    reply = self.lab.AppendEntriesReply(*connect(port).AppendEntries(*fields))
+                    handler = self.raft.on_append_entries_reply
+            except Exception as error:  # Refused, timed out or cut short: to Raft, each is a lost message.
+                if was_reachable:
+                    self.log_event("unreachable", peer=peer, error=repr(error))
+                was_reachable = False
+            else:
+                was_reachable = True
+                self.handle(handler, peer, request, reply)  # Raft recognises a late reply by its request.
+
+
+class ThreadedXMLRPCServer(ThreadingMixIn, SimpleXMLRPCServer):
+    request_queue_size = 128  # The default of 5 would let a few clients delay a heartbeat.
+    allow_reuse_address = os.name == "posix"  # On Windows, this option would let two nodes share a port.
+
+    def handle_error(self, request: Any, client_address: Any) -> None:
+        """Print no traceback if a caller has timed out or died before its reply."""
+
+
+class TimeoutTransport(Transport):
+    def make_connection(self, host: Any) -> Any:
+        connection = super().make_connection(host)
+        connection.timeout = RPC_TIMEOUT_S
+        return connection
+
+
+def connect(port: int) -> Any:
+    return ServerProxy(f"http://{HOST}:{port}", TimeoutTransport(), allow_none=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description="Run one node of a minimal Raft cluster.")
+    parser.add_argument("id", type=int, help="this node's ID, which selects one of the ports")
+    parser.add_argument("--ports", type=int, nargs="+", default=PORTS, help="the ports of nodes 1, 2 and so on")
+    parser.add_argument("--raft", default=str(CHECKOUT / "glassraft/lab/reference.py"), help="a solution of the lab")
+    args = parser.parse_args()
+    ports = dict(enumerate(args.ports, start=1))
+    if args.id not in ports or len(set(args.ports)) < len(ports):
+        parser.error(f"the ID must be from 1 to {len(ports)}, and each node needs its own port")
+    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s")
+    signal.signal(signal.SIGINT, signal.SIG_DFL)  # A node must survive a crash anyway, so Ctrl-C simply kills it.
+    sys.path.insert(0, str(CHECKOUT))  # The Raft file imports glassraft.lab, which need not be installed.
+    try:  # The port is bound first, so that a second copy of this node exits before it touches the state file.
+        rpc = ThreadedXMLRPCServer((HOST, ports[args.id]), logRequests=False)
+        server = Server(runpy.run_path(args.raft)["Raft"], args.id, ports)
+    except (OSError, OverflowError) as error:
+        sys.exit(f"n{args.id} cannot start on port {ports[args.id]}: {error}")
+    rpc.register_function(server.request_vote, "RequestVote")
+    rpc.register_function(server.append_entries, "AppendEntries")
+    rpc.register_function(server.execute, "Execute")
+    server.log_event("started", port=ports[args.id], pid=os.getpid())
+    threading.Thread(target=server.run_timers).start()
+    for peer in server.raft.peers:
+        threading.Thread(target=server.run_sender, args=(peer, ports[peer])).start()
+    rpc.serve_forever()
+
+
+if __name__ == "__main__":
+    main()

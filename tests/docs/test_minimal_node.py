@@ -1,0 +1,265 @@
+"""Tests of examples/minimal_node.py and its tutorial, with real processes."""
+
+import ast
+import json
+import random
+import re
+import shlex
+import signal
+import subprocess
+import sys
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from itertools import count
+from pathlib import Path
+from typing import Any
+from xmlrpc.client import Fault
+
+import pytest
+
+from examples.minimal_node import connect
+from tests.support.examples import find_examples
+from tests.support.live_cluster import PortAllocator, eventually
+from tests.support.scripts import ROOT
+
+NODE = ROOT / "examples" / "minimal_node.py"
+TUTORIAL = ROOT / "docs" / "tutorials" / "minimal-node.md"
+SOLUTIONS = sorted((ROOT / "tests" / "lab" / "solutions").glob("*.py"))
+
+
+class MinimalCluster:
+    """Minimal nodes that keep their state files and their output in one directory."""
+
+    def __init__(self, directory: Path, ports: list[int]) -> None:
+        self.directory = directory
+        self.ports = dict(enumerate(ports, start=1))
+        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+
+    def arguments(self, command: str) -> list[str]:
+        """Adapt a command as the tutorial prints it to this interpreter and these ports."""
+        _python, script, *rest = shlex.split(command)
+        return [sys.executable, str(ROOT / script), *rest, "--ports", *map(str, self.ports.values())]
+
+    def run(self, command: str) -> "subprocess.CompletedProcess[str]":
+        return subprocess.run(self.arguments(command), cwd=self.directory, capture_output=True, text=True, timeout=60)
+
+    def start(self, id: int, options: str = "") -> None:
+        arguments = self.arguments(f"python examples/minimal_node.py {id} {options}")
+        with open(self.directory / f"n{id}.txt", "wb") as output:
+            self.processes[id] = subprocess.Popen(arguments, cwd=self.directory, stderr=output)
+
+    def kill(self, id: int) -> None:
+        process = self.processes.pop(id)
+        has_crashed = process.poll() is not None
+        process.kill()
+        process.wait()
+        assert not has_crashed, self.output(id)
+
+    def output(self, id: int) -> str:
+        return (self.directory / f"n{id}.txt").read_text(encoding="utf-8")
+
+    def state_file(self, id: int) -> Path:
+        return self.directory / f"minimal-{self.ports[id]}-of-{len(self.ports)}.json"
+
+    def try_execute(self, *words: str) -> tuple[int, Any] | None:
+        """Return the leader's ID and the command's result, or None if no node confirms the command."""
+        for id, port in self.ports.items():
+            with suppress(Exception):
+                return id, json.loads(connect(port).Execute(json.dumps(words)))
+        return None
+
+    def execute(self, *words: str) -> Any:
+        return eventually(lambda: self.try_execute(*words))[1]
+
+    def leader(self) -> int:
+        return eventually(lambda: self.try_execute("list"))[0]
+
+
+MakeCluster = Callable[[int], MinimalCluster]
+
+
+@pytest.fixture
+def minimal_cluster(tmp_path: Path, ports: PortAllocator) -> Iterator[MakeCluster]:
+    clusters: list[MinimalCluster] = []
+
+    def make(size: int) -> MinimalCluster:
+        clusters.append(MinimalCluster(tmp_path, ports.take(size)))
+        return clusters[-1]
+
+    yield make
+    for process in (process for cluster in clusters for process in cluster.processes.values()):
+        process.kill()
+        process.wait()
+
+
+def test_node_has_at_most_250_lines_and_imports_only_the_standard_library() -> None:
+    source = NODE.read_text(encoding="utf-8")
+    modules = re.findall(r"^\s*(?:from|import) (\w+)", source, re.MULTILINE)
+    assert len(source.splitlines()) <= 250
+    assert set(modules) <= sys.stdlib_module_names
+
+
+@pytest.mark.thorough
+def test_tutorial_works_as_printed(minimal_cluster: MakeCluster) -> None:
+    cluster = minimal_cluster(3)
+    for id in re.findall(r"^    python examples/minimal_node.py (\d)$", TUTORIAL.read_text("utf-8"), re.MULTILINE):
+        cluster.start(int(id))
+    eventually(lambda: all("applied index=1" in cluster.output(id) for id in (1, 2, 3)))
+    [election] = find_examples(TUTORIAL, "text")
+    outputs = re.sub(r"\d+", "N", "".join(map(cluster.output, (1, 2, 3))))
+    assert all(line in outputs for line in re.sub(r"\d+", "N", election).splitlines())
+
+    before, after = (re.findall(r"\$ (.+)\n(.+\n)", block) for block in find_examples(TUTORIAL, "console"))
+    [(submit, printed_id)] = before
+    job_id = str(int(cluster.run(submit).stdout))
+    leader = cluster.leader()
+    cluster.kill(leader)
+    for command, output in after:
+        result = cluster.run(command.replace(printed_id.strip(), job_id))
+        assert result.stdout == output.replace(printed_id.strip(), job_id)
+
+    cluster.start(leader)
+    eventually(lambda: 'command=["list"]' in cluster.output(leader).partition('["finish"')[2])
+    assert "applied index=1 " in cluster.output(leader)
+
+
+def test_job_text_is_unchanged_after_a_restart(minimal_cluster: MakeCluster) -> None:
+    cluster, text = minimal_cluster(1), "<a>&amp; ]]> \x1b\r\n'\" %s \uffff"
+    cluster.start(1)
+    job_id = cluster.run(f"python examples/minimal_client.py submit {shlex.quote(text)}").stdout.strip()
+    cluster.kill(1)
+    cluster.state_file(1).with_suffix(".tmp").write_text("[7, nu")  # The node was killed during a write.
+    cluster.start(1)
+    assert ast.literal_eval(cluster.run("python examples/minimal_client.py list").stdout) == {job_id: text}
+
+
+def test_node_remembers_its_vote_after_a_kill(minimal_cluster: MakeCluster, tmp_path: Path) -> None:
+    cluster = minimal_cluster(3)
+    (tmp_path / "voter.py").write_text(
+        "from glassraft.lab import Node, reference\n"
+        "class Raft(reference.Raft):\n"
+        "    on_election_timeout = Node.on_election_timeout\n"
+    )
+    for candidate, is_granted in ((2, True), (3, False)):
+        cluster.start(1, "--raft voter.py")
+        eventually(lambda: "started" in cluster.output(1))
+        assert connect(cluster.ports[1]).RequestVote(5, candidate, 0, 0) == [5, is_granted]
+        cluster.kill(1)
+
+
+@pytest.mark.thorough
+def test_client_is_not_acknowledged_if_another_leader_replaces_its_entry(minimal_cluster: MakeCluster) -> None:
+    cluster = minimal_cluster(3)
+    cluster.start(1)
+    cluster.start(2)
+    leader = cluster.leader()
+    cluster.kill(3 - leader)
+    with ThreadPoolExecutor() as pool:
+        reply = pool.submit(connect(cluster.ports[leader]).Execute, '["submit", "mine"]')
+        eventually(lambda: "mine" in cluster.state_file(leader).read_text())
+        term, _, log = json.loads(cluster.state_file(leader).read_text())
+        index, entries = len(log) - 1, [[term + 1, '["submit", "theirs"]']]
+        connect(cluster.ports[leader]).AppendEntries(term + 1, 3, index - 1, term, entries, index)
+        assert f'applied index={index} command=["submit", "theirs"]' in cluster.output(leader)
+        with pytest.raises(Fault, match="not committed"):
+            reply.result()
+
+
+def test_node_exits_without_a_reply_if_it_cannot_persist(minimal_cluster: MakeCluster) -> None:
+    cluster = minimal_cluster(1)
+    cluster.start(1)
+    cluster.leader()
+    cluster.state_file(1).with_suffix(".tmp").mkdir()
+    assert cluster.try_execute("submit", "lost") is None
+    assert cluster.processes[1].wait(timeout=60) == 1
+
+
+def test_node_does_not_start_with_a_damaged_state_file(minimal_cluster: MakeCluster) -> None:
+    cluster = minimal_cluster(1)
+    cluster.state_file(1).write_text("[7, nu")
+    assert "is damaged" in cluster.run("python examples/minimal_node.py 1").stderr
+    assert cluster.state_file(1).read_text() == "[7, nu"
+
+
+def test_second_copy_of_a_node_reports_its_port(minimal_cluster: MakeCluster) -> None:
+    cluster = minimal_cluster(1)
+    cluster.start(1)
+    eventually(lambda: "started" in cluster.output(1))
+    assert cluster.run("python examples/minimal_node.py 1").stderr.startswith("n1 cannot start on port")
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX signals")
+def test_ctrl_c_ends_the_node_without_a_traceback(minimal_cluster: MakeCluster) -> None:
+    cluster = minimal_cluster(1)
+    cluster.start(1)
+    eventually(lambda: "started" in cluster.output(1))
+    cluster.processes[1].send_signal(signal.SIGINT)
+    assert cluster.processes[1].wait(timeout=60) == -signal.SIGINT
+    assert "Traceback" not in cluster.output(1)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("solution", SOLUTIONS, ids=lambda path: path.stem)
+def test_solution_of_the_lab_keeps_a_job_if_the_leader_dies(solution: Path, minimal_cluster: MakeCluster) -> None:
+    cluster = minimal_cluster(3)
+    for id in cluster.ports:
+        cluster.start(id, f"--raft {shlex.quote(str(solution))}")
+    job_id = cluster.execute("submit", "kept")
+    cluster.kill(cluster.leader())
+    assert cluster.execute("list")[str(job_id)] == "kept"
+
+
+@pytest.mark.parametrize(
+    ("size", "kills"),
+    [
+        pytest.param(3, 5, marks=pytest.mark.thorough),
+        pytest.param(3, 50, marks=pytest.mark.lengthy),
+        pytest.param(5, 50, marks=pytest.mark.lengthy),
+    ],
+)
+def test_no_acknowledged_job_is_lost_in_random_kills(size: int, kills: int, minimal_cluster: MakeCluster) -> None:
+    cluster, choices, stopped = minimal_cluster(size), random.Random(size), threading.Event()
+    acknowledged: list[tuple[int, str, str]] = []  # The leader, the job's ID and its text.
+
+    def submit_jobs(client: int) -> None:
+        texts = (f"job {client}.{number}" for number in count())
+        while not stopped.wait(0.02):
+            text = next(texts)
+            leader, job_id = eventually(lambda text=text: cluster.try_execute("submit", text))
+            acknowledged.append((leader, str(job_id), text))
+
+    def wait_for_more_jobs() -> None:
+        target = len(acknowledged) + choices.randint(5, 30)
+        eventually(lambda: len(acknowledged) >= target)
+
+    for id in cluster.ports:
+        cluster.start(id)
+    with ThreadPoolExecutor() as pool:
+        clients = [pool.submit(submit_jobs, client) for client in range(3)]
+        try:
+            remaining = kills
+            while remaining:
+                wait_for_more_jobs()
+                # Any number of nodes die together. In half of the rounds, the leader is the first of them.
+                victims = choices.sample(sorted(cluster.ports), size)
+                if choices.random() < 0.5:
+                    victims.insert(0, victims.pop(victims.index(acknowledged[-1][0])))
+                victims = victims[: min(remaining, choices.choice([1, 1, size // 2, size]))]
+                for id in victims:
+                    cluster.kill(id)
+                if 2 * len(victims) < size:
+                    wait_for_more_jobs()
+                for id in victims:
+                    cluster.start(id)
+                remaining -= len(victims)
+        finally:
+            stopped.set()
+    for client in clients:
+        client.result()
+
+    jobs = cluster.execute("list")
+    print(f"{len(acknowledged)} jobs acknowledged, {len(jobs) - len(set(jobs.values()))} duplicated by a retry")
+    assert [(id, text) for _, id, text in acknowledged if jobs.get(id) != text] == []
+    eventually(lambda: len({str(json.loads(cluster.state_file(id).read_text())[2]) for id in cluster.ports}) == 1)
