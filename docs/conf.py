@@ -18,14 +18,7 @@ import glassraft  # noqa: E402
 project = "Glassraft"
 release = glassraft.__version__
 
-extensions = [
-    "myst_parser",
-    "sphinx.ext.autodoc",
-    "sphinx.ext.napoleon",
-    "api_reference",
-    "cli_reference",
-    "source_links",
-]
+extensions = ["myst_parser", "cli_reference", "source_links"]
 
 root_doc = "docs/index"
 include_patterns = ["README.md", "docs/**.md", "glassraft/raft/*.md", "logs/README.md"]
@@ -33,17 +26,6 @@ exclude_patterns = [".*", "build", "data"]
 
 myst_heading_anchors = 4
 highlight_language = "text"
-
-default_role = "py:obj"  # A name in backticks in a docstring becomes a link if it is documented.
-add_module_names = False
-autoclass_content = "both"
-autodoc_default_options = {"members": True}
-autodoc_member_order = "bysource"
-autodoc_preserve_defaults = True
-maximum_signature_line_length = 100
-napoleon_numpy_docstring = False
-napoleon_use_ivar = True
-toc_object_entries_show_parents = "hide"
 
 html_theme = "furo"
 html_title = "Glassraft"
@@ -65,16 +47,20 @@ def mark_orphan(app: Sphinx, _doctree: object) -> None:
         app.env.metadata[app.env.docname]["orphan"] = ""
 
 
+def reveal_navigation(_app: Sphinx, _page: str, source: list[str]) -> None:
+    """Uncomment the toctrees of index.md. They are in a comment because GitHub would show them as code."""
+    source[0] = re.sub(r"^<!-- navigation\b.*?\n(.*?)^-->", r"\1", source[0], flags=re.DOTALL | re.MULTILINE)
+
+
 def improve_accessibility(_app: Sphinx, _page: str, _template: str, context: dict[str, Any], _doctree: object) -> None:
     """Give the sidebar's headings a level, and let a keyboard reach the code and the tables that may scroll."""
     navigation = context["furo_navigation_tree"]
     context["furo_navigation_tree"] = navigation.replace('role="heading"', 'role="heading" aria-level="2"')
     if "body" in context:
         context["body"] = re.sub(r'<(pre\b|div(?= class="table-wrapper))', r'<\1 tabindex="0"', context["body"])
-        # Sphinx indents the parameters of a long signature with a definition list that has no terms.
-        context["body"] = context["body"].replace("<dl>\n<dd>", '<dl role="presentation">\n<dd>')
 
 
 def setup(app: Sphinx) -> None:
     app.connect("html-page-context", improve_accessibility, priority=900)  # Furo creates its sidebar at 500.
+    app.connect("source-read", reveal_navigation)
     app.connect("doctree-read", mark_orphan)

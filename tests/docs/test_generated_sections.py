@@ -7,6 +7,7 @@ import inspect
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import asdict
+from functools import partial
 from itertools import groupby
 
 import pytest
@@ -21,6 +22,7 @@ from glassraft.lab import budgets
 from glassraft.rpc.xmlrpc_faults import FAULT_KIND_BY_NAME
 from glassraft.simulation.scenario.interpreter import format_command_help
 from glassraft.simulation.scenario.transcript import regenerate_transcript
+from tests.docs import api_reference
 from tests.lab.mistakes import MISTAKES
 from tests.support.scripts import ROOT
 
@@ -122,6 +124,10 @@ SECTION_GENERATORS: dict[tuple[str, str], Callable[[], Sequence[str]]] = {
     ("reference/options.md", "settings"): settings_table,
     ("reference/options.md", "errors"): errors_tree,
     ("reference/cli.md", "statuses"): lambda: code_block(exit_codes.HELP_EPILOG),
+    **{
+        ("reference/api.md", name): partial(api_reference.format_section, name)
+        for name in api_reference.NAMES_BY_SECTION
+    },
     ("lab.md", "budgets"): budgets_table,
     ("lab-mistakes.md", "mistakes"): mistakes_tables,
     ("wire.md", "faults"): faults_table,

@@ -5,7 +5,6 @@ import re
 from dataclasses import fields
 
 import glassraft
-from glassraft import api_types
 from glassraft.cli.app import build_parser
 from glassraft.config import model
 from glassraft.jobqueue.commands import job_options
@@ -35,9 +34,8 @@ def test_every_key_of_a_config_section_is_documented() -> None:
 
 
 def test_api_page_lists_exactly_the_public_names() -> None:
-    """The page's `typeddicts` directive covers the names of `api_types`."""
-    listed = re.findall(r"^\.\. auto(?:class|function|exception):: (\w+)$", read_page("reference/api.md"), re.MULTILINE)
-    assert set(listed) == set(glassraft.__all__) - set(vars(api_types))
+    listed = re.findall(r'^<a id="glassraft\.(\w+)"></a>$', read_page("reference/api.md"), re.MULTILINE)
+    assert set(listed) == set(glassraft.__all__)
 
 
 def test_every_command_is_in_the_overview() -> None:

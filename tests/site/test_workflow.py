@@ -29,18 +29,14 @@ def test_environment_of_the_tests_has_the_same_requirements() -> None:
     assert read_requirements("docs") <= read_requirements("tests")
 
 
-def test_documented_modules_import_without_the_other_packages_of_the_tests() -> None:
+def test_modules_that_build_the_site_import_without_the_other_packages_of_the_tests() -> None:
     others = {re.split(r"[\[=>]", line)[0] for line in read_requirements("tests") - read_requirements("docs")}
     blocked = [name for name, owners in metadata.packages_distributions().items() if owners[0].lower() in others]
-    reference = (ROOT / "docs" / "reference" / "api.md").read_text(encoding="utf-8")
-    names = re.findall(r"^\.\. [\w:]+:: (glassraft[\w.]*)", reference, re.MULTILINE)
     assert "django" in blocked
-    assert "glassraft.pytest_plugin" in " ".join(names)
     script = f"""
-import pkgutil, sys
+import sys
 sys.modules.update(dict.fromkeys({blocked}))
-for name in {[*names, "glassraft.site.build"]}:
-    pkgutil.resolve_name(name)
+import docs._ext.cli_reference, glassraft.site.build
 """
     subprocess.run([sys.executable, "-c", script], cwd=ROOT, check=True)
 

@@ -1,0 +1,235 @@
+"""Generator of the sections of docs/reference/api.md.
+
+Signatures and docstrings are read from the source, because their run-time forms differ between versions of Python.
+"""
+
+import ast
+import inspect
+import re
+import sys
+import textwrap
+from collections.abc import Iterator, Sequence
+from functools import cache
+from itertools import pairwise
+from pkgutil import resolve_name
+from typing import Any, NamedTuple
+
+import glassraft
+from glassraft import api_types, testing
+
+MAX_SIGNATURE_LENGTH = 100
+SHOWN_SPECIAL_METHODS = ("__call__",)
+
+NAMES_BY_SECTION = {
+    "tasks": "task Task tasks.options.TaskOptions configure using",
+    "running": "current_job CurrentJob Snooze GiveUp Cancel JobTimedOut JobLogFilter",
+    "hooks": "around_job before_job on_job_failure after_job on_process_start on_process_stop remove_hook",
+    "client": "JobQueue Job Progress Batch Bulk",
+    "returned": "client.schedules.Schedules client.schedules.ScheduleChanges client.worker_admin_api.Workers "
+    "client.worker_admin_api.ClaimedJobs explanation_types.Answer explanation_types.Condition",
+    "workflows": "chain group map on_success on_failure client.workflows.Group client.workflows.Mapped",
+    "worker": "Worker",
+    "web": "web.create_app",
+    "asyncio": "AsyncJobQueue AsyncJob client.async_bulk_operations.AsyncBatch client.async_bulk_operations.AsyncBulk "
+    "client.async_bulk_operations.AsyncGroup client.async_admin_api.AsyncSchedules client.async_admin_api.AsyncWorkers",
+    "exceptions": "GlassraftError BadArgument BadBackup ConfigError DamagedQueue DaskUnavailable Fault JobFailed "
+    "NoCluster NoJob NoQueue NoQuorum NotFinished OutcomeUnknown PartlySubmitted ResultsGone StorageError",
+    "dictionaries": " ".join(name for name in glassraft.__all__ if name in vars(api_types)),
+    "testing": " ".join(f"testing.{name}" for name in testing.__all__),
+    "fixtures": "pytest_plugin.job_queue pytest_plugin.job_clock",
+}
+"""The names in each section, relative to `glassraft`. With that prefix, each is also the anchor of its entry."""
+
+Function = ast.FunctionDef | ast.AsyncFunctionDef
+
+
+class Attribute(NamedTuple):
+    """An attribute, a property or a key of a `TypedDict`."""
+
+    type: str
+    description: str
+
+
+def format_section(section: str) -> Sequence[str]:
+    blocks = [block for name in NAMES_BY_SECTION[section].split() for block in format_entry(f"glassraft.{name}")]
+    return ["", *"\n\n".join(filter(None, blocks)).splitlines(), ""]
+
+
+def format_entry(path: str) -> Iterator[str]:
+    """Yield the Markdown blocks that describe a function or a class."""
+    value, name = inspect.unwrap(resolve_name(path)), path.rpartition(".")[2]
+    definitions = find_definitions(value)
+    if not inspect.isclass(value):
+        yield from format_function(f"### `{name}()`", path, definitions)
+        return
+    members = find_members(value)
+    yield format_heading(f"### {'exception' if issubclass(value, BaseException) else 'class'} `{name}`", path)
+    constructor = members.get("__init__")
+    if isinstance(constructor, list):
+        yield python_block(format_signature(name, constructor[-1], with_result=False))
+    if issubclass(value, BaseException):
+        yield f"A subclass of {' and '.join(f'`{base.__name__}`' for base in value.__bases__)}."
+    docstring = ast.get_docstring(definitions[0]) or ""
+    if section := re.search(r"\n\nAttributes:((\n {4}.*)+)", docstring):
+        docstring = docstring.replace(section[0], "")
+        for each, description in split_items(textwrap.dedent(section[1]).strip()):
+            declared = members.get(each)
+            members[each] = Attribute(declared.type if isinstance(declared, Attribute) else "", description)
+    yield from format_docstring(docstring)
+    if isinstance(constructor, list):
+        yield from format_docstring(ast.get_docstring(constructor[-1]))
+    shown = {each: member for each, member in members.items() if each[0] != "_" or each in SHOWN_SPECIAL_METHODS}
+    if attributes := {each: member for each, member in shown.items() if isinstance(member, Attribute)}:
+        yield "**Keys:**" if issubclass(value, dict) else "**Attributes:**"
+        yield "\n".join(
+            f"- {anchor(f'{path}.{each}')}`{each}`"
+            + (f" ({member.type})" if member.type else "")
+            + (f": {format_text(member.description)}" if member.description else "")
+            for each, member in attributes.items()
+        )
+    for each, member in shown.items():
+        if isinstance(member, list) and ast.get_docstring(member[-1]):
+            yield from format_function(f"#### `{name}.{each}()`", f"{path}.{each}", member)
+
+
+# Reading the source
+
+
+@cache
+def parse_module(name: str) -> ast.Module:
+    return ast.parse(inspect.getsource(sys.modules[name]))
+
+
+def find_definitions(value: Any) -> list[Any]:
+    """Return the definition of a class or function, preceded by its overloads."""
+    return [each for each in parse_module(value.__module__).body if getattr(each, "name", "") == value.__name__]
+
+
+def find_members(cls: Any) -> dict[str, Attribute | list[Function]]:
+    """Return the attributes and methods of a class, including those that it inherits from Glassraft's classes."""
+    if not find_definitions(cls):  # A `TypedDict` that was created by a call.
+        return {key: Attribute(f"`{kind.__name__}`", "") for key, kind in cls.__annotations__.items()}
+    [definition] = find_definitions(cls)
+    inherited: dict[str, Attribute | list[Function]] = {}
+    for expression in definition.bases:  # A `TypedDict` does not keep its bases at run time.
+        base = vars(sys.modules[cls.__module__]).get(ast.unparse(expression).partition("[")[0])
+        if inspect.isclass(base) and base.__module__.startswith("glassraft."):
+            inherited |= {name: member for name, member in find_members(base).items() if name not in inherited}
+    is_total = all(ast.unparse(keyword) != "total=False" for keyword in definition.keywords)
+    members: dict[str, Attribute | list[Function]] = dict(find_attributes(definition.body, is_total=is_total))
+    methods: dict[str, list[Function]] = {}
+    for each in definition.body:
+        if isinstance(each, Function):
+            methods.setdefault(each.name, []).append(each)
+    for name, overloads in methods.items():
+        first = overloads[0]
+        if name == "__init__":
+            members |= {key: each for key, each in find_attributes(first.body) if each.description}
+        if any(ast.unparse(decorator).endswith("property") for decorator in first.decorator_list):
+            if description := ast.get_docstring(first):
+                members[name] = Attribute(f"`{format_type(first.returns)}`", description)
+        else:
+            members[name] = overloads
+    if issubclass(cls, dict):
+        return inherited | members
+    return members | {name: member for name, member in inherited.items() if name not in members}
+
+
+def find_attributes(body: Sequence[ast.stmt], *, is_total: bool = True) -> Iterator[tuple[str, Attribute]]:
+    """Yield the annotated or documented assignments of a class or a constructor."""
+    for statement, following in pairwise([*body, None]):
+        match following:
+            case ast.Expr(ast.Constant(str(description))):
+                pass
+            case _:
+                description = ""
+        if isinstance(statement, ast.AnnAssign):
+            annotation, is_required = statement.annotation, is_total
+            if isinstance(annotation, ast.Subscript) and ast.unparse(annotation.value) in ("Required", "NotRequired"):
+                annotation, is_required = annotation.slice, ast.unparse(annotation.value) == "Required"
+            kind = f"`{format_type(annotation)}`{'' if is_required else ', optional'}"
+            yield ast.unparse(statement.target).removeprefix("self."), Attribute(kind, description)
+        elif isinstance(statement, ast.Assign) and description:
+            yield ast.unparse(statement.targets[0]).removeprefix("self."), Attribute("", description)
+
+
+# Writing Markdown
+
+
+def format_function(heading: str, path: str, definitions: Sequence[Function]) -> Iterator[str]:
+    yield format_heading(heading, path)
+    overloads = definitions[:-1] or definitions
+    yield python_block("\n".join(format_signature(each.name, each) for each in overloads))
+    yield from format_docstring(ast.get_docstring(definitions[-1]))
+
+
+def format_heading(heading: str, path: str) -> str:
+    return f"{anchor(path)}\n\n{heading}"
+
+
+def anchor(path: str) -> str:
+    return f'<a id="{path}"></a>'
+
+
+def python_block(code: str) -> str:
+    return f"```python\n{code}\n```"
+
+
+def format_type(annotation: ast.expr | None) -> str:
+    return ast.unparse(annotation).strip("'") if annotation else ""
+
+
+def format_signature(name: str, function: Function, *, with_result: bool = True) -> str:
+    """Return a signature without `self` or `cls`, with one parameter per line if it is long."""
+    arguments = function.args
+    positional = [*arguments.posonlyargs, *arguments.args]
+    defaults = [None] * (len(positional) - len(arguments.defaults)) + arguments.defaults
+    parameters = list(map(format_parameter, positional, defaults))
+    if arguments.posonlyargs:
+        parameters.insert(len(arguments.posonlyargs), "/")
+    if arguments.vararg or arguments.kwonlyargs:
+        parameters.append(f"*{format_parameter(arguments.vararg) if arguments.vararg else ''}")
+    parameters += map(format_parameter, arguments.kwonlyargs, arguments.kw_defaults)
+    if arguments.kwarg:
+        parameters.append(f"**{format_parameter(arguments.kwarg)}")
+    while parameters and parameters[0].partition(":")[0] in ("self", "cls", "/"):
+        del parameters[0]
+    decorators = set(map(ast.unparse, function.decorator_list))
+    start = "".join(f"@{each}\n" for each in ("classmethod", "staticmethod", "contextmanager") if each in decorators)
+    start += f"async {name}(" if isinstance(function, ast.AsyncFunctionDef) else f"{name}("
+    end = f") -> {format_type(function.returns)}" if with_result and function.returns else ")"
+    if len(line := start + ", ".join(parameters) + end) <= MAX_SIGNATURE_LENGTH:
+        return line
+    return "\n".join([start, *(f"    {each}," for each in parameters), end])
+
+
+def format_parameter(parameter: ast.arg, default: ast.expr | None = None) -> str:
+    annotated = f"{parameter.arg}: {format_type(parameter.annotation)}" if parameter.annotation else parameter.arg
+    return f"{annotated} = {ast.unparse(default)}" if default else annotated
+
+
+def format_docstring(docstring: str | None) -> Iterator[str]:
+    """Convert a docstring in Google's style to Markdown blocks."""
+    for block in re.split(r"\n\n(?=\S)", docstring or ""):
+        text, *rest = re.split(r"(?<=:)\n+(?= {4})", block, maxsplit=1)
+        indented = textwrap.dedent("".join(rest))
+        if text in ("Args:", "Raises:"):
+            yield f"**{text.replace('Args', 'Parameters')}**"
+            yield "\n".join(f"- `{name}`: {format_text(description)}" for name, description in split_items(indented))
+        elif text in ("Returns:", "Yields:"):
+            yield f"**{text}** {format_text(indented)}"
+        else:
+            yield "\n".join(map(format_text, re.split(r"\n(?=- )", text)))
+            yield python_block(indented) if indented else ""
+
+
+def split_items(section: str) -> Iterator[tuple[str, str]]:
+    """Yield the name and the description of each item in a section such as "Args:"."""
+    for item in re.split(r"\n(?=\S)", section):
+        name, _, description = item.partition(":")
+        yield name, description
+
+
+def format_text(text: str) -> str:
+    """Join the lines of a paragraph, and escape what Markdown would interpret outside code spans."""
+    return re.sub(r"(`[^`]*`)|[<*]", lambda match: match[1] or f"\\{match[0]}", " ".join(text.split()))
