@@ -68,16 +68,25 @@ class AdminRpcHandlers:
         self._backend = backend
 
     def add_server(self, id: int, host: str, port: int) -> dict[str, Any]:
-        """Add the node at this address to the cluster, as a learner until it has caught up (diss. §4.2.1).
+        """Add the node at this address to the cluster (diss. §4.2.1).
 
-        Returns `index`, `members` and `learners` once the node is a voter, or the fault `not_caught_up`.
+        It starts as a learner, which receives the log but does not vote. Once a round of replication to it takes less
+        than an election timeout, the leader promotes it to a voter and returns `index`, `members` and `learners`. After
+        60 s the call fails with `not_caught_up`. The node remains a learner, and you can call again to wait.
+
+        The fault is `change_under_way` during another change, and `bad_argument` if another member has the address.
+        After a lost response, `already_member` means that the call succeeded.
         """
         if id < 1 or not host or not 0 < port < 65_536:
             raise BadArgument(f"a node needs an ID of at least 1, a host and a valid port, not {id}, {host!r}, {port}")
         return self._change_membership(id, "add", (host, port), MAX_LONG_POLL_S)
 
     def remove_server(self, id: int) -> dict[str, Any]:
-        """Remove a node from the cluster (diss. §4.2.2). Returns `index`, `members` and `learners` on commit."""
+        """Remove a node from the cluster (diss. §4.2.2).
+
+        Returns `index`, `members` and `learners` once the new configuration is committed. A leader that removes itself
+        steps down at that point. The removed node's process stays idle until you stop it.
+        """
         return self._change_membership(id, "remove", None, 2 * COMMIT_OR_READ_TIMEOUT_S)
 
     def _change_membership(
@@ -94,9 +103,13 @@ class AdminRpcHandlers:
         raise make_membership_change_fault(self._backend, id, result)
 
     def transfer_leadership(self, target: int = 0) -> dict[str, Any]:
-        """Transfer leadership to node `target`, or to the most up-to-date follower if it is 0 (diss. §3.10).
+        """Transfer leadership to `target`, or to the most up-to-date node if `target` is 0 (diss. §3.10).
 
-        Returns the new `leader_id` and `term`, or the fault `transfer_failed`.
+        The leader brings the target's log up to date and sends it `TimeoutNow`. Commands that arrive in the meantime
+        wait, and are then rejected with `not_leader` and the new leader's address.
+
+        Returns `{"leader_id": int, "term": int}`. In rare cases the new leader is not the target. If no other node
+        becomes leader within the maximum election timeout, the fault is `transfer_failed` and the old leader continues.
         """
         completion = Completion()
         self._backend.enqueue_loop_input(LeadershipTransferRequest(completion, target or None))
@@ -115,10 +128,19 @@ class AdminRpcHandlers:
     def set_network_faults(
         self, peers: str, cut: bool, direction: str = "both", delay_ms: int = 0, loss: int = 0
     ) -> dict[str, Any]:
-        """Cut, degrade or restore the network links to `peers`, a JSON list of node IDs. Requires `allow_faults`.
+        """Cut or restore the node's links to `peers`, a JSON list of IDs.
 
-        `direction` is "to", "from" or "both". If `cut` is false, messages are delayed by `delay_ms` and `loss`
-        percent of them are dropped. Returns the peers that are `cut` off and all link faults (`ways`) as JSON.
+        The fault is `unauthorised` unless config.json sets `allow_faults`. The node sends nothing over a cut link and
+        rejects incoming messages with `cut_off`, so cutting one end is enough. Clients can still reach it. A restart
+        restores all links.
+
+        `direction` is `to` for outgoing messages, `from` for incoming ones, or `both`, which is the default. If `cut`
+        is false, messages are delayed by `delay_ms` (up to 10000), and `loss` per cent of them are dropped. A node
+        applies these to its own calls and their replies, so set them on both ends. Each call replaces the previous
+        setting for that direction.
+
+        Returns `{"cut": JSON list, "ways": JSON list}`: the peers that are now cut off, and every active setting as
+        `[from, to, delay_ms, loss]`.
         """
         links, id = self._backend.links, self._backend.id
         if not links.allow_faults:

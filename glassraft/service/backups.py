@@ -96,7 +96,10 @@ class BackupRpcHandlers:
             self._latest.close()
 
     def make_backup(self) -> dict[str, Any]:
-        """Start a backup of everything committed before this call. Returns {"backup": ID} for ReadBackup."""
+        """Start a backup of everything that was committed before the call.
+
+        Returns `{"backup": id}`. The fault is `busy` if another backup is in progress.
+        """
         await_read_barrier(self._backend, Completion())
         with self._lock:
             if self._latest is not None and not self._latest.is_deleted:
@@ -105,9 +108,13 @@ class BackupRpcHandlers:
             return {"backup": self._latest.id}
 
     def read_backup(self, backup: str, offset: int) -> dict[str, Any]:
-        """Return up to 1 MiB of a backup from `offset` as `data`, with the `size` and `sha256` of the whole.
+        """Return about 1 MiB of a backup from `offset` as `data`.
 
-        A `size` of 0 means that the backup is not ready; call again. Reading at its end deletes the backup.
+        The response also has the `size` and `sha256` (hex) of the whole SQLite file. A `size` of 0 means that the
+        backup is not ready, so call again. The fault is `full` if the node has no disk space for it.
+
+        A read at the end of the file returns no data and discards the backup. The node also discards it after 10 s
+        without a read, and then responds with `not_found`.
         """
         latest = self._latest
         if latest is None or latest.id != backup or latest.is_deleted:

@@ -9,8 +9,8 @@ from glassraft.replica.replica import Replica
 from glassraft.rpc.authorization import AccessPolicy
 from glassraft.rpc.http_get_response_types import HttpGetHandlersByPath, Page
 from glassraft.rpc.xmlrpc_faults import Fault
-from glassraft.service.metrics import node_metrics, queue_metrics
-from glassraft.service.prometheus import MEDIA_TYPE, format_metrics, make_single_sample_metric
+from glassraft.service.metrics import access_metric, node_metrics, queue_metrics
+from glassraft.service.prometheus import MEDIA_TYPE, format_metrics
 from glassraft.service.replica_access import ReplicatedQueueBackend
 from glassraft.util.suggested_commands import format_command
 
@@ -80,10 +80,7 @@ class MonitoringPages:
             return Page(503, f"{error}\n")
         node += self._backend.repair.metrics()
         if self._guard is not None:
-            help = "Requests that will be rejected once access is required."
-            node.append(
-                make_single_sample_metric("glassraft_calls_let_in_total", help, self._guard.tolerated_violations)
-            )
+            node.append(access_metric(self._guard.tolerated_violations))
         queue = ""
         if self._backend.has_complete_queue():
             with suppress(Fault):  # the node has found damage

@@ -1,4 +1,4 @@
-"""The Prometheus metrics of a node. docs/wire.md describes each one, and prometheus.py formats them."""
+"""The Prometheus metrics of a node. prometheus.py formats them, and docs/wire.md lists their help texts."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
@@ -32,7 +32,9 @@ def node_metrics(replica: Replica, cluster_id: str) -> Iterator[Metric]:
     yield make_single_sample_metric(
         "glassraft_info", "Node ID, cluster ID and Glassraft version, as labels.", 1, **labels
     )
-    yield make_single_sample_metric("glassraft_term", "The node's current term.", server.current_term)
+    yield make_single_sample_metric(
+        "glassraft_term", "The node's current term, which rises with each election.", server.current_term
+    )
     yield make_labelled_metric("glassraft_role", "1 for the node's current role, 0 for the other roles.", "role", roles)
     yield make_single_sample_metric(
         "glassraft_leader_id", "ID of the current leader, or 0 if this node knows of none.", server.leader_id or 0
@@ -66,11 +68,11 @@ def node_metrics(replica: Replica, cluster_id: str) -> Iterator[Metric]:
     yield make_single_sample_metric(
         "glassraft_machine_version", "Active version of the state machine.", machine.active_machine_version
     )
-    trouble = "1 for each active health warning. Reported by the leader only."
+    trouble = "1 for each active health warning, labelled with its subject. Reported by the leader only."
     yield make_labelled_metric("glassraft_trouble", trouble, "about", warnings)
     yield make_single_sample_metric(
         "glassraft_turns_total",
-        "Iterations of the Raft loop, each of which handles one batch of inputs.",
+        "Iterations of the Raft loop, each with one batch of inputs and at most one fsync.",
         counters.iterations,
     )
     for direction, help, counts in (
@@ -90,6 +92,11 @@ def node_metrics(replica: Replica, cluster_id: str) -> Iterator[Metric]:
     )
     saves = "Seconds to write and sync the log entries and vote of one Raft loop iteration."
     yield make_histogram_metric("glassraft_save_duration_seconds", saves, counters.save_durations)
+
+
+def access_metric(tolerated_violations: int) -> Metric:
+    help = 'With "access": "offered", unauthorised calls that were served and that "required" would reject.'
+    return make_single_sample_metric("glassraft_calls_let_in_total", help, tolerated_violations)
 
 
 def fill_missing_counts_with_zero(counts: Mapping[str, int], kinds: Iterable[str]) -> dict[str, float]:

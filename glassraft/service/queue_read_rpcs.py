@@ -64,18 +64,38 @@ class QueueReadRpcHandlers:
         self._names = NameResolver(backend)
 
     def get_job(self, job: str, stale: bool = False) -> dict[str, Any]:
-        """Return {"job": JSON object}: a job's state, arguments, result and history.
+        """Return a job as `{"job": JSON object}`, or the fault `not_found`.
 
-        Reads are linearizable. With `stale`, any node responds from local state, and a follower adds `stale_ms`.
+        It has these fields:
+
+        - Always: `id`, `state` (docs/reference/options.md#states), `queue`, `task`, `args`, `kwargs`, `priority`,
+          `submitted_ms`, `at_ms`, `max_attempts`, `attempt`, `failures`, `history`
+        - If running: `token`, `worker`, `lease_until_ms`, `fraction`, `note`, `cancel_requested_ms`
+        - If succeeded: `result`
+        - If applicable: `after` (IDs), `waits_for` (how many remain), `deadline_ms`, `error`, `finished_ms`, `prune_ms`
+          (earliest removal)
+
+        `history` holds the last 50 events. Each is `{"n", "ms", "event", "from", "to"}`, with `attempt`, `token`,
+        `worker`, `error` and `traceback` if applicable.
         """
         not_found_message = f"there is no job {ids.format_job_id(ids.parse_job_id(job))}"
         return self._read_one_record("job", lambda reader: reader.get_job(job), stale, not_found_message)
 
     def list_jobs(self, filter: str = "{}", stale: bool = False) -> dict[str, Any]:
-        """Return {"jobs": JSON list, "next": ID or ""}: a page of jobs, newest first.
+        """List the jobs that match a filter.
 
-        `filter` is a JSON object with any of state, queue, task, tag, batch, partition, since_ms, before_ms,
-        limit, after (the previous page's `next`) and whole (true for full records, as from Get).
+        Returns `{"jobs": JSON list, "next": id or ""}`, newest first. A page examines at most 5,000 rows, so it can be
+        short and still have a `next`. An empty `next` ends the list. `filter` is a JSON object with any of these keys:
+
+        - `state`, `queue`, `task`, `tag`, `batch`, `partition`: match this value; `batch` is a name
+        - `since_ms`, `before_ms`: submitted at or after this time; submitted before it
+        - `limit`: page size: 100 by default, at most 1,000
+        - `after`: the previous page's `next`
+        - `whole`: if true, return each job as `Get` does, up to 1 MiB per page
+
+        Without `whole`, each job has `id`, `state`, `queue`, `task`, `arguments` (the start of their JSON), `priority`,
+        `submitted_ms`, `at_ms`, `attempt`, `failures` and `max_attempts`. If applicable, it also has `attempts_allowed`
+        (set by a manual retry), `worker`, `fraction`, `note`, `error`, `finished_ms`, `tags`, `batch` and `partition`.
         """
         criteria = self._names.resolve_filter(parse_json_param(filter, "filter"))
         if not isinstance(criteria, dict) or not set(criteria) <= set(JOB_LIST_FILTER_KEYS):
@@ -94,14 +114,35 @@ class QueueReadRpcHandlers:
         return {"jobs": jobs, "next": last_id or page["next"], **self._staleness_field(stale)}
 
     def stats(self, stale: bool = False) -> dict[str, Any]:
-        """Return {"stats": JSON object}: job counts by queue and state, rates and health warnings."""
+        """Return job counts, rates and health warnings as `{"stats": JSON object}`, with these fields:
+
+        - `queues`: per queue, job counts by state and the totals `submitted`, `completed` and `failed`; zeros are
+          omitted
+        - `rates`: per active queue, those totals in jobs per second over the last minute
+        - `states`: job counts by state over all queues
+        - `oldest_ready_ms`: per queue, the longest time that a job has been ready
+        - `settings`: the settings of the queues that have any, as in `SetQueue`
+        - `troubles`: health warnings, as in `GetCluster`
+        - `now_ms`, `applied_index`: cluster time; the last applied index
+        """
         self._await_read_index_unless_stale_ok(stale)
         with self._backend.queue.open_reader() as reader:
             stats = {**reader.stats(self._backend.now_ms()), "troubles": self._backend.health_report()["troubles"]}
         return {"stats": encode_json_without_validation(stats), **self._staleness_field(stale)}
 
     def get_cluster_info(self, stale: bool = False) -> dict[str, Any]:
-        """Return {"cluster": JSON object}: the cluster's settings, node statuses and health warnings."""
+        """Return the cluster's settings, the status of its nodes and its health warnings.
+
+        Returns `{"cluster": JSON object}` with `settings`, `machine_version` (the active state machine version),
+        `nodes` and `troubles` (health warnings, as sentences). The last two reflect the leader's view within the last
+        second, and a follower reports none. `nodes` maps each node's ID to:
+
+        - `machine`: the highest state machine version that it supports; 0 after 5 s without contact
+        - `shortage`: why it has no disk space for more jobs, or empty
+        - `clock_ahead_ms`: its clock minus the median, or null
+        - `repair`: `snapshot` if it needs one to replace its queue; `lost_entries` if its log has gone backwards; or
+          empty
+        """
         self._await_read_index_unless_stale_ok(stale)
         machine = self._backend.queue.machine
         info = {
@@ -112,15 +153,25 @@ class QueueReadRpcHandlers:
         return {"cluster": encode_json_without_validation(info), **self._staleness_field(stale)}
 
     def get_queue(self, queue: str, start: str = "", stale: bool = False) -> dict[str, Any]:
-        """Return {"queue": JSON object}: a queue's counts and settings, and its partitions (tenants) from `start`."""
+        """Return a queue's job counts, settings and partitions.
+
+        Returns `{"queue": JSON object}` with `queue`, `jobs` (as in `Stats`), `settings`, `exceptions` (the overrides)
+        and `partitions`. Fault: `not_found`.
+
+        `partitions` lists `{"partition", "ready", "running"}` for each partition with ready or running jobs, by name.
+        It includes the jobs without a partition if the queue is fair or limits partitions. A call examines 1,000
+        partitions from `start`, which is the previous response's `next`. An empty `next` ends the list.
+        """
         queue = self._names.resolve("queue", queue)
         not_found_message = f"there is no queue {queue!r}"
         return self._read_one_record("queue", lambda reader: reader.get_queue(queue, start), stale, not_found_message)
 
     def wait_for_jobs(self, jobs: str, timeout_ms: int) -> dict[str, Any]:
-        """Wait up to `timeout_ms` until at least one of `jobs`, a JSON list of up to 1,000 IDs, has finished.
+        """Wait until one of `jobs` has finished, or for `timeout_ms` (at most 60,000).
 
-        Returns {"jobs": JSON list} with the finished jobs. The list is cut at about 1 MiB; call again for the rest.
+        `jobs` is a JSON list of 1 to 1,000 IDs. Returns `{"jobs": JSON list}` of the finished jobs, each
+        `{"id", "state"}` with `result` and `task`, or with `error`. The response ends with the job that takes it past 1
+        MiB, so call again for the rest.
         """
         job_ids = parse_json_param(jobs, "jobs")
         if not isinstance(job_ids, list) or not 1 <= len(job_ids) <= 1_000:
@@ -138,7 +189,13 @@ class QueueReadRpcHandlers:
             return {"jobs": "[" + ",".join(finished) + "]"}
 
     def list_schedules(self, after: str = "", stale: bool = False) -> dict[str, Any]:
-        """Return {"schedules": JSON list, "next": name or ""}: up to 1,000 schedules whose names follow `after`."""
+        """List the schedules.
+
+        Returns `{"schedules": JSON list, "next": name or ""}` with up to 1,000 schedules, by name. Pass the previous
+        page's `next` as `after`. Each has `name`, `version`, `every_ms` or `cron` and `zone`, `overlap`, `catch_up`,
+        `due_ms`, `task`, `queue` and, once it has fired, `last_job`. If the leader lacks the time zone, `held` gives
+        the problem and the remedy.
+        """
         self._await_read_index_unless_stale_ok(stale)
         with self._backend.queue.open_reader() as reader:
             page = reader.list_schedules(after)
@@ -147,14 +204,23 @@ class QueueReadRpcHandlers:
         return {"schedules": encode_record(page["schedules"]), "next": page["next"], **self._staleness_field(stale)}
 
     def get_job_batch(self, name: str, stale: bool = False) -> dict[str, Any]:
-        """Return {"batch": JSON object}: the status and job counts of the batch with this name or ID."""
+        """Find a batch by name or ID.
+
+        Returns `{"batch": JSON object}` with `id`, `name`, `opened_ms`, `is_open`, `is_finished`, `jobs` (how many were
+        ever added), `counts` (by state, including removed jobs) and, if applicable, `closed_ms` and `finished_ms`.
+        Fault: `not_found`.
+        """
         name = self._names.resolve("batch", name)
         return self._read_one_record(
             "batch", lambda reader: reader.get_batch(name), stale, f"there is no batch {name!r}"
         )
 
     def list_job_batches(self, after: str = "", stale: bool = False) -> dict[str, Any]:
-        """Return {"batches": JSON list, "next": ID or ""}: up to 1,000 batches older than `after`, newest first."""
+        """List the batches.
+
+        Returns `{"batches": JSON list, "next": id or ""}` with up to 1,000 batches, newest first, each as in
+        `GetBatch`. Pass the previous page's `next` as `after`.
+        """
         self._await_read_index_unless_stale_ok(stale)
         with self._backend.queue.open_reader() as reader:
             page = reader.list_batches(after)
@@ -165,12 +231,27 @@ class QueueReadRpcHandlers:
         }
 
     def get_bulk_operation(self, bulk: str, stale: bool = False) -> dict[str, Any]:
-        """Return {"bulk": JSON object}: the progress of cancelling, retrying or purging jobs that match a filter."""
+        """Return the progress of a bulk operation.
+
+        To start one, pass a filter instead of IDs to `Cancel`, `Retry` or `Purge`. The filter is a JSON object with at
+        least one of `state`, `queue`, `task`, `tag`, `batch` (a name), `partition` and `before_ms`. The call returns
+        `{"bulk": id}` immediately, and then processes the jobs that existed at that time in steps. It fails with `full`
+        if the cluster already holds 1,000 operations.
+
+        `GetBulk` returns `{"bulk": JSON object}` with `id`, `op`, `filter`, `is_done`, `done` (progress in
+        thousandths), `looked_at`, `changed`, `refused` (jobs that could not be changed), `began_ms` and `finished_ms`.
+        From a day after the operation ends, it fails with `not_found`.
+        """
         not_found_message = f"there is no bulk operation {bulk!r}"
         return self._read_one_record("bulk", lambda reader: reader.get_bulk_progress(bulk), stale, not_found_message)
 
     def get_schedule(self, name: str, stale: bool = False) -> dict[str, Any]:
-        """Return {"schedule": JSON object}: a schedule's options, job and recent history."""
+        """Return a schedule with its job and recent history.
+
+        Returns `{"schedule": JSON object}` with the fields of `ListSchedules`, the whole `job`, and the `history` of
+        the last 50 runs. Each run is `{"n", "ms", "event"}`, with `due_ms` (absent for a manual run), `job` and
+        `reason` if applicable. The events are `fired`, `skipped` and `refused`. Fault: `not_found`.
+        """
         name = self._names.resolve("schedule", name)
 
         def find(reader: QueueReader) -> dict[str, Any] | None:

@@ -75,7 +75,12 @@ class WorkerRegistryRpcHandlers:
         self._names = NameResolver(backend)
 
     def list_workers(self) -> dict[str, Any]:
-        """Return {"workers": JSON list}: the workers that contacted the leader in the last five minutes."""
+        """List the workers.
+
+        Returns `{"workers": JSON list}`, by name, of the workers that called `Take` or `Extend` in the last five
+        minutes. Each has `worker`, `queues`, `quiet`, `seen_ms` (the time since its last call) and the fields of its
+        `about`. The list is only in the leader's memory, and a new leader rebuilds it within seconds.
+        """
         return {
             "workers": encode_json_without_validation(
                 self._backend.workers.list_workers(require_leader(self._backend), time.monotonic())
@@ -83,27 +88,38 @@ class WorkerRegistryRpcHandlers:
         }
 
     def set_worker_paused(self, worker: str, quiet: bool) -> dict[str, Any]:
-        """Stop giving jobs to a worker, or resume if `quiet` is false. Its running jobs are not affected."""
+        """Stop or resume giving jobs to a worker.
+
+        Its running jobs continue, and it learns of the change at its next `Take`. Returns `{"worker", "quiet"}`. The
+        fault is `not_found` if the leader does not know the worker.
+        """
         worker = self._names.resolve("worker", worker)
         if not self._backend.workers.set_worker_paused(require_leader(self._backend), worker, quiet):
             raise Fault.named("not_found", f"no worker {worker!r} has been seen in the last five minutes")
         return {"worker": worker, "quiet": quiet}
 
     def unregister_worker(self, worker: str, life: str) -> dict[str, Any]:
-        """Report that a worker is exiting, so that the leader stops listing it and reserving jobs for it.
+        """Report that the worker with this `life` is exiting.
 
-        `life` is the incarnation ID that the worker sent in the `about` parameter of Take.
+        It is removed from the list, and no job waits for it. Returns `{"worker"}`.
         """
         worker = self._names.resolve("worker", worker)
         self._backend.workers.remove(require_leader(self._backend), worker, life)
         return {"worker": worker}
 
     def register_tasks(self, worker: str, tasks: str, queue: str, task: str) -> dict[str, Any]:
-        """Record the `tasks` (a JSON list) that a worker can run, after it claimed an unknown `task` from `queue`.
+        """Report which tasks a worker knows.
 
-        The worker then gets only jobs of these tasks, plus, once each, jobs that no worker can run. In the
-        response, `others` is true if another worker of the queue may know `task`. `at_once` is true if the job
-        should be released without a delay, because this worker will not receive it again.
+        Call it after claiming a job with an unknown `task` from `queue`, before you release the job. `tasks` is a JSON
+        list of at most 10,000 names, which the leader keeps in memory for the worker's `life`. The worker then gets
+        only jobs of these tasks, and once each job that no worker of the queue knows. A worker that never calls this
+        method gets any job.
+
+        Returns `{"others", "at_once"}`:
+
+        - `others` is true if another worker seen in the last five minutes knows `task` or has not sent a list. Release
+          the job with `task_is_unknown` only if `others` is false.
+        - `at_once` is true if this worker will not get the job again. Release it without a delay in that case.
         """
         worker = self._names.resolve("worker", worker)
         workers = self._backend.workers

@@ -78,9 +78,13 @@ class QueueWriteRpcHandlers:
     def submit_job(
         self, session: str, number: int, low: int, job: str, by_job: str = "", by_token: int = 0
     ) -> DeferredResponse[dict[str, Any]]:
-        """Submit one job, a JSON object. Returns {"job": ID, "index": log index} once a majority has stored it.
+        """Submit one job, and respond once it is durable on a majority of the nodes.
 
-        If `by_job` is given, the call fails with `stale_token` unless `by_token` is that job's fencing token.
+        Returns `{"job": id, "index": int}`, where `index` is the log entry that holds the job, also after a retry. If
+        the key was held, the ID is the holder's, and `"how"` is `"existing"` or `"replaced"`.
+
+        With `by_job` and `by_token`, the call fails with `stale_token` unless that job's token is still valid. Other
+        faults: `not_found` (for `after` or `batch`), `batch_closed`, `key_held`, `full`.
         """
         parent = (by_job, by_token) if by_job else None
         arguments = self._validate_with_payload_limit(
@@ -91,7 +95,12 @@ class QueueWriteRpcHandlers:
     def submit_jobs(
         self, session: str, number: int, low: int, jobs: str, by_job: str = "", by_token: int = 0
     ) -> DeferredResponse[dict[str, Any]]:
-        """Submit a JSON list of up to 1,000 jobs atomically. Returns {"jobs": JSON list of IDs, "index": int}."""
+        """Submit a JSON list of 1 to 1,000 jobs, of at most 4 MiB, atomically.
+
+        A `bad_argument` fault names the first invalid items. Returns `{"jobs": JSON list of ids, "index": int}`. If a
+        key was held, `"how"` is a JSON list with `"new"`, `"existing"` or `"replaced"` for each job. Within one
+        command, the first job with a key wins, unless a later one is debounced.
+        """
         parent = (by_job, by_token) if by_job else None
         arguments = self._validate_with_payload_limit(
             commands.check_submit_jobs_command, self._names.resolve_jobs(parse_json_param(jobs, "jobs")), by=parent
@@ -112,15 +121,45 @@ class QueueWriteRpcHandlers:
         prefetch: int = 0,
         prefetch_bytes: int = commands.DEFAULT_PREFETCH_BYTES,
     ) -> dict[str, Any]:
-        """Lease up to `count` ready jobs to a worker for `lease_ms`, waiting up to `wait_ms` for the first.
+        """Claim up to `count` ready jobs (at most 1,000) for the named `worker`.
 
-        `queues` is a JSON list of names in priority order, or an object that maps names to weights. `about` is a
-        JSON object that describes the worker. Returns {"jobs": JSON list}, with a fencing `token` in each job. A
-        worker that was paused with QuietWorker gets no jobs and "quiet": true.
+        Each is leased for `lease_ms` (1000 to 3600000), unless the job has its own lease option. If no job is ready,
+        the call waits up to `wait_ms` (at most 60,000). After an empty response, you can call again immediately.
 
-        Up to `prefetch` extra jobs may follow, each with "prefetched": true, whose arguments total at most
-        `prefetch_bytes`. With `prefetch`, `count` may be 0, and the call then does not wait. If `about` or
-        `prefetch` is given and the cluster can grant extra jobs, the response has "prefetch": true.
+        - `queues` is a JSON list of names, which are served in that order. It can also be an object of weights (1 to
+          1000000). The node then orders the queues randomly, choosing each next one in proportion to its weight.
+        - `about` describes the worker for `ListWorkers`. It is a JSON object with any of `host`, `pid`, `slots` (its
+          concurrency), `running`, `executor`, `quiet` and `life`. `life` is a string that differs for each start, so
+          that a restarted worker does not inherit the quiet state.
+
+        Returns `{"jobs": JSON list}`, which may be empty and holds at most 8 MiB of arguments. Each job has `id`,
+        `token`, `queue`, `task`, `args`, `kwargs`, `attempt`, `failures`, `max_attempts` (or the number that a manual
+        retry allowed), `releases`, `priority`, `submitted_ms`, `lease_until_ms` and `after` (IDs). `timeout_ms`,
+        `deadline_ms` and `lease_ms` are null unless the job sets them, and `trace` is present only if it does.
+
+        A quiet worker gets no jobs and `"quiet": true`, and should call again later. A retry with the same number
+        returns the same jobs, except those whose token is no longer valid. If none is left, the fault is
+        `stale_number`.
+
+        A worker can claim ahead, so that a slot need not wait for a commit between two short jobs. If all `count` jobs
+        are granted, up to `prefetch` extra jobs follow in the same order, each with `"prefetched": true`. Their
+        arguments total at most `prefetch_bytes` (1 MiB by default), and a response has at most 1,000 jobs. With
+        `prefetch`, `count` may be 0, and the call then does not wait. The extra jobs end at the first job that must not
+        wait in a buffer, which is one:
+
+        - from a queue with a concurrency limit, a rate limit, partition limits or fairness: it would use the limit or
+          its turn without running
+        - with a key: a running job cannot be replaced
+        - with a deadline: it could start after the deadline
+        - on its last attempt, which includes `max_attempts=1`: it must be extended before it starts
+        - whose previous lease expired unextended, or that was released without `never_started`: it could reach the
+          limit on either in buffers
+
+        The leader grants no extra jobs while another worker's `Take` is waiting for them. A prefetched job is `running`
+        and has an ordinary lease. Do not extend it before it starts, so that a crash does not use up its attempt. If it
+        has not started after about 100 ms, return it with `ReleaseMany` and `never_started`.
+
+        If the cluster can grant extra jobs, the response to a call with `about` or `prefetch` has `"prefetch": true`.
         """
         worker = self._names.resolve("worker", worker)
         requested = self._names.resolve_all("queue", parse_json_param(queues, "queues"))
@@ -154,9 +193,18 @@ class QueueWriteRpcHandlers:
     def extend_job_leases(
         self, worker: str, lease_ms: int, items: str, about: str = "{}"
     ) -> DeferredResponse[dict[str, Any]]:
-        """Renew job leases for `lease_ms`. Returns {"jobs": JSON list} with one result per item.
+        """Extend leases to `lease_ms` from now.
 
-        `items` is a JSON list of [id, token] or [id, token, fraction, note]. `about` is the same as for Take.
+        `items` is a JSON list of `[id, token]`, or `[id, token, fraction, note]` to report progress. `fraction` is 0 to
+        1, `note` has up to 200 characters, and either can be null. `about` is as in `Take`.
+
+        Returns `{"jobs": JSON list}` with one of these items per job:
+
+        - `{"job", "ok": true, "lease_until_ms"}`, with `"cancel_requested": true` if the job should stop.
+        - `{"job", "ok": false, "why", "message", "state"}`, where `why` is the name of a fault.
+
+        Send the first `Extend` soon after a job starts, because it marks the job as started. Then send one call per
+        worker after every third of the lease, and at least every 10 s.
         """
         worker = self._names.resolve("worker", worker)
         arguments = commands.check_extend_leases_command(worker, parse_json_param(items, "items"), lease_ms)
@@ -170,9 +218,15 @@ class QueueWriteRpcHandlers:
             self._backend.workers.record_contact(term, worker, time.monotonic(), info, queues)
 
     def complete_job(self, job: str, token: int, result: str, submit: str = "[]") -> DeferredResponse[dict[str, Any]]:
-        """Report that the attempt with this fencing token succeeded. Returns {"state": "succeeded"}.
+        """Report that the attempt succeeded.
 
-        `result` is any JSON value. `submit` is a JSON list of jobs to submit atomically with the completion.
+        `result` is any JSON of up to 256 KiB. Returns `{"state": "succeeded"}`. The faults `stale_token`, `wrong_state`
+        and `not_found` mean that the worker no longer holds the job, and nothing was changed. A retry of `Complete`,
+        `Fail` or `Release` gets the original response.
+
+        `submit` is a JSON list of jobs, as in `SubmitMany`, to submit atomically with the completion. Their IDs are not
+        returned, and a full queue accepts them. If they cause `key_held`, `not_found` or `batch_closed`, nothing is
+        changed and the attempt continues.
         """
         item = [
             job,
@@ -184,7 +238,10 @@ class QueueWriteRpcHandlers:
         return self._propose_command("Complete", arguments, build_single_job_response)
 
     def complete_jobs(self, items: str) -> DeferredResponse[dict[str, Any]]:
-        """Mark jobs as succeeded, given a JSON list of [id, token, result]. Returns {"jobs": JSON list of results}."""
+        """Complete a JSON list of `[id, token, result]` or `[id, token, result, jobs]`.
+
+        Responds like `Extend`, with each job's `state`.
+        """
         arguments = self._validate_with_payload_limit(
             commands.check_complete_jobs_command, self._names.resolve_completions(parse_json_param(items, "items"))
         )
@@ -193,15 +250,20 @@ class QueueWriteRpcHandlers:
     def fail_attempt(
         self, job: str, token: int, error: str, traceback: str, retry: bool
     ) -> DeferredResponse[dict[str, Any]]:
-        """Report that the attempt with this fencing token failed. Returns the job's new `state`.
+        """Report that the attempt failed.
 
-        The job is retried after its backoff, or becomes dead if `retry` is false or it has no attempts left.
+        Returns `{"state": "scheduled"}` during the backoff, or `"ready"` if there is none. The state is `"dead"` if no
+        attempts remain or `retry` is false, and `"cancelled"` if the job was asked to stop. `error` is truncated to 2
+        KiB, and `traceback` to its last 16 KiB.
         """
         arguments = commands.check_fail_jobs_command([[job, token, error, traceback, retry]])
         return self._propose_command("Fail", arguments, build_single_job_response)
 
     def fail_attempts(self, items: str) -> DeferredResponse[dict[str, Any]]:
-        """Report failed attempts, a JSON list of [id, token, error, traceback, retry]. Returns a result for each."""
+        """Fail a JSON list of `[id, token, error, traceback, retry]`.
+
+        Responds like `CompleteMany`.
+        """
         return self._propose_command(
             "Fail", commands.check_fail_jobs_command(parse_json_param(items, "items")), build_default_response
         )
@@ -215,10 +277,14 @@ class QueueWriteRpcHandlers:
         task_is_unknown: bool = False,
         cancels_itself: bool = False,
     ) -> DeferredResponse[dict[str, Any]]:
-        """Return a leased job to its queue, to run after `delay_ms`. This does not use up an attempt.
+        """Return a job to its queue, to run after `delay_ms` at the earliest.
 
-        `task_is_unknown` means that the worker cannot run the job's task. `cancels_itself` cancels the job
-        instead, with `reason` as its error. Returns the job's new `state`.
+        The attempt does not count. Returns `{"state": "ready"}` or `"scheduled"`. The state is `"dead"` after 1,000
+        releases in a row, and `"cancelled"` if the job was asked to stop.
+
+        Set `task_is_unknown` if the worker does not know the task. A job that is released only for that reason for a
+        day (`unknown_task_for_ms`) is dead. Such a release also refunds the start to the rate limits of the queue and
+        the partition. `cancels_itself` cancels the job immediately, with `reason` as its error.
         """
         arguments = commands.check_release_jobs_command(
             [[job, token, delay_ms, reason, task_is_unknown, cancels_itself]]
@@ -226,10 +292,15 @@ class QueueWriteRpcHandlers:
         return self._propose_command("Release", arguments, build_single_job_response)
 
     def release_jobs(self, items: str) -> DeferredResponse[dict[str, Any]]:
-        """Return several leased jobs to their queues. Returns {"jobs": JSON list} with one result per item.
+        """Release a JSON list of `[id, token, delay_ms]`.
 
-        `items` is a JSON list of [id, token, delay_ms], each optionally followed by Release's other parameters
-        and by `never_started`, which is true for a prefetched job that the worker did not start.
+        Each item may continue with `reason`, `task_is_unknown`, `cancels_itself` and `never_started`.
+        Responds like `CompleteMany`.
+
+        Set `never_started` for a prefetched job that the worker did not start, as in
+        `[id, token, 0, "", false, false, true]`. The release then does not count towards the limit of 1,000, `reason`
+        appears only in the history, and the job can be prefetched again. The flag has no effect on a job whose lease
+        was extended.
         """
         return self._propose_command(
             "Release", commands.check_release_jobs_command(parse_json_param(items, "items")), build_default_response
@@ -238,10 +309,14 @@ class QueueWriteRpcHandlers:
     # Manual operations on jobs
 
     def cancel_jobs(self, session: str, number: int, low: int, jobs: str) -> DeferredResponse[dict[str, Any]]:
-        """Cancel jobs. Running jobs are asked to stop, and the others are cancelled at once.
+        """Cancel `jobs`, a JSON list of up to 1,000 IDs or a filter (see `GetBulk`).
 
-        `jobs` is a JSON list of IDs, for which the response is {"jobs": JSON list of results}, or a filter
-        object, for which the response is {"bulk": ID}. GetBulk reports the progress of a bulk operation.
+        A running job is asked to stop and is ended after 30 s. For IDs, returns `{"jobs": JSON list}` with one of these
+        items per job:
+
+        - `{"job", "ok": true, "state"}`. For a running job, `state` is `"running"` and `"cancel_requested": true` is
+          added.
+        - `{"job", "ok": false, "why", "message", "state"}`, where `why` is the name of a fault.
         """
         arguments = commands.check_cancel_jobs_command(self._parse_job_selection(jobs))
         return self._propose_command("Cancel", arguments, build_default_response, session, number, low)
@@ -249,15 +324,20 @@ class QueueWriteRpcHandlers:
     def retry_jobs(
         self, session: str, number: int, low: int, jobs: str, attempts: int = 0, dependents: bool = True
     ) -> DeferredResponse[dict[str, Any]]:
-        """Run dead or cancelled jobs again. `jobs` and the response are the same as for Cancel.
+        """Run dead or cancelled jobs again.
 
-        `attempts` is 0 for each job's original limit. `dependents` also revives jobs cancelled because of these.
+        `attempts` is 1 to 10000, or 0 for each job's original number. With `dependents`, which is the default, jobs
+        that were cancelled because of these are restored too. Responds like `Cancel`. Once the preceding jobs have more
+        than 10,000 dependencies in total, a job is skipped with `why` set to `busy`; send it again.
         """
         arguments = commands.check_retry_jobs_command(self._parse_job_selection(jobs), attempts or None, dependents)
         return self._propose_command("Retry", arguments, build_default_response, session, number, low)
 
     def purge_jobs(self, session: str, number: int, low: int, jobs: str) -> DeferredResponse[dict[str, Any]]:
-        """Delete finished jobs with their results and histories. `jobs` and the response are as for Cancel."""
+        """Delete finished jobs with their results and histories, and free the keys of those that did not succeed.
+
+        Responds like `Cancel`, with the state `""`. `why` can be `busy`, as in `Retry`.
+        """
         arguments = commands.check_purge_jobs_command(self._parse_job_selection(jobs))
         return self._propose_command("Purge", arguments, build_default_response, session, number, low)
 
@@ -269,9 +349,11 @@ class QueueWriteRpcHandlers:
         return selection
 
     def update_jobs(self, session: str, number: int, low: int, changes: str) -> DeferredResponse[dict[str, Any]]:
-        """Modify jobs that are not yet running. Returns {"jobs": JSON list} with one result per job.
+        """Change jobs that are waiting, scheduled or ready.
 
-        `changes` is a JSON list of objects with `job` and any of args, kwargs, priority, delay_ms, at_ms and queue.
+        `changes` is a JSON list of up to 1,000 objects, each with `job` and at least one of `args`, `kwargs`,
+        `priority`, `delay_ms` or `at_ms`, and `queue`. Responds like `Cancel`. `why` is `key_held` if the job's key is
+        held in the new queue, and `full` if that queue is full.
         """
         arguments = self._validate_with_payload_limit(
             commands.check_update_jobs_command, self._names.resolve_jobs(parse_json_param(changes, "changes"))
@@ -283,7 +365,14 @@ class QueueWriteRpcHandlers:
     def set_queue_settings(
         self, session: str, number: int, low: int, queue: str, settings: str
     ) -> DeferredResponse[dict[str, Any]]:
-        """Change the queue settings named in the JSON object `settings`. Returns {"settings": JSON object}."""
+        """Change the queue settings given in a JSON object.
+
+        See docs/reference/options.md#settings-of-a-queue. Null removes a limit, and a `rate` is `[starts, ms]`.
+        `partitions` maps a name to an object with `max_running` and `rate`, or to null to remove the override.
+
+        Returns `{"settings": JSON object}` with all current settings and the overrides that the call named. The fault
+        is `full` beyond 1,000 queues with settings, or 1,000 overrides in one queue.
+        """
         queue, changes = self._names.resolve("queue", queue), parse_json_param(settings, "settings")
         if isinstance(changes, dict) and "partitions" in changes:
             changes["partitions"] = self._names.resolve_all("partition", changes["partitions"], queue)
@@ -298,17 +387,25 @@ class QueueWriteRpcHandlers:
         )
 
     def drop_queue(self, session: str, number: int, low: int, queue: str) -> DeferredResponse[dict[str, Any]]:
-        """Delete an empty queue with its settings and counts. The fault is `not_empty` if it has jobs."""
+        """Remove an empty queue with its settings and counters.
+
+        Returns `{}`. Faults: `not_empty`, `not_found`.
+        """
         arguments = commands.check_drop_queue_command(self._names.resolve("queue", queue))
         return self._propose_command("DropQueue", arguments, build_default_response, session, number, low)
 
     def set_schedule(
         self, session: str, number: int, low: int, name: str, schedule: str
     ) -> DeferredResponse[dict[str, Any]]:
-        """Create or replace a periodic schedule. Returns {"schedule": JSON object} with `version` and `due_ms`.
+        """Create or replace a schedule.
 
-        `schedule` is a JSON object with `job`, either `every_ms` or `cron`, and optionally zone, overlap and
-        catch_up.
+        `name` has 1 to 200 characters and no control characters. `schedule` is a JSON object of the options
+        (docs/reference/options.md#schedules) `every_ms` or `cron`, `zone`, `overlap` and `catch_up`, and the `job` to
+        submit.
+
+        Returns `{"schedule": JSON object}` with `version`, which increases with each call, and `due_ms`, which is null
+        if the schedule will never be due again. `due_ms` stays the same if the times do. The fault is `full` at 10,000
+        schedules.
         """
         name, options = self._names.resolve("schedule", name), parse_json_param(schedule, "schedule")
         if isinstance(options, dict):
@@ -326,34 +423,46 @@ class QueueWriteRpcHandlers:
         )
 
     def drop_schedule(self, session: str, number: int, low: int, name: str) -> DeferredResponse[dict[str, Any]]:
-        """Delete a schedule and its history. The jobs that it submitted remain."""
+        """Remove a schedule and its history, but not the jobs that it submitted.
+
+        Returns `{}`. Fault: `not_found`.
+        """
         arguments = schedule_options.check_schedule_name(self._names.resolve("schedule", name))
         return self._propose_command("DropSchedule", arguments, build_default_response, session, number, low)
 
     def run_schedule_now(self, session: str, number: int, low: int, name: str) -> DeferredResponse[dict[str, Any]]:
-        """Submit a schedule's job now, without changing its next due time. Returns `event`, `job` and `reason`."""
+        """Fire a schedule now, without changing its next due time.
+
+        Returns `{"event", "job", "reason"}`. The event is `"fired"` with the job's ID, or `"skipped"` or `"refused"`
+        with a reason. Fault: `not_found`.
+        """
         arguments = schedule_options.check_schedule_name(self._names.resolve("schedule", name))
         return self._propose_command("RunSchedule", arguments, build_default_response, session, number, low)
 
     def open_job_batch(self, session: str, number: int, low: int, name: str) -> DeferredResponse[dict[str, Any]]:
-        """Open a batch of jobs, or find the open batch with this name. Returns its ID as `batch`.
+        """Open a batch, or return the open batch of that name.
 
-        If `name` is empty, a new batch is named after its ID.
+        If `name` is `""`, the batch is named after its ID. Returns `{"batch": id, "name", "how": "new" or "existing"}`.
+        Faults: `batch_closed`, and `full` at 100,000 batches.
         """
         arguments = commands.check_open_job_batch_command(self._names.resolve("batch", name))
         return self._propose_command("OpenBatch", arguments, build_default_response, session, number, low)
 
     def close_job_batch(self, session: str, number: int, low: int, name: str) -> DeferredResponse[dict[str, Any]]:
-        """Close a batch, so that no more jobs can be added. Returns {"batch": ID, "counts": JSON object}."""
+        """Close a batch to new jobs.
+
+        Closing it again has no effect. Returns `{"batch": id, "counts": JSON object}`. Fault: `not_found`.
+        """
         arguments = commands.check_close_job_batch_command(self._names.resolve("batch", name))
         return self._propose_command("CloseBatch", arguments, build_default_response, session, number, low)
 
     def set_cluster_settings(
         self, session: str, number: int, low: int, settings: str
     ) -> DeferredResponse[dict[str, Any]]:
-        """Change the cluster settings named in the JSON object `settings`, and return all current settings.
+        """Change the cluster settings given in a JSON object.
 
-        A null value restores the default.
+        See docs/reference/options.md#settings-of-the-cluster. Values are whole numbers, or null for the default, and
+        the names of durations end in `_ms`. Returns `{"settings": JSON object}` with all settings.
         """
         changes = parse_json_param(settings, "settings")
         arguments = cluster_settings.check_cluster_settings_command(changes)

@@ -27,9 +27,16 @@ class RaftRpcHandlers:
     def request_vote(
         self, term: int, candidateId: int, lastLogIndex: int, lastLogTerm: int, context: dict[str, Any]
     ) -> DeferredResponse[dict[str, Any]]:
-        """Request this node's vote for a candidate (§5.2). The reply includes `term` and `voteGranted`.
+        """Request this node's vote for a candidate (§5.2).
 
-        `context` identifies the message, its sender and the cluster, and can mark a pre-vote. See docs/wire.md.
+        The reply adds `term`, `voteGranted` (boolean) and `why`, the name of the deciding rule.
+
+        If `preVote` is true in `context`, the sender only asks whether it would get the vote in that future term, and
+        no term or vote changes (diss. §9.6). `context` then includes `round`, the number of the pre-vote, and the reply
+        echoes both fields.
+
+        If `transfer` is true, the election is part of a leadership transfer (diss. §3.10), so voters disregard recent
+        contact with the leader. Both flags default to false.
         """
         return self._handle_rpc("RequestVote", (term, candidateId, lastLogIndex, lastLogTerm, context))
 
@@ -45,8 +52,19 @@ class RaftRpcHandlers:
     ) -> DeferredResponse[dict[str, Any]]:
         """Replicate a leader's log entries, or send a heartbeat if there are none (§5.3).
 
-        `entries` is a JSON list of [index, term, kind, command]. The reply includes `term` and `success`.
-        docs/wire.md describes `context`, the other reply fields and the length-prefixed form of `entries`.
+        `entries` is a JSON string, `[[index, term, kind, command], ...]`, where `kind` is `"noop"`, `"command"` or
+        `"configuration"`. Indexes follow `prevLogIndex` without a gap, and terms never decrease.
+
+        If the receiver supports state machine version 3, the JSON contains each command's length in characters instead
+        of the command. The commands follow the JSON verbatim, which avoids escaping them again.
+
+        A configuration's command is a JSON object with sorted keys and IDs:
+        `{"addresses":{"1":["127.0.0.1",7401]},"learners":[],"t":1700000000000,"voters":[1]}`.
+
+        `context` adds `round`, which counts the leader's messages to this peer. The reply echoes it, so a late reply
+        cannot be mistaken for a newer one. The reply also adds `term`, `success` (boolean), `why`, and `matchIndex` on
+        success. A rejection adds `conflictTerm` and `conflictIndex`, from which the leader chooses nextIndex (end of
+        §5.3).
         """
         params = (term, leaderId, prevLogIndex, prevLogTerm, entries, leaderCommit, context)
         return self._handle_rpc("AppendEntries", params)
@@ -62,15 +80,29 @@ class RaftRpcHandlers:
         done: bool,
         context: dict[str, Any],
     ) -> DeferredResponse[dict[str, Any]]:
-        """Send a chunk of the leader's snapshot to a follower that needs entries that were compacted (§7).
+        """Send one chunk of a snapshot to a follower whose next entry has been compacted (§7).
 
-        The reply includes `term`, the next `offset` that the follower needs, and `installed`.
+        `data` holds the bytes from `offset`, and `done` marks the last chunk. The snapshot is an SQLite file with the
+        queue as of `lastIncludedIndex`, without the leader's vote or log. One chunk per follower is in flight at a
+        time, on the bulk connection. During the transfer, the follower's AppendEntries carry no entries.
+
+        `context` adds `round` and identifies the snapshot by `snapshot` (its ID), `size` (bytes), `sha256` (hex),
+        `configurationIndex` and `configuration`. The last is JSON as in AppendEntries, without addresses. A chunk that
+        differs in any of these starts a new snapshot.
+
+        The reply adds `term`, `round`, `why`, `installed` (boolean: the follower has everything that the snapshot
+        covers) and `offset`, the position from which the follower wants data. A transfer can therefore resume after a
+        partition, or restart if the follower lost its part. If `offset` equals `size` and `installed` is false, the
+        follower is verifying the snapshot, and the leader asks again with each heartbeat.
         """
         params = (term, leaderId, lastIncludedIndex, lastIncludedTerm, offset, data, done, context)
         return self._handle_rpc("InstallSnapshot", params)
 
     def timeout_now(self, term: int, leaderId: int, context: dict[str, Any]) -> DeferredResponse[dict[str, Any]]:
-        """Make this node start an election at once, to transfer leadership to it (diss. §3.10). Returns `term`."""
+        """Make this node start an election immediately, for a leadership transfer (diss. §3.10).
+
+        The reply adds `term`, in which the node is now a candidate.
+        """
         return self._handle_rpc("TimeoutNow", (term, leaderId, context))
 
     def _handle_rpc(self, method: str, params: Sequence[Any]) -> DeferredResponse[dict[str, Any]]:

@@ -35,11 +35,23 @@ class RepairRpcHandlers:
     def rejoin(
         self, cluster: str, id: int, token: str, step: str, address: str = "", removal_index: int = 0
     ) -> dict[str, Any]:
-        """Report the calling node's membership, after removing it or adding it as a learner if `step` asks for that.
+        """Remove a damaged node from the cluster, or add it again.
 
-        `step` is "status", "remove" or "add". "add" needs the node's `address` and the `commit_index` that "remove"
-        returned. The response describes committed state: `membership` ("voter", "learner" or "none"), the
-        configuration's `index`, `commit_index`, its `term`, the `voters` and the members' `addresses`.
+        A node with a damaged Raft file (docs/how-to/damaged-disk.md) calls this on the leader to leave the cluster and
+        join it again. `token` is a random string that identifies the repair. Each `step` is idempotent:
+
+        - `status`: changes nothing
+        - `remove`: removes node `id` if it is a member
+        - `add`: adds node `id` at `address` (`host:port`) as a learner if it is not a member
+
+        The leader confirms its leadership as for a read, and returns committed state: `membership` (`voter`, `learner`
+        or `none`), the configuration's `index`, `commit_index`, `term`, `voters` and `addresses`. For `add`,
+        `removal_index` is the `commit_index` that `remove` returned. If the node has been added and removed since then,
+        the fault is `not_member`.
+
+        Before a change, the leader calls `ConfirmRepair` at the node's registered address, or at `address` for `add`.
+        Unless the node confirms, the fault is `wrong_state`. A node can therefore remove only itself, and a delayed
+        duplicate has no effect.
         """
         if cluster != self._backend.cluster_id:
             raise Fault.named("wrong_cluster", f"n{self._backend.id} belongs to another cluster")
@@ -111,9 +123,15 @@ class RepairRpcHandlers:
             raise make_membership_change_fault(self._backend, id, result)
 
     def scrub(self, ticket: int = 0) -> dict[str, Any]:
-        """Verify all of this node's stored data. Pass 0 to start, then the returned `ticket` until it has finished.
+        """Make the node verify all of its stored data.
 
-        Returns `ticket`, `result` ("running", "clean" or "damaged"), `checked_bytes` and the text of any `damage`.
+        Pass 0 to request a pass, and then the returned `ticket` for as long as `result` is `running`. Each call waits
+        up to a second. The final `result` is `clean`, or `damaged` with a description in `damage`. `checked_bytes`
+        shows the progress.
+
+        A node that finds damage closes its connections and starts a repair, so reconnect and ask again. The fault is
+        `not_found` if the process has restarted since it issued the ticket, and `busy` for a new request to a node
+        whose repair is `waiting`.
         """
         scrub = self._backend.repair.scrub
         return scrub.wait_for_result(ticket or scrub.request_pass())

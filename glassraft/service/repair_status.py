@@ -140,9 +140,10 @@ class RepairStatus:
             self._log_event(*self._unlogged_events.pop(0))
 
     def confirm_repair(self, cluster: str, id: int, token: str, step: str) -> dict[str, Any]:
-        """Confirm to the leader that this node is making the Rejoin request with these parameters. Returns {}.
+        """Confirm to the leader that this node is being repaired.
 
-        The fault is `wrong_state` if it is not, for example because the request is a delayed duplicate.
+        Returns `{}` if this node is making the `Rejoin` call with these parameters. Otherwise the fault is
+        `wrong_state`.
         """
         expected = self.confirmable_request
         if expected is None or not secrets.compare_digest(ascii((cluster, id, token, step)), ascii(expected)):

@@ -134,9 +134,25 @@ class NodeService:
         return MonitoringPages(self._backend, self._guard).routes()
 
     def get_node_status(self, since: int = 0) -> dict[str, Any]:
-        """Return a consistent view of this node's role, term, log, membership and replication progress.
+        """Return a consistent view of the node's current state:
 
-        `changed` in the response is true if the node has logged an event with a number greater than `since`.
+        - `id`, `pid`, `cluster`: its identity
+        - `role`, `term`, `voted_for`, `leader_id`: its election state; 0 means none
+        - `commit_index`, `last_applied`, `first_log_index`, `last_log_index`, `last_log_term`: its log
+        - `members`, `learners`, `addresses`: the IDs of voters and learners; each one's `host:port`
+        - `members_are_changing`: whether that configuration is uncommitted and may be undone
+        - `peers`: on the leader, `next_index` and `match_index` by ID
+        - `clock`, `cluster_time_ms`: its Lamport clock; cluster time
+        - `seq`, `changed`: the number of its last event; whether there was an event after `since`
+        - `digest`, `jobs`: its queue's digest; job counts by state
+        - `troubles`: on the leader, health warnings by subject
+        - `repair`: an empty struct, or the `stage`, `cause` and `detail` of a repair (docs/how-to/damaged-disk.md) in
+          progress
+        - `damaged_copies`: the directories in which it has kept damaged files, oldest first
+
+        The stage of a repair is `waiting`, `rejoining` or `snapshot`. A waiting node reports term 0 and an empty log.
+        In all three stages it rejects clients' calls with `not_leader`, including stale reads. Calls that are in
+        progress when it finds damage fail with `shutting_down`.
         """
         try:
             state = self._backend.call_in_raft_loop(node_state_rpc_response)
@@ -151,14 +167,22 @@ class NodeService:
         return state
 
     def get_logged_events(self, since: int) -> dict[str, Any]:
-        """Return this node's events after event number `since`, as {"events": JSON list, "next": int}.
+        """Return this node's recent events.
 
-        Pass `next` as `since` in the following call. docs/events.md describes the events.
+        Returns `{"events": JSON list, "next": int}` with the events (docs/events.md) after number `since`, up to 2,000
+        or about 1 MiB. Pass `next` as the next `since`. If `since` is too old, the first event is a `state` event with
+        the node's full state.
         """
         return read_logged_events(self._backend.writer, since)
 
     def ping(self) -> dict[str, Any]:
-        """Return this node's ID, version, role, term, leader and member addresses, even if its disk is stalled."""
+        """Identify this node, its leader and the cluster's members.
+
+        Returns `id`, `pid`, `version`, `build` (a hash of the source), `cluster`, `role`, `term`, `leader_id` (0 if
+        unknown), `nodes` (each member's `[host, port]`) and `repair` (as in `State`). It responds as long as the
+        process runs, even if the disk is stalled. A long-lived client should call it periodically, because all of the
+        nodes that it first knew may be replaced.
+        """
         server = self._backend.replica.server
         return {
             **describe_process(self._backend.id, self._backend.cluster_id, self._backend.repair),
@@ -169,16 +193,29 @@ class NodeService:
         }
 
     def get_bootstrap_info(self) -> dict[str, Any]:
-        """Return a new cluster's initial `members`, the `seeds` of those contacted, and any `backup`'s SHA-256.
+        """Let new nodes find each other to bootstrap a cluster.
 
-        New nodes call this to bootstrap a cluster. The response is empty if this node started with existing files.
+        Until that is done, a node responds to other methods with `busy`. The response has these fields:
+
+        - `members`: each initial member's `host:port`, by ID
+        - `seeds`: for each node contacted so far, the random string that it chose at startup
+        - `backup`: the SHA-256 of the backup being restored, or empty
+        - `version`: the latest state machine version that the node supports, or 3 if absent; the cluster starts at the
+          lowest
+        - `raft`: only on a node that runs a Raft from the lab (docs/lab-cluster.md): its name, which must match on all
+          nodes
+
+        All fields but `raft` are absent if the node's files existed when it started. Such a node does not bootstrap
+        with a new one.
         """
         return self._bootstrap_info
 
     def stop_permanently(self, cluster: str, successor: str) -> dict[str, Any]:
-        """Stop this node permanently, because a recovered cluster at `successor` ("host:port") replaces its own.
+        """Stop this node permanently, because its cluster has been replaced after losing its majority.
 
-        `cluster` must be the ID of this node's cluster; otherwise the fault is `wrong_cluster`.
+        See docs/how-to/backup.md. `cluster` is the old cluster's ID, and `successor` is the `host:port` of a node of
+        the new one. The node records this, exits, and refuses to start again. Returns `{}`. A node of any other cluster
+        responds with `wrong_cluster`.
         """
         if cluster != self._backend.cluster_id:
             raise Fault.named("wrong_cluster", f"n{self._backend.id} belongs to another cluster")

@@ -22,7 +22,7 @@ from glassraft.lab import budgets
 from glassraft.rpc.xmlrpc_faults import FAULT_KIND_BY_NAME
 from glassraft.simulation.scenario.interpreter import format_command_help
 from glassraft.simulation.scenario.transcript import regenerate_transcript
-from tests.docs import api_reference
+from tests.docs import api_reference, wire_reference
 from tests.lab.mistakes import MISTAKES
 from tests.support.scripts import ROOT
 
@@ -131,6 +131,8 @@ SECTION_GENERATORS: dict[tuple[str, str], Callable[[], Sequence[str]]] = {
     ("lab.md", "budgets"): budgets_table,
     ("lab-mistakes.md", "mistakes"): mistakes_tables,
     ("wire.md", "faults"): faults_table,
+    ("wire.md", "metrics"): wire_reference.metrics_table,
+    **{("wire.md", name): partial(wire_reference.format_methods, name) for name in wire_reference.METHODS_BY_SECTION},
     ("correctness.md", "scenario"): lambda: code_block(regenerate_transcript(EXAMPLE_SCENARIO)),
     ("correctness.md", "commands"): lambda: code_block(format_command_help()),
 }
