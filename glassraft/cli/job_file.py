@@ -14,7 +14,7 @@ from glassraft.cli.task_call_parsing import check_task_call
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.jobqueue.commands.commands import check_submit_jobs_command
-from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS, check_job
+from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS, check_job, job_option_names
 from glassraft.jobqueue.states import WAITING
 from glassraft.jobqueue.time_parsing import check_timestamp_not_too_old
 from glassraft.jobqueue.validators import LOOSEST_COMMAND_SIZE_LIMITS, SizeLimits, normalise_name
@@ -22,7 +22,7 @@ from glassraft.tasks.job_specs import job_to_wire, merge_options, normalise_job_
 from glassraft.util import text_file_decoding
 
 _BACKOFF_FIELDS: Final = ("base_ms", "factor", "cap_ms", "delays")
-_STRING_JOB_FIELDS: Final = ("task", "queue", "partition", "key", "batch")
+_STRING_JOB_FIELDS: Final = job_option_names("name")
 
 
 class JobLine(NamedTuple):

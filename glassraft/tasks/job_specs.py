@@ -12,7 +12,12 @@ from typing import Any, Final, TypeAlias
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.jobqueue.commands.commands import MAX_DEPENDENCIES_PER_COMMAND
-from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS
+from glassraft.jobqueue.commands.job_options import (
+    ALTERNATIVE_OPTIONS,
+    JOB_OPTION_VALIDATORS,
+    JOB_OPTIONS_BY_NAME,
+    job_option_names,
+)
 from glassraft.jobqueue.time_parsing import (
     check_timestamp_not_too_old,
     parse_duration,
@@ -36,15 +41,8 @@ Instant: TypeAlias = float | str | datetime
 JobSpec: TypeAlias = Mapping[str, Any] | Sequence[Any]
 """A job to submit: a mapping of `task`, `args`, `kwargs` and options, `(name, args)`, or `(name, args, kwargs)`."""
 
-_OPTIONS_NEEDING_NO_CONVERSION: Final = (
-    *("task", "args", "kwargs", "queue", "priority", "max_attempts"),
-    *("key", "on_conflict", "after", "on_dependency", "tags", "batch", "partition", "trace"),
-)
-_POINT_IN_TIME_OPTIONS: Final = ("at", "deadline")
-_OPTIONS_SENT_AS_MS: Final = (
-    *("delay", "at", "deadline", "start_within", "timeout", "lease"),
-    *("retention", "unique_for", "max_wait"),
-)
+_POINT_IN_TIME_OPTIONS: Final = job_option_names("timestamp")
+_OPTIONS_SENT_AS_MS: Final = job_option_names("duration", "timestamp")
 
 
 def duration_to_ms(duration: Duration) -> int:
@@ -121,12 +119,7 @@ def _on_dead_option_to_wire(value: Any) -> Any:
 DEFAULT_JOB_OPTIONS_BY_TASK: Final[dict[str, Mapping[str, Any]]] = {}
 """Default job options of each registered task, by task name. `@task` adds the entries."""
 
-_MUTUALLY_EXCLUSIVE_OPTIONS: Final = {
-    "at": "delay",
-    "delay": "at",
-    "deadline": "start_within",
-    "start_within": "deadline",
-}
+_MUTUALLY_EXCLUSIVE_OPTIONS: Final = dict(ALTERNATIVE_OPTIONS) | {other: one for one, other in ALTERNATIVE_OPTIONS}
 OPTIONS_REQUIRING_UNIQUE_KEY: Final = ("unique_for", "on_conflict", "max_wait")
 
 
@@ -208,19 +201,16 @@ def job_to_wire(job: Mapping[str, Any]) -> dict[str, Any]:
     for name, value in job.items():
         if value is None:
             continue
-        if name in _OPTIONS_NEEDING_NO_CONVERSION:
-            wire[name] = value
-        elif name in _OPTIONS_SENT_AS_MS:
-            wire[f"{name}_ms"] = time_option_to_ms(name, value)
-        elif name == "backoff":
+        if name == "backoff":
             wire[name] = _backoff_to_wire(value)
         elif name == "on_dead":
             wire[name] = _on_dead_option_to_wire(value)
-        elif name in JOB_OPTION_VALIDATORS:  # A wire-format name, whose value is already in milliseconds.
+        elif name in JOB_OPTION_VALIDATORS:  # This includes times that are already in milliseconds.
             wire[name] = value
+        elif name in _OPTIONS_SENT_AS_MS:
+            wire[f"{name}_ms"] = time_option_to_ms(name, value)
         else:
-            known = ", ".join((*_OPTIONS_NEEDING_NO_CONVERSION, *_OPTIONS_SENT_AS_MS, "backoff", "on_dead"))
-            raise BadArgument(f"unknown job option {name!r}; expected one of {known}")
+            raise BadArgument(f"unknown job option {name!r}; expected one of {', '.join(JOB_OPTIONS_BY_NAME)}")
     return wire
 
 

@@ -1,6 +1,6 @@
 """Types and early validation for the job options that `@task` and `Task.options` accept.
 
-job_specs.py converts the options to wire format, and jobqueue/commands/job_options.py defines their ranges.
+jobqueue/commands/job_options.py describes the options. Type checkers cannot read its table, so they are annotated here.
 """
 
 from collections.abc import Mapping, Sequence

@@ -2,6 +2,7 @@
 
 import argparse
 from collections.abc import Sequence
+from typing import Final
 
 from glassraft.api_types import JobActionResult
 from glassraft.cli import exit_codes
@@ -9,9 +10,11 @@ from glassraft.cli import options as args
 from glassraft.cli.commands import bulk_operations
 from glassraft.cli.format import jobs
 from glassraft.cli.format.output import print_as_json_or_text
-from glassraft.cli.job_names import specified_job_options
-from glassraft.cli.options import CommandRegistry, parse_duration, parse_future_time
+from glassraft.cli.job_flags import add_job_flags, specified_job_options
+from glassraft.cli.options import CommandRegistry
 from glassraft.util import text_file_decoding
+
+_UPDATE_FLAGS: Final = ("priority", "delay", "at", "queue")
 
 
 def add_commands(commands: CommandRegistry) -> None:
@@ -41,11 +44,7 @@ def add_commands(commands: CommandRegistry) -> None:
     parser.add_argument("id", metavar="ID", help="ID of the job")
     parser.add_argument("--args", metavar="JSON", help="new positional arguments, as a JSON list")
     parser.add_argument("--kwargs", metavar="JSON", help="new keyword arguments, as a JSON object")
-    parser.add_argument("--priority", type=int, help="new priority, from -1000 to 1000; higher priorities run first")
-    start = parser.add_mutually_exclusive_group()
-    start.add_argument("--delay", type=parse_duration, metavar="S", help="delay from now before the job may start")
-    start.add_argument("--at", type=parse_future_time, metavar="TIME", help="earliest time at which the job may start")
-    parser.add_argument("--queue", help="move the job to this queue")
+    add_job_flags(parser, _UPDATE_FLAGS, show_defaults=False)
 
 
 def _cancel_jobs_command(options: argparse.Namespace) -> int:
@@ -81,7 +80,7 @@ def _print_per_job_results(options: argparse.Namespace, responses: Sequence[JobA
 
 
 def _update_job_command(options: argparse.Namespace) -> None:
-    changes = specified_job_options(options, ("priority", "delay", "at", "queue"))
+    changes = specified_job_options(options, _UPDATE_FLAGS)
     for name, text in args.specified_options(options, ("args", "kwargs")).items():
         changes[name] = text_file_decoding.parse_json(text, f"--{name}")
     with args.open_queue(options) as queue:

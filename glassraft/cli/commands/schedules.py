@@ -7,16 +7,14 @@ from glassraft.cli import exit_codes
 from glassraft.cli import options as args
 from glassraft.cli.format import schedules
 from glassraft.cli.format.output import print_as_json_or_text
-from glassraft.cli.job_names import specified_job_options
+from glassraft.cli.job_flags import add_job_flags, specified_job_options
 from glassraft.cli.options import CommandRegistry, parse_duration
 from glassraft.cli.task_call_parsing import add_task_call_arguments, parse_task_call, warn_about_unknown_tasks
-from glassraft.jobqueue.commands.job_options import DEBOUNCE_POLICY, DUPLICATE_JOB_POLICIES
+from glassraft.jobqueue.commands.job_options import DEBOUNCE_POLICY, JOB_OPTIONS_BY_NAME
 from glassraft.jobqueue.commands.schedule_options import MISSED_RUN_POLICIES, OVERLAPPING_RUN_POLICIES
 
-_SCHEDULE_OPTIONS: Final = (
-    *("every", "cron", "zone", "overlap", "catch_up", "queue", "priority", "start_within", "retention"),
-    *("timeout", "max_attempts", "key", "on_conflict"),
-)
+_JOB_OPTIONS: Final = ("queue", "priority", "start_within", "retention", "timeout", "max_attempts", "key")
+_SCHEDULE_OPTIONS: Final = ("every", "cron", "zone", "overlap", "catch_up", *_JOB_OPTIONS, "on_conflict")
 
 
 def add_commands(commands: CommandRegistry) -> None:
@@ -45,7 +43,10 @@ def add_commands(commands: CommandRegistry) -> None:
         choices=MISSED_RUN_POLICIES,
         help="how many of the runs that were missed while there was no leader to submit (default: one)",
     )
-    _add_job_options(parser)
+    add_job_flags(parser, _JOB_OPTIONS)
+    conflict = JOB_OPTIONS_BY_NAME["on_conflict"]
+    policies = [policy for policy in conflict.choices if policy != DEBOUNCE_POLICY]
+    parser.add_argument("--on-conflict", choices=policies, help=f"{conflict.help} (default: {conflict.default})")
     args.add_stale_read_option(add("list", _list_schedules_command, "list schedules with their next due times"))
     parser = add("show", _show_schedule_command, "show a schedule's details and history")
     parser.add_argument("name", metavar="NAME", help="name of the schedule")
@@ -54,25 +55,6 @@ def add_commands(commands: CommandRegistry) -> None:
     parser.add_argument("name", metavar="NAME", help="name of the schedule")
     parser = add("run", _run_schedule_now_command, "submit a schedule's job now, without changing its next due time")
     parser.add_argument("name", metavar="NAME", help="name of the schedule")
-
-
-def _add_job_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--queue", help="the job's queue (default: the queue named default)")
-    parser.add_argument("--priority", type=int, help="from -1000 to 1000; higher priorities run first (default: 0)")
-    parser.add_argument(
-        "--start-within", type=parse_duration, metavar="S", help="do not start the job after this much time has passed"
-    )
-    parser.add_argument(
-        "--retention", type=parse_duration, metavar="S", help="how long to keep the job after it has finished"
-    )
-    parser.add_argument("--timeout", type=parse_duration, metavar="S", help="time limit for each attempt")
-    parser.add_argument("--max-attempts", type=int, metavar="N", help="maximum number of attempts (default: 10)")
-    parser.add_argument("--key", help="deduplication key, unique in the queue until the job has finished")
-    parser.add_argument(
-        "--on-conflict",
-        choices=[policy for policy in DUPLICATE_JOB_POLICIES if policy != DEBOUNCE_POLICY],
-        help="what to do if another job holds the key (default: return that job)",
-    )
 
 
 def _add_schedule_command(options: argparse.Namespace) -> None:

@@ -12,16 +12,10 @@ from typing import Any, Final, NamedTuple
 from glassraft.cli.csv_file.numbers import normalise_number, read_number
 from glassraft.cli.task_arguments import parameter_json_types, parse_argument
 from glassraft.errors import BadArgument
+from glassraft.jobqueue.commands.job_options import JOB_OPTIONS_BY_NAME
 from glassraft.util.text_file_decoding import parse_json
 
-_INTEGER_OPTIONS: Final = ("priority", "max_attempts")
-_DURATION_OPTIONS: Final = ("delay", "start_within", "timeout", "lease", "retention", "unique_for", "max_wait")
-_LIST_OPTIONS: Final = ("tags", "after")
-_JSON_OPTIONS: Final = ("args", "kwargs", "backoff")
-OPTION_COLUMNS: Final = (
-    *("task", "queue", "at", "deadline", "key", "on_conflict", "on_dependency", "batch", "partition", "on_dead"),
-    *(*_INTEGER_OPTIONS, *_DURATION_OPTIONS, *_LIST_OPTIONS, *_JSON_OPTIONS),
-)
+OPTION_COLUMNS: Final = tuple(name for name in JOB_OPTIONS_BY_NAME if name != "trace")
 
 _DECIMAL_COMMA_RE: Final = re.compile(r"-?(0|[1-9][0-9]*|[1-9][0-9]{0,2}(\.[0-9]{3})+),[0-9]+")
 _POINT_BEFORE_THREE_DIGITS_RE: Final = re.compile(r"-?[1-9][0-9]{0,2}\.[0-9]{3}")
@@ -47,18 +41,19 @@ class OptionCell:
 
     def __init__(self, name: str) -> None:
         self.name = name
-        self.is_numeric = name in _INTEGER_OPTIONS or name in _DURATION_OPTIONS
+        self._kind = JOB_OPTIONS_BY_NAME[name].kind
+        self.is_numeric = self._kind in ("integer", "duration")
 
     def parse(self, text: str, numbers: NumberFormat) -> Any:
         """Return the option's value as a JSON file of jobs would give it, or raise `BadArgument`."""
         text = text.strip()
-        if self.name in _INTEGER_OPTIONS:
+        if self._kind == "integer":
             return parse_argument(numbers.normalise(text, is_integer=True), self.name, int, frozenset((int,)))
-        if self.name in _DURATION_OPTIONS:
+        if self._kind == "duration":
             return numbers.normalise(text)
-        if self.name in _JSON_OPTIONS or (self.name in (*_LIST_OPTIONS, "on_dead") and text[0] in "[{"):
+        if self._kind == "json" or (self._kind in ("list", "job") and text[0] in "[{"):
             return parse_json(text, "the cell")
-        if self.name in _LIST_OPTIONS:
+        if self._kind == "list":
             items = filter(None, map(str.strip, re.split("[,;]", text)))
             return [int(each) if self.name == "after" and re.fullmatch("[0-9]{1,9}", each) else each for each in items]
         return text

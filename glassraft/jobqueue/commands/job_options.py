@@ -1,10 +1,12 @@
-"""The options with which a job can be submitted, and a validator for each.
+"""The options with which a job can be submitted, and their validation.
 
-docs/reference/options.md shows the same table.
+`JOB_OPTIONS_BY_NAME` describes each option once. The nodes' validators, the client's conversion to the wire format, the
+command-line flags, the CSV columns and the table in docs/reference/options.md are derived from it. A new option also
+needs an annotation in tasks/options.py, which a test compares with the table.
 """
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, Literal, NamedTuple
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
@@ -74,8 +76,6 @@ def _check_backoff(value: Any) -> dict[str, Any]:
     return {key: _BACKOFF_VALIDATORS[key](part) for key, part in value.items()}
 
 
-check_lease_duration = int_validator("lease_ms", SECOND_MS, HOUR_MS)
-
 DEBOUNCE_POLICY: Final = "debounce"
 DUPLICATE_JOB_POLICIES: Final = ("return", "replace", "refuse", DEBOUNCE_POLICY)
 FAILED_DEPENDENCY_POLICIES: Final = ("cancel", "run")
@@ -83,7 +83,7 @@ MAX_DEPENDENCIES_PER_JOB: Final = 1_000
 
 
 def _check_dependencies(value: Any) -> Any:
-    """Validate a job's dependencies: job IDs, or list positions of jobs that the same command submits earlier."""
+    """Validate a job's dependencies. Each is an ID, or the position of an earlier job in the same command."""
     if not isinstance(value, list | tuple) or len(value) > MAX_DEPENDENCIES_PER_JOB:
         raise BadArgument(
             f"after must be a list of up to {MAX_DEPENDENCIES_PER_JOB} IDs or positions, not {short_repr(value)}"
@@ -134,36 +134,92 @@ def _check_trace_context(value: Any) -> Any:
     return dict(value) or None
 
 
-check_max_attempts = int_validator("max_attempts", 1, 10_000)
+class JobOption(NamedTuple):
+    """The description of one job option."""
 
-JOB_OPTION_VALIDATORS: Final[Mapping[str, Validator]] = {
-    "task": name_validator("task"),
-    "args": _check_args,
-    "kwargs": _check_kwargs,
-    "queue": name_validator("queue"),
-    "priority": int_validator("priority", -MAX_PRIORITY, MAX_PRIORITY),
-    "delay_ms": int_validator("delay_ms", 0, MAX_DURATION_MS),
-    "at_ms": int_validator("at_ms", 0, MAX_TIMESTAMP_MS),
-    "timeout_ms": int_validator("timeout_ms", SECOND_MS, 30 * DAY_MS),
-    "max_attempts": check_max_attempts,
-    "backoff": _check_backoff,
-    "lease_ms": check_lease_duration,
-    "deadline_ms": int_validator("deadline_ms", 0, MAX_TIMESTAMP_MS),
-    "start_within_ms": int_validator("start_within_ms", 0, MAX_DURATION_MS),
-    "after": _check_dependencies,
-    "on_dependency": choice_validator("on_dependency", FAILED_DEPENDENCY_POLICIES),
-    "key": name_validator("key"),
-    "partition": _check_queue_partition_name,
-    "unique_for_ms": int_validator("unique_for_ms", 0, MAX_DURATION_MS),
-    "on_conflict": choice_validator("on_conflict", DUPLICATE_JOB_POLICIES),
-    "max_wait_ms": int_validator("max_wait_ms", 0, MAX_DURATION_MS),
-    "retention_ms": int_validator("retention_ms", MIN_RETENTION_MS, MAX_DURATION_MS),
-    "tags": _check_tags,
-    "batch": name_validator("batch"),
-    "on_dead": _check_dead_job_handler,
-    "trace": _check_trace_context,
-}
-"""The validator for each job option. An option whose value is None is treated as omitted."""
+    name: str
+    """The name in Python and in job files."""
+    kind: Literal["name", "integer", "duration", "timestamp", "choice", "list", "json", "job"]
+    help: str
+    default: str = ""
+    """What applies if the option is omitted, for the help."""
+    range: tuple[int, int] = (0, MAX_DURATION_MS)
+    """The minimum and maximum of an integer, or of a duration in milliseconds."""
+    choices: tuple[str, ...] = ()
+    check: Validator | None = None
+    """The validator, if the kind and the range do not determine it."""
+
+    @property
+    def wire_name(self) -> str:
+        """The name in the wire protocol, where times are in milliseconds."""
+        return f"{self.name}_ms" if self.kind in ("duration", "timestamp") else self.name
+
+    def make_validator(self) -> Validator:
+        if self.check:
+            return self.check
+        if self.kind == "name":
+            return name_validator(self.name)
+        if self.kind == "choice":
+            return choice_validator(self.name, self.choices)
+        return int_validator(self.wire_name, *((0, MAX_TIMESTAMP_MS) if self.kind == "timestamp" else self.range))
+
+
+_OPTIONS: Final = (
+    JobOption("task", "name", "the function to run", "required"),
+    JobOption("args", "json", "the list of its positional arguments", check=_check_args),
+    JobOption("kwargs", "json", "the object with its keyword arguments", check=_check_kwargs),
+    JobOption("queue", "name", "the job's queue, which is created on first use", '"default"'),
+    JobOption("priority", "integer", "higher priorities run first", "0", (-MAX_PRIORITY, MAX_PRIORITY)),
+    JobOption("delay", "duration", "delay before the job may start, such as 90, 10m or 2h"),
+    JobOption("at", "timestamp", "earliest start, such as 2026-12-24T18:00; a past time means now"),
+    JobOption("start_within", "duration", "time after submission from which no attempt starts"),
+    JobOption("deadline", "timestamp", "time from which no attempt starts"),
+    JobOption("timeout", "duration", "time limit for each attempt", range=(SECOND_MS, 30 * DAY_MS)),
+    JobOption("max_attempts", "integer", "failed attempts after which the job is dead", "10", (1, 10_000)),
+    JobOption("backoff", "json", "delay before a retry", "2 s, tripling up to 1 h", check=_check_backoff),
+    JobOption("lease", "duration", "how long a silent worker keeps the job", "the worker's 30 s", (SECOND_MS, HOUR_MS)),
+    JobOption("after", "list", "IDs of jobs and batches that must succeed first", check=_check_dependencies),
+    JobOption(
+        "on_dependency",
+        "choice",
+        "what to do if a dependency is dead or cancelled",
+        "cancel",
+        choices=FAILED_DEPENDENCY_POLICIES,
+    ),
+    JobOption("key", "name", "deduplication key, unique in the queue until the job has finished"),
+    JobOption("unique_for", "duration", "how long the job holds its key after it has finished", "0"),
+    JobOption(
+        "on_conflict", "choice", "what to do if another job holds the key", "return", choices=DUPLICATE_JOB_POLICIES
+    ),
+    JobOption("max_wait", "duration", "how long further submissions can postpone a debounced job"),
+    JobOption("partition", "name", "the job's tenant, for limits and fairness", check=_check_queue_partition_name),
+    JobOption(
+        "retention",
+        "duration",
+        "how long to keep the job after it has finished",
+        "the cluster's setting",
+        (MIN_RETENTION_MS, MAX_DURATION_MS),
+    ),
+    JobOption("tags", "list", f"up to {MAX_TAGS} labels for finding the job", check=_check_tags),
+    JobOption("batch", "name", "the open batch to add the job to"),
+    JobOption("on_dead", "job", "task to submit with the job's ID if the job dies", check=_check_dead_job_handler),
+    JobOption("trace", "json", "the trace context in which the task runs", "the caller's", check=_check_trace_context),
+)
+JOB_OPTIONS_BY_NAME: Final[Mapping[str, JobOption]] = {option.name: option for option in _OPTIONS}
+
+ALTERNATIVE_OPTIONS: Final = (("delay", "at"), ("deadline", "start_within"))
+"""Pairs of options of which a job can have only one."""
+
+JOB_OPTION_VALIDATORS: Final[Mapping[str, Validator]] = {each.wire_name: each.make_validator() for each in _OPTIONS}
+"""The validator for each job option, by its wire name. An option whose value is None is treated as omitted."""
+
+check_lease_duration = JOB_OPTION_VALIDATORS["lease_ms"]
+check_max_attempts = JOB_OPTION_VALIDATORS["max_attempts"]
+
+
+def job_option_names(*kinds: str) -> tuple[str, ...]:
+    """Return the names of the options that have one of the given kinds."""
+    return tuple(option.name for option in _OPTIONS if option.kind in kinds)
 
 
 def check_job(item: Any, limits: SizeLimits = DEFAULT_COMMAND_SIZE_LIMITS) -> dict[str, Any]:
@@ -204,7 +260,10 @@ def is_debounced(job: Mapping[str, Any]) -> bool:
 
 
 def _check_debounce_options(job: Mapping[str, Any]) -> None:
-    """Reject the options that belong to one submission, which a later submission that replaces it would lose."""
+    """Reject the options that a debounced job cannot have.
+
+    They belong to one submission, and would be lost when a later submission replaces it.
+    """
     for option in ("after", "batch", "unique_for_ms"):
         if job.get(option):
             raise BadArgument(

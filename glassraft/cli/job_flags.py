@@ -1,0 +1,55 @@
+"""The flags for job options, which `submit`, `update` and `schedules add` share."""
+
+import argparse
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from glassraft.cli import options as args
+from glassraft.jobqueue.commands.job_options import ALTERNATIVE_OPTIONS, JOB_OPTIONS_BY_NAME, job_option_names
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V4
+from glassraft.jobqueue.validators import normalise_name
+
+_NAME_OPTIONS: Final = job_option_names("name")
+
+_ARGPARSE_SETTINGS_BY_KIND: Final[Mapping[str, Mapping[str, Any]]] = {
+    "name": {"metavar": "NAME"},
+    "integer": {"type": int, "metavar": "N"},
+    "duration": {"type": args.parse_duration, "metavar": "S"},
+    "timestamp": {"type": args.parse_future_time, "metavar": "TIME"},
+    "list": {"action": "append", "metavar": "ITEM"},
+    "job": {"metavar": "TASK"},
+}
+
+
+def add_job_flags(parser: argparse.ArgumentParser, names: Sequence[str], *, show_defaults: bool = True) -> None:
+    """Add a flag for each of the named job options."""
+    groups: dict[str, Any] = {}
+    for pair in ALTERNATIVE_OPTIONS:
+        if set(pair) <= set(names):
+            groups |= dict.fromkeys(pair, parser.add_mutually_exclusive_group())
+    for name in names:
+        option = JOB_OPTIONS_BY_NAME[name]
+        settings = _ARGPARSE_SETTINGS_BY_KIND.get(option.kind) or {"choices": option.choices}
+        flag, text = f"--{name.replace('_', '-')}", option.help
+        if option.kind == "integer":
+            text += "; from {} to {}".format(*option.range)
+        if option.kind == "list":  # The flag is given once per item, as in --tag a --tag b.
+            flag, text = flag.removesuffix("s"), f"{text} (repeatable)"
+        if option.default and show_defaults:
+            text += f" (default: {option.default})"
+        groups.get(name, parser).add_argument(flag, dest=name, help=text, **settings)
+
+
+def specified_job_options(options: argparse.Namespace, names: Sequence[str]) -> dict[str, Any]:
+    """Return the options among `names` that the user specified, normalised if the cluster is older than version 4.
+
+    A newer cluster gets the names as they were given, because only it knows whether such a spelling is stored.
+    """
+    given = args.specified_options(options, names)
+    normal = {name: normalise_name(value) if name in _NAME_OPTIONS else value for name, value in given.items()}
+    if "tags" in given:
+        normal["tags"] = [normalise_name(tag) for tag in given["tags"]]
+    if normal == given:
+        return given
+    with args.open_queue(options) as queue:
+        return normal if queue.get_cluster()["machine_version"] < STATE_MACHINE_V4 else given
