@@ -16,7 +16,6 @@ from glassraft.cli.commands import (
     auth,
     backup,
     batches,
-    bulk_operations,
     cluster,
     completion,
     doctor,
@@ -50,7 +49,6 @@ COMMAND_MODULES: Final = (
     web,
     workers,
     manage_jobs,
-    bulk_operations,
     batches,
     queues,
     schedules,
@@ -82,9 +80,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         arguments: The command-line arguments, or None to use `sys.argv`.
     """
     status = _parse_and_run_subcommand(arguments)
-    if (
-        arguments is None and has_leftover_threads_or_processes()
-    ):  # a caller that passes arguments may want to keep running
+    # A caller that passes arguments may want to keep running.
+    if arguments is None and has_leftover_threads_or_processes():
         schedule_forced_exit(status)
     return status
 

@@ -130,7 +130,10 @@ def _parse_job(value: Any, defaults: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def _normalise_field(name: str, value: Any) -> Any:
-    """Normalise a job field: a name, or a float such as 5.0 (as data tools write integers), which becomes an int."""
+    """Normalise a name, and convert a float such as 5.0 to an int.
+
+    Data tools often write integers as floats.
+    """
     if name in _STRING_JOB_FIELDS and isinstance(value, str):
         return normalise_name(value)
     return int(value) if isinstance(value, float) and value.is_integer() else value

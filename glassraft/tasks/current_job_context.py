@@ -240,7 +240,10 @@ def _find_current_job() -> CurrentJob | None:
 def use_as_current_job(
     job: Mapping[str, Any], channel: WorkerChannel = NULL_WORKER_CHANNEL, *, whole_process: bool = False
 ) -> Iterator[CurrentJob]:
-    """Make `job` the current job within the block: in this context, or in all threads if `whole_process` is set."""
+    """Make `job` the current job within the block.
+
+    This affects only the calling context, unless `whole_process` extends it to all threads.
+    """
     global _process_wide_current_job
     current = CurrentJob.of(job, channel)
     token = _current_job_var.set(current)
@@ -278,7 +281,10 @@ def _is_in_event_loop() -> bool:
 
 @contextmanager
 def free_worker_slot_while_waiting() -> Iterator[None]:
-    """Mark the current job, if any, as waiting within the block, so that its worker can run one more job."""
+    """Mark the current job, if there is one, as waiting within the block.
+
+    Its worker can run one more job in the meantime.
+    """
     current = _find_current_job()
     if current is None:
         yield

@@ -57,7 +57,10 @@ def set_fallback_queue_factory(factory: "Callable[[], JobQueue] | None") -> None
 
 
 def set_settings_queue_factory(factory: "Callable[[], JobQueue | None] | None") -> None:
-    """Set a function that supplies the queue in a framework's settings, which is used if there is no other."""
+    """Set a function that returns the queue from a framework's settings.
+
+    That queue is used only if no other has been selected.
+    """
     global _settings_queue_factory
     _settings_queue_factory = factory
 

@@ -245,7 +245,10 @@ class _ProcessState:
         init_now_and_after_fork(self)
 
     def init_fork_unsafe_state(self) -> None:
-        """Count a forked child as not started, because it must not share or close its parent's resources."""
+        """Treat a forked child as a process that has not started yet.
+
+        The child must not share or close its parent's resources.
+        """
         self.lock = threading.RLock()
         self.user_count = 0
         self.is_used_until_exit = False

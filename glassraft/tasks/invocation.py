@@ -5,12 +5,13 @@ run tasks through `run_task` or `run_task_async`.
 """
 
 import inspect
+import logging
 import os
 import pickle
 import sys
 import time
 import traceback
-from collections.abc import Awaitable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from contextvars import copy_context
 from functools import partial
@@ -21,12 +22,13 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue.validators import TooLarge, encode_payload
 from glassraft.tasks import current_job_context, django_connections, tracing
 from glassraft.tasks.current_job_context import NULL_WORKER_CHANNEL, CurrentJob, WorkerChannel
-from glassraft.tasks.failure_logging import FailureLogger
 from glassraft.tasks.hook_context import HookContext
 from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks, has_awaited_process_hook
 from glassraft.tasks.outcomes import Cancel, GiveUp, Snooze
 from glassraft.tasks.registry import TASKS, Task
 from glassraft.tasks.typed_calls import suggest_typed_task
+
+LOGGER: Final = logging.getLogger("glassraft.worker")
 
 
 class AttemptOutcome(NamedTuple):
@@ -239,3 +241,43 @@ def _skip_own_frames(frames: TracebackType | None) -> TracebackType | None:
     while frames is not None and frames.tb_frame.f_globals.get("__name__") in _CALLING_MODULES:
         frames = frames.tb_next
     return frames
+
+
+class FailureLogger:
+    """The logger of a job's final failure, in the process that ran the task and therefore has the exception.
+
+    Error trackers need the exception object to group events and to show the frames. The worker logs every other
+    failure, and it logs this one below the error level, so that each dead job causes exactly one error record.
+    """
+
+    __slots__ = ("_channel", "_job", "_may_retry", "has_logged")
+
+    def __init__(
+        self, job: Mapping[str, Any], channel: WorkerChannel, may_retry: Callable[[BaseException], bool]
+    ) -> None:
+        self._job = job
+        self._channel = channel
+        self._may_retry = may_retry
+        self.has_logged = False
+
+    def log(self, error: BaseException) -> None:
+        """Log the exception as an error if it makes the job dead.
+
+        Do nothing if logging is not set up in this process.
+        """
+        job = self._job
+        has_attempts_left = job.get("failures", 0) + 1 < job.get("max_attempts", 1)
+        if (has_attempts_left and self._may_retry(error)) or self._was_aborted(error) or not _is_logging_set_up():
+            return
+        LOGGER.error("%s %s failed and will not be retried", job["id"], job["task"], exc_info=error)
+        self.has_logged = True
+
+    def _was_aborted(self, error: BaseException) -> bool:
+        """Return True if the worker caused the exception. Only the worker knows whether the attempt counts."""
+        return self._channel.is_stop_requested() or not isinstance(error, Exception | SystemExit)
+
+
+def _is_logging_set_up() -> bool:
+    """Return False in a job process whose program configures logging only in the worker's process."""
+    sentry = sys.modules.get("sentry_sdk")  # Sentry reads log records without installing a handler.
+    return LOGGER.hasHandlers() or bool(getattr(sentry, "is_initialized", lambda: False)())

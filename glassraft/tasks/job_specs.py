@@ -129,7 +129,10 @@ def drop_alternatives(options: Mapping[str, Any], names: Container[str]) -> dict
 
 
 def merge_options(defaults: Mapping[str, Any], overrides: Mapping[str, Any]) -> dict[str, Any]:
-    """Merge a job's options over its task's defaults. Drop defaults that conflict, or that need an unset `key`."""
+    """Merge a job's options over its task's defaults.
+
+    A default is dropped if the job sets its alternative, or if it requires a `key` and the job has none.
+    """
     job = {**drop_alternatives(defaults, overrides), **overrides}
     if job.get("key") is None:
         for option in OPTIONS_REQUIRING_UNIQUE_KEY:

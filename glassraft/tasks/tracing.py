@@ -53,7 +53,10 @@ def _get_trace_context() -> Mapping[str, str]:
 
 
 def _truncate_trace_context(carrier: Mapping[str, str]) -> Mapping[str, str]:
-    """Return the trace context entries that fit the size limit, earliest first, so that tracing never fails a job."""
+    """Return the earliest entries of a trace context that fit the size limit.
+
+    The others are dropped, because the nodes would reject the job.
+    """
     fitting: dict[str, str] = {}
     for key, value in carrier.items():
         candidate = {**fitting, key: value}

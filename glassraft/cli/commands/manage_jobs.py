@@ -1,24 +1,34 @@
-"""The commands that modify jobs: `cancel`, `retry`, `purge` and `update`."""
+"""The commands that modify jobs: `cancel`, `retry`, `purge` and `update`.
+
+With a filter instead of IDs, the first three start a bulk operation, whose progress the `bulk` command shows.
+"""
 
 import argparse
-from collections.abc import Sequence
-from typing import Final
+import sys
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any, Final
 
 from glassraft.api_types import JobActionResult
 from glassraft.cli import exit_codes
 from glassraft.cli import options as args
-from glassraft.cli.commands import bulk_operations
-from glassraft.cli.format import jobs
+from glassraft.cli.format import batches, jobs
 from glassraft.cli.format.output import print_as_json_or_text
 from glassraft.cli.job_flags import add_job_flags, specified_job_options
-from glassraft.cli.options import CommandRegistry
+from glassraft.cli.options import CommandRegistry, parse_duration
+from glassraft.client.batches import Bulk, poll_with_backoff
+from glassraft.errors import BadArgument
+from glassraft.jobqueue.states import STATES
 from glassraft.util import text_file_decoding
+from glassraft.util.progress_bar import Progress
 
+_JOB_FILTER_OPTION_NAMES: Final = ("state", "queue", "task", "tag", "batch", "partition")
 _UPDATE_FLAGS: Final = ("priority", "delay", "at", "queue")
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    bulk_operations.add_job_selection_arguments(
+    add_job_selection_arguments(
         commands.add(
             "cancel",
             _cancel_jobs_command,
@@ -26,7 +36,7 @@ def add_commands(commands: CommandRegistry) -> None:
         )
     )
     parser = commands.add("retry", _retry_jobs_command, "retry dead or cancelled jobs")
-    bulk_operations.add_job_selection_arguments(parser)
+    add_job_selection_arguments(parser)
     parser.add_argument(
         "--attempts",
         type=int,
@@ -37,7 +47,7 @@ def add_commands(commands: CommandRegistry) -> None:
     parser.add_argument(
         "--alone", action="store_true", help="do not retry the dependent jobs that were cancelled because of these jobs"
     )
-    bulk_operations.add_job_selection_arguments(
+    add_job_selection_arguments(
         commands.add("purge", _purge_jobs_command, "delete finished jobs with their results and history")
     )
     parser = commands.add("update", _update_job_command, "change a job that is waiting to run")
@@ -45,32 +55,35 @@ def add_commands(commands: CommandRegistry) -> None:
     parser.add_argument("--args", metavar="JSON", help="new positional arguments, as a JSON list")
     parser.add_argument("--kwargs", metavar="JSON", help="new keyword arguments, as a JSON object")
     add_job_flags(parser, _UPDATE_FLAGS, show_defaults=False)
+    parser = commands.add("bulk", _run_bulk_progress_command, "show the progress of a bulk cancel, retry or purge")
+    parser.add_argument("id", metavar="ID", help="ID of the bulk operation")
+    parser.add_argument("--wait", action="store_true", help="wait for the operation to finish")
 
 
 def _cancel_jobs_command(options: argparse.Namespace) -> int:
-    filters = bulk_operations.parse_job_filter(options)
+    filters = parse_job_filter(options)
     with args.open_queue(options) as queue:
         if filters:
-            return bulk_operations.run_bulk_operation(options, lambda: queue.cancel_where(**filters))
+            return run_bulk_operation(options, lambda: queue.cancel_where(**filters))
         return _print_per_job_results(options, queue.cancel_many(options.ids))
 
 
 def _retry_jobs_command(options: argparse.Namespace) -> int:
-    filters = bulk_operations.parse_job_filter(options)
+    filters = parse_job_filter(options)
     attempts, dependents = options.attempts, not options.alone
     with args.open_queue(options) as queue:
         if filters:
-            return bulk_operations.run_bulk_operation(
+            return run_bulk_operation(
                 options, lambda: queue.retry_where(attempts=attempts, dependents=dependents, **filters)
             )
         return _print_per_job_results(options, queue.retry_many(options.ids, attempts, dependents=dependents))
 
 
 def _purge_jobs_command(options: argparse.Namespace) -> int:
-    filters = bulk_operations.parse_job_filter(options)
+    filters = parse_job_filter(options)
     with args.open_queue(options) as queue:
         if filters:
-            return bulk_operations.run_bulk_operation(options, lambda: queue.purge_where(**filters))
+            return run_bulk_operation(options, lambda: queue.purge_where(**filters))
         return _print_per_job_results(options, queue.purge_many(options.ids))
 
 
@@ -86,3 +99,68 @@ def _update_job_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         state = queue.update(options.id, **changes)
     print_as_json_or_text(options, {"job": options.id, "state": state}, lambda _: f"{options.id}  {state}")
+
+
+def add_job_selection_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments that select jobs, either by ID or by filter."""
+    parser.add_argument("ids", nargs="*", metavar="ID", help="IDs of the jobs")
+    filters = parser.add_argument_group("filters that select jobs, instead of IDs")
+    filters.add_argument("--state", choices=STATES, help="only jobs in this state")
+    for name in _JOB_FILTER_OPTION_NAMES[1:]:
+        filters.add_argument(f"--{name}", help=f"only jobs with this {name}")
+    filters.add_argument(
+        "--older-than",
+        type=parse_duration,
+        metavar="S",
+        help="only jobs submitted more than this long ago, such as 10m, 2h or 7d",
+    )
+    filters.add_argument("--detach", action="store_true", help="print the operation's ID and exit without waiting")
+
+
+def parse_job_filter(options: argparse.Namespace) -> dict[str, Any]:
+    """Return the job filter from the options, or {} if job IDs were given.
+
+    Raise `BadArgument` unless the options have exactly one of the two.
+    """
+    filters = args.specified_options(options, _JOB_FILTER_OPTION_NAMES)
+    if options.older_than is not None:
+        filters["before"] = time.time() - options.older_than
+    if bool(options.ids) == bool(filters):
+        raise BadArgument("specify either job IDs or a filter such as --state or --queue")
+    return filters
+
+
+def run_bulk_operation(options: argparse.Namespace, start: Callable[[], Bulk]) -> int:
+    """Start a bulk operation and show its progress unless --detach is given. Ctrl-C does not stop the operation."""
+    bulk = start()
+    if options.detach:
+        print_as_json_or_text(options, {"bulk": bulk}, lambda _: bulk)
+        return 0
+    return _wait_with_progress_bar(options, bulk)
+
+
+def _wait_with_progress_bar(options: argparse.Namespace, bulk: Bulk) -> int:
+    with _print_hint_on_interrupt(bulk), Progress("done", 100, in_percent=True, tty_only=True) as bar:
+        for status in poll_with_backoff(bulk.refresh, None):
+            bar.set_completed_count(status["done"] // 10, batches.format_bulk_progress(status))
+            if status["is_done"]:
+                break
+    print_as_json_or_text(options, status, batches.format_bulk_progress)
+    return 0
+
+
+@contextmanager
+def _print_hint_on_interrupt(bulk: Bulk) -> Iterator[None]:
+    try:
+        yield
+    except KeyboardInterrupt:
+        print(f"\nthe operation continues on the cluster; `bulk {bulk}` shows its progress", file=sys.stderr)
+        raise
+
+
+def _run_bulk_progress_command(options: argparse.Namespace) -> int:
+    with args.open_queue(options) as queue:
+        if options.wait:
+            return _wait_with_progress_bar(options, queue.bulk(options.id))
+        print_as_json_or_text(options, queue.get_bulk(options.id), batches.format_bulk_progress)
+    return 0

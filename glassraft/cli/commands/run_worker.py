@@ -161,7 +161,10 @@ def run_worker(
 
 
 def _supervise_if_needed(options: argparse.Namespace) -> bool:
-    """Leave PID 1 to an init process, and run the reloader if requested. Return True if the reloader has run."""
+    """Run the reloader if it was requested, and return True if it has run.
+
+    If this process has PID 1, it first leaves that PID to an init process.
+    """
     fork_init_if_pid_1()
     if not options.reload or is_reloaded_worker():
         return False

@@ -29,7 +29,10 @@ class NumberFormat(NamedTuple):
     is_comma_separated: bool
 
     def normalise(self, text: str, *, is_integer: bool = False) -> str:
-        """Return a number in JSON's notation and other text unchanged, or raise `BadArgument` if it is ambiguous."""
+        """Convert a number to JSON's notation, and return any other text unchanged.
+
+        Raise `BadArgument` if the number has two readings.
+        """
         # A spreadsheet separates cells with commas only if its locale has a decimal point.
         implied = "." if self.is_comma_separated and "," not in text and not is_integer else None
         number = normalise_number(text, self.mark or implied)
@@ -90,7 +93,10 @@ class ArgumentCell:
         raise BadArgument(f"the cell is empty, but {self.name} has no default")
 
     def _read_number_or_text(self, text: str, numbers: NumberFormat) -> str | None:
-        """For a parameter that accepts text too, return the number in a cell such as 1,5, or None if it has none."""
+        """Return the number in a cell such as 1,5, or None if the cell should be read as text.
+
+        This applies to a parameter that accepts both numbers and text.
+        """
         if numbers.mark == ".":
             return None
         if _POINT_BEFORE_THREE_DIGITS_RE.fullmatch(text):

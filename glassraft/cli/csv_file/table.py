@@ -91,7 +91,10 @@ class _RowReader:
         self._is_known = is_known
 
     def infer_delimiter(self) -> str:
-        """Return the delimiter that splits the header, and if several do, gives all rows the header's width."""
+        """Return the delimiter that splits the header.
+
+        If several do, choose the one that gives every row as many cells as the header.
+        """
         if self._header is not None and len(self._header) == 1:
             return _NO_DELIMITER
         found = {name: each for name, each in DELIMITERS_BY_NAME.items() if len(self._first_row(each).cells) > 1}
@@ -168,7 +171,10 @@ def _ends_with_totals(rows: Sequence[Row]) -> bool:
 
 
 def _name_columns(header: Row, rows: Sequence[Row], name: str, renamings: Sequence[tuple[str, str]]) -> list[Column]:
-    """Apply `--csv-column`, drop ignored and empty columns, and check that each of the rest has its own name."""
+    """Rename the columns as `--csv-column` specifies, and drop those that are ignored or empty.
+
+    Each remaining column must have a name of its own.
+    """
     headings = [cell.strip() for cell in header.cells]
     names = dict(enumerate(headings))
     for label, new_name in renamings:
