@@ -7,6 +7,7 @@ injected from a schedule that the seed determines, and the invariants are checke
 Reading order:
     single_run.py, settings.py: one run from start to finish, and its parameters.
     world/: the event loop, nodes, network, disks and clocks, and damage to the disks.
+    random_world.py: a world with the load and the faults that a seed draws.
     actors/: the clients, workers and administrators that generate load.
     faults/: the kinds of fault, fault schedules and scripted fault sequences.
     checks/, queue_model/: the invariants, and the reference model of the job queue.

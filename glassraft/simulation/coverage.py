@@ -4,7 +4,6 @@ The counts show what a set of passing seeds has exercised. A counter that is sti
 defect of the simulator: change the fault schedules until its event occurs.
 """
 
-from collections import Counter
 from collections.abc import Mapping
 from typing import Final
 
@@ -201,13 +200,6 @@ COVERAGE_DESCRIPTIONS: Final[Mapping[str, str]] = {
     **{path: f"{bound.description} ({bound.name})" for path, bound in OVERRIDABLE_CONSTANTS.items()},
 }
 """The description of each event that the coverage report counts, by counter name, in report order."""
-
-
-class CoverageCounts(Counter[str]):
-    """How often each notable event occurred in simulation, by its name in `COVERAGE_DESCRIPTIONS`."""
-
-    def record_hit(self, probe: str, times: int = 1) -> None:
-        self[probe] += times
 
 
 def format_coverage_table(counts: Mapping[str, int], seeds: int) -> str:

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Final
 
-from glassraft.simulation.coverage import CoverageCounts
+from glassraft.simulation.checks.coverage_observer import CoverageCounts
 from glassraft.simulation.single_run import Failure, draw_run_inputs, simulate
 from glassraft.util.dask_cluster import DaskUnavailable, connect_to_dask
 

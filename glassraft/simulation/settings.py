@@ -9,19 +9,26 @@ from random import Random
 from typing import TYPE_CHECKING, Final
 
 from glassraft.raft.settings import Settings as RaftSettings
-from glassraft.simulation.world.patch_production_limits import ConstantOverrides
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.clock import NodeClock
     from glassraft.simulation.world.node import Node
-    from glassraft.simulation.world.world import SimulatedWorld
+    from glassraft.simulation.world.patch_production_limits import ConstantOverrides
+    from glassraft.simulation.world.world import World
 
 CLUSTER_SIZE_CHOICES: Final = (3, 3, 3, 3, 4, 5, 5, 7)
 
 TASK_NAMES: Final = ("work", "rare")
 """Names of the two tasks that simulated jobs can run. In some runs, each worker supports only one of them."""
 
-NodeFactory = Callable[["SimulatedWorld", int, "NodeClock", Random], "Node"]
+START_WALL_CLOCK_MS = 1_700_000_000_000
+"""Unix time in milliseconds that an accurate wall clock shows at the start of a simulation."""
+
+MAX_CLOCK_RATE = 1.1
+"""Maximum rate of a node's clock, in clock seconds per simulated second."""
+MIN_CLOCK_RATE = 0.9
+
+NodeFactory = Callable[["World", int, "NodeClock", Random], "Node"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +64,7 @@ class Settings:
     """Whether followers detect that the leader's process has exited, without waiting for an election timeout."""
     network_delay_factor: float = 1.0
     """How many times longer than usual a message between two nodes travels."""
-    bounds: ConstantOverrides = field(default_factory=dict)
+    bounds: "ConstantOverrides" = field(default_factory=dict)
     """The values that replace production constants in this run, by the constant's dotted path."""
 
 

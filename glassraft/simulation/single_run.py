@@ -5,7 +5,7 @@ finish, all nodes must converge, and the client history must be linearizable. `s
 the command line, the tests and the mutant runner.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -15,27 +15,24 @@ from typing import Final
 
 from glassraft._compat import current_path
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
-from glassraft.raft.configuration import encode_configuration
 from glassraft.simulation import settings as all_settings
 from glassraft.simulation.actors.clients import make_read_request
 from glassraft.simulation.actors.retrying_client_call import CallOutcome, ClientCall
+from glassraft.simulation.checks.coverage_observer import CoverageCounts
 from glassraft.simulation.checks.job_linearizability_model import JobModel, add_lease_expiry_operations
 from glassraft.simulation.checks.linearizability import Operation, find_violation
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
-from glassraft.simulation.coverage import CoverageCounts
 from glassraft.simulation.faults import fault_schedule
 from glassraft.simulation.faults.fault_schedule import FaultSchedule
 from glassraft.simulation.faults.kinds import ChangeClockRate, ShiftWallClock
-from glassraft.simulation.settings import TASK_NAMES, NodeFactory, Settings
+from glassraft.simulation.random_world import RandomWorld
+from glassraft.simulation.settings import MAX_CLOCK_RATE, MIN_CLOCK_RATE, TASK_NAMES, NodeFactory, Settings
 from glassraft.simulation.world import patch_production_limits, sqlite_disks
-from glassraft.simulation.world.clock import MAX_CLOCK_RATE, MIN_CLOCK_RATE, NodeClock
-from glassraft.simulation.world.in_memory_files import InMemoryFiles
+from glassraft.simulation.world.clock import NodeClock
 from glassraft.simulation.world.node import Node
-from glassraft.simulation.world.queue_disk import InMemoryQueueDisk
-from glassraft.simulation.world.snapshots import InMemorySnapshotStore
 from glassraft.simulation.world.sqlite_files import SqliteFiles
 from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COMPONENTS, NodeComponents
-from glassraft.simulation.world.world import SimulatedWorld, TranscriptLineCallback
+from glassraft.simulation.world.world import TranscriptLineCallback, World, make_node_in_memory
 from glassraft.storage.node_identity import Identity
 
 LONG_RUN_EVERY_N_SEEDS: Final = 100
@@ -222,7 +219,7 @@ def simulate(
             directory = sqlite_disks.create_run_directory()
             stack.callback(sqlite_disks.remove_run_directory, directory)
             make_node = partial(_make_node_with_sqlite_files, directory)
-        world = SimulatedWorld(seed, settings, parts, make_node, record, listener)
+        world = RandomWorld(seed, settings, parts, make_node, record, listener)
         stack.callback(_close_nodes, world)
         _record_run_coverage(world, schedule, uses_files=make_node is not make_node_in_memory)
         failure = _run_fault_schedule_and_verify(world, schedule)
@@ -232,7 +229,7 @@ def simulate(
         )
 
 
-def _record_run_coverage(world: SimulatedWorld, schedule: FaultSchedule, *, uses_files: bool) -> None:
+def _record_run_coverage(world: RandomWorld, schedule: FaultSchedule, *, uses_files: bool) -> None:
     world.coverage.record_hit(f"clusters_of_{world.settings.nodes}")
     world.coverage.record_hit("mixed_runs", world.settings.mixed_workload)
     world.coverage.record_hit("runs_of_specialists", world.settings.specialised_workers)
@@ -242,30 +239,7 @@ def _record_run_coverage(world: SimulatedWorld, schedule: FaultSchedule, *, uses
     world.coverage.record_hit("runs_on_files", uses_files)
 
 
-def make_node_in_memory(
-    world: SimulatedWorld,
-    id: int,
-    clock: NodeClock,
-    random: Random,
-    make_snapshots: Callable[[Node, InMemoryQueueDisk], InMemorySnapshotStore] = InMemorySnapshotStore,
-) -> Node:
-
-    def effect(name: str) -> None:
-        node.crash_if_planned(name)
-
-    disk = world.components.make_disk(effect)
-    initial_configuration = encode_configuration(world.initial_configuration(id), world.addresses, 0)
-    queue = InMemoryQueueDisk(effect, world.components.store, disk, initial_configuration)
-    files = InMemoryFiles(id, disk, queue, world.initial_configuration(id))
-    if id in world.nodes and isinstance(replaced := world.nodes[id].files, InMemoryFiles):
-        files.repair_count = replaced.repair_count
-    node = Node(world, id, clock, random, disk, queue, files, lambda node: make_snapshots(node, queue))
-    return node
-
-
-def _make_node_with_sqlite_files(
-    directory: Path, world: SimulatedWorld, id: int, clock: NodeClock, random: Random
-) -> Node:
+def _make_node_with_sqlite_files(directory: Path, world: World, id: int, clock: NodeClock, random: Random) -> Node:
 
     def effect(name: str) -> None:
         node.crash_if_planned(name)
@@ -282,12 +256,12 @@ def _make_node_with_sqlite_files(
     return node
 
 
-def _close_nodes(world: SimulatedWorld) -> None:
+def _close_nodes(world: RandomWorld) -> None:
     for node in world.nodes.values():
         node.close()
 
 
-def _run_fault_schedule_and_verify(world: SimulatedWorld, schedule: FaultSchedule) -> Failure | None:
+def _run_fault_schedule_and_verify(world: RandomWorld, schedule: FaultSchedule) -> Failure | None:
     try:
         for phase in schedule:
             world.start_fault_phase(phase.faults)
@@ -310,7 +284,7 @@ def _run_fault_schedule_and_verify(world: SimulatedWorld, schedule: FaultSchedul
     return None
 
 
-def _await_cluster_recovery(world: SimulatedWorld) -> None:
+def _await_cluster_recovery(world: RandomWorld) -> None:
     """Simulate a fault-free period, in which a leader must soon commit an entry of its own term (§5.2)."""
     if not world.run(LEADER_ELECTED_TIMEOUT_S, lambda: _has_leader(world)):
         raise PropertyViolation(
@@ -319,7 +293,7 @@ def _await_cluster_recovery(world: SimulatedWorld) -> None:
     world.run(FAULT_FREE_AFTER_RECOVERY_S)
 
 
-def _has_leader(world: SimulatedWorld) -> bool:
+def _has_leader(world: RandomWorld) -> bool:
     terms = [node.server.current_term for node in world.running_nodes if node.id in world.current_members]
     return any(
         node.server.current_term == max(terms)
@@ -328,7 +302,7 @@ def _has_leader(world: SimulatedWorld) -> bool:
     )
 
 
-def _await_repairs(world: SimulatedWorld) -> None:
+def _await_repairs(world: RandomWorld) -> None:
     """Run until every damaged node is intact and a voter again, or raise `PropertyViolation`."""
     if not _unrepaired_nodes(world) or world.run(REPAIRS_FINISHED_TIMEOUT_S, lambda: not _unrepaired_nodes(world)):
         return
@@ -340,14 +314,14 @@ def _await_repairs(world: SimulatedWorld) -> None:
     )
 
 
-def _unrepaired_nodes(world: SimulatedWorld) -> list[Node]:
+def _unrepaired_nodes(world: RandomWorld) -> list[Node]:
     newest = max(world.leaders, key=lambda node: node.server.current_term, default=None)
     voters = () if newest is None else world.voter_ids(newest)
     damaged = (world.nodes[id] for id in world.damage_checks.damage_counts)
     return [node for node in damaged if node.id not in voters or world.disk_damage.is_being_repaired(node)]
 
 
-def _finish_jobs_and_verify(world: SimulatedWorld) -> None:
+def _finish_jobs_and_verify(world: RandomWorld) -> None:
     """Stop the workload, then check that every job finishes, a read succeeds and all nodes converge."""
     for client in world.clients:
         client.stopped = True
@@ -376,7 +350,7 @@ def _finish_jobs_and_verify(world: SimulatedWorld) -> None:
         world.queue_checks.check_final_state(node)
 
 
-def _await_log_convergence(world: SimulatedWorld) -> None:
+def _await_log_convergence(world: RandomWorld) -> None:
     """Run until all members have the same last log index and applied index, or raise `PropertyViolation`."""
     timeout_s = LOG_CATCH_UP_TIMEOUT_S + CATCH_UP_TIMEOUT_PER_ENTRY_S * _max_log_lag(world)
     if not world.run(timeout_s, lambda: _have_nodes_converged(world)):
@@ -386,12 +360,12 @@ def _await_log_convergence(world: SimulatedWorld) -> None:
         )
 
 
-def _all_schedules_fired(world: SimulatedWorld) -> bool:
+def _all_schedules_fired(world: RandomWorld) -> bool:
     newest = max(world.leaders, key=lambda node: node.server.current_term, default=None)
     return newest is not None and world.queue_checks.has_no_due_schedules(newest.running_replica.now_ms())
 
 
-def _all_jobs_finished(world: SimulatedWorld) -> bool:
+def _all_jobs_finished(world: RandomWorld) -> bool:
     return (
         world.queue_checks.is_all_work_finished
         and not world.late_request_count
@@ -401,12 +375,12 @@ def _all_jobs_finished(world: SimulatedWorld) -> bool:
     )
 
 
-def _has_uncommitted_entries(world: SimulatedWorld) -> bool:
+def _has_uncommitted_entries(world: RandomWorld) -> bool:
     """Return whether any log has uncommitted entries, which may create jobs even if their client has given up."""
     return any(world.nodes[id].disk.last_index > world.checks.commit_index for id in world.current_members)
 
 
-def _can_serve_read(world: SimulatedWorld) -> bool:
+def _can_serve_read(world: RandomWorld) -> bool:
     """Issue a linearizable read and return whether it succeeds within `FINAL_READ_TIMEOUT_S`."""
     responses: list[CallOutcome] = []
     ClientCall(
@@ -420,18 +394,18 @@ def _can_serve_read(world: SimulatedWorld) -> bool:
     return world.run(FINAL_READ_TIMEOUT_S, lambda: bool(responses)) and responses[0].value is True
 
 
-def _max_log_lag(world: SimulatedWorld) -> int:
+def _max_log_lag(world: RandomWorld) -> int:
     last_indexes = [world.nodes[id].server.log.last_index for id in world.current_members]
     return max(last_indexes) - min(last_indexes)
 
 
-def _have_nodes_converged(world: SimulatedWorld) -> bool:
+def _have_nodes_converged(world: RandomWorld) -> bool:
     nodes = [world.nodes[id] for id in world.current_members]
     positions = {(node.machine.applied_index, node.server.log.last_index) for node in nodes}
     return len(positions) == 1
 
 
-def _check_linearizability(world: SimulatedWorld, schedule: FaultSchedule) -> None:
+def _check_linearizability(world: RandomWorld, schedule: FaultSchedule) -> None:
     """Raise `PropertyViolation` if the client history is not linearizable.
 
     Job leases are shortened by the largest possible jump of cluster time, which is the median of the clocks and

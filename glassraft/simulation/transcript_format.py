@@ -31,7 +31,9 @@ from glassraft.replica.loop_inputs import (
     ReadConfirmed,
     RequestResult,
 )
-from glassraft.simulation.actors.membership_admin import OUTCOME_UNKNOWN_REASONS
+
+OUTCOME_UNKNOWN_REASONS = frozenset({"deposed", "no_quorum", "shutting_down"})
+"""Reasons for a failed request, such as lost leadership, after which its command may still take effect."""
 
 MAX_ENTRIES_SHOWN: Final = 5
 """Maximum number of entries listed on a transcript line. Longer lists show only the first and last entry."""

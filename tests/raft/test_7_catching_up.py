@@ -6,13 +6,13 @@ from random import Random
 from glassraft.jobqueue.commands import commands
 from glassraft.raft.settings import Settings
 from glassraft.replica.loop_inputs import CommandRequest, RequestResult
+from glassraft.simulation.random_world import RandomWorld
 from glassraft.simulation.scenario.world import scenario_settings
-from glassraft.simulation.single_run import make_node_in_memory
 from glassraft.simulation.world.clock import NodeClock
 from glassraft.simulation.world.node import Node
 from glassraft.simulation.world.snapshots import InMemorySnapshotStore
 from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COMPONENTS
-from glassraft.simulation.world.world import SimulatedWorld
+from glassraft.simulation.world.world import make_node_in_memory
 
 SCALE = 50
 """Divisor for both the entry rate and the log retention of a real node, which leaves the race unchanged."""
@@ -42,11 +42,11 @@ class SlowSnapshots(InMemorySnapshotStore):
         self.node.world.call_at(self.node.clock.now + duration_s, self._finish_snapshot_work)
 
 
-def make_node(world: SimulatedWorld, id: int, clock: NodeClock, random: Random) -> Node:
+def make_node(world: RandomWorld, id: int, clock: NodeClock, random: Random) -> Node:
     return make_node_in_memory(world, id, clock, random, SlowSnapshots)
 
 
-class LoadedWorld(SimulatedWorld):
+class LoadedWorld(RandomWorld):
     """A cluster of three servers with an elected leader, to which a test can apply a constant load."""
 
     def __init__(self, raft: Settings) -> None:

@@ -11,8 +11,8 @@ from glassraft.raft.messages import Entry, Message
 from glassraft.raft.ready import TraceEvent
 from glassraft.raft.rules import Rules
 from glassraft.simulation import single_run
+from glassraft.simulation.random_world import RandomWorld
 from glassraft.simulation.world.node import Node
-from glassraft.simulation.world.world import SimulatedWorld
 from tests.raft.single_server import (
     ServerHarness,
     append_entries,
@@ -71,7 +71,7 @@ class ReplayedState:
         assert event.term == self.term
 
 
-class ReplayCheckingWorld(SimulatedWorld):
+class ReplayCheckingWorld(RandomWorld):
     """A simulation that replays each node's trace events and compares the result with the node's state."""
 
     def on_node_started(self, node: Node) -> None:
@@ -109,7 +109,7 @@ class ReplayCheckingWorld(SimulatedWorld):
 @pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(20))
 def test_replaying_trace_events_reproduces_server_state(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(single_run, "SimulatedWorld", ReplayCheckingWorld)
+    monkeypatch.setattr(single_run, "RandomWorld", ReplayCheckingWorld)
     assert single_run.simulate(seed).failure is None
 
 

@@ -12,12 +12,12 @@ from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHI
 from glassraft.raft.settings import Settings
 from glassraft.replica.loop_inputs import CommandApplied, CommandRequest, RequestNotServed, RequestResult
 from glassraft.simulation.queue_model import model
+from glassraft.simulation.random_world import RandomWorld
 from glassraft.simulation.scenario.world import scenario_settings
-from glassraft.simulation.single_run import make_node_in_memory
 from glassraft.simulation.world.node import Node
 from glassraft.simulation.world.queue_disk import InMemoryQueueDisk
 from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COMPONENTS
-from glassraft.simulation.world.world import SimulatedWorld
+from glassraft.simulation.world.world import make_node_in_memory
 
 
 def greet(store: Any, arguments: dict[str, Any]) -> dict[str, Any]:
@@ -32,32 +32,32 @@ NEXT_CAPABILITIES = VersionedCommandHandlers(
 
 
 @pytest.fixture
-def world(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimulatedWorld]:
+def world(monkeypatch: pytest.MonkeyPatch) -> Iterator[RandomWorld]:
     """A cluster of three nodes with a leader, and clients that submit continuously."""
     # the response is not compared with the model
     monkeypatch.setitem(model.COMMAND_HANDLERS, "Greet", lambda model, arguments: {})
     settings = replace(scenario_settings(3, 0, Settings()), client_concurrency=(1, 1, 1), client_interval_s=0.02)
-    made = SimulatedWorld(7, settings, UNMUTATED_NODE_COMPONENTS, make_node_in_memory)
+    made = RandomWorld(7, settings, UNMUTATED_NODE_COMPONENTS, make_node_in_memory)
     made.run(3.0)
     yield made
     for node in made.nodes.values():
         node.close()
 
 
-def count_acknowledged_jobs(world: SimulatedWorld) -> int:
+def count_acknowledged_jobs(world: RandomWorld) -> int:
     return sum(len(client.jobs) for client in world.clients)
 
 
-def find_leader(world: SimulatedWorld) -> Node:
+def find_leader(world: RandomWorld) -> Node:
     [found] = world.leaders
     return found
 
 
-def versions(world: SimulatedWorld) -> set[int]:
+def versions(world: RandomWorld) -> set[int]:
     return {node.machine.active_machine_version for node in world.running_nodes}
 
 
-def send_greet(world: SimulatedWorld) -> RequestResult | None:
+def send_greet(world: RandomWorld) -> RequestResult | None:
     """Send the leader a command that requires the next version, and return the result."""
     results: list[RequestResult] = []
 
@@ -70,7 +70,7 @@ def send_greet(world: SimulatedWorld) -> RequestResult | None:
     return results[0] if results else None
 
 
-def restart_with(world: SimulatedWorld, node: Node, capabilities: VersionedCommandHandlers) -> None:
+def restart_with(world: RandomWorld, node: Node, capabilities: VersionedCommandHandlers) -> None:
     assert isinstance(node.queue, InMemoryQueueDisk)
     node.queue.capabilities = capabilities
     node.stop(power=False)
@@ -80,7 +80,7 @@ def restart_with(world: SimulatedWorld, node: Node, capabilities: VersionedComma
 
 
 @pytest.mark.thorough
-def test_cluster_stays_available_during_rolling_upgrade(world: SimulatedWorld) -> None:
+def test_cluster_stays_available_during_rolling_upgrade(world: RandomWorld) -> None:
     for node in world.nodes.values():
         assert versions(world) == {LATEST_STATE_MACHINE_VERSION}
         if find_leader(world).machine.capabilities is NEXT_CAPABILITIES:
@@ -97,14 +97,14 @@ def test_cluster_stays_available_during_rolling_upgrade(world: SimulatedWorld) -
     assert count_acknowledged_jobs(world) > before + 10
 
 
-def test_version_is_not_raised_while_one_member_is_outdated(world: SimulatedWorld) -> None:
+def test_version_is_not_raised_while_one_member_is_outdated(world: RandomWorld) -> None:
     for id in (1, 2):
         restart_with(world, world.nodes[id], NEXT_CAPABILITIES)
     world.run(10.0)
     assert versions(world) == {LATEST_STATE_MACHINE_VERSION}
 
 
-def test_version_is_not_raised_while_one_member_is_down(world: SimulatedWorld) -> None:
+def test_version_is_not_raised_while_one_member_is_down(world: RandomWorld) -> None:
     world.nodes[3].stop(power=False)
     for id in (1, 2):
         restart_with(world, world.nodes[id], NEXT_CAPABILITIES)
@@ -112,7 +112,7 @@ def test_version_is_not_raised_while_one_member_is_down(world: SimulatedWorld) -
     assert versions(world) == {LATEST_STATE_MACHINE_VERSION}
 
 
-def test_old_version_fails_to_start_on_upgraded_files(world: SimulatedWorld) -> None:
+def test_old_version_fails_to_start_on_upgraded_files(world: RandomWorld) -> None:
     for node in world.nodes.values():
         restart_with(world, node, NEXT_CAPABILITIES)
     assert versions(world) == {NEXT_VERSION}

@@ -15,11 +15,12 @@ from glassraft.simulation.coverage import COVERAGE_DESCRIPTIONS
 from glassraft.simulation.faults.damage_kinds import DamageFile, RollBackDirectory
 from glassraft.simulation.faults.fault_schedule import FaultSchedulePhase
 from glassraft.simulation.faults.kinds import Fault
+from glassraft.simulation.random_world import RandomWorld
 from glassraft.simulation.scenario import Scenario, ScenarioError
 from glassraft.simulation.settings import Settings
-from glassraft.simulation.single_run import Result, draw_run_inputs, make_node_in_memory, simulate
+from glassraft.simulation.single_run import Result, draw_run_inputs, simulate
 from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COMPONENTS
-from glassraft.simulation.world.world import SimulatedWorld
+from glassraft.simulation.world.world import make_node_in_memory
 
 IN_MEMORY, ON_FILES = 0, 99
 COMPLETE_LOG = RaftSettings(heartbeat_s=0.1, election_shortest_s=0.3, election_longest_s=0.6)
@@ -92,7 +93,7 @@ def test_option_forces_disk_faults_on_one_seed(capsys: pytest.CaptureFixture[str
 
 
 def test_repair_of_intact_node_is_a_violation() -> None:
-    world = SimulatedWorld(0, three_nodes(), UNMUTATED_NODE_COMPONENTS, make_node_in_memory)
+    world = RandomWorld(0, three_nodes(), UNMUTATED_NODE_COMPONENTS, make_node_in_memory)
     with pytest.raises(PropertyViolation, match="Only a damaged node is repaired"):
         world.on_repair_stage(world.nodes[1], "waiting", "a false alarm")
     for node in world.nodes.values():

@@ -19,9 +19,9 @@ from glassraft.jobqueue.machine.store import Store
 from glassraft.raft.messages import Entry
 from glassraft.simulation.actors.retrying_client_call import CallOutcome
 from glassraft.simulation.checks.client_history import JOB_HISTORY_LIMIT_DOTTED_NAME, ClientHistory
+from glassraft.simulation.checks.coverage_observer import CoverageCounts
 from glassraft.simulation.checks.queue_invariants import REFERENCE_MODEL_INVARIANT_NAME, QueueChecks
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
-from glassraft.simulation.coverage import CoverageCounts
 from glassraft.simulation.mutants.raft import MUTANTS
 from glassraft.simulation.world import patch_production_limits
 from tests.support.queue_driver import START_MS, QueueDriver

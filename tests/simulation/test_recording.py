@@ -16,11 +16,11 @@ def test_event_files_match_schema_and_replay_to_final_state(
 ) -> None:
     final_states: dict[int, tuple[int, int, int, str]] = {}
 
-    def record_state(world: worlds.SimulatedWorld, node: Node) -> None:
+    def record_state(world: worlds.RandomWorld, node: Node) -> None:
         server = node.server
         final_states[node.id] = (server.current_term, server.commit_index, server.log.last_index, server.role)
 
-    monkeypatch.setattr(worlds.SimulatedWorld, "on_raft_loop_finished", record_state)
+    monkeypatch.setattr(worlds.RandomWorld, "on_raft_loop_finished", record_state)
     simulate(seed, record=tmp_path)
     fold = Fold()
     for event in read_all(tmp_path):

@@ -9,7 +9,6 @@ from glassraft.events.replay import Fold
 from glassraft.events.types import validate_event
 from glassraft.raft import core
 from glassraft.simulation import __main__ as command
-from glassraft.simulation.faults.kinds import CRASH_POINTS
 from glassraft.simulation.scenario import (
     Scenario,
     ScenarioError,
@@ -20,6 +19,7 @@ from glassraft.simulation.scenario import (
     split_by_cluster,
 )
 from glassraft.simulation.scenario.commands.create_cluster import NON_RAFT_CLUSTER_OPTIONS, RAFT_SETTINGS_BY_OPTION
+from glassraft.simulation.world.node import CRASH_POINTS
 
 PAPER_LESSONS = Path(__file__).parents[2] / "lessons" / "paper"
 DOCS = Path(__file__).parents[2] / "docs" / "correctness.md"

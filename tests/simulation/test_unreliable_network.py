@@ -1,17 +1,18 @@
 """Tests that overlapping unreliable-network faults each apply for their own duration."""
 
 from glassraft.simulation.faults.kinds import MakeNetworkUnreliable
-from glassraft.simulation.single_run import draw_run_inputs, make_node_in_memory
+from glassraft.simulation.random_world import RandomWorld
+from glassraft.simulation.single_run import draw_run_inputs
 from glassraft.simulation.world.network import HEALTHY_NETWORK, NetworkConditions
 from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COMPONENTS
-from glassraft.simulation.world.world import SimulatedWorld
+from glassraft.simulation.world.world import make_node_in_memory
 
 LOSSY = NetworkConditions(loss_rate=0.2)
 SLOW = NetworkConditions(slow_rate=0.1)
 
 
 def conditions_each_second(*faults: MakeNetworkUnreliable) -> list[NetworkConditions]:
-    world = SimulatedWorld(0, draw_run_inputs(0).settings, UNMUTATED_NODE_COMPONENTS, make_node_in_memory)
+    world = RandomWorld(0, draw_run_inputs(0).settings, UNMUTATED_NODE_COMPONENTS, make_node_in_memory)
     world.start_fault_phase(faults)
     seen = []
     for _ in range(4):

@@ -1,7 +1,7 @@
 """A trial's cluster in this process: real files and the production Raft loop, with simulated time and network.
 
 storage/ decides whether a file is damaged and makes the local repairs. The simulator replaces the node's process:
-it reopens the files after an error, and takes the steps of leaving and rejoining (simulation/faults/disk_damage.py).
+it reopens the files after an error, and takes the steps of leaving and rejoining (simulation/world/disk_damage.py).
 """
 
 import traceback
@@ -37,16 +37,16 @@ from glassraft.raft.messages import Entry
 from glassraft.raft.settings import Settings as RaftSettings
 from glassraft.replica.loop_inputs import CommandApplied, CommandRequest, RequestResult, RequestResultCallback
 from glassraft.replica.snapshots import SnapshotManager
-from glassraft.simulation.actors.membership_admin import RequestResultForwarder
 from glassraft.simulation.actors.retrying_client_call import CallOutcome, ClientCall
-from glassraft.simulation.faults.disk_damage import DiskDamage
+from glassraft.simulation.random_world import RandomWorld
 from glassraft.simulation.settings import Settings
 from glassraft.simulation.world import sqlite_disks
 from glassraft.simulation.world.clock import NodeClock
+from glassraft.simulation.world.disk_damage import DiskDamage
+from glassraft.simulation.world.membership_admin import RequestResultForwarder
 from glassraft.simulation.world.node import Node
 from glassraft.simulation.world.snapshots import SimulatedSnapshotThread
 from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COMPONENTS
-from glassraft.simulation.world.world import SimulatedWorld
 from glassraft.storage import queue_store, raft_store
 from glassraft.storage.node_identity import Identity
 from glassraft.storage.snapshot_file import SnapshotPaths
@@ -96,7 +96,7 @@ class _NoChecks:
 class _TrialNode(Node):
     """A simulated node on real files."""
 
-    def __init__(self, directory: Path, world: SimulatedWorld, id: int, clock: NodeClock, random: Random) -> None:
+    def __init__(self, directory: Path, world: RandomWorld, id: int, clock: NodeClock, random: Random) -> None:
         members = {each: format_address(*world.addresses[each]) for each in world.initial_configuration(id).members}
         identity = Identity(f"{LATEST_STATE_MACHINE_VERSION}-", "simulation", id, members)
         self.storage = SimulatedNodeFiles(directory / f"node-{id}.raft.db", identity)
@@ -123,7 +123,7 @@ class _TrialNode(Node):
 class _DiskDamageWithExits(DiskDamage):
     """The simulator's repair, with a real node's reaction to other errors: it exits, and the others continue."""
 
-    def __init__(self, world: SimulatedWorld) -> None:
+    def __init__(self, world: RandomWorld) -> None:
         super().__init__(world)
         self.errors: dict[int, Exception] = {}
 
@@ -143,7 +143,7 @@ class _DiskDamageWithExits(DiskDamage):
             return False
 
 
-class _TrialWorld(SimulatedWorld):
+class _TrialWorld(RandomWorld):
     """A world without random faults, actors or invariant checks, which records each node's repairs."""
 
     def __init__(self, case: Case, directory: Path) -> None:

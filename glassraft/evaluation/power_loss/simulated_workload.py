@@ -23,6 +23,7 @@ from glassraft.raft.ready import HardState, SnapshotInstallation
 from glassraft.replica.loop_inputs import Input
 from glassraft.simulation import settings
 from glassraft.simulation.faults import fault_schedule, kinds
+from glassraft.simulation.random_world import RandomWorld
 from glassraft.simulation.world import sqlite_disks
 from glassraft.simulation.world.clock import NodeClock
 from glassraft.simulation.world.node import Node
@@ -30,7 +31,6 @@ from glassraft.simulation.world.raft_disk import CrashHook
 from glassraft.simulation.world.snapshots import SimulatedSnapshotThread
 from glassraft.simulation.world.sqlite_files import SqliteFiles
 from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COMPONENTS
-from glassraft.simulation.world.world import SimulatedWorld
 from glassraft.storage.node_identity import Identity
 
 FAULT_KINDS: Final = (
@@ -154,7 +154,7 @@ class ThreadedSnapshotManager(sqlite_disks.FileSnapshotStore):
         self._run_in_background = ThreadedBackgroundTasks(node, disk).submit_snapshot_work
 
 
-def make_node(directory: Path, world: SimulatedWorld, id: int, clock: NodeClock, random: Random) -> Node:
+def make_node(directory: Path, world: RandomWorld, id: int, clock: NodeClock, random: Random) -> Node:
     """Create a simulated node that uses real files, and logs the state that must survive a power loss."""
 
     def effect(name: str) -> None:
@@ -178,7 +178,7 @@ def run_simulation(directory: Path, seed: str, seconds: float) -> None:
         client_interval_s=0.05,
         client_loss_rate=0.0,
     )
-    world = SimulatedWorld(seed, drawn, UNMUTATED_NODE_COMPONENTS, lambda *node: make_node(directory, *node))
+    world = RandomWorld(seed, drawn, UNMUTATED_NODE_COMPONENTS, lambda *node: make_node(directory, *node))
     (phase,) = fault_schedule.draw_fault_schedule(random, (seconds,), FAULT_KINDS, exclusive=True)
     world.start_fault_phase(phase.faults)
     world.run(phase.duration_s)

@@ -1,6 +1,5 @@
 """Simulated clients, workers and administrators, which generate the load of a run.
 
 Reading order: retrying_client_call.py (one call and its retries), clients.py and workers.py (plain jobs), then
-random_job_options.py, follow_up_job_workers.py and job_admin.py (all other queue operations), schedule_admin.py and
-membership_admin.py.
+random_job_options.py, follow_up_job_workers.py and job_admin.py (all other queue operations), and schedule_admin.py.
 """

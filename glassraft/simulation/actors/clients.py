@@ -23,8 +23,8 @@ from glassraft.simulation.actors.retrying_client_call import CallOutcome, Client
 from glassraft.simulation.settings import TASK_NAMES
 
 if TYPE_CHECKING:
+    from glassraft.simulation.random_world import RandomWorld
     from glassraft.simulation.world.node import Node
-    from glassraft.simulation.world.world import SimulatedWorld
 
 SubmittedJobArguments = tuple[Any, ...]
 
@@ -79,7 +79,7 @@ class Session:
 class Client:
     """A simulated client that makes up to `concurrency` random calls at a time until `stopped` is set."""
 
-    def __init__(self, world: "SimulatedWorld", name: str, random: Random, concurrency: int, interval_s: float) -> None:
+    def __init__(self, world: "RandomWorld", name: str, random: Random, concurrency: int, interval_s: float) -> None:
         self._world = world
         self._known_nodes = world.make_client_node_list()
         self.name = name

@@ -15,7 +15,7 @@ from glassraft.simulation.actors.retrying_client_call import CallOutcome
 from glassraft.simulation.actors.workers import Worker
 
 if TYPE_CHECKING:
-    from glassraft.simulation.world.world import SimulatedWorld
+    from glassraft.simulation.random_world import RandomWorld
 
 FOLLOW_UP_JOB_PROBABILITY: Final = 0.2
 
@@ -35,7 +35,7 @@ STOP_OR_HANG_ON_CANCEL_PROBABILITY: Final = 0.85
 class WorkflowWorker(Worker):
     """A simulated worker that also submits follow-up jobs, reacts to cancellations and sometimes hangs."""
 
-    def __init__(self, world: "SimulatedWorld", name: str, random: Random, *, prefetches: bool = False) -> None:
+    def __init__(self, world: "RandomWorld", name: str, random: Random, *, prefetches: bool = False) -> None:
         self._follow_up_count = 0
         self._cancelled_attempts: set[tuple[str, int]] = set()
         self._unreported_attempts: set[tuple[str, int]] = set()

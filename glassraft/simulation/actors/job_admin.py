@@ -16,7 +16,7 @@ from glassraft.simulation.actors.random_job_options import BULK_OPERATION_TAG, Q
 from glassraft.simulation.actors.retrying_client_call import CallOutcome, ClientCall
 
 if TYPE_CHECKING:
-    from glassraft.simulation.world.world import SimulatedWorld
+    from glassraft.simulation.random_world import RandomWorld
 
 MEAN_CALL_INTERVAL_S: Final = 0.35
 
@@ -76,7 +76,7 @@ END_OF_RUN_QUEUE_SETTINGS: Final[dict[str, Any]] = {
 
 
 class JobAdmin:
-    def __init__(self, world: "SimulatedWorld", random: Random) -> None:
+    def __init__(self, world: "RandomWorld", random: Random) -> None:
         self._world = world
         self._known_nodes = world.make_client_node_list()
         self._random = random

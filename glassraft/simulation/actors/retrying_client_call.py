@@ -24,8 +24,8 @@ from glassraft.rpc.leader_search import KnownNodes, LeaderSearch
 from glassraft.rpc.xmlrpc_faults import Fault
 
 if TYPE_CHECKING:
+    from glassraft.simulation.random_world import RandomWorld
     from glassraft.simulation.world.node import Node
-    from glassraft.simulation.world.world import SimulatedWorld
 
 ATTEMPT_TIMEOUT_S = 1.5
 """Seconds that a client waits for one node to respond before it tries another."""
@@ -62,7 +62,7 @@ class ClientCall:
 
     def __init__(
         self,
-        world: "SimulatedWorld",
+        world: "RandomWorld",
         known: KnownNodes,
         make_input: RequestFactory,
         done: Callable[[CallOutcome], None],

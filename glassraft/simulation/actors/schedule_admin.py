@@ -13,7 +13,7 @@ from glassraft.simulation.actors.clients import Session
 from glassraft.simulation.actors.retrying_client_call import CallOutcome, ClientCall
 
 if TYPE_CHECKING:
-    from glassraft.simulation.world.world import SimulatedWorld
+    from glassraft.simulation.random_world import RandomWorld
 
 SCHEDULE_INTERVAL_CHOICES_MS = (1_000, 1_000, 1_700, 2_500)
 MEAN_CALL_INTERVAL_S = 0.8
@@ -22,7 +22,7 @@ MEAN_CALL_INTERVAL_S = 0.8
 class JobScheduleAdmin:
     """A simulated administrator that maintains up to `max_schedules` periodic job schedules."""
 
-    def __init__(self, world: "SimulatedWorld", random: Random, max_schedules: int) -> None:
+    def __init__(self, world: "RandomWorld", random: Random, max_schedules: int) -> None:
         self._world = world
         self._known_nodes = world.make_client_node_list()
         self._random = random

@@ -16,15 +16,15 @@ from typing import TYPE_CHECKING, Any
 
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine.dispatch.worker_task_matching import SupportedTasks
+from glassraft.jobqueue.machine.jobs.submit import DEFAULT_QUEUE
 from glassraft.replica.loop_inputs import CommandRequest, JobClaimRequest
 from glassraft.simulation.actors.clients import Session
 from glassraft.simulation.actors.retrying_client_call import CallOutcome, ClientCall
 
 if TYPE_CHECKING:
+    from glassraft.simulation.random_world import RandomWorld
     from glassraft.simulation.world.node import Node
-    from glassraft.simulation.world.world import SimulatedWorld
 
-DEFAULT_QUEUE = "default"
 JOB_LEASE_CHOICES_MS = (1_000, 1_500, 3_000)
 JOBS_PER_CLAIM_CHOICES = (1, 1, 2, 4)
 LONG_POLL_TIMEOUT_S = 0.8
@@ -52,7 +52,7 @@ class Worker:
 
     def __init__(
         self,
-        world: "SimulatedWorld",
+        world: "RandomWorld",
         name: str,
         random: Random,
         queues: Sequence[str] = (DEFAULT_QUEUE,),

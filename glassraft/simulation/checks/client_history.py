@@ -9,12 +9,12 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.jobqueue import ids
-from glassraft.simulation.actors.retrying_client_call import CallOutcome
 from glassraft.simulation.checks.job_linearizability_model import REJECTED_OPERATION_RESULT, SubmissionOptions
 from glassraft.simulation.checks.linearizability import Operation
 
 if TYPE_CHECKING:
-    from glassraft.simulation.world.world import SimulatedWorld
+    from glassraft.simulation.actors.retrying_client_call import CallOutcome
+    from glassraft.simulation.world.world import World
 
 NO_EFFECT_REJECTION_CODES = frozenset({"no_quorum", "full", "not_yet"})
 """Rejection codes that prove that a command had no effect, because it never reached the Raft log."""
@@ -26,7 +26,7 @@ JOB_HISTORY_LIMIT_DOTTED_NAME: Final = "jobqueue.machine.jobs.history.MAX_JOB_HI
 class ClientHistory:
     """The client operations of one run, in the order in which they returned."""
 
-    def __init__(self, world: "SimulatedWorld") -> None:
+    def __init__(self, world: "World") -> None:
         self._world = world
         self.operations: list[Operation] = []
         self._reads: set[tuple[Any, ...]] = set()
@@ -36,7 +36,7 @@ class ClientHistory:
         self,
         client: str,
         called_at: float,
-        response: CallOutcome | None,
+        response: "CallOutcome | None",
         kind: str,
         key: Any,
         argument: Any,
@@ -50,7 +50,7 @@ class ClientHistory:
         )
 
     def record_submit(
-        self, client: str, called_at: float, items: Sequence[dict[str, Any]], response: CallOutcome
+        self, client: str, called_at: float, items: Sequence[dict[str, Any]], response: "CallOutcome"
     ) -> None:
         """Record the submitted jobs, except for those not created because another job had the same uniqueness key."""
         result = REJECTED_OPERATION_RESULT if response.rejection is not None else "submitted"
@@ -63,7 +63,7 @@ class ClientHistory:
                 )
 
     def record_follow_up_jobs(
-        self, worker: str, called_at: float, items: Sequence[dict[str, Any]], response: CallOutcome
+        self, worker: str, called_at: float, items: Sequence[dict[str, Any]], response: "CallOutcome"
     ) -> None:
         """Record the jobs that a worker submitted when completing a job. They exist only if that was accepted."""
         is_accepted = response.value is not None and response.value["jobs"][0]["ok"]
@@ -82,7 +82,7 @@ class ClientHistory:
             self._record_operation(client, called_at, None, "get", submission, None, state)
 
     def record_job_claim(
-        self, worker: str, called_at: float, call: tuple[str, int], lease_ms: int, response: CallOutcome
+        self, worker: str, called_at: float, call: tuple[str, int], lease_ms: int, response: "CallOutcome"
     ) -> None:
         """Record a worker's request to claim jobs, even if unanswered. `call` is (session, sequence number)."""
         reported = set()
@@ -122,7 +122,7 @@ class ClientHistory:
         ]
 
     def record_worker_request(
-        self, worker: str, called_at: float, op: str, job: str, argument: Any, response: CallOutcome
+        self, worker: str, called_at: float, op: str, job: str, argument: Any, response: "CallOutcome"
     ) -> None:
         """Record a worker's Extend, Complete, Fail or Release request."""
         if response.rejection is not None and response.rejection.code_name in NO_EFFECT_REJECTION_CODES:
@@ -135,7 +135,7 @@ class ClientHistory:
         self._record_operation(worker, called_at, response, op.lower(), key, argument, result)
 
     def record_admin_request(
-        self, client: str, called_at: float, op: str, jobs: Sequence[str], argument: Any, response: CallOutcome
+        self, client: str, called_at: float, op: str, jobs: Sequence[str], argument: Any, response: "CallOutcome"
     ) -> None:
         """Record a Cancel, Retry, Update or Purge request as one operation per job."""
         if response.rejection is not None:
@@ -152,11 +152,11 @@ class ClientHistory:
                 reported = response
             self._record_operation(client, called_at, reported, op.lower(), key, argument, result)
 
-    def _may_have_run_twice(self, response: CallOutcome) -> bool:
+    def _may_have_run_twice(self, response: "CallOutcome") -> bool:
         """Return True if a long outage may have expired the client session, so that a resent command ran twice."""
         return response.was_retried and self._world.coverage["blackouts"] > 0
 
-    def _mark_outcome_unknown_if_job_gone(self, response: CallOutcome) -> CallOutcome:
+    def _mark_outcome_unknown_if_job_gone(self, response: "CallOutcome") -> "CallOutcome":
         """Treat a resent request's outcome as unknown if the job or its record of the first request may be gone."""
         reason = None if response.value is None else response.value["jobs"][0].get("why")
         is_history_short = JOB_HISTORY_LIMIT_DOTTED_NAME in self._world.settings.bounds

@@ -1,5 +1,6 @@
 """Detection of the notable events of a run, such as split votes, for the coverage report in coverage.py."""
 
+from collections import Counter
 from typing import TYPE_CHECKING
 
 from glassraft.jobqueue import states
@@ -18,7 +19,7 @@ from glassraft.raft.ready import TraceEvent
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
-    from glassraft.simulation.world.world import SimulatedWorld
+    from glassraft.simulation.world.world import World
 
 COUNTER_NAME_BY_CRASH_POINT = {
     "save": "cut_before_saving",
@@ -38,10 +39,17 @@ COUNTER_NAME_BY_CRASH_POINT = {
 }
 
 
+class CoverageCounts(Counter[str]):
+    """How often each notable event occurred in simulation, by its name in `COVERAGE_DESCRIPTIONS`."""
+
+    def record_hit(self, probe: str, times: int = 1) -> None:
+        self[probe] += times
+
+
 class CoverageObserver:
     """An observer that counts the notable situations of one run, such as split votes and log repairs."""
 
-    def __init__(self, world: "SimulatedWorld") -> None:
+    def __init__(self, world: "World") -> None:
         self._world = world
         self._count = world.coverage.record_hit
         self._candidates_per_term: dict[int, int] = {}

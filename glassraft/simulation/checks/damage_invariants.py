@@ -15,13 +15,13 @@ from glassraft.simulation.transcript_format import format_entry, format_log_posi
 if TYPE_CHECKING:
     from glassraft.raft.messages import Entry
     from glassraft.simulation.world.node import Node
-    from glassraft.simulation.world.world import SimulatedWorld
+    from glassraft.simulation.world.world import World
 
 
 class DamageChecks:
     """A checker of which nodes are repaired, and of what a damaged node may do."""
 
-    def __init__(self, world: "SimulatedWorld") -> None:
+    def __init__(self, world: "World") -> None:
         self._world = world
         self.damage_counts: Counter[int] = Counter()
         """The number of times that each node's files were damaged."""

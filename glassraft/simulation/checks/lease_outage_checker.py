@@ -5,7 +5,7 @@ from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.queue_model.attempts import LEASE_EXPIRED_EVENT
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.model import QueueModel
-from glassraft.simulation.world.clock import MAX_CLOCK_RATE, MIN_CLOCK_RATE, START_WALL_CLOCK_MS
+from glassraft.simulation.settings import MAX_CLOCK_RATE, MIN_CLOCK_RATE, START_WALL_CLOCK_MS
 
 
 class JobLeasesSurviveOutageChecks:

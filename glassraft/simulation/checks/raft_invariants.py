@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from glassraft.simulation.world.node import Node
     from glassraft.simulation.world.raft_disk import RaftDiskContents
-    from glassraft.simulation.world.world import SimulatedWorld
+    from glassraft.simulation.world.world import World
 
 
 class PropertyViolation(AssertionError):
@@ -58,7 +58,7 @@ class ObservedRaftState:
 class RaftChecks:
     """A checker of Raft's invariants, with the votes, entries and commits that it has observed so far."""
 
-    def __init__(self, world: "SimulatedWorld") -> None:
+    def __init__(self, world: "World") -> None:
         self._world = world
         self.leaders: dict[int, tuple[int, int]] = {}
         """The leader of each term, as (node ID, number of times that the node's process has started)."""

@@ -22,9 +22,9 @@ from glassraft.simulation.faults.kinds import Fault, IsolateNode, NodeFault, ran
 from glassraft.simulation.world.damageable_files import DAMAGE_KINDS, DAMAGE_TARGETS, DamageKind, DamageTarget
 
 if TYPE_CHECKING:
+    from glassraft.simulation.random_world import RandomWorld
     from glassraft.simulation.world.node import Node
     from glassraft.simulation.world.raft_disk import RaftDiskContents
-    from glassraft.simulation.world.world import SimulatedWorld
 
 MAX_DAMAGES_PER_NODE: Final = 3
 
@@ -35,7 +35,7 @@ ROLLBACK_RETRY_INTERVAL_S: Final = 0.2
 PARTIAL_LOG_POLL_INTERVAL_S: Final = 0.01
 
 
-def _may_damage(world: "SimulatedWorld", node: "Node") -> bool:
+def _may_damage(world: "RandomWorld", node: "Node") -> bool:
     return (
         not world.is_fault_free
         and node.replica is not None
@@ -67,12 +67,12 @@ class DamageFile(NodeFault):
             at, random_target_node(random), target, kind, down_s, scrub_interval_s, delay_s, random.random() < 0.4
         )
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         if self.kind == "rollback":
             node.files.keep_copy()
         world.call_later(self.delay_s, partial(self._damage, world, node))
 
-    def _damage(self, world: "SimulatedWorld", node: "Node") -> None:
+    def _damage(self, world: "RandomWorld", node: "Node") -> None:
         if node.clock.busy_until > world.time.now:  # Wait for the write to be synced.
             return world.call_at(node.clock.busy_until, partial(self._damage, world, node))
         if not _may_damage(world, node):
@@ -82,7 +82,7 @@ class DamageFile(NodeFault):
         if world.disk_damage.damage(node, self.target, self.kind):
             world.call_later(self.scrub_interval_s, partial(self._scrub, world, node))
 
-    def _scrub(self, world: "SimulatedWorld", node: "Node") -> None:
+    def _scrub(self, world: "RandomWorld", node: "Node") -> None:
         if world.nodes[node.id] is node and node.files.may_be_damaged:
             if node.replica is not None and not node.paused and node.clock.busy_until <= world.time.now:
                 incarnation = node.incarnation
@@ -104,14 +104,14 @@ class RollBackDirectory(NodeFault):
     def create_random(cls, random: Random, at: float) -> Fault:
         return cls(at, random_target_node(random), random_duration(random, 0.6))
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         if node.replica is not None and not world.is_fault_free and not world.disk_damage.is_impaired(node):
             node.files.keep_copy()
             copy = node.files.copied_contents
             assert copy is not None
             world.call_later(ROLLBACK_RETRY_INTERVAL_S, partial(self._try_rollback, world, node, copy))
 
-    def _try_rollback(self, world: "SimulatedWorld", node: "Node", copy: "RaftDiskContents") -> None:
+    def _try_rollback(self, world: "RandomWorld", node: "Node", copy: "RaftDiskContents") -> None:
         is_replaced = world.nodes[node.id] is not node or node.files.copied_contents is not copy
         if world.is_fault_free or is_replaced or world.disk_damage.is_impaired(node):
             return
@@ -131,7 +131,7 @@ class RollBackDirectory(NodeFault):
             world.call_later(ROLLBACK_RETRY_INTERVAL_S, partial(self._try_rollback, world, node, copy))
 
 
-def _is_log_safe_without_node(world: "SimulatedWorld", node: "Node") -> bool:
+def _is_log_safe_without_node(world: "RandomWorld", node: "Node") -> bool:
     """Return whether the node's whole log is committed, and is stored on a majority of the voters without it."""
     last, voters = node.server.log.last, world.voter_ids(node)
     others = [world.nodes[id] for id in voters if id != node.id]
@@ -154,7 +154,7 @@ class IsolateRejoiningNode(Fault):
     def create_random(cls, random: Random, at: float) -> Fault:
         return cls(at, random_duration(random, 2.5))
 
-    def inject(self, world: "SimulatedWorld") -> None:
+    def inject(self, world: "RandomWorld") -> None:
         if world.is_fault_free:
             return
         for node in world.running_nodes:

@@ -2,7 +2,7 @@
 
 A fault often selects its target by role, such as "leader", because well-timed faults find the most bugs. If no
 node has that role, nothing happens. A temporary fault undoes itself after its duration, and
-`SimulatedWorld.end_all_faults`
+`RandomWorld.end_all_faults`
 undoes all of them at once. The class and field names appear in traces and in shrunk schedules.
 """
 
@@ -16,18 +16,12 @@ from typing import TYPE_CHECKING, ClassVar, Final
 from glassraft.simulation.faults.targeted import FAULT_SCRIPTS, snapshots
 from glassraft.simulation.faults.targeted.base import FaultScript, FaultScriptRunner
 from glassraft.simulation.world.network import NetworkConditions
-from glassraft.simulation.world.node import CrashPoint
+from glassraft.simulation.world.node import CRASH_POINTS, CrashPoint
 
 if TYPE_CHECKING:
+    from glassraft.simulation.random_world import RandomWorld
     from glassraft.simulation.world.network import NetworkLink
     from glassraft.simulation.world.node import Node
-    from glassraft.simulation.world.world import SimulatedWorld
-
-CRASH_POINTS: Final = (
-    "save", "sync", "saved", "send", "apply", "commit", "answer", "elected", "first_commit",
-    "chunk", "place", "install", "installed", "compact",
-)  # fmt: skip
-"""The actions of a node, such as "send", before which a crash can be injected. "saved" is just after a save."""
 
 TARGET_NODE_ROLES: Final = ("leader", "candidate", "ahead", "behind")
 
@@ -50,7 +44,7 @@ def random_duration(random: Random, max_s: float) -> float:
     return round(random.uniform(0.05, max_s), 3)
 
 
-def resolve_target_node(world: "SimulatedWorld", target: str) -> "Node | None":
+def resolve_target_node(world: "RandomWorld", target: str) -> "Node | None":
     """Return the running node with a role ("leader") or name ("n3", modulo the node count), or None."""
     running = world.running_nodes
     if not running:
@@ -78,7 +72,7 @@ class Fault(ABC):
         """Return a fault of this kind with random parameters, scheduled for time `at`."""
 
     @abstractmethod
-    def inject(self, world: "SimulatedWorld") -> None:
+    def inject(self, world: "RandomWorld") -> None:
         """Apply the fault to the simulated cluster."""
 
 
@@ -99,13 +93,13 @@ class NodeFault(Fault):
 
     who: str
 
-    def inject(self, world: "SimulatedWorld") -> None:
+    def inject(self, world: "RandomWorld") -> None:
         node = resolve_target_node(world, self.who)
         if node is not None:
             self.inject_at_node(world, node)
 
     @abstractmethod
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         """Apply the fault to its target node, which is running."""
 
 
@@ -136,7 +130,7 @@ class CrashNode(TemporaryNodeFault):
     def create_random(cls, random: Random, at: float) -> Fault:
         return cls(at, random_target_node(random), random_duration(random, 1.5), random.random() < 0.4)
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         world.crash_node(node, self.lasts_s, power=self.power)
 
 
@@ -153,7 +147,7 @@ class CrashWhileHandlingInput(NodeFault):
         down_s, effects_left = random_duration(random, 1.2), random.choice((0, 0, 1, 3, 9))
         return cls(at, target, CrashPoint(effect, effects_left, down_s, random.random() < 0.5))
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         node.crash_points.append(replace(self.cut))
 
 
@@ -168,11 +162,11 @@ class CrashNextElectedLeader(Fault):
         effects_left = 0 if random.random() < 0.1 else random.randrange(3, 25)
         return cls(at, CrashPoint("any", effects_left, random_duration(random, 1.0), random.random() < 0.3))
 
-    def inject(self, world: "SimulatedWorld") -> None:
+    def inject(self, world: "RandomWorld") -> None:
         """Arrange for the winner of the next election to crash."""
         world.new_leader_crashes.append(self)
 
-    def arm_crash_on_new_leader(self, world: "SimulatedWorld", node: "Node") -> None:
+    def arm_crash_on_new_leader(self, world: "RandomWorld", node: "Node") -> None:
         if world.random_chance(MUTE_NEW_LEADER_PROBABILITY):
             _cut_network_links(world, _outgoing_network_links(world, node), self.cut.downtime_s)
         node.crash_points.append(replace(self.cut))
@@ -188,7 +182,7 @@ class CrashSnapshotReceiver(Fault):
     def create_random(cls, random: Random, at: float) -> Fault:
         return cls(at, snapshots.random_receiver_crash_point(random))
 
-    def inject(self, world: "SimulatedWorld") -> None:
+    def inject(self, world: "RandomWorld") -> None:
         """Arrange for the next node that receives a snapshot chunk to crash."""
         world.snapshot_receiver_crashes.append(replace(self.cut))
 
@@ -203,7 +197,7 @@ class CutPowerToMajority(Fault):
     def create_random(cls, random: Random, at: float) -> Fault:
         return cls(at, random_duration(random, 1.0))
 
-    def inject(self, world: "SimulatedWorld") -> None:
+    def inject(self, world: "RandomWorld") -> None:
         for node in world.running_nodes[: len(world.host_ids) // 2 + 1]:
             world.crash_node(node, self.down_s, power=True)
 
@@ -219,12 +213,12 @@ class CutPowerToAllNodes(Fault):
     def create_random(cls, random: Random, at: float) -> Fault:
         return cls(at, random.randrange(700_000, 1_200_000))
 
-    def inject(self, world: "SimulatedWorld") -> None:
+    def inject(self, world: "RandomWorld") -> None:
         for node in world.running_nodes:
             world.crash_node(node, self.down_s, power=True)
         world.call_later(self.down_s / 2, partial(self._advance_wall_clocks, world))
 
-    def _advance_wall_clocks(self, world: "SimulatedWorld") -> None:
+    def _advance_wall_clocks(self, world: "RandomWorld") -> None:
         if world.running_nodes:
             return  # a node is still running, so this is not a blackout
         world.coverage.record_hit("blackouts")
@@ -237,7 +231,7 @@ class CutPowerToAllNodes(Fault):
 class WipeDisk(TemporaryNodeFault):
     """A power failure that wipes a node's disk. An operator then tries to start the node as a new one."""
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         """Wipe the disk of an initial member, at most once per run and only if a majority remains."""
         is_possible = node.id in world.initial_members and node.id in world.current_members and not world.rejoins
         if not is_possible or len(world.current_members) <= MIN_CLUSTER_SIZE:
@@ -252,7 +246,7 @@ class WipeDisk(TemporaryNodeFault):
 class PauseNode(TemporaryNodeFault):
     """A fault that suspends a node's process while its connections stay open."""
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         """Pause the node, and resume it later unless it has restarted in the meantime."""
         if not node.paused:
             world.coverage.record_hit("pauses")
@@ -267,15 +261,15 @@ class PauseNode(TemporaryNodeFault):
 # Network faults
 
 
-def _outgoing_network_links(world: "SimulatedWorld", node: "Node") -> "list[NetworkLink]":
+def _outgoing_network_links(world: "RandomWorld", node: "Node") -> "list[NetworkLink]":
     return [(node.id, other) for other in world.host_ids if other != node.id]
 
 
-def _incoming_network_links(world: "SimulatedWorld", node: "Node") -> "list[NetworkLink]":
+def _incoming_network_links(world: "RandomWorld", node: "Node") -> "list[NetworkLink]":
     return [(other, node.id) for other in world.host_ids if other != node.id]
 
 
-def _cut_network_links(world: "SimulatedWorld", links: "list[NetworkLink]", duration_s: float) -> None:
+def _cut_network_links(world: "RandomWorld", links: "list[NetworkLink]", duration_s: float) -> None:
     world.network.add_link_cuts(links)
     world.schedule_fault_undo(duration_s, partial(world.network.remove_link_cuts, links))
 
@@ -288,7 +282,7 @@ class IsolateNode(TemporaryNodeFault):
         """Draw an isolation fault, usually for the leader or the node with the most up-to-date log."""
         return cls(at, random.choice(("leader", "ahead", random_target_node(random))), random_duration(random, 2.5))
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         if node.server.role == "leader":
             world.coverage.record_hit("leader_isolated")
         elif self.who == "ahead":
@@ -301,7 +295,7 @@ class IsolateNode(TemporaryNodeFault):
 class DropIncomingMessages(TemporaryNodeFault):
     """A one-way network partition in which a node can send messages but not receive them."""
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         world.coverage.record_hit("one_way_cuts")
         _cut_network_links(world, _incoming_network_links(world, node), self.lasts_s)
 
@@ -309,7 +303,7 @@ class DropIncomingMessages(TemporaryNodeFault):
 class DropOutgoingMessages(TemporaryNodeFault):
     """A one-way network partition in which a node can receive messages but not send them."""
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         world.coverage.record_hit("one_way_cuts")
         _cut_network_links(world, _outgoing_network_links(world, node), self.lasts_s)
 
@@ -326,7 +320,7 @@ class PartitionNetwork(Fault):
     def create_random(cls, random: Random, at: float) -> Fault:
         return cls(at, random.choice((True, False)), random_duration(random, 2.5), random.randrange(1 << 16))
 
-    def inject(self, world: "SimulatedWorld") -> None:
+    def inject(self, world: "RandomWorld") -> None:
         members = list(world.host_ids)
         Random(self.number).shuffle(members)
         leader = resolve_target_node(world, "leader") if self.with_leader else None
@@ -344,7 +338,7 @@ class DelayIncomingMessages(TemporaryNodeFault):
 
     max_duration_s = 1.2
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         world.network.lagging_until[node.id] = world.time.now + self.lasts_s
 
 
@@ -371,7 +365,7 @@ class MakeNetworkUnreliable(Fault):
         )
         return cls(at, random_duration(random, 3.0), profile)
 
-    def inject(self, world: "SimulatedWorld") -> None:
+    def inject(self, world: "RandomWorld") -> None:
         world.network.add_conditions(self.weather)
         world.schedule_fault_undo(self.lasts_s, partial(world.network.remove_conditions, self.weather))
 
@@ -386,7 +380,7 @@ class DropRejectionsToClients(Fault):
     def create_random(cls, random: Random, at: float) -> Fault:
         return cls(at, random_duration(random, 3.0))
 
-    def inject(self, world: "SimulatedWorld") -> None:
+    def inject(self, world: "RandomWorld") -> None:
         world.rejections_lost_until = world.time.now + self.lasts_s
 
 
@@ -404,7 +398,7 @@ class ShiftWallClock(NodeFault):
         by_ms = random.choice((-1, 1)) * random.choice((200, 3_000, 60_000))
         return cls(at, random_target_node(random), by_ms)
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         world.coverage.record_hit("clock_jumps")
         node.clock.step_wall_clock(self.by_ms)
 
@@ -420,7 +414,7 @@ class ChangeClockRate(NodeFault):
         """Draw a clock drift fault with a rate from `MIN_CLOCK_RATE` to `MAX_CLOCK_RATE`."""
         return cls(at, random_target_node(random), round(random.uniform(0.9, 1.1), 3))
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         """Set the node's clock rate. With lease reads, keep it within the drift that leases tolerate."""
         factor = CLOCK_DRIFT_FACTOR_FOR_LEASE_READS if world.settings.raft.lease_reads else 1.0
         node.clock.set_rate(1.0 + (self.rate - 1.0) * factor)
@@ -437,7 +431,7 @@ class SlowDownDisk(TemporaryNodeFault):
     def create_random(cls, random: Random, at: float) -> Fault:
         return cls(at, random_target_node(random), random_duration(random, 2.0), random.choice((0.02, 0.1, 0.4)))
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         world.coverage.record_hit("slow_disks")
         node.save_latency_s = self.save_s
         world.call_later(self.lasts_s, partial(setattr, node, "save_latency_s", 0.0))
@@ -448,7 +442,7 @@ class FillDisk(TemporaryNodeFault):
 
     max_duration_s = 5.0
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         world.coverage.record_hit("disks_filled")
         node.is_full = True
         world.schedule_fault_undo(self.lasts_s, partial(setattr, node, "is_full", False))
@@ -459,7 +453,7 @@ class StallQueueDatabase(TemporaryNodeFault):
 
     max_duration_s = 2.5
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         node.is_queue_disk_stalled = True
         world.schedule_fault_undo(self.lasts_s, partial(setattr, node, "is_queue_disk_stalled", False))
 
@@ -470,14 +464,14 @@ class StallQueueDatabase(TemporaryNodeFault):
 class KillWorker(RandomTargetFault):
     """A fault that kills a worker without releasing its jobs, and starts a replacement."""
 
-    def inject(self, world: "SimulatedWorld") -> None:
+    def inject(self, world: "RandomWorld") -> None:
         world.replace_worker(self.number)
 
 
 class AddServer(RandomTargetFault):
     """An operator's request to add a server, made during other faults to test badly timed membership changes."""
 
-    def inject(self, world: "SimulatedWorld") -> None:
+    def inject(self, world: "RandomWorld") -> None:
         outside = [id for id in world.host_ids if id not in world.current_members]
         if outside:
             world.membership_admin.change_membership("add", outside[self.number % len(outside)])
@@ -490,7 +484,7 @@ class RemoveServer(NodeFault):
     def create_random(cls, random: Random, at: float) -> Fault:
         return cls(at, "leader" if random.random() < 0.5 else random_target_node(random))
 
-    def inject_at_node(self, world: "SimulatedWorld", node: "Node") -> None:
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         """Remove the server, unless it could then disrupt the cluster indefinitely (diss. §4.2.3)."""
         raft = world.settings.raft
         if (raft.pre_vote or raft.check_quorum) and len(world.current_members) > MIN_CLUSTER_SIZE:
@@ -500,7 +494,7 @@ class RemoveServer(NodeFault):
 class RequestLeadershipTransfer(RandomTargetFault):
     """An operator's request for a leadership transfer (diss. §3.10)."""
 
-    def inject(self, world: "SimulatedWorld") -> None:
+    def inject(self, world: "RandomWorld") -> None:
         members = [0, *world.current_members]
         world.membership_admin.transfer_leadership(members[self.number % len(members)])
 
@@ -519,7 +513,7 @@ class StartFaultScript(Fault):
     def create_random(cls, random: Random, at: float) -> Fault:
         return cls(at, random.choice(tuple(FAULT_SCRIPTS)), random.randrange(1 << 16))
 
-    def inject(self, world: "SimulatedWorld") -> None:
+    def inject(self, world: "RandomWorld") -> None:
         """Start the fault script against the leader, unless a script is running. `number` seeds its choices."""
         node = resolve_target_node(world, "leader")
         if node is not None and world.fault_script is None and FaultScriptRunner.can_start(world, node):

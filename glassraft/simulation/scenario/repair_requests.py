@@ -4,7 +4,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from glassraft.replica.loop_inputs import MembershipChangeRequest, ReadConfirmed, ReadRequest, RequestResult
-from glassraft.simulation.actors.membership_admin import MembershipAdmin, MembershipChange, RequestResultForwarder
+from glassraft.simulation.world.membership_admin import MembershipAdmin, MembershipChange, RequestResultForwarder
 
 if TYPE_CHECKING:
     from glassraft.simulation.scenario.world import ScenarioWorld

@@ -23,13 +23,12 @@ from glassraft.simulation.checks.raft_invariants import PropertyViolation, RaftC
 from glassraft.simulation.scenario.network import TICK_MS, ScriptedNetwork
 from glassraft.simulation.scenario.repair_requests import ScriptedMembershipAdmin
 from glassraft.simulation.settings import Settings
-from glassraft.simulation.single_run import make_node_in_memory
 from glassraft.simulation.transcript_format import format_repair_stage
 from glassraft.simulation.world.clock import NodeClock
 from glassraft.simulation.world.node import CrashPoint, Node, SimulatedCrash
 from glassraft.simulation.world.snapshots import InMemorySnapshotStore
 from glassraft.simulation.world.swappable_node_classes import NodeComponents
-from glassraft.simulation.world.world import FIRST_PORT, SimulatedWorld
+from glassraft.simulation.world.world import FIRST_PORT, World, make_node_in_memory
 
 MAX_DELIVERIES_BEFORE_LIVELOCK: Final = 100_000
 """Number of consecutive message deliveries after which the cluster is assumed to be livelocked."""
@@ -79,7 +78,7 @@ class ScriptedClusterClock(ClusterClock):
         return {}
 
 
-class ScenarioWorld(SimulatedWorld):
+class ScenarioWorld(World):
     """A simulated cluster of running nodes n1 to nN, followed by spare nodes that are not members yet."""
 
     network: ScriptedNetwork
@@ -327,7 +326,7 @@ class ZeroDelaySnapshotStore(InMemorySnapshotStore):
         network.call_soon(self._finish_snapshot_work)
 
 
-def _make_node(world: SimulatedWorld, id: int, clock: NodeClock, random: Random) -> Node:
+def _make_node(world: World, id: int, clock: NodeClock, random: Random) -> Node:
     return make_node_in_memory(world, id, clock, random, ZeroDelaySnapshotStore)
 
 

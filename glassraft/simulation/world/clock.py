@@ -1,11 +1,6 @@
 """Simulated time, and per-node clocks that can drift and jump. No real clock is ever read."""
 
-START_WALL_CLOCK_MS = 1_700_000_000_000
-"""Unix time in milliseconds that an accurate wall clock shows at the start of a simulation."""
-
-MAX_CLOCK_RATE = 1.1
-"""Maximum rate of a node's clock, in clock seconds per simulated second."""
-MIN_CLOCK_RATE = 0.9
+from glassraft.simulation.settings import START_WALL_CLOCK_MS
 
 
 class SimulatedTime:

@@ -17,7 +17,7 @@ from glassraft.simulation.checks.raft_invariants import PropertyViolation
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
-    from glassraft.simulation.world.world import SimulatedWorld
+    from glassraft.simulation.world.world import World
 
 NetworkLink = tuple[int, int]
 """One direction of a network link, as (sender ID, receiver ID)."""
@@ -43,7 +43,7 @@ HEALTHY_NETWORK = NetworkConditions()
 class MessageWithholder:
     """A filter that withholds matching messages, then delivers them on release even if the network is partitioned."""
 
-    def __init__(self, world: "SimulatedWorld", predicate: Callable[[Message], bool]) -> None:
+    def __init__(self, world: "World", predicate: Callable[[Message], bool]) -> None:
         self._world = world
         self._predicate = predicate
         self.messages: list[Message] = []
@@ -77,7 +77,7 @@ class MessageWithholder:
 class Network:
     """The simulated network between the nodes, with its current partitions, message loss and delays."""
 
-    def __init__(self, world: "SimulatedWorld", random: Random) -> None:
+    def __init__(self, world: "World", random: Random) -> None:
         self._world = world
         self._random = random
         self.conditions = HEALTHY_NETWORK

@@ -37,7 +37,13 @@ from glassraft.simulation.world.queue_disk import QueueStorage
 from glassraft.simulation.world.raft_disk import RaftStorage
 
 if TYPE_CHECKING:
-    from glassraft.simulation.world.world import SimulatedWorld
+    from glassraft.simulation.world.world import World
+
+CRASH_POINTS = (
+    "save", "sync", "saved", "send", "apply", "commit", "answer", "elected", "first_commit",
+    "chunk", "place", "install", "installed", "compact",
+)  # fmt: skip
+"""The actions of a node, such as "send", before which a crash can be injected. "saved" is just after a save."""
 
 MAX_PEER_CLOCK_SAMPLE_AGE_S = 1.5
 """Seconds for which the wall clock time reported by a peer is used, as on a real node with short heartbeats."""
@@ -78,7 +84,7 @@ class Node:
 
     def __init__(
         self,
-        world: "SimulatedWorld",
+        world: "World",
         id: int,
         clock: NodeClock,
         random: Random,

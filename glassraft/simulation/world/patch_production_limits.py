@@ -59,6 +59,8 @@ def apply_overrides(values: ConstantOverrides) -> Iterator[Counter[str]]:
     at the time of use; a test verifies that no default argument is derived from one.
     """
     reached: Counter[str] = Counter()
+    for path in values:  # A module that is imported after the patch would keep the patched value.
+        import_module("glassraft." + OVERRIDABLE_CONSTANTS[path].watched_function.partition(":")[0])
     with ExitStack() as undo:
         modules = [module for name, module in tuple(sys.modules.items()) if name.startswith("glassraft.")]
         for path, value in values.items():

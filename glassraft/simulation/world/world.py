@@ -1,11 +1,12 @@
-"""The discrete-event loop of a simulation, which connects the nodes, network, actors and checks.
+"""The discrete-event loop of a simulation, which connects the nodes, network and checks.
 
 Events run in order of simulated time, and all randomness comes from the seed, so the same arguments give the same
-run. Each actor has its own random stream, so that removing one fault changes little else.
+run. A `World` has no load and no faults: random_world.py draws them from the seed, and scenario/world.py takes them
+from a script.
 """
 
 import heapq
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from itertools import count
 from pathlib import Path
@@ -14,47 +15,31 @@ from threading import Event
 from typing import Protocol
 
 from glassraft.jobqueue.machine.state_machine import EntryApplyResult
-from glassraft.raft.configuration import Address, Configuration
+from glassraft.raft.configuration import Address, Configuration, encode_configuration
 from glassraft.raft.extensions.reads import has_lease
 from glassraft.raft.inputs import LeaderGone
 from glassraft.raft.messages import Entry, Message
 from glassraft.raft.ready import TraceEvent
 from glassraft.replica.cluster_clock import ClusterClock
 from glassraft.replica.io_interfaces import JobNotifier
-from glassraft.rpc.leader_search import KnownNodes
-from glassraft.simulation.actors.clients import Client
-from glassraft.simulation.actors.follow_up_job_workers import WorkflowWorker
-from glassraft.simulation.actors.job_admin import JobAdmin
-from glassraft.simulation.actors.membership_admin import MembershipAdmin
-from glassraft.simulation.actors.retrying_client_call import ClientCall
-from glassraft.simulation.actors.schedule_admin import JobScheduleAdmin
-from glassraft.simulation.actors.workers import Worker
-from glassraft.simulation.checks.client_history import ClientHistory
-from glassraft.simulation.checks.coverage_observer import CoverageObserver
+from glassraft.simulation.checks.coverage_observer import CoverageCounts, CoverageObserver
 from glassraft.simulation.checks.damage_invariants import DamageChecks
 from glassraft.simulation.checks.queue_invariants import QueueChecks
 from glassraft.simulation.checks.raft_invariants import PropertyViolation, RaftChecks
-from glassraft.simulation.coverage import CoverageCounts
-from glassraft.simulation.faults.disk_damage import DiskDamage
-from glassraft.simulation.faults.disk_wipe import DiskWipeRecovery
-from glassraft.simulation.faults.kinds import CrashNextElectedLeader, Fault
-from glassraft.simulation.faults.rejoin import Rejoin
-from glassraft.simulation.faults.targeted.base import FaultScriptRunner
-from glassraft.simulation.settings import TASK_NAMES, NodeFactory, Settings
+from glassraft.simulation.settings import NodeFactory, Settings
 from glassraft.simulation.transcript_format import format_message, format_repair_stage, format_trace_event
 from glassraft.simulation.world.clock import NodeClock, SimulatedTime
+from glassraft.simulation.world.disk_damage import DiskDamage
+from glassraft.simulation.world.in_memory_files import InMemoryFiles
+from glassraft.simulation.world.membership_admin import MembershipAdmin
 from glassraft.simulation.world.network import Network
 from glassraft.simulation.world.node import CrashPoint, Node
+from glassraft.simulation.world.queue_disk import InMemoryQueueDisk
+from glassraft.simulation.world.rejoin import Rejoin
+from glassraft.simulation.world.snapshots import InMemorySnapshotStore
 from glassraft.simulation.world.swappable_node_classes import NodeComponents
 
 ScheduledCallback = Callable[[], None]
-
-CLIENT_FINDS_LEADER_PROBABILITY = 0.3
-"""Probability that a client first calls a node that considers itself the leader, even if it was deposed."""
-
-DELIVERY_AFTER_TIMEOUT_PROBABILITY = 0.02
-"""Probability that a client request arrives after its timeout, during faults in runs that use all queue operations."""
-MAX_DELAY_PAST_CLIENT_TIMEOUT_S = 3.0
 
 PEER_EXIT_DETECTION_DELAY_S = 0.001, 0.05
 """Minimum and maximum seconds until a node detects that a peer's process has exited while its host stays up."""
@@ -82,8 +67,8 @@ class NullJobNotifier(JobNotifier):
 NULL_JOB_NOTIFIER = NullJobNotifier()
 
 
-class SimulatedWorld:
-    """One simulated cluster with its event loop, network, actors and invariant checks."""
+class World:
+    """One simulated cluster with its event loop, network and invariant checks."""
 
     cluster_clock: type[ClusterClock] = ClusterClock
     """The class with which each node computes the time that the cluster agrees on, from its peers' wall clocks."""
@@ -122,25 +107,10 @@ class SimulatedWorld:
         self.queue_checks = QueueChecks()
         self.damage_checks = DamageChecks(self)
         self.disk_damage = DiskDamage(self)
-        self.history = ClientHistory(self)
         self.membership_admin = MembershipAdmin(self)
-        self.new_leader_crashes: list[CrashNextElectedLeader] = []
-        self.snapshot_receiver_crashes: list[CrashPoint] = []
-        self.fault_script: FaultScriptRunner | None = None
-        """The scripted fault sequence in progress, if any."""
         self.is_fault_free = True
         """Whether fault injection is currently switched off, as it is while the cluster recovers."""
-        self.rejections_lost_until = 0.0
-        """Simulated time, in seconds, until which responses that reject a client's command are dropped."""
-        self.clients_isolated_until = 0.0
-        """Simulated time, in seconds, until which all client messages are lost, unless the faults end first."""
-        self.fault_free_since = 0.0
         self.finished = False
-        self._client_node_lists: list[KnownNodes] = []
-        self.late_request_count = 0
-        """Number of delayed client requests that are still in flight."""
-        self.open_calls: dict[ClientCall, None] = {}
-        """Client calls in progress, in the order in which they started."""
         self.rejoins: dict[int, Rejoin] = {}
         """The latest removal and return of each node whose disk was wiped or whose Raft file was damaged."""
         self._rejoined_ids: set[int] = set()
@@ -151,18 +121,6 @@ class SimulatedWorld:
             self.nodes[id] = make_node(self, id, self._make_clock(id), self.random_stream(f"n{id}"))
         for node in self.nodes.values():
             node.start()
-        self.clients = [
-            Client(self, f"c{number}", self.random_stream(f"c{number}"), concurrency, settings.client_interval_s)
-            for number, concurrency in enumerate(settings.client_concurrency, 1)
-        ]
-        self.admins: list[JobScheduleAdmin | JobAdmin | DiskWipeRecovery] = []
-        """The simulated administrators, which manage jobs, job schedules and the recovery of a wiped node."""
-        if settings.max_schedules:
-            self.admins.append(JobScheduleAdmin(self, self.random_stream("planner"), settings.max_schedules))
-        if settings.mixed_workload:
-            self.admins.append(JobAdmin(self, self.random_stream("steward")))
-        self._worker_counter = count(1)
-        self.workers = [self._make_worker(slot) for slot in range(settings.workers)]
 
     def random_stream(self, name: str) -> Random:
         """Return an independent random stream derived from the seed and `name`."""
@@ -178,14 +136,6 @@ class SimulatedWorld:
         random = self.random_stream(f"clock {id}")
         offset_ms = int(random.uniform(-0.5, 0.5) * self.settings.clock_skew_s * 1000)
         return NodeClock(self.time, 1.0, offset_ms)
-
-    def _make_worker(self, slot: int) -> Worker:
-        """Create a worker for position `slot`, which determines its tasks, so a replacement supports the same ones."""
-        name = f"w{next(self._worker_counter)}"
-        if self.settings.specialised_workers:
-            self.queue_checks.tasks_by_worker[name] = frozenset({TASK_NAMES[slot]})
-        make_worker = WorkflowWorker if self.settings.mixed_workload else Worker
-        return make_worker(self, name, self.random_stream(name), prefetches=self.settings.prefetch)
 
     # Event loop
 
@@ -227,50 +177,12 @@ class SimulatedWorld:
 
     # Random choices
 
-    def random_chance(self, probability: float) -> bool:
-        return self._random.random() < probability
-
     def should_batch_inputs(self) -> bool:
         """Decide randomly whether a node waits briefly for more messages and requests, to process them together."""
         return self._random.random() < self.settings.batch_probability
 
-    def make_client_node_list(self) -> KnownNodes:
-        """Return a new client's list of node addresses, and keep it so that faults can redirect the client."""
-        known = KnownNodes(list(self.addresses.values()))
-        self._client_node_lists.append(known)
-        return known
-
-    def set_clients_known_leader(self, leader: Node) -> None:
-        """Make every client treat the given node as the leader."""
-        for known in self._client_node_lists:
-            known.leader = self.host_ids.index(leader.id)
-
-    def maybe_pick_leader_for_client(self) -> int | None:
-        """Sometimes return the index of a node that considers itself the leader, even if deposed; otherwise None."""
-        if self.client_random.random() >= CLIENT_FINDS_LEADER_PROBABILITY:
-            return None
-        leaders = self.leaders
-        return self.host_ids.index(self.client_random.choice(leaders).id) if leaders else None
-
     def random_client_latency_s(self) -> float:
         return self.client_random.uniform(0.001, 0.008)
-
-    def should_deliver_after_timeout(self) -> bool:
-        """Decide randomly whether a client request arrives only after the client has timed out."""
-        is_possible = self.settings.mixed_workload and not self.is_fault_free
-        return is_possible and self.client_random.random() < DELIVERY_AFTER_TIMEOUT_PROBABILITY
-
-    def random_delay_past_timeout_s(self) -> float:
-        """Return a random number of seconds by which a late request misses the client's timeout."""
-        return self.client_random.uniform(0.0, MAX_DELAY_PAST_CLIENT_TIMEOUT_S)
-
-    def is_client_message_lost(self) -> bool:
-        """Decide randomly whether a message between a client and a node is lost. Loss occurs only during faults."""
-        if self.is_fault_free:
-            return False
-        return (
-            self.time.now < self.clients_isolated_until or self.client_random.random() < self.settings.client_loss_rate
-        )
 
     # Nodes
 
@@ -303,26 +215,10 @@ class SimulatedWorld:
         """Return the object that wakes clients who wait on this node for jobs to finish."""
         return NULL_JOB_NOTIFIER
 
-    def crash_node(self, node: Node, down_s: float, *, power: bool) -> None:
-        """Kill the node's process, or cut its power if `power` is true, and restart it after `down_s` seconds."""
-        if node.replica is None or self.is_fault_free:  # A postponed crash can outlast its fault phase.
-            return
-        if node.clock.busy_until > self.time.now:  # Wait for the iteration to finish.
-            return self.call_at(node.clock.busy_until, partial(self.crash_node, node, down_s, power=power))
-        self._stop_process(node, power)
-        self.schedule_fault_undo(down_s, partial(self.restart_node, node))
-
     def restart_node(self, node: Node) -> None:
         """Start the node's process, unless it is running, has been replaced, or waits for its removal."""
         if node.replica is None and self.nodes[node.id] is node:
             node.start()
-
-    def wipe_disk(self, node: Node, down_s: float) -> None:
-        """Cut the node's power and treat its disk as lost. The old disk is kept, so that checks can consult it."""
-        self._stop_process(node, power=True)
-        recovery = self.rejoins[node.id] = DiskWipeRecovery(self, node.id)
-        self.admins.append(recovery)
-        self.call_later(down_s, recovery.try_next_recovery_step)
 
     def replace_with_empty_node(self, id: int) -> None:
         """Replace a node with one that has the same ID and empty disks, and start it."""
@@ -412,9 +308,7 @@ class SimulatedWorld:
         self.damage_checks.on_trace_event(node, event)
         self.coverage_observer.on_trace_event(node, event)
         if event.event == "role" and event.fields["role"] == "leader":
-            if self.new_leader_crashes:
-                self.new_leader_crashes.pop().arm_crash_on_new_leader(self, node)
-            node.crash_if_planned("elected")
+            self._on_elected(node)
         elif (
             node.crash_points
             and event.event == "commit"
@@ -422,6 +316,9 @@ class SimulatedWorld:
             and self._is_first_commit_in_term(node, event)
         ):
             node.crash_if_planned("first_commit")
+
+    def _on_elected(self, node: Node) -> None:
+        node.crash_if_planned("elected")
 
     def _is_first_commit_in_term(self, node: Node, event: TraceEvent) -> bool:
         return node.server.log.term_at(event.fields["was"]) != event.term
@@ -450,9 +347,6 @@ class SimulatedWorld:
         self.coverage_observer.on_entry_applied(entry, outcome)
 
     def before_snapshot_chunk_write(self, node: Node) -> None:
-        """Arm any crash that is planned for the next snapshot receiver, just before this node writes a chunk."""
-        if self.snapshot_receiver_crashes:
-            node.crash_points.append(self.snapshot_receiver_crashes.pop())
         node.crash_if_planned("chunk")
 
     def on_snapshot_installed(self, node: Node, applied_before: int) -> None:
@@ -461,12 +355,10 @@ class SimulatedWorld:
         self.queue_checks.on_snapshot_installed(node)
 
     def on_raft_loop_finished(self, node: Node) -> None:
-        """Check the invariants after a node has handled its inputs, and resume any fault script that waits."""
+        """Check the invariants after a node has handled its inputs."""
         self.checks.on_raft_loop_finished(node)
         if node.server.flow_control.paused_followers:
             self.coverage.record_hit("turns_that_spared")
-        if self.fault_script is not None:
-            self.fault_script.check_wait_condition()
         unanswered = node.uplink.unanswered_requests()
         if unanswered:
             raise PropertyViolation(
@@ -482,45 +374,24 @@ class SimulatedWorld:
         if self.network.cut_links:
             self.coverage.record_hit("reads_during_a_partition")
 
-    # Faults
 
-    def start_fault_phase(self, faults: Iterable[Fault]) -> None:
-        """Start a period of fault injection, and schedule each fault at its offset from the current time."""
-        self.is_fault_free = False
-        for fault in faults:
-            self.call_later(fault.at, partial(self._inject_fault, fault))
+def make_node_in_memory(
+    world: World,
+    id: int,
+    clock: NodeClock,
+    random: Random,
+    make_snapshots: Callable[[Node, InMemoryQueueDisk], InMemorySnapshotStore] = InMemorySnapshotStore,
+) -> Node:
+    """Create a node whose disks are in memory."""
 
-    def _inject_fault(self, fault: Fault) -> None:
-        if self.is_fault_free:
-            return
-        self.add_transcript_line(f"fault: {fault}")
-        fault.inject(self)
+    def effect(name: str) -> None:
+        node.crash_if_planned(name)
 
-    def end_all_faults(self) -> None:
-        """End fault injection: undo all faults, repair the network, and restart or resume the nodes."""
-        self.add_transcript_line("all faults heal")
-        self.is_fault_free = True
-        self.fault_free_since = self.time.now
-        self.new_leader_crashes.clear()
-        self.snapshot_receiver_crashes.clear()
-        if self.fault_script is not None:
-            self.fault_script.stop_and_undo_faults()
-        undo, self._pending_undos = list(self._pending_undos.values()), {}
-        for action in undo:
-            action()
-        self.network.heal()
-        for node in self.nodes.values():
-            node.crash_points.clear()
-            node.save_latency_s = 0.0
-            node.is_queue_disk_stalled = False
-            node.is_full = False
-            self.restart_node(node)
-            node.resume()
-
-    def replace_worker(self, index: int) -> None:
-        """Kill the worker in slot `index`, modulo the number of workers, and start a replacement."""
-        slot = index % len(self.workers)
-        if self.workers[slot].held_jobs:
-            self.coverage.record_hit("workers_died")
-        self.workers[slot].kill()
-        self.workers[slot] = self._make_worker(slot)
+    disk = world.components.make_disk(effect)
+    initial_configuration = encode_configuration(world.initial_configuration(id), world.addresses, 0)
+    queue = InMemoryQueueDisk(effect, world.components.store, disk, initial_configuration)
+    files = InMemoryFiles(id, disk, queue, world.initial_configuration(id))
+    if id in world.nodes and isinstance(replaced := world.nodes[id].files, InMemoryFiles):
+        files.repair_count = replaced.repair_count
+    node = Node(world, id, clock, random, disk, queue, files, lambda node: make_snapshots(node, queue))
+    return node

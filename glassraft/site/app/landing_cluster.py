@@ -14,12 +14,11 @@ from glassraft.gui.controllers.base import ClusterOperation, NodeOperation, Read
 from glassraft.gui.event_sources.base import EventBatch, EventBatchOrStatusUpdate, NodeConnectionStatus, wall_clock
 from glassraft.raft.settings import Settings as RaftSettings
 from glassraft.simulation.actors.workers import Worker
-from glassraft.simulation.settings import Settings
-from glassraft.simulation.single_run import make_node_in_memory
-from glassraft.simulation.world.clock import START_WALL_CLOCK_MS
+from glassraft.simulation.random_world import RandomWorld
+from glassraft.simulation.settings import START_WALL_CLOCK_MS, Settings
 from glassraft.simulation.world.node import Node
 from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COMPONENTS
-from glassraft.simulation.world.world import SimulatedWorld
+from glassraft.simulation.world.world import make_node_in_memory
 
 SETTINGS: Final = Settings(
     nodes=5,
@@ -52,7 +51,7 @@ class _ReliableWorker(Worker):
         self._world.call_later(JOB_DURATION_S, lambda: self._complete_jobs_together([(job, token)]))
 
 
-class _ClickableWorld(SimulatedWorld):
+class _ClickableWorld(RandomWorld):
     """A simulation whose only faults are the nodes that the user kills."""
 
     def __init__(self, directory: Path) -> None:

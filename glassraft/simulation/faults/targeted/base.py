@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from glassraft.raft.messages import Message
+    from glassraft.simulation.random_world import RandomWorld
     from glassraft.simulation.world.network import MessageWithholder, NetworkLink
     from glassraft.simulation.world.node import Node
-    from glassraft.simulation.world.world import SimulatedWorld
 
 WaitCondition = Callable[[], bool] | float
 """The wait between two steps of a scripted fault sequence: until a predicate is true, or a number of seconds."""
@@ -38,7 +38,7 @@ class FaultScriptRunner:
 
     def __init__(
         self,
-        world: "SimulatedWorld",
+        world: "RandomWorld",
         leader: "Node",
         seed: int,
         script: Callable[["FaultScriptRunner"], FaultScript],
@@ -63,7 +63,7 @@ class FaultScriptRunner:
         self._script = script(self)
 
     @staticmethod
-    def can_start(world: "SimulatedWorld", leader: "Node") -> bool:
+    def can_start(world: "RandomWorld", leader: "Node") -> bool:
         """Return True if there are at least three voters, all are running, and the leader is one of them."""
         voters = leader.server.configuration.voters
         running = [node.id for node in world.running_nodes if node.id in voters]

@@ -8,8 +8,8 @@ from glassraft.replica.loop_inputs import ReadConfirmed, ReadRequest, RequestRes
 from glassraft.simulation.faults.targeted.base import FaultScript, FaultScriptRunner, has_committed_in_term
 
 if TYPE_CHECKING:
+    from glassraft.simulation.random_world import RandomWorld
     from glassraft.simulation.world.node import Node
-    from glassraft.simulation.world.world import SimulatedWorld
 
 REPEATED_READ_COUNT: Final = 12
 
@@ -17,7 +17,7 @@ REPEATED_READ_COUNT: Final = 12
 class _StaleReadCheckCallback:
     """The response handle of a read that has no client and is sent only to detect stale results."""
 
-    def __init__(self, world: "SimulatedWorld", node: "Node") -> None:
+    def __init__(self, world: "RandomWorld", node: "Node") -> None:
         self._world = world
         self._node = node
         self._committed_before = world.checks.commit_index
@@ -28,12 +28,12 @@ class _StaleReadCheckCallback:
             self._world.on_read_served(self._node, self._committed_before)
 
 
-def send_read(world: "SimulatedWorld", leader: "Node") -> None:
+def send_read(world: "RandomWorld", leader: "Node") -> None:
     if leader.replica is not None:
         leader.deliver_input(ReadRequest(_StaleReadCheckCallback(world, leader)))
 
 
-def send_repeated_reads(world: "SimulatedWorld", leader: "Node") -> None:
+def send_repeated_reads(world: "RandomWorld", leader: "Node") -> None:
     """Schedule reads to a leader at regular intervals, for as long as its read lease could last."""
     for number in range(REPEATED_READ_COUNT):
         world.call_later(

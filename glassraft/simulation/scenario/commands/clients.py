@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
+from glassraft.jobqueue.machine.jobs.submit import DEFAULT_QUEUE
 from glassraft.replica.loop_inputs import (
     CommandApplied,
     CommandRequest,
@@ -22,7 +23,6 @@ from glassraft.replica.loop_inputs import (
     ReadRequest,
     RequestResult,
 )
-from glassraft.simulation.actors.workers import DEFAULT_QUEUE
 from glassraft.simulation.scenario.syntax import (
     ScenarioError,
     check_arg_count,

@@ -11,7 +11,6 @@ from glassraft.raft.messages import LogPosition
 from glassraft.raft.rules import Rules
 from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
-from glassraft.simulation.mutants.raft import MUTANTS
 from glassraft.simulation.scenario.syntax import (
     ScenarioError,
     check_arg_count,
@@ -107,11 +106,11 @@ def _build_raft_settings(cluster_options: dict[str, str]) -> Settings:
 
 def _build_node_components(cluster_options: dict[str, str], student_server: type[Server] | None) -> NodeComponents:
     """Return the node implementation that the script's options select: broken rule, no-op entries, backtracking."""
-    components = (
-        MUTANTS[parse_choice(cluster_options["broken"], MUTANTS, "broken rule")].components
-        if "broken" in cluster_options
-        else UNMUTATED_NODE_COMPONENTS
-    )
+    components = UNMUTATED_NODE_COMPONENTS
+    if "broken" in cluster_options:
+        from glassraft.simulation.mutants.raft import MUTANTS  # Imported lazily, because it loads the random faults.
+
+        components = MUTANTS[parse_choice(cluster_options["broken"], MUTANTS, "broken rule")].components
     if student_server is not None:
         components = replace(components, server=student_server)
     if not parse_on_off(cluster_options.get("empty_entries", "on"), "empty_entries"):

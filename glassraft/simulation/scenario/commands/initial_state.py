@@ -11,6 +11,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.jobqueue.commands import commands
+from glassraft.jobqueue.machine.jobs.submit import DEFAULT_QUEUE
 from glassraft.raft.configuration import Configuration, encode_configuration
 from glassraft.raft.messages import (
     AppendEntries,
@@ -23,7 +24,6 @@ from glassraft.raft.messages import (
 )
 from glassraft.raft.progress import Progress
 from glassraft.raft.ready import HardState
-from glassraft.simulation.actors.workers import DEFAULT_QUEUE
 from glassraft.simulation.checks.raft_invariants import RunLengthLogTerms, term_at_index
 from glassraft.simulation.scenario.syntax import (
     ScenarioError,

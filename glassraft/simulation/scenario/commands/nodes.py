@@ -3,8 +3,6 @@
 import math
 from typing import TYPE_CHECKING
 
-from glassraft.simulation.faults.disk_wipe import WIPED_NODE_BOOTSTRAP_RANDOM_SEED, make_bootstrap_reply
-from glassraft.simulation.faults.kinds import CRASH_POINTS
 from glassraft.simulation.scenario.syntax import (
     ScenarioError,
     check_arg_count,
@@ -13,7 +11,8 @@ from glassraft.simulation.scenario.syntax import (
     parse_positive_int,
     scenario_command,
 )
-from glassraft.simulation.world.node import CrashPoint
+from glassraft.simulation.world.node import CRASH_POINTS, CrashPoint
+from glassraft.simulation.world.rejoin import WIPED_NODE_BOOTSTRAP_RANDOM_SEED, make_bootstrap_reply
 from glassraft.simulation.world.snapshots import DISK_STALL_POLL_INTERVAL_S
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ all its files, and does what a real node does:
                 no part in Raft, and ask to be removed. The stages "removed", "rejoining" and "done" follow.
 
 While faults are injected, the process can be killed at each step. This module injects whatever it is asked to.
-damage_kinds.py keeps the random faults inside the guarantee.
+faults/damage_kinds.py keeps the random faults inside the guarantee.
 """
 
 import re
@@ -20,16 +20,16 @@ from typing import TYPE_CHECKING, Final
 from glassraft.jobqueue.machine.state_machine import OutOfOrderEntry
 from glassraft.raft.messages import EMPTY_LOG_POSITION, LogPosition
 from glassraft.replica.disk_damage import LostAcknowledgedEntries
-from glassraft.simulation.actors.membership_admin import MembershipChange, RequestResultForwarder
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
-from glassraft.simulation.faults.rejoin import Rejoin
 from glassraft.simulation.world.damageable_files import DamageKind, DamageTarget
+from glassraft.simulation.world.membership_admin import MembershipChange, RequestResultForwarder
+from glassraft.simulation.world.rejoin import Rejoin
 from glassraft.storage.node_identity import DamagedFile, DamagedQueueFile, DamagedRaftFile
 from glassraft.storage.repair import RepairRefused
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
-    from glassraft.simulation.world.world import SimulatedWorld
+    from glassraft.simulation.world.world import World
 
 KILL_DURING_REPAIR_PROBABILITY: Final = 0.15
 """Probability that a node's process is killed at a step of its repair, while faults are being injected."""
@@ -45,7 +45,7 @@ def _describe(cause: Exception | str) -> str:
 class DiskDamage:
     """The damage injected into a world's nodes, and the repairs that are in progress."""
 
-    def __init__(self, world: "SimulatedWorld") -> None:
+    def __init__(self, world: "World") -> None:
         self._world = world
         self._random = world.random_stream("disk damage")
         self.refusals: dict[int, str] = {}
@@ -213,7 +213,7 @@ class SelfRepair(Rejoin):
     The current step is durable. A kill loses only the replies that the process was waiting for.
     """
 
-    def __init__(self, world: "SimulatedWorld", id: int) -> None:
+    def __init__(self, world: "World", id: int) -> None:
         super().__init__(world, id, "remove" if world.components.repair_rules.must_be_removed_first() else "set aside")
         self._down_until = 0.0
 

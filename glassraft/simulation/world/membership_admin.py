@@ -15,21 +15,19 @@ from glassraft.replica.loop_inputs import (
     RequestNotServed,
     RequestResult,
 )
+from glassraft.simulation.transcript_format import OUTCOME_UNKNOWN_REASONS
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
-    from glassraft.simulation.world.world import SimulatedWorld
+    from glassraft.simulation.world.world import World
 
 MembershipChange = Literal["add", "remove"]
-
-OUTCOME_UNKNOWN_REASONS = frozenset({"deposed", "no_quorum", "shutting_down"})
-"""Reasons for a failed request, such as lost leadership, after which its command may still take effect."""
 
 
 class MembershipAdmin:
     """A simulated operator that sends membership changes and leadership transfers to the newest leader."""
 
-    def __init__(self, world: "SimulatedWorld") -> None:
+    def __init__(self, world: "World") -> None:
         self._world = world
 
     def change_membership(self, change: MembershipChange, server: int) -> None:
