@@ -18,6 +18,7 @@ from tests.support.scripts import ROOT
 
 PAGES = [
     ROOT / "README.md",
+    ROOT / "CONTRIBUTING.md",
     *sorted((ROOT / "docs").rglob("*.md")),
     *sorted((ROOT / "glassraft" / "raft").glob("*.md")),
     ROOT / "logs" / "README.md",
