@@ -224,7 +224,7 @@ def simplify_layout(
     Without `has_history`, the time panel has room only for its buttons.
     """
     if not has_history:
-        boxes = boxes | {"time": boxes["time"]._replace(y0=boxes["time"].y1 - (80 if is_one_column(boxes) else 44))}
+        boxes = boxes | {"time": boxes["time"]._replace(y0=boxes["time"].y1 - (80 if is_one_column(boxes) else 62))}
     if is_one_column(boxes):  # A page shows a lesson's text below the column.
         order = ("header", "cluster", "logs", "time") if is_lesson else ("header", "tabs", "cluster", "time", "logs")
         heights = {name: box.height for name, box in boxes.items()} | {"tabs": SUMMARY_HEIGHT - 20}
