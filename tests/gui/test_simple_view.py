@@ -179,6 +179,20 @@ def test_first_election_is_played_from_its_beginning_however_late_the_window_ope
     ]
 
 
+def test_election_that_was_paused_continues_after_resume(open_window, progress):
+    driver = open_window(LateSource(5), MEMBERS)
+    driver.window.use_saved_view(progress)
+    driver.wait_until(lambda: "n3 is a candidate" in summary_text(driver))
+    driver.press(" ")
+    driver.wait_for_frames(300)
+    assert "Paused." in summary_text(driver)
+    assert "slow motion" not in " ".join(panel_texts(driver, "cluster"))
+    driver.press(" ")
+    driver.wait_for_frames(2)
+    assert "n3 is a candidate" in summary_text(driver)
+    driver.wait_until(lambda: driver.window.playback.model is driver.window.model, 15)
+
+
 # The summary
 
 
