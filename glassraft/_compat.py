@@ -1,7 +1,7 @@
 """Keeps programs written against earlier releases working, by applying the aliases in _aliases.txt.
 
-An old path imports the same module object as the current path, and `python -m` accepts either. `MEMBERS` restores
-attributes of classes. `glassraft/__init__.py` imports this file, so Python 3.6 must be able to run it.
+An old path imports the same module object as the current path, and `python -m` accepts either. _compat_members.py
+restores members and parameters. `glassraft/__init__.py` imports this file, so Python 3.6 must be able to run it.
 """
 
 import os
@@ -86,7 +86,7 @@ class AliasFinder:
         module = fullname[len(PREFIX) :]
         if module in MODULES:
             return ModuleSpec(fullname, _OldPathLoader(PREFIX + MODULES[module]))  # type: ignore[arg-type]
-        if module in SECTIONS or module in MEMBERS or module in self._moved_packages or _evaluation_command(module):
+        if module in SECTIONS or module in self._moved_packages or _evaluation_command(module):
             for finder in sys.meta_path:
                 if type(finder).__module__ == __name__ or not hasattr(finder, "find_spec"):
                     continue
@@ -134,9 +134,9 @@ class _OldNamesLoader:
         module.__loader__ = module.__spec__.loader = self._loader
         self._loader.exec_module(module)
         _add_old_names(module)
-        for class_name, members in MEMBERS.get(module.__name__[len(PREFIX) :], {}).items():
-            for name, member in members.items():
-                setattr(getattr(module, class_name), name, member)
+        path = module.__name__[len(PREFIX) :]
+        if any(not old.isidentifier() for old in _aliases_in(path, "=", "->")):
+            import_module(PREFIX + "_compat_members").restore(module, _aliases_in(path, "="), _aliases_in(path, "->"))
 
 
 def _add_old_names(module: ModuleType) -> None:
@@ -170,52 +170,4 @@ def _add_old_names(module: ModuleType) -> None:
 
     namespace["__getattr__"] = get_old_name
     if "__all__" in namespace:
-        namespace["__all__"] = [*namespace["__all__"], *_aliases_in(path, "=", ":=")]
-
-
-class _MovedAttribute:
-    """An attribute that is now found at a dotted path. Unlike a property, it lets a subclass assign its own value."""
-
-    def __init__(self, path: str) -> None:
-        self._path = path
-
-    def __get__(self, instance: "Any", owner: "type | None" = None) -> "Any":
-        if instance is None:
-            return self
-        for name in self._path.split("."):
-            instance = getattr(instance, name)
-        return instance
-
-
-def _run_course_window(course: "Any", *target: object) -> None:
-    """Open a lesson or the quiz in a course window on Tk, and block until the user returns to the course."""
-    course.navigate(target)
-    opener = course.surface.opener
-    while opener.lesson_window is not None and opener.lesson_window.is_open:
-        opener.lesson_window.surface.run()
-
-
-def _run_lesson(course: "Any", lesson: "Any") -> None:
-    _run_course_window(course, "lesson", lesson.number)
-
-
-def _run_quiz(course: "Any") -> None:
-    _run_course_window(course, "quiz")
-
-
-MEMBERS: "dict[str, dict[str, dict[str, object]]]" = {
-    "gui.windows.base": {"Window": {"root": _MovedAttribute("surface.root")}},
-    "gui.windows.course": {
-        "CourseWindow": {"teach": _run_lesson, "run_lesson": _run_lesson, "ask": _run_quiz, "run_quiz": _run_quiz}
-    },
-    "gui.windows.page_window": {
-        "PageWindow": {
-            "size": _MovedAttribute("surface.size_px"),
-            **{name: _MovedAttribute("surface." + name) for name in ("fonts", "painters", "scale")},
-        }
-    },
-    "gui.windows.panels": {
-        "WindowPanels": {name: _MovedAttribute("_surface." + name) for name in ("fonts", "menu", "painters", "scale")}
-    },
-}
-"""The former attributes and methods of classes, by current module and class. Those of windows need a Tk surface."""
+        namespace["__all__"] = [*namespace["__all__"], *filter(str.isidentifier, _aliases_in(path, "=", ":="))]
