@@ -23,7 +23,7 @@ from typing import Any
 from xmlrpc.client import Fault, ServerProxy, Transport
 from xmlrpc.server import SimpleXMLRPCServer
 
-HOST = "127.0.0.1"  # There is no authentication, so only this machine may connect.
+HOST = "127.0.0.1"  # Calls are not authenticated, so only this machine may connect.
 PORTS = [7501, 7502, 7503]
 HEARTBEAT_S = 0.1
 ELECTION_TIMEOUT_S = (0.6, 1.2)
@@ -61,7 +61,7 @@ class Server:
     def __init__(self, raft_class: Any, id: int, ports: dict[int, int]) -> None:
         self.lab = sys.modules["glassraft.lab"]  # The message classes, which the Raft file has imported.
         self.raft = raft_class(id, [peer for peer in ports if peer != id], self)
-        self.lock = threading.Condition()  # Guards all state. Waiting on it releases it.
+        self.lock = threading.Condition()  # Guards all state. It is reentrant, and `wait_for` releases it.
         # A full outbox drops its oldest request, so nothing piles up for a dead peer. Raft tolerates the loss.
         self.outboxes: dict[int, deque[Any]] = {peer: deque(maxlen=16) for peer in self.raft.peers}
         self.queue = JobQueue()
@@ -75,7 +75,7 @@ class Server:
                 self.raft.log = [self.lab.Entry(*entry) for entry in log]
             except (ValueError, TypeError):  # Starting empty would forget a vote and acknowledged entries.
                 sys.exit(f"{self.path} is damaged. Run without this node, or delete all nodes' files to start again.")
-        self.persist()  # The previous process may have died before it had synced the file.
+        self.persist()  # The previous process may have died between the rename and the directory's sync.
         self.reset_election_timer()
         self.handle(self.raft.on_start)
 
@@ -133,7 +133,7 @@ class Server:
         self.applied_index += 1
         result = self.queue.apply(self.applied_index, json.loads(entry.command or "[]"))  # None is also a no-op.
         self.log_event("applied", index=self.applied_index, command=entry.command)
-        if (self.applied_index, entry) in self.results:  # Another leader's entry at this index has another term.
+        if (self.applied_index, entry) in self.results:  # Not so if a later leader has replaced the client's entry.
             self.results[self.applied_index, entry] = json.dumps(result)
 
     # The XML-RPC methods. A reply leaves after the handler has returned, and therefore after it has persisted.
@@ -156,7 +156,7 @@ class Server:
         with self.lock:
             if self.raft.role != "leader":
                 raise Fault(1, "not the leader")
-            key = (len(self.raft.log), self.lab.Entry(self.raft.current_term, command))
+            key = (len(self.raft.log), self.lab.Entry(self.raft.current_term, command))  # What Raft will append.
             self.results[key] = None
             self.handle(self.raft.on_command, command)
             self.lock.wait_for(lambda: self.results[key], COMMIT_TIMEOUT_S)
