@@ -32,9 +32,9 @@ class NodeAddress:
     """The ID and address of a node.
 
     Args:
-        id: The node ID, from 1 to 999.
+        id: The node ID, from 1 to 999. Node 3 is displayed as `n3`, and its files are `node-3.*`.
         host: The IP address or host name at which peers and clients reach the node.
-        port: The TCP port on which the node listens.
+        port: The TCP port on which the node listens, at every local address to which its host resolves.
     """
 
     id: int
@@ -64,7 +64,8 @@ class Timings:
 
     Args:
         heartbeat_ms: Milliseconds between the leader's heartbeats.
-        election_timeout_ms: The range, in milliseconds, from which each election timeout is drawn.
+        election_timeout_ms: The range, in milliseconds, from which each election timeout is drawn. Its minimum must
+            be at least three heartbeats, and a narrow range causes split votes.
     """
 
     heartbeat_ms: int = 100
@@ -83,16 +84,22 @@ class Timings:
 
 @dataclass(frozen=True, slots=True)
 class RaftOptions:
-    """Optional Raft optimisations that an operator can turn on or off."""
+    """Optional Raft optimisations that an operator can turn on or off.
+
+    Args:
+        lease_reads: Whether the leader serves reads under a read lease, which relies on the nodes' clocks
+            (diss. §6.4.1).
+        quick_elections: Whether followers start an election as soon as the leader's process exits, without waiting
+            for a timeout.
+        fewer_messages: Whether the leader defers and batches entries for followers that are not needed for a majority.
+        pre_vote: Whether a node checks that it could win before it increments its term and starts an election
+            (diss. §9.6).
+    """
 
     lease_reads: bool = False
-    """Whether the leader serves reads under a read lease, which relies on the nodes' clocks (diss. §6.4.1)."""
     quick_elections: bool = True
-    """Whether followers start an election as soon as the leader's process exits, without waiting for a timeout."""
     fewer_messages: bool = True
-    """Whether the leader defers and batches entries for followers that are not needed for a majority."""
     pre_vote: bool = True
-    """Whether a node checks that it could win before it increments its term and starts an election (diss. §9.6)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,8 +107,8 @@ class Limits:
     """Resource limits for a node, such as the maximum request size, connection count and retained log length.
 
     Args:
-        max_body_bytes: Maximum size of a request body.
-        max_connections: Maximum number of concurrent client connections per node.
+        max_body_bytes: Maximum size of a request body. A larger request gets HTTP 413 before it is read.
+        max_connections: Maximum number of concurrent client connections per node. Peers can connect beyond it.
         max_batch_entries: Maximum number of entries in one AppendEntries.
         max_batch_bytes: Maximum size of the commands in one AppendEntries. A single larger command is still sent.
         kept_log_entries: Number of entries that log compaction retains for followers that are slightly behind.
@@ -126,7 +133,8 @@ class DiskSettings:
 
     Args:
         min_free_bytes: The free space below which the node considers its disk nearly full.
-        min_free_percent: The same limit as a percentage of the disk. Either limit suffices.
+        min_free_percent: The same limit as a percentage of the disk. The larger applies, so set both to 0 to reserve
+            nothing.
         scrub_interval_s: Seconds between the starts of two passes that verify all stored data.
     """
 
@@ -153,7 +161,7 @@ class WorkerSettings:
     """Settings for the worker that cluster.py starts.
 
     Args:
-        slots: Number of jobs that the worker runs concurrently.
+        slots: Number of jobs that the worker runs concurrently, and the default of `worker --concurrency`.
     """
 
     slots: int = 2
@@ -164,7 +172,7 @@ class Config:
     """A validated cluster configuration, as returned by `load` and `parse`.
 
     Args:
-        cluster: The cluster's name.
+        cluster: The cluster's name. A node rejects the data files of a cluster with another name.
         nodes: The initial members of a new cluster.
         timings: The heartbeat interval and election timeout.
         raft: Optional Raft optimisations.
@@ -172,14 +180,15 @@ class Config:
         disk: The disk space that each node keeps free, and how often it verifies its files.
         folders: The data and log directories.
         worker: Settings for the worker that cluster.py starts.
-        log_events: Whether nodes write event files.
-        allow_faults: Whether nodes accept injected link faults (`SetLinks`).
+        log_events: Whether nodes write event files. Without them, a run can be watched but not replayed.
+        allow_faults: Whether nodes let the window cut, delay or drop their messages (`SetLinks`).
         path: The file from which the configuration was read.
         secrets: The secrets file, or None if authentication is off.
         tls: The directory of certificates, or None if TLS is off.
         access: "required" to enforce secrets and TLS, or "offered" to make them optional during a migration.
         warnings: Messages about questionable settings, to be shown once at startup.
-        student_raft: The file from the lab whose Raft the nodes run, or None for Glassraft's own.
+        student_raft: The file from the lab whose Raft the nodes run, or None for Glassraft's own. It overrides
+            `cluster`, `folders`, `raft` and the disk reserve, so that no other cluster's files are opened.
     """
 
     cluster: str

@@ -22,7 +22,7 @@ from glassraft.lab import budgets
 from glassraft.rpc.xmlrpc_faults import FAULT_KIND_BY_NAME
 from glassraft.simulation.scenario.interpreter import format_command_help
 from glassraft.simulation.scenario.transcript import regenerate_transcript
-from tests.docs import api_reference, wire_reference
+from tests.docs import api_reference, option_reference, wire_reference
 from tests.lab.mistakes import MISTAKES
 from tests.support.scripts import ROOT
 
@@ -119,6 +119,9 @@ def errors_tree(error: type[GlassraftError] = GlassraftError, depth: int = 0) ->
 
 
 SECTION_GENERATORS: dict[tuple[str, str], Callable[[], Sequence[str]]] = {
+    ("config.md", "keys"): option_reference.config_keys_table,
+    ("reference/cli.md", "commands"): option_reference.commands_table,
+    ("reference/options.md", "options"): option_reference.job_options_table,
     ("reference/options.md", "states"): states_table,
     ("reference/options.md", "transitions"): transitions_table,
     ("reference/options.md", "settings"): settings_table,

@@ -1,23 +1,15 @@
-"""Tests that the reference pages cover every job option, configuration key, public name and command."""
+"""Tests that the reference pages cover every configuration key and public name."""
 
-import argparse
 import re
 from dataclasses import fields
 
 import glassraft
-from glassraft.cli.app import build_parser
 from glassraft.config import model
-from glassraft.jobqueue.commands import job_options
 from tests.support.scripts import ROOT
 
 
 def read_page(name: str) -> str:
     return (ROOT / "docs" / name).read_text(encoding="utf-8")
-
-
-def test_every_job_option_is_documented() -> None:
-    page = read_page("reference/options.md")
-    assert [option for option in job_options.JOB_OPTION_VALIDATORS if f"`{option}`" not in page] == []
 
 
 def test_every_key_of_a_config_section_is_documented() -> None:
@@ -36,8 +28,3 @@ def test_every_key_of_a_config_section_is_documented() -> None:
 def test_api_page_lists_exactly_the_public_names() -> None:
     listed = re.findall(r'^<a id="glassraft\.(\w+)"></a>$', read_page("reference/api.md"), re.MULTILINE)
     assert set(listed) == set(glassraft.__all__)
-
-
-def test_every_command_is_in_the_overview() -> None:
-    [commands] = [each for each in build_parser()._actions if isinstance(each, argparse._SubParsersAction)]
-    assert [name for name in commands.choices if f"`{name}`" not in read_page("reference/cli.md")] == []
