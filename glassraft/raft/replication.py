@@ -96,7 +96,7 @@ def is_current_reply(server: "CoreServer", reply: AppendEntriesReply) -> bool:
     return (
         server.role == "leader"
         and server.rules.acknowledgement_counts(reply.term, server.current_term)
-        and not server.rules.refuses_a_stale_request(reply)
+        and not server.rules.is_stale_term_rejection(reply)
     )
 
 

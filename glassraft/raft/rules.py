@@ -1,7 +1,8 @@
 """The conditions of the Raft paper, each as one small named method.
 
 Handlers call these methods instead of repeating a condition, so the simulator can break exactly one rule by
-overriding it. The method names appear in the `why` field of logged events, and must not change.
+overriding it. The `why` field of a logged event names the rule that decided. It is part of the log's format, so a
+rule that was renamed is still logged under its former name, which its docstring gives.
 """
 
 from collections.abc import Collection, Iterable, Mapping
@@ -86,7 +87,7 @@ class Rules:
             return LogPosition(0, log.last_index + 1)
         return LogPosition(log.term_at(prev_log.index), log.first_index_of_term_at(prev_log.index))
 
-    def refuses_a_stale_request(self, reply: AppendEntriesReply) -> bool:
+    def is_stale_term_rejection(self, reply: AppendEntriesReply) -> bool:
         """A rejection for a stale term says nothing about the log, even if the receiver leads the new term (§5.1)."""
         return not reply.success and reply.conflict_index == 0
 
@@ -122,7 +123,7 @@ class Rules:
         """A pre-vote is granted only for a term that is higher than the voter's (diss. §9.6)."""
         return term > current_term
 
-    def says_its_term(self, message: Message) -> bool:
+    def carries_real_term(self, message: Message) -> bool:
         """A pre-vote request carries a future term, which no receiver adopts (diss. §9.6)."""
         return not (isinstance(message, RequestVote) and message.pre_vote)
 
@@ -130,8 +131,11 @@ class Rules:
         """A leader counts as alive for the shortest election timeout after its last request (diss. §4.2.3)."""
         return now - heard_at < shortest_s
 
-    def leader_wants_it(self, request: RequestVote) -> bool:
-        """Voters consider a candidate that the current leader chose as its successor (diss. §3.10, §4.2.3)."""
+    def is_transfer_vote(self, request: RequestVote) -> bool:
+        """Voters consider a candidate that the current leader chose as its successor (diss. §3.10, §4.2.3).
+
+        It is logged as "leader_wants_it".
+        """
         return request.transfer
 
     def time_of_majority(self, times: Iterable[float]) -> float:
@@ -139,19 +143,22 @@ class Rules:
         ordered = sorted(times, reverse=True)
         return ordered[len(ordered) // 2]
 
-    def leads_until(self, heard_at: float, longest_s: float) -> float:
-        """A leader steps down if no majority has replied for an election timeout (diss. §6.2)."""
+    def step_down_deadline(self, heard_at: float, longest_s: float) -> float:
+        """A leader steps down if no majority has replied for an election timeout (diss. §6.2).
+
+        It is logged as "leads_until".
+        """
         return heard_at + longest_s
 
     # Leases (dissertation §6.4.1)
 
-    def lease_lasts_s(self, shortest_s: float) -> float:
+    def lease_duration_s(self, shortest_s: float) -> float:
         """A read lease lasts for the shortest election timeout, less a margin for clock drift (diss. §6.4.1)."""
         return shortest_s / MAX_CLOCK_DRIFT_FACTOR
 
     # Leadership transfer (dissertation §3.10)
 
-    def target_may_stand(self, match_index: int, last_index: int) -> bool:
+    def transfer_target_is_up_to_date(self, match_index: int, last_index: int) -> bool:
         """The leader sends TimeoutNow only when the target has all of its entries (diss. §3.10)."""
         return match_index == last_index
 
@@ -161,18 +168,22 @@ class Rules:
         """Only voters count towards a majority; learners do not (diss. §4.2.1)."""
         return configuration.voters
 
-    def knows_its_cluster(self, configuration: Configuration) -> bool:
+    def configuration_has_voters(self, configuration: Configuration) -> bool:
         """A server whose configuration has no voters grants no vote.
 
         Its files may replace lost ones, so it may have forgotten earlier votes and entries. A new server receives
         the configuration before it becomes a voter (diss. §4.2.1).
+
+        It is logged as "knows_its_cluster".
         """
         return bool(configuration.voters)
 
-    def log_reaches_joining(self, last: LogPosition, joined_after: LogPosition) -> bool:
+    def log_reaches_join_point(self, last: LogPosition, joined_after: LogPosition) -> bool:
         """A server with new files takes no part in elections until its log reaches the point at which it joined.
 
         Earlier configurations may list its ID as a voter, but that voter's entries and votes are gone.
+
+        It is logged as "log_reaches_joining".
         """
         return last >= joined_after
 
@@ -188,7 +199,7 @@ class Rules:
         """A leader changes the membership only after committing an entry of its term (the 2015 correction)."""
         return log.term_at(commit_index) == current_term
 
-    def others_can_go_on(self, heard: Collection[int], voters: Collection[int]) -> bool:
+    def remaining_voters_have_quorum(self, heard: Collection[int], voters: Collection[int]) -> bool:
         """A voter is removed only if a majority of the remaining voters is responding.
 
         A removal takes effect as soon as it is in the log (diss. §4.1). An operator who removed a live server
@@ -232,24 +243,33 @@ class Rules:
         """A leader sends a snapshot when it has discarded the next entry that a follower needs (§7)."""
         return next_index <= log.base.index
 
-    def chunk_is_of(self, incoming: SnapshotMeta, snapshot: SnapshotMeta) -> bool:
+    def is_same_snapshot(self, incoming: SnapshotMeta, snapshot: SnapshotMeta) -> bool:
         """Chunks of different snapshots are never combined, even if both end at the same entry (§7)."""
         return incoming == snapshot
 
-    def snapshot_is_doubted(self, sent: int, size: int, wanted: int) -> bool:
-        """A follower that requests a complete snapshot again has found it damaged, or has restarted (§7)."""
+    def snapshot_may_be_damaged(self, sent: int, size: int, wanted: int) -> bool:
+        """A follower that requests a complete snapshot again has found it damaged, or has restarted (§7).
+
+        It is logged as "snapshot_is_doubted".
+        """
         return sent >= size and wanted == 0
 
-    def chunk_follows(self, received: int, offset: int) -> bool:
-        """Each chunk of a snapshot is written once, and in order (§7)."""
+    def is_next_chunk(self, received: int, offset: int) -> bool:
+        """Each chunk of a snapshot is written once, and in order (§7).
+
+        It is logged as "chunk_follows".
+        """
         return offset == received
 
     def snapshot_is_ahead(self, last: LogPosition, applied_index: int) -> bool:
         """A snapshot is installed only if it is ahead of the state machine, which never goes back (§7)."""
         return last.index > applied_index
 
-    def log_goes_on_after_snapshot(self, log: Log, last: LogPosition) -> bool:
-        """If the log contains the snapshot's last entry, the entries that follow it are retained (§7)."""
+    def keeps_log_after_snapshot(self, log: Log, last: LogPosition) -> bool:
+        """If the log contains the snapshot's last entry, the entries that follow it are retained (§7).
+
+        It is logged as "log_goes_on_after_snapshot".
+        """
         return log.has_matching_entry(last)
 
     # Reads (dissertation §6.4)

@@ -248,7 +248,7 @@ class Server(CoreServer):
         If the log contains that entry, the entries after it are retained. Otherwise the whole log is discarded.
         """
         last = meta.last
-        keeps_log = self.rules.log_goes_on_after_snapshot(self.log, last)
+        keeps_log = self.rules.keeps_log_after_snapshot(self.log, last)
         if keeps_log:
             self.log.compact(last.index)
             if self._unsaved_from is not None:

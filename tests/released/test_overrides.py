@@ -1,4 +1,4 @@
-"""Subclasses written for release 56c858f still take effect, although the methods that they override were renamed."""
+"""Subclasses written for earlier releases still take effect, although the methods that they override were renamed."""
 
 import runpy
 import zipfile

@@ -31,7 +31,7 @@ class CheckQuorumState:
 def ignores_vote_request(server: "Server", request: RequestVote) -> bool:
     """Return True if a leader is alive, unless that leader asked for the election to transfer leadership."""
     is_sticky = server.settings.check_quorum or request.pre_vote
-    if not is_sticky or server.rules.leader_wants_it(request):
+    if not is_sticky or server.rules.is_transfer_vote(request):
         return False
     is_leader = server.role == "leader"
     contact_at = last_majority_contact_time(server) if is_leader else server.check_quorum.leader_contact_at
@@ -55,7 +55,7 @@ def step_down_deadline(server: "Server") -> float:
     state = server.check_quorum
     if server.now >= state.next_check_at:
         contact_at = last_majority_contact_time(server)
-        state.next_check_at = server.rules.leads_until(contact_at, server.settings.election_longest_s)
+        state.next_check_at = server.rules.step_down_deadline(contact_at, server.settings.election_longest_s)
     return state.next_check_at
 
 

@@ -43,7 +43,7 @@ def wrap_with_peer_and_term_checks(handler: Handler) -> Handler:
 
 def should_keep_current_term(server: "Server", message: messages.Message) -> bool:
     """Return True for a pre-vote, and for a vote request that would disrupt a live leader."""
-    return not server.rules.says_its_term(message) or (
+    return not server.rules.carries_real_term(message) or (
         isinstance(message, messages.RequestVote) and check_quorum.ignores_vote_request(server, message)
     )
 
@@ -94,9 +94,9 @@ def on_request_vote(server: "Server", request: messages.RequestVote) -> None:
     deny = pre_vote.deny_pre_vote if request.pre_vote else election.deny_vote
     if server.rules.term_is_stale(request.term, server.current_term):
         deny(server, request, "term_is_stale")
-    elif not server.rules.knows_its_cluster(server.configuration):
+    elif not server.rules.configuration_has_voters(server.configuration):
         deny(server, request, "knows_its_cluster")
-    elif not server.rules.log_reaches_joining(server.log.last, server.joined_after):
+    elif not server.rules.log_reaches_join_point(server.log.last, server.joined_after):
         deny(server, request, "log_reaches_joining")
     elif check_quorum.ignores_vote_request(server, request):
         deny(server, request, "leader_is_alive")

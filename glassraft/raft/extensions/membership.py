@@ -131,7 +131,7 @@ def may_campaign(server: "Server") -> bool:
     """Return True if this server may start an election. One that is stopping would only cause another."""
     if server.is_stopping or not server.rules.may_lead(server.needs_snapshot):
         return False
-    if not server.rules.log_reaches_joining(server.log.last, server.joined_after):
+    if not server.rules.log_reaches_join_point(server.log.last, server.joined_after):
         return False
     committed = server.configurations.at(server.commit_index)[1]
     return server.rules.may_campaign(server.id, server.configuration, committed)
@@ -198,7 +198,7 @@ def _reason_not_to_remove(server: "Server", id: int) -> str:
     heard = [peer for peer, each in server.progress.items() if each.last_reply_at > since and each.lost_entry is None]
     if id == server.id:  # A voter that cannot lead would block the next election if it had the longest log.
         heard = [peer for peer in heard if server.rules.may_lead(server.progress[peer].wants_snapshot)]
-    return "" if server.rules.others_can_go_on([server.id, *heard], others) else "no_quorum_left"
+    return "" if server.rules.remaining_voters_have_quorum([server.id, *heard], others) else "no_quorum_left"
 
 
 def _reason_change_cannot_start(server: "Server") -> str:

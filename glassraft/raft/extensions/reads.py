@@ -136,4 +136,4 @@ def has_lease(server: "Server") -> bool:
     since = server.rules.time_of_majority(
         math.inf if voter == server.id else server.progress[voter].lease_start for voter in server.configuration.voters
     )
-    return server.now < since + server.rules.lease_lasts_s(server.settings.election_shortest_s)
+    return server.now < since + server.rules.lease_duration_s(server.settings.election_shortest_s)

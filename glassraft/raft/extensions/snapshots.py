@@ -178,7 +178,7 @@ def on_install_snapshot_reply(server: "Server", reply: InstallSnapshotReply) -> 
         progress.wants_snapshot = False
         server.trace("progress", reply.why, peer=reply.sender, next=progress.next_index, match=progress.match_index)
     else:
-        if server.rules.snapshot_is_doubted(transfer.offset, transfer.snapshot.size, reply.offset):
+        if server.rules.snapshot_may_be_damaged(transfer.offset, transfer.snapshot.size, reply.offset):
             _mark_snapshot_possibly_corrupt(server, transfer.snapshot)
         transfer.offset = min(reply.offset, transfer.snapshot.size)
         # After the last chunk the follower verifies and installs. Its heartbeat replies prompt the next request.
@@ -242,9 +242,9 @@ def on_install_snapshot(server: "Server", request: InstallSnapshot) -> None:
     if not _is_useful(server, snapshot, server.commit_index):
         return _send_install_snapshot_reply(server, request, snapshot.size, "snapshot_is_ahead", installed=True)
     incoming = server.snapshots.incoming
-    if incoming is None or not server.rules.chunk_is_of(incoming.snapshot, snapshot):
+    if incoming is None or not server.rules.is_same_snapshot(incoming.snapshot, snapshot):
         incoming = server.snapshots.incoming = IncomingSnapshot(snapshot)
-    if request.data and server.rules.chunk_follows(incoming.offset, request.offset):
+    if request.data and server.rules.is_next_chunk(incoming.offset, request.offset):
         server.next_ready.chunks.append(SnapshotChunk(snapshot, request.offset, request.data))
         incoming.offset += len(request.data)
     if incoming.offset >= snapshot.size and not incoming.is_verifying:

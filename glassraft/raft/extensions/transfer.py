@@ -86,7 +86,7 @@ def send_timeout_now(server: "Server") -> None:
     if transfer is None or transfer.timeout_now_sent:
         return
     progress = server.progress.get(transfer.target)
-    if progress and server.rules.target_may_stand(progress.match_index, server.log.last_index):
+    if progress and server.rules.transfer_target_is_up_to_date(progress.match_index, server.log.last_index):
         transfer.timeout_now_sent = True
         server.reads.lease_revoked = True  # From now on it can be deposed at any time (diss. §6.4.1).
         server.send(TimeoutNow(server.id, transfer.target, server.current_term))

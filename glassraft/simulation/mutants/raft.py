@@ -223,7 +223,7 @@ class ComparesLogsByLengthOnly(Rules):
 class AdoptsTermFromPreVote(Rules):
     """Mutant that adopts the term of a pre-vote, which makes it as disruptive as a real election."""
 
-    def says_its_term(self, message: Message) -> bool:
+    def carries_real_term(self, message: Message) -> bool:
         return True
 
 
@@ -475,7 +475,7 @@ class CountsLearnersAsVoters(Rules):
 class DiscardsLogSuffixOnSnapshot(Rules):
     """Mutant that discards its whole log when it installs a snapshot, including valid later entries."""
 
-    def log_goes_on_after_snapshot(self, log: Log, last: LogPosition) -> bool:
+    def keeps_log_after_snapshot(self, log: Log, last: LogPosition) -> bool:
         return False
 
 
@@ -706,7 +706,7 @@ class ForgetsLeaderContactOnRestart(Server):
 class HoldsReadLeaseTooLong(Rules):
     """Mutant whose read lease outlasts the period in which followers deny votes to other candidates."""
 
-    def lease_lasts_s(self, shortest_s: float) -> float:
+    def lease_duration_s(self, shortest_s: float) -> float:
         return 4 * shortest_s
 
 

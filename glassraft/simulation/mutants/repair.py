@@ -167,5 +167,5 @@ class CountsReplyFromBeforeRejoin(Rules):
 class VotesBeforeCatchingUp(Rules):
     """Mutant that rejoins and then votes under an old configuration, from the part of the log that it has received."""
 
-    def log_reaches_joining(self, last: LogPosition, joined_after: LogPosition) -> bool:
+    def log_reaches_join_point(self, last: LogPosition, joined_after: LogPosition) -> bool:
         return True
