@@ -50,15 +50,20 @@ from glassraft.config.reader import load_with_student_raft
 from glassraft.errors import ConfigError, GlassraftError, StorageError
 from glassraft.events.writer import EventWriter
 from glassraft.node.address_change import apply_new_addresses_option, warn_if_addresses_are_ignored
-from glassraft.node.bootstrap_server import bootstrap_node
+from glassraft.node.bootstrap import bootstrap_node
 from glassraft.node.data_owner import run_as_data_owner
-from glassraft.node.exit_status import EXIT_REJECTED, exit_status_for
 from glassraft.node.forced_recovery import parse_lost_nodes, recover_as_single_node
 from glassraft.node.os_limits import configure_malloc, raise_open_file_limit
 from glassraft.node.post_recovery_fencing import start_fencing_old_nodes
 from glassraft.node.repair import NodeRepair
 from glassraft.node.scrubber import Scrubber
-from glassraft.node.shutdown import ShutdownRequest, install_signal_handlers, shut_down_with_parent
+from glassraft.node.shutdown import (
+    EXIT_REJECTED,
+    ShutdownRequest,
+    exit_status_for,
+    install_signal_handlers,
+    shut_down_with_parent,
+)
 from glassraft.node.student_raft import describe_raft, refusing_rpc_handlers, reject_options
 from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings

@@ -36,7 +36,7 @@ from glassraft.cli.commands import (
 from glassraft.cli.commands.launch_programs import dispatch_to_node_or_gui_script
 from glassraft.cli.options import CommandRegistry, OneLineErrorParser, build_global_parser
 from glassraft.errors import GlassraftError
-from glassraft.jobqueue.stored_message_display import reword_stored_message
+from glassraft.jobqueue.wording import reword_stored_message
 from glassraft.util import console
 from glassraft.util.build_id import compute_build_id
 from glassraft.worker.signals import has_leftover_threads_or_processes, schedule_forced_exit

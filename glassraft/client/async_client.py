@@ -6,10 +6,10 @@ once. A long wait is split into short long polls, so that cancelling it frees it
 
 import asyncio
 import os
-from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
-from typing import TYPE_CHECKING, Any, Final, Generic, Literal, ParamSpec, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Final, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
 
 from glassraft.api_types import (
     ClusterDetails,
@@ -21,12 +21,17 @@ from glassraft.api_types import (
     JobPage,
     QueueDetails,
     QueueSettings,
+    ScheduleDetails,
+    ScheduleRun,
+    ScheduleSummary,
+    ScheduleVersion,
     Stats,
+    WorkerDetails,
 )
 from glassraft.client.addresses import ClusterLocation
-from glassraft.client.async_admin_api import AsyncSchedules, AsyncWorkers
 from glassraft.client.async_bulk_operations import AsyncBulkOperationsMixin
 from glassraft.client.client import JobQueue
+from glassraft.client.schedules import ScheduleChanges, Schedules
 from glassraft.client.transport import Transport
 from glassraft.client.wait_for_jobs import (
     convert_no_quorum_to_timeout,
@@ -34,6 +39,7 @@ from glassraft.client.wait_for_jobs import (
     timeout_to_seconds,
     unwrap_job_result,
 )
+from glassraft.client.worker_admin_api import Workers
 from glassraft.embedded.clock import Clock
 from glassraft.errors import NotFinished
 from glassraft.explanation_types import Answer
@@ -365,3 +371,62 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
         if self._is_closed:
             raise Fault.named("shutting_down", "this queue is closed")
         return await asyncio.get_running_loop().run_in_executor(pool, copy_context().run, call)
+
+
+class AsyncRunnerOfBlockingCalls(Protocol):
+    """A callable that runs a blocking function in a thread pool, such as `AsyncJobQueue.call`."""
+
+    def __call__(self, call: Callable[[], R], /) -> Awaitable[R]:
+        """Run a blocking function in a thread pool and return an awaitable for its result."""
+
+
+class AsyncSchedules:
+    """An asyncio manager for periodic jobs, available as `AsyncJobQueue.schedules`. See `Schedules`."""
+
+    def __init__(self, sync: Schedules, call: AsyncRunnerOfBlockingCalls) -> None:
+        self._sync, self._call = sync, call
+
+    async def set(self, name: str, task: "str | Submittable[..., Any]", *args: Any, **options: Any) -> ScheduleVersion:
+        """Create or replace a schedule that submits a job periodically. See `Schedules.set`."""
+        return await self._call(lambda: self._sync.set(name, task, *args, **options))
+
+    async def sync(
+        self, schedules: Mapping[str, Mapping[str, Any]], *, group: str | None, dry_run: bool = False
+    ) -> ScheduleChanges:
+        """Save the declared schedules of a group, and drop its other schedules. See `Schedules.sync`."""
+        return await self._call(lambda: self._sync.sync(schedules, group=group, dry_run=dry_run))
+
+    async def drop(self, name: str) -> None:
+        """Delete a schedule and its history, but not the jobs that it has submitted. See `Schedules.drop`."""
+        await self._call(lambda: self._sync.drop(name))
+
+    async def run(self, name: str) -> ScheduleRun:
+        """Submit a schedule's job immediately, without changing its next due time. See `Schedules.run`."""
+        return await self._call(lambda: self._sync.run(name))
+
+    async def list(self, *, stale: bool = False) -> Sequence[ScheduleSummary]:
+        """Return a summary of every schedule, sorted by name. See `Schedules.list`."""
+        return await self._call(lambda: self._sync.list(stale=stale))
+
+    async def get(self, name: str, *, stale: bool = False) -> ScheduleDetails:
+        """Return a schedule's details, including its job and its last 50 runs. See `Schedules.get`."""
+        return await self._call(lambda: self._sync.get(name, stale=stale))
+
+
+class AsyncWorkers:
+    """An asyncio manager that lists, pauses and resumes workers, as `AsyncJobQueue.workers`. See `Workers`."""
+
+    def __init__(self, sync: Workers, call: AsyncRunnerOfBlockingCalls) -> None:
+        self._sync, self._call = sync, call
+
+    async def list(self) -> Sequence[WorkerDetails]:
+        """Return the workers that contacted the leader in the last five minutes. See `Workers.list`."""
+        return await self._call(self._sync.list)
+
+    async def quiet(self, worker: str) -> None:
+        """Stop a worker from claiming new jobs. Its running jobs continue. See `Workers.quiet`."""
+        await self._call(lambda: self._sync.quiet(worker))
+
+    async def resume(self, worker: str) -> None:
+        """Let a worker that was paused with `quiet` claim jobs again. See `Workers.resume`."""
+        await self._call(lambda: self._sync.resume(worker))

@@ -28,7 +28,6 @@ from glassraft.api_types import (
 from glassraft.client.addresses import ClusterLocation, resolve_cluster
 from glassraft.client.batches import encode_job_filter
 from glassraft.client.bulk_operations import BulkOperationsMixin, parse_submitted_jobs
-from glassraft.client.cluster_settings import cluster_settings_from_wire, cluster_settings_to_wire
 from glassraft.client.deduplicated_rpc_client import SessionClient
 from glassraft.client.job_claim_api import WorkerApiMixin
 from glassraft.client.job_rpc_coalescers import (
@@ -37,9 +36,14 @@ from glassraft.client.job_rpc_coalescers import (
     SubmitCoalescer,
     can_coalesce_submission,
 )
-from glassraft.client.queue_settings import queue_settings_from_wire, queue_settings_to_wire
 from glassraft.client.schedules import Schedules
 from glassraft.client.session import SESSION_TTL_S
+from glassraft.client.settings_conversion import (
+    cluster_settings_from_wire,
+    cluster_settings_to_wire,
+    queue_settings_from_wire,
+    queue_settings_to_wire,
+)
 from glassraft.client.transport import Transport
 from glassraft.client.wait_for_jobs import WaitMixin
 from glassraft.client.worker_admin_api import Workers, error_for_rejected_job

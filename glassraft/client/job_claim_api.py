@@ -11,7 +11,7 @@ from typing import Any, Final, TypeAlias
 
 from glassraft.api_types import JobActionResult, LeaseRenewal, UnknownTaskAdvice
 from glassraft.client.job_rpc_coalescers import JobClaimCoalescer, JobCompletionCoalescer, JobCompletionRequest
-from glassraft.client.queue_settings import worker_queue_names_to_wire
+from glassraft.client.settings_conversion import worker_queue_names_to_wire
 from glassraft.client.transport import Transport
 from glassraft.client.worker_admin_api import ClaimedJobs, encode_job_success_report, parse_claimed_jobs
 from glassraft.jobqueue.canonical_json import canonical, encode_in_order

@@ -4,9 +4,9 @@ This package is a Django app. It needs the `django` extra, and docs/how-to/djang
 
 - tasks_api.py: the names of Django's tasks API, from Django 6 or from its backport.
 - backend.py: `Backend`, which submits jobs and reads their results. options.py holds its settings and job options.
-- registration.py and attempts.py: how a Django task becomes a Glassraft task, and how a worker runs it.
+- registration.py and attempts.py: how a Django task is found and registered, and how a worker runs it.
 - results.py: the conversion of a job to a `TaskResult`.
-- discovery.py and clients.py: how a process finds the project's tasks and its cluster.
+- clients.py: how a process finds the project's cluster.
 - transactions.py, checks.py and dashboard.py: `submit_on_commit`, the system checks and the dashboard's view.
 
 Connections are handled in glassraft/tasks/django_connections.py, because every worker does that, even without this app.

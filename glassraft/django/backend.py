@@ -11,8 +11,8 @@ from django.utils import timezone
 from glassraft.client.client import JobQueue
 from glassraft.django import registration, results, tasks_api
 from glassraft.django.clients import client_for
-from glassraft.django.discovery import discover_tasks
 from glassraft.django.options import BackendOptions, TaskWithOptions, stored_options, task_name
+from glassraft.django.registration import discover_tasks
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.rpc.xmlrpc_faults import Fault

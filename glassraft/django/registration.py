@@ -1,12 +1,21 @@
-"""The registration of a Django task as a Glassraft task, whose function runs it as Django's API prescribes."""
+"""The discovery of a project's Django tasks, and the registration of each as a Glassraft task.
+
+The registered function runs the task as Django's API prescribes. Only the project decides which modules are imported; a
+job never does.
+"""
 
 import inspect
 from collections.abc import Callable
+from importlib import import_module
 from typing import Any, Final
 
 from asgiref.sync import sync_to_async
+from django.apps import apps
+from django.utils.module_loading import module_has_submodule
 
+from glassraft.django import tasks_api
 from glassraft.django.attempts import Attempt
+from glassraft.django.clients import glassraft_backends
 from glassraft.django.options import task_name
 from glassraft.tasks import registry
 from glassraft.tasks.callables import get_signature
@@ -65,3 +74,14 @@ def _signature_of_jobs(task: Any) -> inspect.Signature:
         return inspect.signature(lambda *args, **kwargs: None)
     signature = get_signature(task.func)
     return signature.replace(parameters=[*signature.parameters.values()][1 if task.takes_context else 0 :])
+
+
+def discover_tasks() -> None:
+    """Import the `tasks` module of each installed app, and the modules in the backends' `TASK_MODULES`."""
+    backends = glassraft_backends()
+    names = [f"{app.name}.tasks" for app in apps.get_app_configs() if module_has_submodule(app.module, "tasks")]
+    for name in (*names, *(name for backend in backends for name in backend.settings.task_modules)):
+        for value in [*vars(import_module(name)).values()]:
+            # A task that is declared for another backend can be sent here with `using(backend=...)`.
+            if backends and issubclass(type(value), tasks_api.Task):  # `isinstance` would evaluate lazy objects.
+                register(value, backends[0])

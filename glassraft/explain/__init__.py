@@ -11,8 +11,7 @@ accepts a `ClusterState`, such as `ClusterState.of(fold, running={1, 2, 3})`. Th
     votes.py            why a node granted or denied a vote, or rejected entries
     elections.py        why a node is not the leader, and which nodes could win an election
     reads.py            why a read is waiting
-    connectivity.py     why one node cannot reach another
-    node_view_of_peers.py   what a node knows about its peers, and how majorities overlap
+    node_view_of_peers.py   what a node knows about its peers, why it cannot reach one, and how majorities overlap
     reachable_state_search.py     a search of the states that the messages in flight can lead to
     entry_loss.py       whether an entry can still be lost
     entry_loss_scenarios.py   scenarios that lose or commit an entry
@@ -20,7 +19,6 @@ accepts a `ClusterState`, such as `ClusterState.of(fold, running={1, 2, 3})`. Th
 
 from glassraft.explain.cluster_state import ClusterState
 from glassraft.explain.commit import why_not_committed
-from glassraft.explain.connectivity import why_unreachable
 from glassraft.explain.elections import ElectionChance, compute_election_chances, why_campaigning, why_not_leader
 from glassraft.explain.entry_loss import EntryLossRisk, assess_entry_loss
 from glassraft.explain.entry_loss_scenarios import build_commit_scenario, build_loss_scenario
@@ -30,6 +28,7 @@ from glassraft.explain.node_view_of_peers import (
     PeerKnowledge,
     find_majority_overlap,
     get_peer_knowledge,
+    why_unreachable,
 )
 from glassraft.explain.reads import why_read_waits
 from glassraft.explain.votes import why_no_vote, why_rejected, why_voted

@@ -1,4 +1,4 @@
-"""A node's knowledge of its peers, and the overlap between commit and election majorities (§5.4.3)."""
+"""What a node knows about its peers, why it cannot reach one (§5.5), and how majorities overlap (§5.4.3)."""
 
 from typing import NamedTuple
 
@@ -6,6 +6,8 @@ from glassraft.events import MessageRecord
 from glassraft.explain.cluster_state import ClusterState
 from glassraft.explain.commit import find_nodes_with_entry
 from glassraft.explain.elections import find_nodes_that_elected_leader
+from glassraft.explain.node_id_formatting import Answer, Condition, build_answer
+from glassraft.explain.observations import for_student_code, observe_link
 
 
 class PeerKnowledge(NamedTuple):
@@ -78,3 +80,21 @@ def find_majority_overlap(moment: ClusterState, index: int, term: int) -> Majori
     return MajorityOverlap(
         (index, term), voting_holders, find_nodes_that_elected_leader(moment, leader.id) if leader else ()
     )
+
+
+@for_student_code(observe_link)
+def why_unreachable(moment: ClusterState, src: int, dst: int) -> Answer:
+    """Explain why node `src` cannot reach node `dst`, or receives no response from it."""
+    state = "" if dst in moment.running else moment.availability(dst)
+    conditions = {
+        Condition(f"n{dst} is running", not state, state, "§5.5"): f"n{src} keeps retrying until n{dst} is back.",
+        Condition(
+            f"the link from n{src} to n{dst} is up", not moment.is_cut(src, dst), section="§5.5"
+        ): f"Messages from n{src} to n{dst} are dropped until the link is healed.",
+        Condition(
+            f"the link from n{dst} to n{src} is up", not moment.is_cut(dst, src), section="§5.5"
+        ): f"n{dst} receives n{src}'s requests, but its replies are dropped until the link is healed.",
+    }
+    lost = f"The request or its reply was lost or delayed. n{src} will retry."
+    conclusion = next((text for each, text in conditions.items() if not each.holds), lost)
+    return build_answer(f"Why can n{src} not reach n{dst}?", list(conditions), conclusion)

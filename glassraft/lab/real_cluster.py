@@ -16,10 +16,10 @@ from glassraft.lab.adapter import server_class
 from glassraft.lab.errors import StudentError
 from glassraft.lab.loading import Submission, calls_persist, load_file
 from glassraft.lab.student_node import StudentNode
-from glassraft.node.bootstrap_server import node_identity_from_config
-from glassraft.node.exit_status import EXIT_BUG, shut_down_after_failure
+from glassraft.node.bootstrap import node_identity_from_config
 from glassraft.node.preflight import is_port_in_use, run_preflight_checks
 from glassraft.node.repair import NodeRepair
+from glassraft.node.shutdown import EXIT_BUG, shut_down_after_failure
 from glassraft.node.student_raft import fresh_start_instructions, reject_options
 from glassraft.raft.server import Server
 from glassraft.replica.state_divergence_check import StateMachineDiverged

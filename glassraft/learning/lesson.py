@@ -11,13 +11,13 @@ appears, it is the choice without an expected line. A `# =` comment explains the
 expected line in the wording of an earlier release is translated when the lesson is parsed.
 """
 
+import random
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
 from glassraft.errors import GlassraftError
-from glassraft.learning.answer_order import order_choices
 from glassraft.simulation.scenario import (
     LESSON_EXPLANATION_PREFIX,
     QUIZ_CHOICE_PREFIX,
@@ -29,6 +29,12 @@ READING_TIME_PER_WORD_S: Final = 0.3
 THINKING_TIME_PER_QUESTION_S: Final = 15.0
 ESTIMATED_VIEWING_TIME_PER_STEP_S: Final = 6.0
 """Estimated seconds that a learner spends watching a step, in addition to reading and answering."""
+
+
+_REFERENCE_TO_ORDER_PATTERN: Final = re.compile(
+    r"(?i:\b(?:the above|oben|obigen?)\b)|\b(?:[A-F] (?:and|n?or|und|oder|noch)|[Aa]nswer|[Cc]hoice|Antwort) [A-F]\b"
+)
+"""Pattern for words that make sense only in the author's order, such as "None of the above" and "Both A and B"."""
 
 
 class LessonError(GlassraftError):
@@ -138,3 +144,24 @@ def find_correct_choice(choices: Sequence[AnswerChoice], transcript: Iterable[st
 def _normalise_whitespace(line: str) -> str:
     """Collapse runs of whitespace, so that column widths do not affect the comparison of output lines."""
     return re.sub(r"\s+", " ", line).strip()
+
+
+def order_choices(question: str, choices: Sequence[str], explanation: str) -> Sequence[int]:
+    """Return the indexes of `choices` in display order: ascending if they are numbers, and otherwise shuffled.
+
+    Authors tend to put the correct choice in the same place, so the order ignores the one in the file. It depends only
+    on the texts, so a whole class sees the same order. Links and scores identify a choice by its index in the file.
+    """
+    indexes = range(len(choices))
+    if any(_REFERENCE_TO_ORDER_PATTERN.search(text) for text in (*choices, explanation)):
+        return tuple(indexes)
+    numbered = [match for text in choices if (match := re.match(r"(\D*)\b(\d[\d,]*(?:\.\d+)?)", text))]
+    values = [float(match[2].replace(",", "")) for match in numbered]
+    if len({match[1] for match in numbered}) == 1 and len(set(values)) == len(choices):
+        return sorted(indexes, key=lambda index: values[index])
+
+    def rank(text: str) -> float:
+        return random.Random(f"{text} {question}").random()
+
+    # Choices with the same first word, such as "No:", stay together.
+    return sorted(indexes, key=lambda index: (rank(choices[index].partition(" ")[0]), rank(choices[index])))

@@ -106,7 +106,7 @@ def _describe_missing_logs(directory: Path, selection: LogFilter) -> str:
 
 
 def _parse_job(text: str, directory: Path) -> int:
-    """Parse a job ID, or the window's short name (job_names.py) for a job of the cluster that logged last."""
+    """Parse a job ID, or the window's short name (`shorten_job_id`) for a job of the cluster that logged last."""
     name = re.fullmatch(r"(\d{1,16})(?:\.(\d{1,4}))?", text)
     if name is None or int(name[2] or 0) >= IDS_PER_LOG_ENTRY:
         return parse_job_id(text)

@@ -3,7 +3,10 @@
 from collections import Counter
 from collections.abc import Collection, Mapping
 
-from glassraft.jobqueue.ids import format_job_id
+from glassraft.errors import BadArgument
+from glassraft.events import ReplayedNode
+from glassraft.jobqueue.ids import IDS_PER_LOG_ENTRY, format_job_id, parse_job_id
+from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_offset
 from glassraft.util.plurals import format_count
 
 JobStateChangeCounts = tuple[Counter[tuple[str, str]], int | str]
@@ -123,3 +126,20 @@ def describe_job_state_changes(transitions: JobStateChangeCounts) -> str:
     (first, first_count), *others = counts.most_common(4)
     parts = [f"{format_count(first_count, 'job')} {labels[first][1]}"]
     return ", ".join(parts + [f"{count:,} {labels[transition][1]}" for transition, count in others])
+
+
+def shorten_job_id(job: int | str, node: ReplayedNode) -> str:
+    """Return the short name of a job in one of the node's events. A name from a script is returned unchanged.
+
+    A job is named after the log entry that submitted it. Entry 7 submits job 7, and any further jobs are 7.1, 7.2 and
+    so on. The name is derived from the ID alone, so every window gives a job the same name, however late it opens.
+    """
+    try:
+        number = job if isinstance(job, int) else parse_job_id(job)
+        entry, position = divmod(number, IDS_PER_LOG_ENTRY)
+        index = entry - derive_log_index_to_job_id_offset(node.cluster_id)
+    except (BadArgument, ValueError):
+        return str(job)
+    if not 0 < index <= node.last_index:  # A name such as "bread" only looks like an ID.
+        return str(job)
+    return f"{index}.{position}" if position else str(index)

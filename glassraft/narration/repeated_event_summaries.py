@@ -11,7 +11,7 @@ from typing import NamedTuple
 from glassraft.events import Event, ReplayedNode
 from glassraft.narration import node_and_job_wording
 from glassraft.narration.history_position import HistoryPosition
-from glassraft.narration.job_names import shorten_job_id
+from glassraft.narration.node_and_job_wording import shorten_job_id
 
 MIN_SUMMARY_INTERVAL_S = 1.0
 MAX_SUMMARY_INTERVAL_S = 8.0

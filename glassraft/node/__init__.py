@@ -1,9 +1,8 @@
 """Startup and shutdown of a node's process. The node.py script combines these modules.
 
-Read bootstrap.py and bootstrap_server.py (creating a cluster), join.py (adding a node), then forced_recovery.py and
-post_recovery_fencing.py (continuing after a majority is lost). For damaged disks, read scrubber.py, repair.py and
-rejoin.py, with its helpers repair_record.py, repair_client.py, repair_event_log.py and standby_server.py. shutdown.py,
-exit_status.py and os_limits.py handle signals, errors and resource limits.
-address_change.py moves members to other addresses.
-preflight.py holds the checks that cluster.py runs before it starts any node.
+Read bootstrap.py (creating a cluster), join.py (adding a node), then forced_recovery.py and post_recovery_fencing.py
+(continuing after a majority is lost). For damaged disks, read scrubber.py, repair.py and rejoin.py, with its helpers
+repair_record.py, repair_client.py, repair_event_log.py and standby_server.py. shutdown.py and os_limits.py handle
+signals, errors and resource limits. address_change.py moves members to other addresses. preflight.py holds the checks
+that cluster.py runs before it starts any node.
 """

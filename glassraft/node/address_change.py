@@ -17,7 +17,7 @@ from typing import NamedTuple
 from glassraft.auth.credentials import load_server_tls_context
 from glassraft.config import Config
 from glassraft.errors import ConfigError, StorageError
-from glassraft.node.bootstrap_server import reject_loopback_address
+from glassraft.node.bootstrap import reject_loopback_address
 from glassraft.node.repair_record import find_repair_record
 from glassraft.raft.configuration import Address, parse_addresses
 from glassraft.rpc.sockets import strip_ipv6_zone

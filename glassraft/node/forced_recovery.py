@@ -15,7 +15,7 @@ from glassraft.auth.credentials import load_user_credentials
 from glassraft.config import Config
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.jobqueue.machine.cluster_ids import make_new_cluster_id_for_restore
-from glassraft.node.bootstrap_server import node_identity_from_config
+from glassraft.node.bootstrap import node_identity_from_config
 from glassraft.raft.configuration import Address
 from glassraft.raft.messages import LogPosition
 from glassraft.rpc.client import ConnectionFailed, call_once

@@ -15,18 +15,17 @@ from typing import Final
 from glassraft.config import Config, NodeAddress
 from glassraft.errors import GlassraftError, StorageError
 from glassraft.events.writer import EventWriter
-from glassraft.node.bootstrap_server import node_identity_from_config
-from glassraft.node.exit_status import EXIT_REJECTED, shut_down_after_failure
+from glassraft.node.bootstrap import node_identity_from_config
 from glassraft.node.rejoin import CATCHING_UP_MESSAGE, Rejoin
 from glassraft.node.repair_event_log import RepairEventLog
 from glassraft.node.repair_record import RepairRecord, read_repair_record, write_repair_record
-from glassraft.node.shutdown import ShutdownRequest
+from glassraft.node.shutdown import EXIT_REJECTED, ShutdownRequest, shut_down_after_failure
 from glassraft.node.standby_server import StandbyServer
 from glassraft.raft.configuration import Address
 from glassraft.replica.disk_damage import CommittedEntriesLost, LostAcknowledgedEntries
 from glassraft.replica.replica import Replica
+from glassraft.service.damage_guard import QUEUE_DAMAGE_ERRORS
 from glassraft.service.repair_status import DamagedFileKind, RepairStatus
-from glassraft.service.serving_guard import QUEUE_DAMAGE_ERRORS
 from glassraft.storage.address_overrides import load_address_overrides
 from glassraft.storage.forced_recovery import format_cluster_replaced_message
 from glassraft.storage.node_files import NodeFiles

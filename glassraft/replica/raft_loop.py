@@ -14,7 +14,7 @@ from glassraft.raft.core import APPLY_BATCH_ENTRIES
 from glassraft.raft.inputs import EntriesPartlyApplied, ShutdownStarted, TimerTick
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry, Message
 from glassraft.raft.ready import Ready
-from glassraft.replica import low_disk_handling, transfer_if_unreachable
+from glassraft.replica import low_disk_handling
 from glassraft.replica.input_handlers import HANDLER_BY_INPUT_TYPE
 from glassraft.replica.loop_inputs import (
     CommandApplied,
@@ -56,7 +56,7 @@ def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
     now = replica.clock.monotonic()
     if replica.server.role == "leader":
         low_disk_handling.handle_low_disk(replica, now)
-        transfer_if_unreachable.transfer_leadership_if_unreachable(replica, now)
+        transfer_leadership_if_unreachable(replica, now)
     for item in inputs:
         if type(item) is not CommandRequest:  # consecutive commands share one trace event
             _record_trace_events(replica)
@@ -253,3 +253,15 @@ def _fail_waiting_requests(replica: Replica, now: float) -> None:
     replica.long_polls.reject_all("shutting_down")
     _record_trace_events(replica)
     _process_raft_output(replica, replica.server.ready(), now)
+
+
+def transfer_leadership_if_unreachable(replica: Replica, now: float) -> None:
+    """Transfer leadership if the voters that can still connect to this leader, counting itself, are not a majority.
+
+    A firewall or a wrong DNS entry then keeps clients and workers out too, while the heartbeats prevent an election.
+    Followers detect this in service/leader_failure_detector.py and report it in their `PeerStatus`.
+    """
+    blocked = replica.peer_statuses.followers_unable_to_reach_leader(now)
+    voters = replica.server.configuration.voters
+    if blocked and not replica.server.rules.is_majority([id for id in voters if id not in blocked], voters):
+        low_disk_handling.try_transfer_leadership(replica, now)

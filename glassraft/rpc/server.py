@@ -5,6 +5,7 @@ resource limits. method_argument_checking.py checks arguments, and handler.py re
 """
 
 import contextlib
+import errno
 import math
 import re
 import socket
@@ -12,11 +13,11 @@ import ssl
 import sys
 import threading
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Iterator
 from concurrent.futures import Future
 from contextlib import AbstractContextManager
 from functools import partial
-from socketserver import ThreadingMixIn
+from socketserver import BaseRequestHandler, TCPServer, ThreadingMixIn
 from types import MappingProxyType
 from typing import Any, Final
 from xmlrpc.server import SimpleXMLRPCRequestHandler, SimpleXMLRPCServer
@@ -27,7 +28,6 @@ from glassraft.rpc.authorization import AccessPolicy
 from glassraft.rpc.call_context import CURRENT_CALLER
 from glassraft.rpc.codec import MalformedMessage, decode_call, encode_fault, encode_reply
 from glassraft.rpc.connection import DEADLINE_CHECK_INTERVAL_S, ServerConnection, ServerLimits
-from glassraft.rpc.extra_listening_sockets import back_off_on_accept_error, bind_extra_listeners
 from glassraft.rpc.fast_http import build_error_response
 from glassraft.rpc.handler import RpcRequestHandler
 from glassraft.rpc.http_get_response_types import HttpGetHandlersByPath
@@ -52,6 +52,9 @@ MAX_CONCURRENT_LARGE_CALLS: Final = 3
 """Maximum number of requests over 1 MiB that are read at once. Decoding needs six times the size, so it is serial."""
 
 _NULL_CONTEXT: Final[AbstractContextManager[object]] = contextlib.nullcontext()
+
+
+RESOURCE_EXHAUSTED_ERRNOS: Final = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
 
 
 class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
@@ -330,3 +333,62 @@ def _encode_error(method: str, error: Exception) -> bytes:
         log_warning(f"{method} failed:")
         log_exception(error)
     return encode_fault(exception_to_fault(method, error))
+
+
+@contextlib.contextmanager
+def back_off_on_accept_error() -> Iterator[None]:
+    """Sleep before re-raising if `accept` runs out of descriptors or memory, so that the accept loop does not spin."""
+    try:
+        yield
+    except OSError as error:
+        if error.errno in RESOURCE_EXHAUSTED_ERRNOS:
+            time.sleep(DEADLINE_CHECK_INTERVAL_S)
+        raise
+
+
+class ExtraAddressListener(TCPServer):
+    """A listener that accepts connections at an additional address and passes them to the main server."""
+
+    allow_reuse_address = not sockets.IS_WINDOWS
+    request_queue_size = 128
+
+    def __init__(self, server: TCPServer, family: socket.AddressFamily, address: Any) -> None:
+        """Bind and listen. Raises `OSError` if the address is not available on this host."""
+        self._server = server
+        self.address_family = family
+        super().__init__(address, BaseRequestHandler)
+        self._acceptor = threading.Thread(
+            target=self.serve_forever, args=(DEADLINE_CHECK_INTERVAL_S,), name=f"accept at {address[0]}", daemon=True
+        )
+
+    def start(self) -> None:
+        self._acceptor.start()
+
+    def close(self) -> None:
+        if self._acceptor.is_alive():
+            self.shutdown()
+        self.server_close()
+
+    def get_request(self) -> tuple[socket.socket, Any]:
+        with back_off_on_accept_error():
+            return super().get_request()
+
+    def process_request(self, request: Any, client_address: Any) -> None:
+        self._server.process_request(request, client_address)
+
+    def shutdown_request(self, request: Any) -> None:
+        self._server.shutdown_request(request)
+
+    def handle_error(self, request: Any, client_address: Any) -> None:
+        self._server.handle_error(request, client_address)
+
+
+def bind_extra_listeners(
+    server: TCPServer, addresses: Iterable[tuple[socket.AddressFamily, tuple[Any, ...]]]
+) -> list[ExtraAddressListener]:
+    """Return a listener on the server's port for each address that can be bound, and skip the others."""
+    listeners: list[ExtraAddressListener] = []
+    for family, (host, _, *ipv6_fields) in addresses:
+        with contextlib.suppress(OSError):
+            listeners.append(ExtraAddressListener(server, family, (host, server.server_address[1], *ipv6_fields)))
+    return listeners

@@ -4,7 +4,8 @@ A closed connection alone proves nothing, so the follower then calls the leader 
 refused or the responding node is not the leader, the follower reports `LeaderGone` (see raft/election.py). A host
 that vanishes or is partitioned closes no connection, and is detected by the usual election timeout.
 
-The same thread detects a leader that sends heartbeats but accepts no connections (replica/transfer_if_unreachable.py).
+The same thread detects a leader that sends heartbeats but accepts no connections. The leader reacts in
+`transfer_leadership_if_unreachable` in replica/raft_loop.py.
 """
 
 import contextlib

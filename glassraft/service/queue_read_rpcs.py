@@ -1,4 +1,4 @@
-"""The RPC methods that read the queue.
+"""The RPC methods that read the queue, including Why, which explains why a job has not started.
 
 A read is linearizable by default: it waits until the leader has applied everything that was committed when the
 read arrived (diss. §6.4), then queries the queue file on its own thread. With `stale`, any node responds at once
@@ -11,19 +11,28 @@ from dataclasses import asdict
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
+from glassraft.explanation_types import Answer
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import encode_json_without_validation, encode_record
+from glassraft.jobqueue.machine.dispatch.job_wait_reasons import QueueWorkerAvailability, WaitExplanationContext
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.jobqueue.states import FINISHED_STATES
 from glassraft.jobqueue.validators import bool_validator
 from glassraft.replica.cluster_health import missing_time_zone_message
-from glassraft.replica.loop_inputs import Completion, ReadRequest, RequestNotServed
+from glassraft.replica.loop_inputs import Completion, ReadConfirmed, ReadRequest, RequestNotServed, RequestResult
 from glassraft.replica.periodic_job_scheduler import is_known_time_zone
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S
 from glassraft.rpc.call_context import CURRENT_CALLER
+from glassraft.rpc.codec import escape_invalid_xml_chars
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.service.name_resolver import NameResolver
-from glassraft.service.replica_access import MAX_LONG_POLL_S, MAX_RESULT_PAGE_BYTES, QueueBackend, parse_json_param
+from glassraft.service.replica_access import (
+    MAX_LONG_POLL_S,
+    MAX_RESULT_PAGE_BYTES,
+    QueueBackend,
+    parse_json_param,
+    require_leader,
+)
 
 JOB_LIST_FILTER_KEYS: Final = (
     *("state", "queue", "task", "tag", "batch", "partition"),
@@ -305,3 +314,76 @@ class QueueReadRpcHandlers:
         """Return `{"stale_ms": age}` for a stale read on a follower, otherwise an empty dictionary."""
         stale_ms = self._backend.measure_staleness_ms() if stale else None
         return {} if stale_ms is None else {"stale_ms": stale_ms}
+
+
+class _WaitingJobExplanationFuture(Completion):
+    """A callback that explains why a job is waiting, inside the Raft loop, once a linearizable read is safe."""
+
+    __slots__ = ("_backend", "_job", "_term", "outcome")
+
+    def __init__(self, backend: QueueBackend, term: int, job: int) -> None:
+        super().__init__()
+        self._backend = backend
+        self._term = term
+        self._job = job
+        self.outcome: Answer | Exception | None = None
+
+    def deliver_result(self, result: RequestResult) -> None:
+        """Work out why the job is waiting. Exceptions go to the client, so that they cannot stop the Raft loop."""
+        if isinstance(result, ReadConfirmed):
+            try:
+                self.outcome = self._explain()
+            except Exception as error:
+                self.outcome = error.with_traceback(None)  # the traceback would form a reference cycle
+        super().deliver_result(result)
+
+    def _explain(self) -> Answer:
+        backend, machine = self._backend, self._backend.queue.machine
+        last_index = backend.last_index()
+        context = WaitExplanationContext(
+            backend.now_ms(), last_index, self._workers_for_queue, backend.waiting_job_claims.has_waiting_worker
+        )
+        answer = machine.explain_why_job_waits(self._job, context)
+        if answer is None:
+            raise Fault.named("not_found", machine.explain_missing_job(self._job, last_index))
+        return answer
+
+    def _workers_for_queue(self, queue: str) -> QueueWorkerAvailability:
+        workers, now = self._backend.workers, time.monotonic()
+        return workers.workers_for_queue(self._term, queue, now, self._backend.leadership_duration_s())
+
+
+class WaitingJobExplainer:
+    """The handler for the Why RPC, which explains why a job is waiting.
+
+    The explanation is a linearizable read that is computed inside the Raft loop, between two commands, because the
+    dispatch state is in memory there. The logic is in jobqueue/machine/dispatch/job_wait_reasons.py.
+    """
+
+    def __init__(self, backend: QueueBackend) -> None:
+        self._backend = backend
+
+    def explain_waiting_job(self, job: str) -> dict[str, Any]:
+        """Explain why a job is waiting. Returns `question`, `conditions` and `conclusion`.
+
+        Each condition for starting the job is a struct with `words`, `values` and, if known, the boolean `holds`.
+        """
+        number = ids.parse_job_id(job)
+        completion = _WaitingJobExplanationFuture(self._backend, require_leader(self._backend), number)
+        await_read_barrier(self._backend, completion)
+        if not isinstance(completion.outcome, Answer):
+            raise completion.outcome or RuntimeError("the read was confirmed but produced no result")
+        return _explanation_to_struct(completion.outcome)
+
+
+def _explanation_to_struct(answer: Answer) -> dict[str, Any]:
+    """Convert an explanation to a struct. `holds` is omitted if it is None, since XML-RPC has no null value."""
+    return {
+        "question": escape_invalid_xml_chars(answer.question),
+        "conditions": [
+            {"words": each.words, "values": escape_invalid_xml_chars(each.values)}
+            | ({} if each.holds is None else {"holds": each.holds})
+            for each in answer.conditions
+        ],
+        "conclusion": escape_invalid_xml_chars(answer.conclusion),
+    }

@@ -10,9 +10,8 @@ from typing import Any
 from glassraft.jobqueue.canonical_json import encode_json_without_validation
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
 from glassraft.rpc.xmlrpc_faults import Fault
-from glassraft.service.explain_waiting_job_rpc import WaitingJobExplainer
 from glassraft.service.name_resolver import NameResolver
-from glassraft.service.queue_read_rpcs import QueueReadRpcHandlers
+from glassraft.service.queue_read_rpcs import QueueReadRpcHandlers, WaitingJobExplainer
 from glassraft.service.queue_write_rpcs import QueueWriteRpcHandlers
 from glassraft.service.replica_access import QueueBackend, parse_json_param, require_leader
 from glassraft.service.worker_registry import check_task_names

@@ -21,8 +21,8 @@ from glassraft.replica.raft_loop_threads import REPLICA_INSPECTION_TIMEOUT_S, Ra
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S, Replica
 from glassraft.replica.worker_long_polls import JobLongPolls
 from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.service.damage_guard import DamageGuard
 from glassraft.service.repair_status import RepairStatus
-from glassraft.service.serving_guard import ServingGuard
 from glassraft.service.worker_registry import WorkerRegistry
 from glassraft.storage.queue_store import QueueStore
 from glassraft.util import host_port
@@ -92,7 +92,7 @@ class ReplicatedQueueBackend:
         self.cluster_id = cluster_id
         self.links = links or InjectedNetworkFaults()
         self.repair = repair or RepairStatus(id)
-        self.serving = ServingGuard(id)
+        self.serving = DamageGuard(id)
         self.job_waiters = JobWaiters()
         self.workers = WorkerRegistry()
 

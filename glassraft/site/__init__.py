@@ -1,7 +1,7 @@
 """The static website that runs the lessons, the playground and the lab in a browser. See docs/browser.md.
 
 The modules here run on the desktop. Start with build.py, which assembles the site from npm_packages.py,
-python_archives.py, first_picture.py, documentation.py and licence_notices.py; serve.py serves the result.
+python_archives.py and first_picture.py, and adds the documentation and the licences; serve.py serves the result.
 
     app/        the Python that runs in Pyodide, in a Web Worker
     static/     the page, its style sheets, and the JavaScript that paints and forwards input

@@ -12,17 +12,22 @@ file of another build.
 
 import json
 import re
+import subprocess
+import sys
+import tempfile
 from collections.abc import Collection
+from importlib import metadata
 from pathlib import Path
 from typing import Final
 
+import glassraft
+from glassraft.errors import GlassraftError
 from glassraft.site.build_cache import Files, hash_files, move_into, read_files
-from glassraft.site.documentation import PAGE_WITHOUT_DOCUMENTATION, build_documentation
 from glassraft.site.first_picture import render_first_pictures, render_lesson_pictures
-from glassraft.site.licence_notices import format_licences
 from glassraft.site.npm_packages import NpmPackages
 from glassraft.site.output_directory import read_previous_files, write_site
 from glassraft.site.python_archives import APP_DIRECTORY, build_app_archive, build_runtime
+from glassraft.util.entry_script_paths import IS_INSTALLED_PACKAGE, SCRIPTS_DIR
 
 STATIC_DIRECTORY: Final = Path(__file__).with_name("static")
 
@@ -33,6 +38,22 @@ CONTENT_SECURITY_POLICY: Final = (
 """Allows nothing from other hosts and no inline scripts. CodeMirror needs inline styles."""
 
 _ADDRESS_ATTRIBUTE: Final = re.compile(r'\b(src|srcset|href)="(?:\./)?([^"]+)"')
+
+
+PAGE_WITHOUT_DOCUMENTATION: Final = b"""<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="light dark">
+<link rel="icon" href="data:,">
+<title>Glassraft manual</title>
+<p>This copy of the site was built without the manual. You can find it in the <code>docs</code> directory of Glassraft.
+<p><a href="../">Back to the lessons</a>
+"""
+
+
+LICENCE_TEXTS: Final = Path(__file__).with_name("licences")
+"""The licences that the npm packages do not include: those of Pyodide, Python, their libraries and the manual."""
 
 
 def build_site(
@@ -93,3 +114,63 @@ def _finish_page(page: str, app_directory: str, app: Files) -> str:
     policy = f'<meta http-equiv="Content-Security-Policy" content="{CONTENT_SECURITY_POLICY}">'
     page = re.sub(r"<meta charset[^>]*>", lambda charset: f"{charset[0]}\n{policy}", page, count=1)
     return _ADDRESS_ATTRIBUTE.sub(relocate, page)
+
+
+def build_documentation() -> Files:
+    """Return the files of the manual, whose pages link back to the parent directory.
+
+    If this Python lacks Sphinx, `python -m docs` installs it in the virtual environment of the tests.
+
+    Raises:
+        GlassraftError: Glassraft does not run from a checkout, or Sphinx reported a warning or an error.
+    """
+    if not (SCRIPTS_DIR / "docs" / "conf.py").is_file():
+        raise GlassraftError("cannot build the manual: it needs a checkout of Glassraft; use one, or add --no-docs")
+    with tempfile.TemporaryDirectory() as output:
+        command = [sys.executable, "-m", "docs", "--output", output, "--html-define", "parent_site=1"]
+        if subprocess.call(command, cwd=SCRIPTS_DIR) != 0:
+            raise GlassraftError("cannot build the manual: correct the problem reported above, or add --no-docs")
+        return {name: content for name, content in read_files(Path(output), "**/*").items() if name[0] != "."}
+
+
+def format_licences(packages: NpmPackages) -> bytes:
+    """Return the text of licences.txt."""
+    version, python_version = packages.version("pyodide"), packages.pyodide_info["python"]
+    sections = {
+        f"Glassraft {glassraft.__version__}": _read_own_licence(),
+        f"Pyodide {version}": (
+            f"The source code is available at https://github.com/pyodide/pyodide, under the tag {version}.\n\n"
+            + (LICENCE_TEXTS / "MPL-2.0.txt").read_text(encoding="utf-8")
+        ),
+        "Libraries that are linked into Pyodide": (LICENCE_TEXTS / "Pyodide-libraries.txt").read_text(encoding="utf-8"),
+        f"Python {python_version}, as included in Pyodide": (
+            "For this site, unused modules were removed from the standard library, and the others were compiled.\n\n"
+            + read_python_licence(python_version)
+        ),
+        "The scripts, styles and icons of the manual": (LICENCE_TEXTS / "Manual.txt").read_text(encoding="utf-8"),
+    }
+    for name in packages.editor_packages():
+        licence = packages.directory / "node_modules" / name / "LICENSE"
+        sections[f"{name} {packages.version(name)}, part of the editor"] = licence.read_text(encoding="utf-8")
+    return "\n\n".join(f"{'=' * 79}\n{title}\n{'=' * 79}\n\n{text}" for title, text in sections.items()).encode()
+
+
+def read_python_licence(version: str) -> str:
+    """Return the licence of a Python version such as "3.14.2".
+
+    Raises:
+        GlassraftError: There is no copy for this minor version, because Pyodide has been updated without it.
+    """
+    file = LICENCE_TEXTS / f"Python-{'.'.join(version.split('.')[:2])}.txt"
+    if not file.is_file():
+        raise GlassraftError(
+            f"cannot build the site: Pyodide includes Python {version}, whose licence is missing; "
+            f"copy LICENSE and the notices in Doc/license.rst of that release to {file}"
+        )
+    return file.read_text(encoding="utf-8")
+
+
+def _read_own_licence() -> str:
+    if IS_INSTALLED_PACKAGE:
+        return metadata.distribution("glassraft").read_text("licenses/LICENSE") or "MIT License\n"
+    return (SCRIPTS_DIR / "LICENSE").read_text(encoding="utf-8")

@@ -23,7 +23,7 @@ from glassraft.site.app.bridge import Message
 from glassraft.site.app.landing_cluster import HEAD_START_S, SelfRunningCluster
 from glassraft.site.app.landing_window import layout_landing_panels
 from glassraft.site.app.main import start
-from glassraft.site.app.surface_encoding import CSS_FONTS
+from glassraft.site.app.surface import CSS_FONTS
 from glassraft.site.build_cache import Files
 from glassraft.util.entry_script_paths import SCRIPTS_DIR
 

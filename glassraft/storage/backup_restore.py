@@ -1,6 +1,6 @@
 """Creating a new node's files from a backup: the queue is copied first, and the Raft file once the cluster forms.
 
-node/bootstrap_server.py runs both steps, and jobqueue/machine/backup_restore.py adapts the queue's contents.
+node/bootstrap.py runs both steps, and jobqueue/machine/backup_restore.py adapts the queue's contents.
 """
 
 from contextlib import closing

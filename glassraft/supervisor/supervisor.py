@@ -20,12 +20,12 @@ from glassraft.supervisor.child_process import CAN_PAUSE_PROCESSES, ProcessSpawn
 from glassraft.supervisor.restartable_process import (
     PAUSE_UNSUPPORTED_MESSAGE,
     STOP_GRACE_S,
+    AutoRestartingProcess,
     ManagedProcess,
     ProcessExit,
     ProcessStatus,
     SupervisorError,
 )
-from glassraft.supervisor.restarter import AutoRestartingProcess
 from glassraft.util.entry_script_paths import SCRIPTS_DIR
 
 NodeProcessAction = Literal["start", "kill", "pause", "resume", "restart", "stop"]

@@ -1,8 +1,12 @@
 """`create_app`, which assembles the dashboard as a Flask application, and the checks that precede every view."""
 
+import base64
+import json
 from collections.abc import Iterable
+from typing import Final
 
-from flask import Flask, current_app, g, request
+from flask import Flask, Request, current_app, g, request
+from flask.sessions import SecureCookieSession, SessionInterface, SessionMixin
 from werkzeug.exceptions import Forbidden, HTTPException, RequestEntityTooLarge, ServiceUnavailable
 from werkzeug.wrappers import Response
 
@@ -12,11 +16,14 @@ from glassraft.errors import GlassraftError
 from glassraft.web import security
 from glassraft.web.authentication import Authenticator, Authorize, Visitor
 from glassraft.web.data import DashboardData
-from glassraft.web.history import History
+from glassraft.web.history import History, Sampler
 from glassraft.web.hosts import HostPolicy
-from glassraft.web.messages import MessageSessionInterface
-from glassraft.web.sampler import Sampler
-from glassraft.web.settings import Settings
+from glassraft.web.models import Settings
+from glassraft.web.security import cookie_options
+
+MESSAGES_COOKIE: Final = "glassraft_messages"
+MAX_MESSAGE_LENGTH: Final = 600
+"""Browsers drop a cookie of more than 4 KiB. A character takes up to 4 bytes, and base64 adds a third."""
 
 
 def create_app(
@@ -114,3 +121,36 @@ class Dashboard:
             return self.authenticator.admit(request, is_local=self._hosts.is_local(request))
         except GlassraftError as error:
             raise ServiceUnavailable(str(error)) from error
+
+
+class MessageSessionInterface(SessionInterface):
+    """Keeps the latest flashed message in a cookie until a page has shown it.
+
+    Flask's own session needs a secret key that all processes share, and its cookie would collide with that of an
+    application in which the dashboard is mounted. The messages are plain text and grant nothing, so they are not
+    signed.
+    """
+
+    def open_session(self, app: Flask, request: Request) -> SessionMixin:
+        try:
+            stored = json.loads(base64.urlsafe_b64decode(request.cookies.get(MESSAGES_COOKIE, "")))
+        except (ValueError, RecursionError):
+            stored = None
+        match stored:
+            case [str(category), str(message)]:
+                return SecureCookieSession({"_flashes": [(_shorten(category), _shorten(message))]})
+        return SecureCookieSession()
+
+    def save_session(self, app: Flask, session: SessionMixin, response: Response) -> None:
+        if not session.modified:
+            return
+        if messages := session.get("_flashes"):
+            text = json.dumps([_shorten(part) for part in messages[-1]], ensure_ascii=False)
+            response.set_cookie(MESSAGES_COOKIE, base64.urlsafe_b64encode(text.encode()).decode(), **cookie_options())
+        else:
+            response.delete_cookie(MESSAGES_COOKIE, **cookie_options())
+
+
+def _shorten(text: str) -> str:
+    printable = "".join(character if character.isprintable() else " " for character in str(text))
+    return printable if len(printable) <= MAX_MESSAGE_LENGTH else printable[: MAX_MESSAGE_LENGTH - 1] + "…"

@@ -41,9 +41,9 @@ from glassraft.web.models import (
     Permissions,
     QueueSummary,
     Sample,
+    Settings,
     Staleness,
 )
-from glassraft.web.settings import Settings
 from glassraft.web.sources import Source
 
 PAGE_SIZE: Final = 50

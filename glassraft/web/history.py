@@ -1,18 +1,22 @@
 """The recent history of each queue's depth, throughput and age, kept in the dashboard's memory.
 
-The nodes store only current counts and lifetime totals, so the dashboard samples those and derives the rates. The
-history is empty after its process restarts.
+The nodes store only current counts and lifetime totals, so a thread samples those and derives the rates, even while no
+page is open. The history is empty after its process restarts.
 """
 
 import threading
+import time
 from collections import deque
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from itertools import pairwise
 from typing import Final, NamedTuple
 
 from glassraft.api_types import Stats
+from glassraft.errors import GlassraftError
 from glassraft.util.at_fork import init_now_and_after_fork
 from glassraft.web.models import Sample
+from glassraft.web.sources import Source
 
 SAMPLE_INTERVAL_S: Final = 5
 RESOLUTIONS: Final = ((SAMPLE_INTERVAL_S, 900), (20, 3_600), (480, 86_400))
@@ -112,3 +116,38 @@ def _make_sample(earlier_ms: int, earlier: _Reading, ms: int, reading: _Reading)
         rate(reading.completed, earlier.completed),
         rate(reading.failed, earlier.failed),
     )
+
+
+class Sampler:
+    """Reads the statistics at regular intervals, once it is started. A forked process starts its own thread."""
+
+    def __init__(self, source: Source, history: History) -> None:
+        self._source = source
+        self._history = history
+        init_now_and_after_fork(self)
+
+    def init_fork_unsafe_state(self) -> None:
+        self._lock = threading.Lock()
+        self._stopped = threading.Event()
+        self._thread: threading.Thread | None = None
+
+    def start(self) -> None:
+        """Start the thread unless it has been started in this process."""
+        with self._lock:
+            if self._thread is None:
+                self._thread = threading.Thread(target=self._run, name="glassraft-web-sampler", daemon=True)
+                self._thread.start()
+
+    def stop(self) -> None:
+        self._stopped.set()
+        if self._thread is not None:
+            self._thread.join()
+
+    def _run(self) -> None:
+        while not self._stopped.is_set():
+            with suppress(GlassraftError):  # An outage leaves a gap in the history.
+                stats, staleness = self._source.read(lambda queue, stale: queue.stats(stale=stale))
+                if staleness is None:
+                    self._history.record(stats)
+            # Aim for the middle of the next interval, so that jitter neither skips an interval nor repeats one.
+            self._stopped.wait(SAMPLE_INTERVAL_S - (time.time() + SAMPLE_INTERVAL_S / 2) % SAMPLE_INTERVAL_S)

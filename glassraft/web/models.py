@@ -1,4 +1,4 @@
-"""The values that `DashboardData` returns in addition to the dictionaries of the client API."""
+"""The options of a dashboard, and the values that `DashboardData` returns besides the client API's dictionaries."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -125,3 +125,13 @@ class ClusterStatus:
     leader: NodeStatus | None = None
     problem: str = ""
     """A sentence that says why the cluster cannot serve requests, or "" if it can."""
+
+
+@dataclass(frozen=True, slots=True)
+class Settings:
+    """The options of `create_app` that affect what the pages show."""
+
+    read_only: bool = False
+    """Whether every request that would change the queue is rejected."""
+    hide_arguments: bool = False
+    """Whether arguments, results and the texts that may quote them are withheld. See redaction.py."""

@@ -2,7 +2,7 @@
 
 Read worker.py and job_attempt_tracking.py first, then the worker's threads (job_fetcher.py, leases.py,
 outcome_reporter.py), then prefetching (prefetch_policy.py, prefetch_dispatcher.py), then the executors package.
-host_process_checks.py, orphans.py and source_changes.py deal with the worker's surroundings. The `worker` command is in
+startup_checks.py, orphans.py and source_changes.py deal with the worker's surroundings. The `worker` command is in
 cli/commands/run_worker.py.
 """
 

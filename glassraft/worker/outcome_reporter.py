@@ -18,7 +18,7 @@ from glassraft.api_types import JobActionResult
 from glassraft.client.job_claim_api import NON_RETRYABLE_COMPLETION_ERRORS
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.jobqueue.canonical_json import parse
-from glassraft.jobqueue.stored_message_display import reword_stored_message
+from glassraft.jobqueue.wording import reword_stored_message
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.invocation import TOO_LATE_OUTCOME, AttemptOutcome
 from glassraft.util.plurals import format_count

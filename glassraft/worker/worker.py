@@ -23,8 +23,8 @@ from typing import TYPE_CHECKING, Any, Final, cast
 from glassraft.api_types import UnknownTaskAdvice
 from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument, GlassraftError
-from glassraft.jobqueue.attempt_number_display import format_current_attempt
 from glassraft.jobqueue.validators import check_name
+from glassraft.jobqueue.wording import format_current_attempt
 from glassraft.tasks import registry
 from glassraft.tasks.hooks import JobLifecycleHooks
 from glassraft.tasks.invocation import AttemptOutcome
@@ -38,11 +38,6 @@ from glassraft.worker.executors.futures_and_dask import ConcurrentFuturesRunner,
 from glassraft.worker.executors.process_executor import ProcessRunner
 from glassraft.worker.executors.process_recycling import ProcessRecyclePolicy
 from glassraft.worker.executors.thread_executor import ThreadRunner
-from glassraft.worker.host_process_checks import (
-    check_event_loop_can_start,
-    check_job_processes_can_start,
-    find_obstacle_to_job_processes,
-)
 from glassraft.worker.job_attempt_tracking import AbortReason, Attempt, ClaimedAttempts
 from glassraft.worker.job_fetcher import CLAIM_LONG_POLL_S, JobFetcher
 from glassraft.worker.lease_renewal_process import LeaseRenewalProcess
@@ -54,10 +49,13 @@ from glassraft.worker.prefetch_policy import MAX_PREFETCH, PrefetchPolicy
 from glassraft.worker.queue_client_interface import LOGGER, QueueNamesOrWeights, WorkerQueueClient
 from glassraft.worker.signals import stop_on_signals
 from glassraft.worker.source_changes import SourceChangeWarning
-from glassraft.worker.user_main_import_checks import (
+from glassraft.worker.startup_checks import (
     MainModule,
+    check_event_loop_can_start,
+    check_job_processes_can_start,
     exit_if_reimporting_main,
     find_modified_task_file,
+    find_obstacle_to_job_processes,
     find_unimportable_tasks,
     is_called_by_child_process_import,
 )

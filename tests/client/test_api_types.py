@@ -11,8 +11,8 @@ import pytest
 
 import glassraft
 from glassraft import JobQueue, api_types, testing
-from glassraft.client.async_admin_api import AsyncSchedules, AsyncWorkers
 from glassraft.client.async_bulk_operations import AsyncBatch, AsyncBulk
+from glassraft.client.async_client import AsyncSchedules, AsyncWorkers
 from glassraft.client.schedules import Schedules
 from glassraft.client.worker_admin_api import ClaimedJobs, Workers
 from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS

@@ -10,7 +10,7 @@ from glassraft.auth.secret_generation import create_secrets_file
 from glassraft.config import Config
 from glassraft.errors import ConfigError
 from glassraft.jobqueue.machine.backup_restore import MIN_LOG_INDEX_JUMP_ON_RESTORE
-from glassraft.node.bootstrap_server import node_identity_from_config
+from glassraft.node.bootstrap import node_identity_from_config
 from glassraft.node.forced_recovery import recover_as_single_node
 from glassraft.node.preflight import check_stored_member_lists
 from glassraft.raft.messages import LogPosition

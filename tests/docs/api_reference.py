@@ -31,7 +31,7 @@ NAMES_BY_SECTION = {
     "worker": "Worker",
     "web": "web.create_app",
     "asyncio": "AsyncJobQueue AsyncJob client.async_bulk_operations.AsyncBatch client.async_bulk_operations.AsyncBulk "
-    "client.async_bulk_operations.AsyncGroup client.async_admin_api.AsyncSchedules client.async_admin_api.AsyncWorkers",
+    "client.async_bulk_operations.AsyncGroup client.async_client.AsyncSchedules client.async_client.AsyncWorkers",
     "exceptions": "GlassraftError BadArgument BadBackup ConfigError DamagedQueue DaskUnavailable Fault JobFailed "
     "NoCluster NoJob NoQueue NoQuorum NotFinished OutcomeUnknown PartlySubmitted ResultsGone StorageError",
     "dictionaries": " ".join(name for name in glassraft.__all__ if name in vars(api_types)),

@@ -12,7 +12,7 @@ from glassraft.gui.scene import RenderContext, cluster_panel, node_details
 from glassraft.gui.scene.undelivered_messages import choose_timer_command
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
-from glassraft.gui.state.quorum import compute_quorum_status, describe_missing_voters
+from glassraft.gui.state.summary import compute_quorum_status, describe_missing_voters
 from glassraft.gui.state.view_state import ViewState
 from glassraft.playground.cluster_state_import import cluster_state_to_script
 from glassraft.playground.playground import Playground

@@ -15,7 +15,7 @@ from glassraft.gui.state.view_state import ViewState
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_offset
 from glassraft.jobqueue.machine.state_machine import COMMAND_HANDLERS
-from glassraft.narration.job_names import shorten_job_id
+from glassraft.narration.node_and_job_wording import shorten_job_id
 from tests.gui.event_streams import EventScript
 
 CLUSTER_ID = "4-seed"

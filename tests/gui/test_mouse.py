@@ -7,7 +7,7 @@ import pytest
 
 tkinter = pytest.importorskip("tkinter")
 
-from glassraft.gui.tk import mouse  # noqa: E402
+from glassraft.gui.tk import surface  # noqa: E402
 
 
 def make_widget(system: str, version: float, monkeypatch: pytest.MonkeyPatch) -> Any:
@@ -30,13 +30,13 @@ def test_bindings_follow_system_and_tk_version(
     system: str, version: float, right: int, events: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     widget = make_widget(system, version, monkeypatch)
-    assert mouse.right_button_number(widget) == right
-    assert mouse.scroll_events(widget) == events
+    assert surface.right_button_number(widget) == right
+    assert surface.scroll_events(widget) == events
 
 
 def test_touchpad_movements_are_reported_as_fractions_of_a_notch(monkeypatch: pytest.MonkeyPatch) -> None:
     widget, notches = make_widget("aqua", 9.0, monkeypatch), []
-    mouse.bind_smooth_scrolling(widget, notches.append)
+    surface.bind_smooth_scrolling(widget, notches.append)
     for across, up in [(0, 30), (-200, 0), (5, 45), (0, -30), (-3, -30), (0, -120)]:
         widget.handlers["<TouchpadScroll>"](SimpleNamespace(delta=across << 16 | up & 0xFFFF))
     assert notches == [0.5, 0, 0.75, -0.5, -0.5, -2]
@@ -45,7 +45,7 @@ def test_touchpad_movements_are_reported_as_fractions_of_a_notch(monkeypatch: py
 def test_wheel_scrolls_in_a_real_tk(display: str) -> None:
     root, notches = tkinter.Tk(screenName=display), []
     try:
-        mouse.bind_smooth_scrolling(root, notches.append)
+        surface.bind_smooth_scrolling(root, notches.append)
         root.update()
         root.event_generate("<Button-4>")
         root.event_generate("<Button-5>")

@@ -5,12 +5,11 @@ from contextlib import closing
 
 import pytest
 
-from glassraft.gui.state import simulation_clock
+from glassraft.gui.state import playground_state
 from glassraft.gui.windows.playground import PlaygroundWindow
 from glassraft.playground.playground import Playground
 from glassraft.site.app.address import LinkError
-from glassraft.site.app.playground_moments import describe_script
-from glassraft.site.app.script_encoding import decode_steps
+from glassraft.site.app.playground_links import decode_steps, describe_script
 from glassraft.site.app.script_limits import check_steps, create_playground
 from tests.gui import drawn_state
 from tests.gui.drivers import PlaygroundDriver, panel_texts
@@ -107,7 +106,7 @@ def test_speed_button_doubles_the_pace(driver: PlaygroundDriver) -> None:
 
 
 def test_playground_that_is_left_running_pauses(driver: PlaygroundDriver, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(simulation_clock, "MAX_IDLE_MS", 500)
+    monkeypatch.setattr(playground_state, "MAX_IDLE_MS", 500)
     driver.wait_until(lambda: "Play" in panel_texts(driver, "time"))
     assert played_s(driver.playground) == pytest.approx(0.5, abs=0.05)
     assert any("without input" in text for text in panel_texts(driver, "cluster"))

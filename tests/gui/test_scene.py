@@ -14,7 +14,7 @@ from glassraft.gui.drawing.theme import FONTS, LIGHT_THEME, THEMES, blend_colour
 from glassraft.gui.event_sources.base import EventBatch, NodeConnectionStatus
 from glassraft.gui.scene import DRAW_FUNCTIONS_BY_PANEL, RenderContext, history_tree, moving_messages, node_details
 from glassraft.gui.scene.history_tree import make_history_step_label
-from glassraft.gui.scene.playground_jobs import find_submitted_jobs
+from glassraft.gui.scene.jobs_tab import find_submitted_jobs
 from glassraft.gui.scene.render_context import WindowCapabilities
 from glassraft.gui.scene.timeline import round_axis_tick_interval
 from glassraft.gui.state.cluster_model import ClusterModel

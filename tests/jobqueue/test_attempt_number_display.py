@@ -1,7 +1,7 @@
 """Tests for the attempt numbers shown to users, which exclude released attempts."""
 
 from glassraft.cli.format import jobs
-from glassraft.jobqueue.attempt_number_display import attempt_number_per_event, format_attempts_used
+from glassraft.jobqueue.wording import attempt_number_per_event, format_attempts_used
 from tests.support.queue_driver import QueueDriver
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from glassraft.jobqueue.stored_message_display import reword_stored_message
+from glassraft.jobqueue.wording import reword_stored_message
 
 
 @pytest.mark.parametrize(

@@ -8,8 +8,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from glassraft.cli import options
-from glassraft.client.cluster_settings import cluster_settings_to_wire
-from glassraft.client.queue_settings import queue_settings_to_wire
+from glassraft.client.settings_conversion import cluster_settings_to_wire, queue_settings_to_wire
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import time_parsing
 from glassraft.tasks.job_specs import job_to_wire

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from glassraft.learning.__main__ import run_remaining_lesson_steps
-from glassraft.learning.answer_order import order_choices
 from glassraft.learning.course import read_lesson_parts, read_lessons_by_id, read_quiz
+from glassraft.learning.lesson import order_choices
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.learning.translations import load_translators
 

@@ -9,8 +9,7 @@ import pytest
 from glassraft.errors import GlassraftError
 from glassraft.gui.windows import real_cluster_lesson
 from glassraft.learning.course import read_lesson_parts
-from glassraft.learning.real_cluster_lesson_commands import LessonCommandExecutor
-from glassraft.learning.real_cluster_runner import RealClusterLessonRunner
+from glassraft.learning.real_cluster_runner import LessonCommandExecutor, RealClusterLessonRunner
 from tests.support.live_cluster import eventually
 
 LESSONS = Path(__file__).parents[2] / "lessons"

@@ -14,7 +14,7 @@ from glassraft.auth.secret_generation import make_certificates
 from glassraft.config import Config, load
 from glassraft.errors import ConfigError, StorageError
 from glassraft.node.address_change import apply_new_addresses_option, warn_if_addresses_are_ignored
-from glassraft.node.bootstrap_server import node_identity_from_config
+from glassraft.node.bootstrap import node_identity_from_config
 from glassraft.node.forced_recovery import recover_as_single_node
 from glassraft.node.preflight import run_preflight_checks
 from glassraft.node.repair_record import RepairRecord, write_repair_record

@@ -13,8 +13,7 @@ from glassraft.client.client import JobQueue
 from glassraft.config import Config
 from glassraft.errors import ConfigError
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
-from glassraft.node.bootstrap import BootstrapHandshake
-from glassraft.node.bootstrap_server import reject_loopback_address
+from glassraft.node.bootstrap import BootstrapHandshake, reject_loopback_address
 from glassraft.rpc.server import RpcServer
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.storage.node_identity import read_identity_from_file

@@ -6,7 +6,7 @@ import pytest
 
 import node
 from glassraft.errors import ConfigError, GlassraftError
-from glassraft.node.exit_status import shut_down_after_failure
+from glassraft.node.shutdown import shut_down_after_failure
 from glassraft.raft.assertions import InvariantViolation
 from glassraft.replica.disk_damage import CommittedEntriesLost
 from glassraft.replica.state_divergence_check import StateMachineDiverged

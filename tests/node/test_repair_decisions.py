@@ -8,7 +8,7 @@ import pytest
 import node
 from glassraft.config import Config
 from glassraft.errors import GlassraftError
-from glassraft.node.bootstrap_server import node_identity_from_config
+from glassraft.node.bootstrap import node_identity_from_config
 from glassraft.node.repair import MAX_UNEXPLAINED_RESTARTS, NodeRepair
 from glassraft.node.repair_client import explain_missing_leader
 from glassraft.node.repair_record import RepairRecord, read_repair_record, write_repair_record

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import visualizer
 from glassraft.events import read_all
-from glassraft.gui.scene.playground_jobs import find_submitted_jobs
+from glassraft.gui.scene.jobs_tab import find_submitted_jobs
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.playground.playground import Playground
 

@@ -7,7 +7,7 @@ import pytest
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.commands.cluster_settings import check_cluster_settings_command
 from glassraft.jobqueue.machine.dispatch.worker_task_matching import SupportedTasks
-from glassraft.replica import unapplied_job_submissions
+from glassraft.replica import worker_long_polls
 from glassraft.replica.loop_inputs import CommandRequest, DeadlineReached, NoJobsReady
 from tests.replica.fakes import FakeCompletion, ReplicaHarness
 from tests.replica.test_worker_long_polls import SESSION, claimed_jobs, logged_operations, still_waiting
@@ -95,7 +95,7 @@ def test_take_is_not_proposed_early_if_queue_is_paused_or_limited(
 def test_take_is_not_proposed_early_behind_large_submit(
     leader: ReplicaHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(unapplied_job_submissions, "MAX_PARSED_SUBMIT_BYTES", 100)
+    monkeypatch.setattr(worker_long_polls, "MAX_PARSED_SUBMIT_BYTES", 100)
     leader.run_once(leader.make_take()[0])
     leader.run_once(leader.make_submit(args=["x" * 100])[0])
     assert logged_operations(leader) == ["Submit"]

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from glassraft.site.app import surface_timers
+from glassraft.site.app import surface
 from tests.support.browser import launch_chromium
 from tests.support.scripts import ROOT
 from tests.support.site import build_or_skip
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 @pytest.fixture(autouse=True)
 def _uninterrupted_ticks(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make a tick of a `FakePage` run all its timers, however slow the computer is."""
-    monkeypatch.setattr(surface_timers, "TICK_BUDGET_S", math.inf)
+    monkeypatch.setattr(surface, "TICK_BUDGET_S", math.inf)
 
 
 @pytest.fixture(scope="module")

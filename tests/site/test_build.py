@@ -12,9 +12,9 @@ import pytest
 from glassraft.errors import GlassraftError
 from glassraft.site import build
 from glassraft.site.__main__ import main
+from glassraft.site.build import read_python_licence
 from glassraft.site.build_cache import CACHE_ENV_VAR, cached_directory, read_files
 from glassraft.site.first_picture import render_first_pictures, render_lesson_pictures
-from glassraft.site.licence_notices import read_python_licence
 from glassraft.site.npm_packages import NPM_PROJECT
 from glassraft.site.python_archives import collect_app_files
 from glassraft.site.serve import COMPRESSIBLE_TYPES

@@ -14,7 +14,7 @@ import pytest
 
 from glassraft.gui.scenario_files import record_scenario
 from glassraft.playground.playground import Playground
-from glassraft.site.app.script_encoding import encode_steps
+from glassraft.site.app.playground_links import encode_steps
 from tests.site.browsing import go_to, locate, state, texts, wait_for
 from tests.site.visitor import PAUSED_PLAYGROUND
 from tests.support.browser import TIMEOUT_MS, open_page

@@ -6,7 +6,7 @@ from glassraft.gui.lesson_catalog import RAFT_PAPER_CHAPTER_TITLE, read_chapters
 from glassraft.gui.scenario_files import read_scenario
 from glassraft.site.app.address import Address, parse_address
 from glassraft.site.app.places import GAME_FILE, ROOT
-from glassraft.site.app.script_encoding import decode_steps, encode_steps
+from glassraft.site.app.playground_links import decode_steps, encode_steps
 from tests.site.visitor import PAUSED_PLAYGROUND, Visitor, visit
 
 ELECTION = "play=paper/5_2_an_election"

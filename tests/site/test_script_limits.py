@@ -14,7 +14,7 @@ from glassraft.simulation.scenario.interpreter import COMMANDS_IN_HELP_ORDER
 from glassraft.site.app import script_limits
 from glassraft.site.app.address import LinkError
 from glassraft.site.app.places import ROOT
-from glassraft.site.app.script_encoding import decode_steps, encode_steps
+from glassraft.site.app.playground_links import decode_steps, encode_steps
 from glassraft.site.app.script_limits import ALLOWED_COMMANDS, check_steps, create_playground
 from tests.site.visitor import visit
 

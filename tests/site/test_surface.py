@@ -13,11 +13,9 @@ from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import Circle, DisplayList, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.surface import Closed, MenuItem, PointerPressed, Resized
-from glassraft.site.app import surface_timers
+from glassraft.site.app import surface
 from glassraft.site.app.bridge import Bridge
-from glassraft.site.app.surface import BrowserSurface
-from glassraft.site.app.surface_encoding import _ROW_GETTERS
-from glassraft.site.app.surface_timers import TICK_BUDGET_S
+from glassraft.site.app.surface import _ROW_GETTERS, TICK_BUDGET_S, BrowserSurface
 from tests.support.fake_page import FakePage
 
 BOX = Box(0, 0, 300, 200)
@@ -125,7 +123,7 @@ def test_idle_window_draws_at_once_after_input(page):
 
 
 def test_endless_chain_of_timers_lets_input_through(page, monkeypatch):
-    monkeypatch.setattr(surface_timers, "TICK_BUDGET_S", TICK_BUDGET_S)
+    monkeypatch.setattr(surface, "TICK_BUDGET_S", TICK_BUDGET_S)
 
     def again():
         page.now += 0.01

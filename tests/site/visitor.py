@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
-from glassraft.site.app.script_encoding import encode_steps
+from glassraft.site.app.playground_links import encode_steps
 from tests.support.fake_page import FakePage
 
 PAUSED_PLAYGROUND = "playground=" + encode_steps(["cluster 5 batch=1 heartbeat=0.25\nhold * -> *"])

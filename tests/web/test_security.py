@@ -8,7 +8,7 @@ import pytest
 from flask import redirect, request
 
 from glassraft import JobQueue
-from glassraft.web.messages import MESSAGES_COOKIE
+from glassraft.web.app import MESSAGES_COOKIE
 from glassraft.web.security import CSRF_COOKIE, MAX_REQUEST_BYTES
 from tests.web.support import TOKEN, make_app, post, submit_dead_job
 

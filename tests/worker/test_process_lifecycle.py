@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from glassraft.worker import Worker, job_fetcher
-from glassraft.worker.executors import blocked_loop, process_executor
+from glassraft.worker.executors import event_loop, process_executor
 from glassraft.worker.executors.base import InProcessJobHandle
 from glassraft.worker.job_attempt_tracking import AbortReason, Attempt
 from glassraft.worker.leases import JobTimeoutMonitor
@@ -202,7 +202,7 @@ def test_timeout_error_names_the_job_that_blocked_the_loop(
     monkeypatch: pytest.MonkeyPatch,
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    monkeypatch.setattr(blocked_loop, "BLOCKED_LOOP_CHECK_INTERVAL_S", 0.05)
+    monkeypatch.setattr(event_loop, "BLOCKED_LOOP_CHECK_INTERVAL_S", 0.05)
     monkeypatch.setattr(JobTimeoutMonitor, "FORCE_ABORT_DELAY_S", 60.0)
     blocker = queue.submit("blocks_until", str(tmp_path / "finish"))
     healthy = queue.submit("idles", str(tmp_path / "begun"), **ONE_SHORT_ATTEMPT)

@@ -12,7 +12,7 @@ import pytest
 
 from glassraft import JobQueue, NotFinished, Task, task
 from glassraft.cli.commands import inspect_jobs
-from glassraft.worker.user_main_import_checks import find_modified_task_file
+from glassraft.worker.startup_checks import find_modified_task_file
 from glassraft.worker.worker import Worker
 from tests.support.live_cluster import eventually
 from tests.support.workers import running_workers

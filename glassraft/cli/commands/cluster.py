@@ -8,7 +8,7 @@ from glassraft.cli.commands.launch_programs import HELP_BY_MEMBERSHIP_SUBCOMMAND
 from glassraft.cli.format import cluster
 from glassraft.cli.format.output import print_as_json_or_text
 from glassraft.cli.options import CommandRegistry, parse_integer
-from glassraft.client.cluster_settings import DURATION_SETTINGS
+from glassraft.client.settings_conversion import DURATION_SETTINGS
 from glassraft.errors import BadArgument
 
 RESET_TO_DEFAULT_KEYWORD: Final = "default"

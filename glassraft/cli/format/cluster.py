@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from glassraft.api_types import ClusterDetails, NodeHealth
 from glassraft.cli.format.jobs import format_table
-from glassraft.client.cluster_settings import DURATION_SETTINGS
+from glassraft.client.settings_conversion import DURATION_SETTINGS
 from glassraft.jobqueue.commands.cluster_settings import SETTING_DESCRIPTIONS
 from glassraft.util.console import format_exact_duration
 

@@ -10,11 +10,10 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from glassraft.api_types import JobActionResult, JobDetails, JobOutcome, Stats
-from glassraft.jobqueue import attempt_number_display
-from glassraft.jobqueue.call_display import format_argument_preview
+from glassraft.jobqueue import wording
 from glassraft.jobqueue.states import READY, RUNNING, STATES
-from glassraft.jobqueue.stored_message_display import reword_stored_message
 from glassraft.jobqueue.validators import WORKER_UNRESPONSIVE_AFTER_MS
+from glassraft.jobqueue.wording import format_argument_preview, reword_stored_message
 from glassraft.util import console
 from glassraft.util.console import format_duration_ms, format_exact_duration
 
@@ -65,7 +64,7 @@ def format_job_list(page: Mapping[str, Any], width: int | None = None) -> str:
             job["queue"] + (f"/{job['partition']}" if "partition" in job else ""),
             _truncate(f"{job['task']}({format_argument_preview(job['arguments'])})"),
             format_duration_ms(max(0, now_ms - job["submitted_ms"])),
-            attempt_number_display.format_attempts_used(job),
+            wording.format_attempts_used(job),
             _truncate(_format_error_or_progress(job)),
         ]
         for job in page["jobs"]
@@ -96,13 +95,13 @@ def format_job_details(details: JobDetails) -> str:
     lines = [f"{details['id']}  {details['state']}"]
     for key in (*sorted({*details, "attempts"} - _SPECIALLY_FORMATTED_FIELDS), "result", "error"):
         if key == "attempts":
-            lines.append(format_labelled_line(key, attempt_number_display.format_attempts_used(details)))
+            lines.append(format_labelled_line(key, wording.format_attempts_used(details)))
         elif key in details and (fields[key] or key not in _FIELDS_HIDDEN_IF_EMPTY):
             label = _FIELD_LABELS.get(key, key.removesuffix("_ms").replace("_", " "))
             lines.append(format_labelled_line(label, _format_job_field(key, fields[key])))
     lines += _format_wait_and_run_times(details)
     lines.append("history")
-    numbers = attempt_number_display.attempt_number_per_event([row["event"] for row in history], details["failures"])
+    numbers = wording.attempt_number_per_event([row["event"] for row in history], details["failures"])
     rows = [
         [
             "  " + format_timestamp(row["ms"]),

@@ -5,8 +5,8 @@ from typing import Any
 
 from glassraft.api_types import QueueDetails
 from glassraft.cli.format.jobs import format_table
-from glassraft.jobqueue.queue_settings_display import format_limits, format_rate_limit, summarise_settings
 from glassraft.jobqueue.states import READY, RUNNING, SCHEDULED, STATES
+from glassraft.jobqueue.wording import format_limits, format_rate_limit, summarise_settings
 
 NO_TENANT_LABEL = "(none)"
 """The label shown for the jobs of a queue that were submitted without a partition (tenant) name."""

@@ -5,7 +5,7 @@ from typing import Any
 
 from glassraft.api_types import ScheduleDetails, ScheduleRun, ScheduleSummary
 from glassraft.cli.format import jobs
-from glassraft.jobqueue.stored_message_display import reword_stored_message
+from glassraft.jobqueue.wording import reword_stored_message
 
 
 def format_schedule_list(listed: Sequence[ScheduleSummary]) -> str:

@@ -1,10 +1,10 @@
 """The panels of the main window. Each has a `draw` function that turns the cluster's state into shapes.
 
-Nothing here uses tkinter, so panels can be tested and exported without a display. Start with render_context.py,
-then read the five panels: header.py, cluster_panel.py, log_panel.py, tabs.py and timeline.py (history_tree.py in a
-playground, the interactive simulator). simple_view.py decides what the simple view leaves out, and summary_panel.py
-takes the place of the tabs there. The other modules draw tabs, popups and details of those panels; glyphs.py and
-buttons.py are shared, and client_requests.py and lesson_focus.py find what a simulation's script adds to them.
+Nothing here uses tkinter, so panels can be tested and exported without a display. Start with render_context.py, then
+read the five panels: header.py, cluster_panel.py, log_panel.py, tabs.py and timeline.py (history_tree.py in a
+playground, the interactive simulator). simple_view.py decides what the simple view leaves out, and draws the summary
+that replaces the tabs there. The other modules draw tabs, popups and details of those panels; glyphs.py and buttons.py
+are shared, and client_requests.py and lesson_focus.py find what a simulation's script adds to them.
 """
 
 from collections.abc import Callable, Mapping

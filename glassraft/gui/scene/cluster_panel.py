@@ -21,7 +21,7 @@ from glassraft.gui.drawing.layout import (
 )
 from glassraft.gui.drawing.shapes import Arc, Circle, ClickableArea, DisplayList, Shape, Text, ZOrder
 from glassraft.gui.scene import (
-    client_cards,
+    client_requests,
     glyphs,
     moving_messages,
     network_links,
@@ -67,7 +67,7 @@ def draw(context: RenderContext) -> DisplayList:
         if context.features.can_fault_links:
             ends = *layout.centres[link[0]], *layout.centres[link[1]]
             areas.append(ClickableArea(("link", *link), ClickableSegment(*ends, LINK_CLICK_TOLERANCE_PX)))
-    shapes += client_cards.draw(context, layout)
+    shapes += client_requests.draw(context, layout)
     shapes += message_list.shapes
     shapes += network_links.draw_selection_lasso(context, layout)
     fault_shapes, heal_areas = network_links.draw_fault_summary(context)

@@ -13,7 +13,7 @@ from glassraft.gui.scene import glyphs, playback_controls, verdict_banner
 from glassraft.gui.scene.buttons import draw_button
 from glassraft.gui.scene.jobs_tab import format_rate
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.quorum import compute_quorum_status, describe_missing_voters
+from glassraft.gui.state.summary import compute_quorum_status, describe_missing_voters
 from glassraft.gui.state.view_state import ClickTarget
 
 HEADER_CENTRE_Y = 29.0

@@ -1,13 +1,19 @@
-"""The Jobs tab: the number of jobs in each state, submission and completion rates, and the newest jobs."""
+"""The Jobs tab: the number of jobs in each state, submission and completion rates, and the newest jobs.
+
+In a playground, the tab lists the jobs submitted so far, and the responses to them.
+"""
 
 from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, NamedTuple
 
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Line, Shape, Text
-from glassraft.gui.scene import playground_jobs
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.metrics import FINISHED_JOB_STATES, RecentJob, format_duration
 from glassraft.util.suggested_commands import format_command
+
+if TYPE_CHECKING:
+    from glassraft.playground.history_tree import HistoryStep
 
 ALWAYS_SHOWN_JOB_STATES = ("ready", "running", "scheduled", "succeeded", "dead")
 JOB_STATES_HIDDEN_IF_EMPTY = ("waiting", "cancelled")
@@ -21,9 +27,7 @@ CONTENT_TOP_Y = 41.0
 def draw(context: RenderContext) -> DisplayList:
     """Draw the job counts above the newest jobs. Clicking a job explains why it is waiting."""
     if context.playground_step is not None:
-        return DisplayList(
-            (*_draw_job_counts(context), *playground_jobs.draw_submitted_jobs(context, CONTENT_TOP_Y + 64))
-        )
+        return DisplayList((*_draw_job_counts(context), *draw_submitted_jobs(context, CONTENT_TOP_Y + 64)))
     shown = _visible_jobs(context)
     tops = [CONTENT_TOP_Y + 64 + row * ROW_HEIGHT for row in range(len(shown))]
     areas = [
@@ -92,3 +96,48 @@ def _format_job_duration(context: RenderContext, job: RecentJob) -> str:
 def format_rate(value: float) -> str:
     """Format a rate per second, with one decimal place only if it is between 0 and 10."""
     return f"{value:,.0f}" if value >= 10 or value == 0 else f"{value:.1f}"
+
+
+class SubmittedJob(NamedTuple):
+    """A job submitted in the interactive simulator, the node that received it, and a description of the response."""
+
+    job: str
+    node: str
+    outcome: str
+
+
+def find_submitted_jobs(last_step: "HistoryStep") -> list[SubmittedJob]:
+    """Return the jobs that the user submitted in the simulation up to the given step, oldest first."""
+    submissions: list[SubmittedJob] = []
+    for step in last_step.path_from_root:
+        for line in step.line.splitlines():
+            command, *args = line.split()
+            if command == "propose" and not step.error:
+                submissions += [SubmittedJob(job, args[0], "the client is waiting for a response") for job in args[1:]]
+        for output in step.transcript:
+            submissions = [_update_job_from_simulator_output(submission, output) for submission in submissions]
+    return submissions
+
+
+def _update_job_from_simulator_output(submission: SubmittedJob, output: str) -> SubmittedJob:
+    response = f"{submission.node} acknowledges {submission.job}"
+    if output == response or output.startswith((f"{response}:", f"{response},", f"{response} ")):
+        detail = output.removeprefix(response).lstrip(":, ")
+        return submission._replace(outcome=f"response: {detail}" if detail else "response: committed")
+    if output.startswith(f"{submission.node} reports unknown outcome for {submission.job},"):
+        return submission._replace(outcome="response: outcome unknown; the client may retry")
+    return submission
+
+
+def draw_submitted_jobs(context: RenderContext, top: float) -> Iterator[Shape]:
+    """Draw as many of the most recently submitted jobs as fit below `top`."""
+    if context.playground_step is None:
+        return
+    rows = find_submitted_jobs(context.playground_step)[::-1][: max(1, int((context.height - top) / ROW_HEIGHT))]
+    if not rows:
+        yield Text("clients empty", 16, top + 18, "no jobs have been submitted yet", context.theme.muted, "body")
+    for row, submission in enumerate(rows):
+        y = top + ROW_HEIGHT / 2 + row * ROW_HEIGHT
+        yield Text(f"client {row}", 16, y, f"{submission.job} to {submission.node}", context.theme.ink, "mono")
+        max_width = context.width - 140
+        yield Text(f"client {row} heard", 124, y, submission.outcome, context.theme.ink, "body", max_width=max_width)

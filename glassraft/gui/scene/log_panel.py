@@ -1,12 +1,14 @@
 """The Logs panel: a grid with one row per node and one column per log index.
 
 An entry is filled if its node knows that it is committed, and outlined otherwise. It shows its term, its command
-and its job (log_entry_labels.py). Bookkeeping entries are pale, so that the entries about jobs stand out.
+and its job. Bookkeeping entries are pale, so that the entries about jobs stand out.
+
+docs/glossary.md defines the plain names that label the commands.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from glassraft.events import ReplayedNode
 from glassraft.explain import ClusterState
@@ -17,8 +19,33 @@ from glassraft.gui.drawing.theme import blend_colours
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.client_requests import find_job_names
 from glassraft.gui.scene.lesson_focus import LessonFocus, find_lesson_focus
-from glassraft.gui.scene.log_entry_labels import EntryLabel, is_scripted, label_entry
 from glassraft.gui.scene.render_context import RenderContext
+
+_JOB_COMMAND_NAMES: Final = {
+    "Submit": "submit",
+    "FireSchedule": "submit",
+    "RunSchedule": "submit",
+    "Take": "claim",
+    "Complete": "done",
+    "Fail": "fail",
+    "Release": "release",
+    "Cancel": "cancel",
+    "Retry": "retry",
+    "Purge": "purge",
+    "Update": "update",
+}
+
+_BOOKKEEPING_NAMES_AND_MEANINGS: Final = {
+    "Noop": ("no-op", "starts a leader's term"),
+    "Tick": ("clock", "advances the time"),
+    "Extend": ("lease", "a job is still running"),
+    "Configuration": ("members", "changes the membership"),
+    "SetMachineVersion": ("upgrade", "enables new commands"),
+    **dict.fromkeys(("SetQueue", "DropQueue", "SetCluster"), ("settings", "changes a setting")),
+    **dict.fromkeys(("SetSchedule", "DropSchedule"), ("schedule", "changes a periodic job")),
+    **dict.fromkeys(("OpenBatch", "CloseBatch"), ("batch", "opens or closes a batch")),
+}
+
 
 HOVER_HINTS = ("point at an entry for details, or click it for an explanation", "point at an entry, or click it")
 
@@ -33,6 +60,51 @@ FADED_ENTRY_OPACITY = 0.42
 
 UNKNOWN_ENTRY_OPACITY = 0.15
 """Opacity of a peer's log entry that the observing node does not know about, in that node's perspective."""
+
+
+class EntryLabel(NamedTuple):
+    """The description of a log entry, such as "claim" and "job 7"."""
+
+    action: str
+    subject: str = ""
+    detail: str = ""
+    """The job's ID or the meaning of a bookkeeping entry, for the hover text."""
+    task: str = ""
+    is_bookkeeping: bool = False
+
+
+def label_entry(context: RenderContext, index: int, term: int, scripted: Mapping[tuple[int, int], str]) -> EntryLabel:
+    """Describe an entry as far as it is known. `scripted` has the job names from a playground's script."""
+    if job := scripted.get((index, term)):
+        return EntryLabel("submit", f"job {job}")
+    model = context.model
+    holders = [node for node in model.fold.nodes.values() if index in node.recent and node.term_at(index) == term]
+    if not holders:
+        return EntryLabel("earlier", "entry", "the window did not see it being appended", is_bookkeeping=True)
+    kind, operation = holders[0].recent[index]
+    operation = "Noop" if kind == "noop" else operation or "command"
+    if operation in _BOOKKEEPING_NAMES_AND_MEANINGS:
+        name, meaning = _BOOKKEEPING_NAMES_AND_MEANINGS[operation]
+        return EntryLabel(name, detail=meaning, is_bookkeeping=True)
+    action = _JOB_COMMAND_NAMES.get(operation, operation)  # The lab's commands are arbitrary strings.
+    jobs = model.metrics.entry_jobs.get((index, term))
+    if jobs is None:
+        is_pending = operation == "Submit" and all(node.last_applied < index for node in holders)
+        return EntryLabel(action, f"job {index}" if is_pending and not is_scripted(context) else "")
+    if jobs.job_count == 0:
+        return EntryLabel(action, "no job", is_bookkeeping=True)
+    if jobs.job_count > 1:
+        return EntryLabel(action, f"{jobs.job_count:,} jobs", f"the first is job {jobs.name}")
+    recent = model.metrics.jobs.get(jobs.id)
+    return EntryLabel(
+        action, f"job {jobs.name}", "" if jobs.id == jobs.name else jobs.id, recent.task if recent else ""
+    )
+
+
+def is_scripted(context: RenderContext) -> bool:
+    """Return whether the window shows a simulation that follows a script, which names its jobs itself."""
+    is_recorded_simulation = any(node.is_simulated for node in context.model.fold.nodes.values())
+    return context.playground_step is not None or (is_recorded_simulation and not context.features.is_live)
 
 
 class _EntryLabels(NamedTuple):

@@ -14,7 +14,7 @@ from glassraft.narration.narrator import EventSentence
 
 if TYPE_CHECKING:
     from glassraft.explain import MajorityOverlap, PeerKnowledge
-    from glassraft.gui.state.simulation_clock import SimulationClock
+    from glassraft.gui.state.playground_state import SimulationClock
     from glassraft.learning.lesson_runner_base import LessonRunner
     from glassraft.playground.history_tree import HistoryStep
 

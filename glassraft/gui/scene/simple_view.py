@@ -1,6 +1,7 @@
-"""The choice of what the simple view shows. A part of the picture appears when it is first needed, and then stays.
+"""The simple view: the parts of the picture that it shows, and its panel with a headline, an explanation and a hint.
 
-A lesson's needs are found in its texts, so lesson files need no markup for them.
+A part appears when it is first needed, and then stays. A lesson's needs are found in its texts, so lesson files need no
+markup for them.
 """
 
 import re
@@ -9,7 +10,10 @@ from typing import Final, TypedDict
 
 from glassraft.events import MessageRecord
 from glassraft.gui.drawing.layout import PANEL_NAMES
+from glassraft.gui.drawing.shapes import DisplayList, Rect, Shape, Text, ZOrder, wrap_text
+from glassraft.gui.scene import playback_controls
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.state.summary import Summary, compute_quorum_status, summarise
 from glassraft.gui.state.view_state import OptionalPart
 
 PATTERNS_BY_PART: Final[Mapping[OptionalPart, re.Pattern[str]]] = {
@@ -18,6 +22,13 @@ PATTERNS_BY_PART: Final[Mapping[OptionalPart, re.Pattern[str]]] = {
     "progress": re.compile(r"(match|next) ?Index", re.IGNORECASE),
 }
 """The words with which a lesson introduces each part."""
+
+
+PADDING = 20.0
+HEADLINE_CENTRE_Y = 34.0
+
+FONTS_LARGEST_FIRST = (("title", "large", "large strong", 24.0), ("brand", "lesson", "lesson strong", 19.0))
+"""The fonts of the headline, the explanation and the hint, and the line height. The first set that fits is used."""
 
 
 class LayoutOptions(TypedDict):
@@ -74,3 +85,64 @@ def choose_layout_options(context: RenderContext) -> LayoutOptions:
     is_needed = {"logs": context.shows("logs"), "time": needs_history}
     shown = [name for name in PANEL_NAMES if is_needed.get(name, True)]
     return LayoutOptions(shown=shown, is_lesson=runner is not None, has_history=not context.is_simulation_running)
+
+
+def draw(context: RenderContext) -> DisplayList:
+    """Draw the summary. Without a quorum its colours are inverted, so that it stands out from everything else."""
+    theme, width = context.theme, context.width - 2 * PADDING
+    is_inverted = compute_quorum_status(context.model).is_lost
+    ink = theme.button_text if is_inverted else theme.ink
+    summary, hint = _find_summary(context), context.word_hint(choose_hint(context))
+    for headline_font, font, hint_font, line_height in FONTS_LARGEST_FIRST:
+        lines = wrap_text(summary.explanation, font, width, context.measure)
+        hint_lines = wrap_text(hint, hint_font, width, context.measure)
+        top, hint_top = HEADLINE_CENTRE_Y + 1.4 * line_height, context.height - 2 - len(hint_lines) * line_height
+        if top + len(lines) * line_height <= hint_top and context.measure(summary.headline, headline_font) <= width:
+            break
+    max_lines = max(1, int((hint_top - top) / line_height))
+    lines[max_lines - 1 :] = [" ".join(lines[max_lines - 1 :])]  # The last line shows the rest as a tooltip.
+    shapes: list[Shape] = [
+        Text("headline", PADDING, HEADLINE_CENTRE_Y, summary.headline, ink, headline_font, max_width=width)
+    ]
+    for i, line in enumerate(lines):
+        shapes.append(Text(f"explanation {i}", PADDING, top + i * line_height, line, ink, font, max_width=width))
+    for i, line in enumerate(hint_lines):
+        colour = ink if is_inverted else theme.success
+        shapes.append(Text(f"hint {i}", PADDING, hint_top + i * line_height, line, colour, hint_font))
+    if is_inverted:
+        size = context.width, context.height
+        shapes.append(Rect("alarm", 0, 0, *size, theme.button, radius=5, background=theme.window, layer=ZOrder.MASKS))
+    return DisplayList(tuple(shapes))
+
+
+def _find_summary(context: RenderContext) -> Summary:
+    """Return the summary of the displayed moment. In a played scenario, the script's latest comment explains it."""
+    sentences = context.narrated_events
+    summary = summarise(context.model, sentences)
+    comment = next((each for each in reversed(sentences) if not each.node), None)
+    return summary if comment is None or context.playground_step else summary._replace(explanation=comment.text)
+
+
+def choose_hint(context: RenderContext) -> str:
+    """Return the action that shows the most about Raft in the displayed state, or "" if the user can only watch."""
+    model, features = context.model, context.features
+    if context.is_message_delivery_manual:
+        is_waiting = context.playground_step is not None and context.playground_step.held_messages
+        return "Click a message to deliver or drop it." if is_waiting else "Click the ring of a node to fire its timer."
+    if features.is_live and not playback_controls.is_playing(context):
+        return "Paused. Click “Resume”, or the timeline to rewind."
+    if not context.shows_latest_state or not (features.is_live or context.playground_step):
+        return "Click the timeline to go to another moment."
+    if not context.does_click_kill_node:
+        return ""
+    states = {id: model.node_availability(id) for id in model.node_ids}
+    if model.leader is None and not compute_quorum_status(model).is_lost:
+        return "Watch the election." if "running" in states.values() else ""
+    if any(model.has_link_fault(*link) for id in states for link in model.network_links_of_node(id)):
+        return "Click “Heal all” to repair the network."
+    if killed := [id for id, state in states.items() if state in ("killed", "stopped", "down")]:
+        node = f"n{killed[0]}" if len(killed) == 1 else "a grey node"
+        return f"Click {node} to restart it{', or another node to kill it' if model.leader else ''}."
+    if paused := [id for id, state in states.items() if state == "paused"]:
+        return f"Click n{paused[0]} to resume it."
+    return "Click the leader to kill it and see an election, or submit a job."

@@ -11,8 +11,8 @@ from glassraft.gui.scene import (
     node_details,
     raft_rules_tab,
     scenario_script_tab,
+    simple_view,
     spacetime_diagram,
-    summary_panel,
 )
 from glassraft.gui.scene.render_context import RenderContext
 
@@ -38,7 +38,7 @@ PRESS_END_KEY_HINT_TEXTS = ("press End for the latest", "End ↓")
 def draw(context: RenderContext) -> DisplayList:
     """Draw the tab bar and the content of the selected tab. The simple view has only a lesson's text or a summary."""
     if not context.shows("details"):
-        return summary_panel.draw(context) if context.lesson_runner is None else lesson.draw(context)
+        return simple_view.draw(context) if context.lesson_runner is None else lesson.draw(context)
     theme = context.theme
     shapes: list[Shape] = [
         Line("tabs rule", ((1, TAB_BAR_BOTTOM_Y), (context.width - 1, TAB_BAR_BOTTOM_Y)), theme.border)

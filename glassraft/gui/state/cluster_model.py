@@ -24,8 +24,8 @@ from glassraft.gui.event_sources.base import (
     JobQueueOverview,
     NodeConnectionStatus,
 )
-from glassraft.gui.event_sources.down_node_detection import DownNodeDetector
 from glassraft.gui.event_sources.lazy_event_batch_parsing import UnparsedEventBatch, summarise_event_batch
+from glassraft.gui.event_sources.recorded_runs import DownNodeDetector
 from glassraft.gui.event_sources.reorder_buffer import ReorderBuffer
 from glassraft.gui.state.client_latency import ClientLatencyTracker
 from glassraft.gui.state.elections import DISRUPTION_RULE, DisruptionDetector, ElectionLog

@@ -1,6 +1,7 @@
-"""The cluster model and playback that a playground window shows for the user's current step."""
+"""The state of a playground window: the cluster model and playback for the user's step, and the simulation's clock."""
 
 import math
+from dataclasses import dataclass
 from typing import Final
 
 from glassraft.gui.state.cluster_model import ClusterModel
@@ -9,12 +10,22 @@ from glassraft.gui.state.message_animation import find_arrival_times
 from glassraft.gui.state.playback import Playback
 from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
+from glassraft.simulation.scenario.network import TICK_MS
 
 MIN_ANIMATION_SPEED_FACTOR: Final = 0.2
 """Playback speed for animating a playground step, as a fraction of real time. Each simulated event takes 20 ms."""
 
 MAX_STEP_REPLAY_DURATION_S: Final = 12.0
 """Maximum seconds for animating a playground step. A step with many events is played faster to fit."""
+
+
+SIMULATED_MS_PER_S: Final = 200
+"""The pace at speed 1: a message travels for half a second, and an election timeout lasts three to six seconds."""
+
+SPEEDS: Final = (1.0, 2.0, 4.0, 0.5)
+
+MAX_IDLE_MS: Final = 100_000
+"""Simulated time without a user's action after which to pause. It bounds the history, which then still fits a link."""
 
 
 class PlaygroundDisplayState:
@@ -58,3 +69,27 @@ class PlaygroundDisplayState:
         self.playback.seek(since)
         self.playback.speed = max(MIN_ANIMATION_SPEED_FACTOR, (self.model.now - since) / MAX_STEP_REPLAY_DURATION_S)
         self.playback.is_playing = True
+
+
+@dataclass(slots=True)
+class SimulationClock:
+    is_running: bool = False
+    speed: float = SPEEDS[0]
+    _due_ms: float = 0.0
+    _idle_ms: int = 0
+
+    def cycle_speed(self) -> None:
+        self.speed = SPEEDS[(SPEEDS.index(self.speed) + 1) % len(SPEEDS)]
+
+    def take_due_ms(self, elapsed_s: float) -> int:
+        """Return the time to simulate after `elapsed_s` real seconds, in whole ticks. The rest is kept for later."""
+        ticks, self._due_ms = divmod(self._due_ms + elapsed_s * self.speed * SIMULATED_MS_PER_S, TICK_MS)
+        self._idle_ms += int(ticks) * TICK_MS
+        return int(ticks) * TICK_MS
+
+    def reset_idle_time(self) -> None:
+        self._idle_ms = 0
+
+    @property
+    def is_idle_too_long(self) -> bool:
+        return self._idle_ms >= MAX_IDLE_MS

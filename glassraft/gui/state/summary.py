@@ -1,15 +1,16 @@
-"""One or two sentences that say what state a cluster is in and what has just happened, for the simple view.
+"""A cluster's state in words: whether it has a quorum, the simple view's summary, and a text for screen readers.
 
-The headline comes from the displayed state alone, so it is also true after a rewind.
+The summary's headline comes from the displayed state alone, so it is also true after a rewind.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Iterator, Sequence
+from itertools import groupby
 from typing import Final, NamedTuple
 
 from glassraft.events import ReplayedNode
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.elections import DISRUPTION_RULE
-from glassraft.gui.state.quorum import compute_quorum_status, describe_missing_voters
+from glassraft.narration import node_and_job_wording
 from glassraft.narration.narrator import EventSentence
 from glassraft.narration.node_and_job_wording import NODE_STATE_LABELS, format_entry_range, format_nodes
 from glassraft.util.plurals import format_count
@@ -21,6 +22,9 @@ IDLE_LEADER_TEXT: Final = (
     "It won the election and committed a no-op, the empty entry with which a leader begins its term. "
     "Its heartbeats keep restarting the followers' timers."
 )
+
+
+MAX_ENTRIES_DESCRIBED: Final = 36
 
 
 class Summary(NamedTuple):
@@ -120,3 +124,63 @@ def _is_notable(sentence: EventSentence) -> bool:
 
 def _format_sentence(sentence: EventSentence) -> str:
     return f"n{sentence.node} {sentence.text}." if sentence.node else sentence.text
+
+
+class QuorumStatus(NamedTuple):
+    """The result of a quorum check: all voters, and the largest group of running voters that one of them can reach."""
+
+    voters: Collection[int]
+    reachable: Collection[int]
+    unreported_voter_count: int
+    """Number of voters that have not reported yet and may be running."""
+
+    @property
+    def is_lost(self) -> bool:
+        """Whether no voter can reach a majority, even if all unknown voters are running."""
+        return bool(self.voters) and len(self.reachable) + self.unreported_voter_count <= len(self.voters) // 2
+
+
+def compute_quorum_status(model: ClusterModel) -> QuorumStatus:
+    running = [id for id in model.voters if model.is_node_running(id)]
+    groups = [[other for other in running if model.can_communicate(id, other)] for id in running]
+    unknown = sum(model.node_availability(id) == "unknown" for id in model.voters)
+    return QuorumStatus(model.voters, max(groups, key=len, default=[]), unknown)
+
+
+def describe_missing_voters(model: ClusterModel, status: QuorumStatus) -> str:
+    """Describe why voters are missing from the quorum, for example "n1 and n2 killed, n4 cut off"."""
+    missing: dict[str, list[int]] = {}
+    for id in sorted(set(status.voters) - set(status.reachable)):
+        state = model.node_availability(id)
+        missing.setdefault(
+            "cut off" if state == "running" else node_and_job_wording.NODE_STATE_LABELS[state], []
+        ).append(id)
+    return ", ".join(f"{format_nodes(ids)} {cause}" for cause, ids in missing.items())
+
+
+def describe_cluster(model: ClusterModel) -> Sequence[str]:
+    """Return a description of each node: its role, term, vote, log and commit index, and whom it cannot reach."""
+    return [" ".join(_describe_node(model, id)) for id in model.node_ids]
+
+
+def _describe_node(model: ClusterModel, id: int) -> Iterator[str]:
+    node, state = model.node(id), model.node_availability(id)
+    if state == "running":
+        vote = f", and voted for n{node.voted_for}" if node.voted_for and node.role == "follower" else ""
+        yield f"n{id} is a {node.role} in term {node.term}{vote}."
+    else:
+        yield f"n{id} is {NODE_STATE_LABELS[state]}."
+    yield f"Log: {_describe_log(node)}. Commit index: {node.commit_index}."
+    if unreachable := [f"n{peer}" for peer in model.node_ids if peer != id and model.link_fault(id, peer).is_cut]:
+        yield f"It cannot reach {', '.join(unreachable)}."
+
+
+def _describe_log(node: ReplayedNode) -> str:
+    """Describe the end of a log, as in "entries 1 to 3 of term 1, entry 4 of term 2"."""
+    indexes = range(max(1, node.last_index - MAX_ENTRIES_DESCRIBED + 1), node.last_index + 1)
+    parts = []
+    for term, group in groupby(indexes, key=node.term_at):
+        first, *rest = group
+        entries = f"entries {first} to {rest[-1]}" if rest else f"entry {first}"
+        parts.append(f"{entries} of term {term}" if term else f"{entries} in a snapshot")
+    return ", ".join(parts) or "empty"

@@ -21,8 +21,7 @@ from glassraft.gui.event_sources.base import EventBatchOrStatusUpdate
 from glassraft.gui.lesson_catalog import EMPTY_WINDOW_LAUNCHERS, WindowLaunchers
 from glassraft.gui.narration import explanation_popup_text
 from glassraft.gui.scene import RenderContext, undelivered_messages
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
-from glassraft.gui.state.simulation_clock import SimulationClock
+from glassraft.gui.state.playground_state import PlaygroundDisplayState, SimulationClock
 from glassraft.gui.state.view_state import DEFAULT_TABS
 from glassraft.gui.surface import MenuItem, PointerPressed, Surface
 from glassraft.gui.windows.frame_loop import MAX_PLAYBACK_STEP_S

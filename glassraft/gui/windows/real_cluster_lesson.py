@@ -17,8 +17,7 @@ from glassraft.gui.windows.lesson import LessonWindowBase, add_lesson_key_bindin
 from glassraft.gui.windows.main import MainWindow
 from glassraft.learning.course import read_lesson_parts
 from glassraft.learning.progress import LearnerProgress, default_progress_file
-from glassraft.learning.real_cluster_lesson_commands import LessonCommandExecutor
-from glassraft.learning.real_cluster_runner import RealClusterLessonRunner
+from glassraft.learning.real_cluster_runner import LessonCommandExecutor, RealClusterLessonRunner
 from glassraft.learning.translations import ENGLISH_TRANSLATOR, Translator, load_numbering
 
 TIMELINE_PANEL_HEIGHT: Final = 130.0

@@ -38,7 +38,7 @@ STATE_MACHINE_V4: Final = 4
 - Releasing a job because its task is unknown refunds the start to the rate limits (dispatch/queues.py).
 - A Take that names its jobs does not receive other jobs that were released as unknown in their place.
 - A submission can be debounced (jobs/debounce.py).
-- A batch's succeeded jobs are kept while an unfinished job depends on the batch (retention/batch_results.py).
+- A batch's succeeded jobs are kept while an unfinished job depends on the batch (retention/pruning.py).
 """
 
 LATEST_STATE_MACHINE_VERSION: Final = STATE_MACHINE_V4

@@ -20,7 +20,6 @@ from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS, JobRateCounter
 from glassraft.jobqueue.machine.schema import SELECT_LATER_JOBS_PRUNE_TIME_SQL, USES_LATER_JOBS_PRUNE_TIME_SQL
 from glassraft.jobqueue.queries import claimed_jobs, job_batches, job_search, schedules
 from glassraft.jobqueue.queries import queues as queue_reader
-from glassraft.jobqueue.queries.names import is_name_stored
 from glassraft.jobqueue.states import FINISHED_STATES, READY, RUNNING, STATES, SUCCEEDED
 from glassraft.jobqueue.validators import MAX_TIMESTAMP_MS, check_name, int_validator
 
@@ -59,6 +58,20 @@ JOB_STATE_AND_ERROR_SQL: Final = "SELECT state, error, task FROM jobs WHERE id =
 
 _INTERNAL_JOB_COLUMNS: Final = ("token", "lease_cap_ms", "started", "history_n", "linked", "brings_back", "size")
 """Job columns that are omitted from responses, because they are internal or apply only while the job runs."""
+
+
+_QUERIES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {
+    "queue": ("SELECT 1 FROM counts WHERE queue = :name", "SELECT 1 FROM queues WHERE queue = :name"),
+    "task": ("SELECT 1 FROM jobs INDEXED BY jobs_by_task WHERE task = :name",),
+    "tag": ("SELECT 1 FROM tags WHERE tag = :name",),
+    "partition": (
+        "SELECT 1 FROM jobs INDEXED BY jobs_by_partition WHERE partition = :name",
+        "SELECT 1 FROM partition_limits WHERE queue = :queue AND partition = :name",
+    ),
+    "key": ("SELECT 1 FROM keys WHERE queue = :queue AND key = :name",),
+    "batch": ("SELECT 1 FROM batches INDEXED BY batches_by_name WHERE name = :name",),
+    "schedule": ("SELECT 1 FROM schedules WHERE name = :name",),
+}
 
 
 class QueueReader:
@@ -300,3 +313,9 @@ class QueueReader:
                 yield
             finally:
                 self._connection.rollback()
+
+
+def is_name_stored(connection: sqlite3.Connection, kind: str, name: str, queue: str) -> bool:
+    """Return whether an object of this kind has exactly this name. Keys and partition limits belong to `queue`."""
+    values = {"name": name, "queue": queue}
+    return any(connection.execute(f"{query} LIMIT 1", values).fetchone() for query in _QUERIES_BY_KIND[kind])

@@ -516,10 +516,10 @@ OVERRIDABLE_TENANT_LIMITS: Final = (
 
 OVERRIDABLE_PENDING_SUBMIT_LIMITS: Final = (
     OverridableConstant(
-        "replica.unapplied_job_submissions.MAX_PARSED_SUBMIT_BYTES",
+        "replica.worker_long_polls.MAX_PARSED_SUBMIT_BYTES",
         (0, 100),
         "submissions too large for a claim to follow immediately",
-        "replica.unapplied_job_submissions:UnappliedSubmissionTracker.record_job_submission",
+        "replica.worker_long_polls:UnappliedSubmissionTracker.record_job_submission",
         check_before=lambda bound, foreseen, arguments, index: len(arguments) > bound,
     ),
 )

@@ -4,8 +4,7 @@ from dataclasses import replace
 from functools import partial
 
 from glassraft.gui.drawing import layout
-from glassraft.site.app.bridge import Bridge
-from glassraft.site.app.change_sender import ChangeSender
+from glassraft.site.app.bridge import Bridge, ChangeSender
 from glassraft.site.app.router import Router
 from glassraft.site.app.surface import BrowserSurface
 

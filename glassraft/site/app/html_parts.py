@@ -7,10 +7,9 @@ imported for the landing page, which must start quickly.
 from functools import partial
 from typing import Final
 
-from glassraft.gui.state.text_alternative import describe_cluster
+from glassraft.gui.state.summary import describe_cluster
 from glassraft.gui.windows.frame_loop import ClusterWindowBase
-from glassraft.site.app.bridge import Bridge, Message
-from glassraft.site.app.change_sender import ChangeSender
+from glassraft.site.app.bridge import Bridge, ChangeSender, Message
 from glassraft.site.app.router import Router
 
 _NO_TABS: Final[Message] = {"tabs": [], "selected": "", "lines": []}

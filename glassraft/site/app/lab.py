@@ -13,8 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from glassraft.errors import GlassraftError
 from glassraft.gui.drawing.theme import Theme
-from glassraft.site.app.bridge import Bridge, Message
-from glassraft.site.app.change_sender import ChangeSender
+from glassraft.site.app.bridge import Bridge, ChangeSender, Message
 from glassraft.site.app.router import Router
 from glassraft.site.app.surface import BrowserSurface
 from glassraft.util.entry_script_paths import SCRIPTS_DIR

@@ -22,9 +22,15 @@ from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.learning.translations import ENGLISH_TRANSLATOR, load_translators
 from glassraft.playground.playground import Playground
 from glassraft.site.app.address import Address, LinkError, parse_address, parse_number, shorten
-from glassraft.site.app.playground_moments import describe_moves, describe_script, restore_moves, undo_steps
+from glassraft.site.app.playground_links import (
+    decode_steps,
+    describe_moves,
+    describe_script,
+    encode_steps,
+    restore_moves,
+    undo_steps,
+)
 from glassraft.site.app.progress import BrowserProgress
-from glassraft.site.app.script_encoding import decode_steps, encode_steps
 from glassraft.site.app.script_limits import check_steps, create_playground
 
 ROOT: Final = Path(__file__).parents[3]

@@ -1,17 +1,33 @@
-"""The browser's implementation of `gui.surface.Surface`. The other end is `static/surface.js`."""
+"""The browser's implementation of `gui.surface.Surface`. The other end is `static/surface.js`.
+
+Fonts and display lists are converted to the form that `static/paint.js` paints.
+"""
 
 import base64
+import heapq
+import itertools
 import tempfile
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
+from operator import attrgetter
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from glassraft.gui.drawing.layout import DEFAULT_WINDOW_SIZE, Box
-from glassraft.gui.drawing.shapes import DisplayList
-from glassraft.gui.drawing.theme import DARK_THEME, LIGHT_THEME, Theme
+from glassraft.gui.drawing.shapes import (
+    Arc,
+    Circle,
+    DisplayList,
+    Line,
+    Polygon,
+    Rect,
+    Text,
+    TextWidthFunction,
+    truncate_text,
+)
+from glassraft.gui.drawing.theme import DARK_THEME, FONT_FAMILIES, FONTS, LIGHT_THEME, Font, Theme
 from glassraft.gui.surface import (
     Closed,
     InputEvent,
@@ -27,10 +43,25 @@ from glassraft.gui.surface import (
     WindowRequest,
 )
 from glassraft.site.app.bridge import Bridge, Message
-from glassraft.site.app.surface_encoding import CSS_FONTS, Row, encode_shapes
-from glassraft.site.app.surface_timers import FrameTimers
 
 MAX_CACHED_TEXT_WIDTHS: Final = 8000
+
+
+EARLY_S: Final = 0.012
+"""How early a timer may run. One that just missed an animation frame would otherwise halve the frame rate."""
+
+EARLY_AFTER_INPUT_S: Final = 0.1
+"""How early a timer may run after input. An idle window draws only a few frames per second, which would feel slow."""
+
+TICK_BUDGET_S: Final = 0.1
+"""Time after which a chain of timers without a delay is interrupted, so that input is handled."""
+
+
+Row = tuple[object, ...]
+"""The name of a shape's class, followed by the arguments of the function of that name in `paint.js`."""
+
+_CSS_WEIGHTS: Final = {"normal": 400, "medium": 500, "semibold": 600, "bold": 700}
+_GENERIC_FAMILIES: Final = {"sans": "system-ui,sans-serif", "mono": "ui-monospace,monospace"}
 
 
 @dataclass(slots=True)
@@ -261,3 +292,92 @@ class BrowserSurface:
                 self._send_input(PointerReleased(panel, x, y))
             case "leave":
                 self._send_input(PointerLeft(panel))
+
+
+class FrameTimers:
+    """The pending timers of a window. They run in the page's animation frames, and so stop while the tab is hidden.
+
+    Python sends "wake" with the delay until its next timer, and `static/frames.js` answers with one "tick".
+    """
+
+    def __init__(self, bridge: Bridge, clock: Callable[[], float]) -> None:
+        self._bridge, self._clock = bridge, clock
+        self._timers: list[tuple[float, int, Callable[[], None]]] = []
+        self._due: list[Callable[[], None]] = []
+        self._sequence = itertools.count()
+        self._requested_wake_at: float | None = None
+        self._has_input = False
+        bridge.on("tick", lambda _: self._on_tick())
+        bridge.after_batch(self._respond_to_input)
+        bridge.after_batch(self._request_tick)
+
+    def call_later(self, delay_s: float, callback: Callable[[], None]) -> None:
+        if delay_s <= 0:
+            self._due.append(callback)
+        else:
+            heapq.heappush(self._timers, (self._clock() + delay_s, next(self._sequence), callback))
+
+    def clear(self) -> None:
+        self._timers.clear()
+        self._due.clear()
+
+    def note_input(self) -> None:
+        self._has_input = True
+
+    def _on_tick(self) -> None:
+        self._requested_wake_at = None
+        self._run_due_timers(EARLY_S)
+
+    def _respond_to_input(self) -> None:
+        """Draw an idle window's next frame now. An animating window gets its frame with the next tick anyway."""
+        has_input, self._has_input = self._has_input, False
+        if has_input and not self._due and self._timers and self._timers[0][0] > self._clock() + 2 * EARLY_S:
+            self._run_due_timers(EARLY_AFTER_INPUT_S)
+
+    def _run_due_timers(self, early_s: float) -> None:
+        """Run the timers that are due, and those without a delay that they set, so that one tick draws a frame."""
+        now = self._clock()
+        while self._timers and self._timers[0][0] <= now + early_s:
+            self._due.append(heapq.heappop(self._timers)[2])
+        while self._due and self._clock() < now + TICK_BUDGET_S:
+            self._due.pop(0)()
+
+    def _request_tick(self) -> None:
+        if not self._due and not self._timers:
+            return
+        wake_at = 0.0 if self._due else self._timers[0][0] - EARLY_S
+        if self._requested_wake_at is None or wake_at < self._requested_wake_at:
+            self._requested_wake_at = wake_at
+            self._bridge.send("wake", delay_ms=max(0.0, 1000 * (wake_at - self._clock())))
+
+
+def _css_font(font: Font) -> str:
+    families = ",".join(f"'{name}'" for name in FONT_FAMILIES[font.family])
+    return f"{_CSS_WEIGHTS[font.weight]} {font.size}px {families},{_GENERIC_FAMILIES[font.family]}"
+
+
+CSS_FONTS: Final = {name: _css_font(font) for name, font in FONTS.items()}
+
+_ROW_GETTERS: Final[Mapping[type, Callable[[Any], Row]]] = {
+    kind: attrgetter("__class__.__name__", *fields.split())
+    for kind, fields in (
+        (Circle, "x y r fill outline width dash hatch"),
+        (Arc, "x y r fraction colour width"),
+        (Line, "points colour width dash"),
+        (Rect, "x0 y0 x1 y1 fill outline width radius"),
+        (Polygon, "x y corners fill outline width"),
+        (Text, "x y text colour font anchor"),
+    )
+}
+
+
+def encode_shapes(display_list: DisplayList, measure: TextWidthFunction) -> list[Row]:
+    """Return one row per shape, from back to front, with texts truncated to their maximum width."""
+    rows: list[Row] = []
+    for shape in sorted(display_list.shapes, key=attrgetter("layer")):
+        if type(shape) is Text and shape.max_width is not None:
+            text = truncate_text(shape.text, shape.font, shape.max_width, measure)
+            rows.append(("Text", shape.x, shape.y, text, shape.colour, shape.font, shape.anchor))
+        else:
+            rows.append(_ROW_GETTERS[type(shape)](shape))
+    return rows

@@ -1,4 +1,4 @@
-// Runs Python's timers in animation frames, and not at all in a hidden tab. See site/app/surface_timers.py.
+// Runs Python's timers in animation frames, and not at all in a hidden tab. See site/app/surface.py.
 
 import { on, send } from "./bridge.js";
 import { surface } from "./panels.js";

@@ -1,4 +1,4 @@
-// Paints shapes on a canvas as the Tk window does. The rows come from site/app/surface_encoding.py.
+// Paints shapes on a canvas as the Tk window does. The rows come from site/app/surface.py.
 
 import { on } from "./bridge.js";
 

@@ -10,10 +10,13 @@ from werkzeug.exceptions import BadRequest, Conflict, HTTPException, NotFound
 from werkzeug.wrappers import Response
 
 from glassraft.jobqueue import states
-from glassraft.jobqueue.attempt_number_display import format_attempts_used
-from glassraft.jobqueue.call_display import format_argument_preview
-from glassraft.jobqueue.queue_settings_display import format_limits, summarise_settings
-from glassraft.jobqueue.stored_message_display import reword_stored_message
+from glassraft.jobqueue.wording import (
+    format_argument_preview,
+    format_attempts_used,
+    format_limits,
+    reword_stored_message,
+    summarise_settings,
+)
 from glassraft.util.console import format_exact_duration
 from glassraft.util.plurals import format_count
 from glassraft.web import charts, data, formatting

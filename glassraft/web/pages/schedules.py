@@ -5,7 +5,7 @@ from typing import Final
 from flask import flash, request
 from werkzeug.wrappers import Response
 
-from glassraft.jobqueue.stored_message_display import reword_stored_message
+from glassraft.jobqueue.wording import reword_stored_message
 from glassraft.web import data
 from glassraft.web.formatting import format_line
 from glassraft.web.pages.layout import (

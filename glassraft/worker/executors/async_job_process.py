@@ -15,7 +15,6 @@ from glassraft.tasks.invocation import AttemptOutcome
 from glassraft.tasks.job_handle import Progress
 from glassraft.worker.executors import child_main
 from glassraft.worker.executors.base import ABORTED_BEFORE_START_OUTCOME, JobProcessSetup, OutcomeListener, PickledSetup
-from glassraft.worker.executors.blocked_loop import BlockedLoopReporter
 from glassraft.worker.executors.child_processes import (
     EXIT_TIMEOUT_S,
     ORDERLY_EXIT_TIMEOUT_S,
@@ -24,6 +23,7 @@ from glassraft.worker.executors.child_processes import (
     spawn_process,
     wait_for_exit,
 )
+from glassraft.worker.executors.event_loop import BlockedLoopReporter
 from glassraft.worker.job_attempt_tracking import AbortReason, Attempt
 from glassraft.worker.queue_client_interface import LOGGER
 

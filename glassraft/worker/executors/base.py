@@ -24,7 +24,7 @@ from glassraft.tasks.invocation import AttemptOutcome
 from glassraft.tasks.job_handle import Progress
 from glassraft.worker.executors.process_recycling import NO_RECYCLING, ProcessRecyclePolicy
 from glassraft.worker.job_attempt_tracking import Attempt
-from glassraft.worker.user_main_import_checks import mark_as_job_process
+from glassraft.worker.startup_checks import mark_as_job_process
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue

@@ -1,28 +1,36 @@
-"""The entry points of a worker's child processes, for sync jobs and for async jobs.
+"""The entry points of a worker's child processes, for sync and async jobs, with their signal handling and exit.
 
 A child exits normally when the worker sends None, and is killed if the worker exits first. The worker's side is in
 sync_job_process.py and async_job_process.py.
 """
 
+import atexit
+import multiprocessing
 import os
 import pickle
+import signal
+import sys
 import threading
 import time
 import warnings
+from collections.abc import Mapping
 from contextlib import suppress
 from itertools import count
-from multiprocessing.connection import Connection
-from typing import Any, Final
+from multiprocessing.connection import Connection, wait
+from typing import Any, Final, NoReturn
 
 from glassraft.tasks import hooks, invocation
+from glassraft.tasks.hooks import JobLifecycleHooks
 from glassraft.tasks.invocation import AttemptOutcome
+from glassraft.tasks.outcomes import JobTimedOut
+from glassraft.util.stop_with_parent import redirect_stdin_to_devnull
 from glassraft.worker.executors.base import InProcessJobHandle, JobProcessSetup, PickledSetup
-from glassraft.worker.executors.child_lifecycle import detach_from_worker, limit_wait_for_leftovers
 from glassraft.worker.executors.event_loop import EventLoopThread
 from glassraft.worker.executors.job_status_shared_memory import SharedJobState
 from glassraft.worker.executors.process_recycling import NO_RECYCLING
 from glassraft.worker.executors.request_pipe import RequestPipe
-from glassraft.worker.executors.soft_timeout import InterruptibleTaskRunner
+from glassraft.worker.queue_client_interface import LOGGER
+from glassraft.worker.signals import install_handler
 
 PROGRESS_INTERVAL_S: Final = 0.5
 """Seconds between checks for unsent progress in the process for async jobs."""
@@ -33,6 +41,15 @@ PYTHONSAFEPATH_VALUE_SET_BY_WORKER: Final = "glassraft"
 
 The child then unsets the variable, because a script that a task starts may import from its own directory.
 """
+
+
+PARENT_CHECK_INTERVAL_S: Final = 1.0
+"""Seconds between checks that the worker is alive, needed if a process that it forked holds its pipes open."""
+LEFTOVER_WAIT_S: Final = 1.0
+"""Seconds that an exiting job process waits for the threads and processes that its tasks left running."""
+
+
+WINDOWS_POLL_INTERVAL_S: Final = 0.1
 
 
 def serve_sync_jobs(connection: Connection, shared_state: SharedJobState, pickled_setup: PickledSetup) -> None:
@@ -145,3 +162,116 @@ class _AsyncJobChildLoop:
                 self._connection.send_bytes(pickle.dumps(message, pickle.HIGHEST_PROTOCOL))
             except OSError:
                 os._exit(1)  # the worker has exited
+
+
+def detach_from_worker() -> None:
+    """Separate this process from the worker's input, terminal and stop signals, and arrange to exit with the worker."""
+    redirect_stdin_to_devnull()  # `multiprocessing` replaces only `sys.stdin`, which subprocesses do not use
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    # A service manager may signal every process. Use a handler, because subprocesses would inherit SIG_IGN.
+    install_handler(signal.SIGTERM, lambda *_: None)
+    _start_process_group()
+    parent = multiprocessing.parent_process()
+    if parent is not None:
+        threading.Thread(
+            target=_exit_with_parent, args=(parent.sentinel, os.getppid()), name="parent", daemon=True
+        ).start()
+
+
+if sys.platform == "win32":
+
+    def _start_process_group() -> None:
+        from glassraft.worker.executors.windows_job_object import end_descendants_with_this_process
+
+        try:
+            end_descendants_with_this_process()
+        except OSError as error:
+            LOGGER.warning("cannot create a Job Object, so a task's subprocesses may outlive its timeout: %s", error)
+
+else:
+
+    def _start_process_group() -> None:
+        """Start a group, which a task's subprocesses join so that they are killed with it, and give up the terminal.
+
+        The terminal stops a background group if a member reads or configures it, as ssh and sudo do through /dev/tty.
+        `setsid` would prevent that too, but Linux would then schedule the jobs without regard to the worker's `nice`.
+        """
+        import fcntl
+        import termios
+
+        os.setpgid(0, 0)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})  # blocked by the parent until now
+        with suppress(OSError, AttributeError), open("/dev/tty", "rb", buffering=0) as terminal:
+            fcntl.ioctl(terminal, termios.TIOCNOTTY)
+
+
+def _exit_with_parent(sentinel: int, parent_pid: int) -> None:
+    while not wait([sentinel], PARENT_CHECK_INTERVAL_S) and os.getppid() == parent_pid:
+        pass
+    _kill_own_process_group()
+
+
+def _kill_own_process_group() -> NoReturn:
+    if sys.platform != "win32":
+        os.killpg(0, signal.SIGKILL)
+    os._exit(1)
+
+
+def limit_wait_for_leftovers() -> None:
+    """Ensure that the `atexit` handlers run soon after the main function returns.
+
+    Python calls them only when all non-daemon threads and `multiprocessing` children have ended, which may be never.
+    """
+    is_exiting = threading.Event()
+
+    def exit_without_leftovers() -> None:
+        if is_exiting.wait(LEFTOVER_WAIT_S):
+            return
+        atexit._run_exitfuncs()
+        for output in (sys.stdout, sys.stderr):
+            with suppress(Exception):
+                output.flush()
+        _kill_own_process_group()
+
+    atexit.register(is_exiting.set)  # the handler that is registered last runs first
+    threading.Thread(target=exit_without_leftovers, name="exit", daemon=True).start()
+
+
+class InterruptibleTaskRunner:
+    """A runner of sync tasks in a job process's main thread, which raises `JobTimedOut` in a task at most once.
+
+    The worker sets a flag in shared memory and sends SIGTERM to the job's process group. The flag distinguishes that
+    signal from a service manager's. Windows cannot signal another process, so there a thread watches the flag and
+    raises SIGINT, the only signal that interrupts `time.sleep`.
+    """
+
+    def __init__(self, shared_state: SharedJobState) -> None:
+        self._shared_state = shared_state
+        self._is_interruptible = False
+        if sys.platform == "win32":
+            install_handler(signal.SIGINT, self._interrupt_if_timed_out)
+            threading.Thread(target=self._signal_at_timeout, name="timeout", daemon=True).start()
+        else:
+            install_handler(signal.SIGTERM, self._interrupt_if_timed_out)
+
+    def run(self, job: Mapping[str, Any], hooks: JobLifecycleHooks) -> AttemptOutcome:
+        """Run a job's task. The outcome of an interrupted task is a failure, even if the task returns a result."""
+        done = AttemptOutcome(False)
+        try:
+            self._is_interruptible = True
+            self._interrupt_if_timed_out()  # the signal may have come before the job
+            done = invocation.run_task(job, self._shared_state, hooks, whole_process=True)
+            self._is_interruptible = False
+        except JobTimedOut:  # raised just before or after the task
+            pass
+        return AttemptOutcome(False, traceback=done.traceback) if self._shared_state.has_timed_out() else done
+
+    def _interrupt_if_timed_out(self, *_: object) -> None:
+        if self._is_interruptible and self._shared_state.has_timed_out():
+            self._is_interruptible = False
+            raise JobTimedOut("the job's timeout has passed")
+
+    def _signal_at_timeout(self) -> None:
+        while not self._shared_state.has_timed_out():  # a process runs no further job after a timeout
+            time.sleep(WINDOWS_POLL_INTERVAL_S)
+        signal.raise_signal(signal.SIGINT)

@@ -32,7 +32,7 @@ from glassraft.worker.executors.base import (
     OutcomeListener,
 )
 from glassraft.worker.job_attempt_tracking import Attempt
-from glassraft.worker.user_main_import_checks import MainModule, check_main_guard
+from glassraft.worker.startup_checks import MainModule, check_main_guard
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue

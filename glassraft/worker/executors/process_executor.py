@@ -17,10 +17,9 @@ from glassraft.worker.executors.child_processes import (
 )
 from glassraft.worker.executors.elastic_thread_pool import JobThreadPool
 from glassraft.worker.executors.sync_job_process import SyncJobProcess
-from glassraft.worker.host_process_checks import check_job_processes_can_start
 from glassraft.worker.job_attempt_tracking import Attempt
 from glassraft.worker.queue_client_interface import LOGGER
-from glassraft.worker.user_main_import_checks import check_main_guard
+from glassraft.worker.startup_checks import check_job_processes_can_start, check_main_guard
 
 START_FAILURE_DELAY_S: Final = 1.0
 """Seconds that a slot pauses after its process failed to start, so that a backlog does not cause constant spawning."""

@@ -87,7 +87,7 @@ class SyncJobProcess:
         self._shared_state.request_stop()
 
     def interrupt(self) -> bool:
-        """Raise `JobTimedOut` in the task (see soft_timeout.py), and ask its subprocesses to exit."""
+        """Raise `JobTimedOut` in the task (see child_main.py), and ask its subprocesses to exit."""
         self._shared_state.mark_timed_out()
         process = self._process
         if process is not None:

@@ -17,9 +17,8 @@ from glassraft.worker.executors.base import (
     JobProcessSetup,
     OutcomeListener,
 )
-from glassraft.worker.executors.blocked_loop import BlockedLoopReporter
 from glassraft.worker.executors.elastic_thread_pool import JobThreadPool
-from glassraft.worker.executors.event_loop import EventLoopThread
+from glassraft.worker.executors.event_loop import BlockedLoopReporter, EventLoopThread
 from glassraft.worker.job_attempt_tracking import Attempt
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from glassraft.cli.exit_codes import exit_status_for_error
 from glassraft.client.addresses import default_cluster_location, parse_cluster_location
 from glassraft.config import load
 from glassraft.django.clients import find_backend
-from glassraft.django.discovery import discover_tasks
+from glassraft.django.registration import discover_tasks
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.tasks.registry import TASKS
 

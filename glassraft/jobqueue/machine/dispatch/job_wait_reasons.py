@@ -10,7 +10,6 @@ from typing import Any, Final, NamedTuple
 
 from glassraft.explanation_types import Answer, Condition, build_answer
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.attempt_number_display import FAILED_ATTEMPT_EVENTS, format_current_attempt
 from glassraft.jobqueue.machine.dispatch import queue_partition_selection, queue_partitions, queues
 from glassraft.jobqueue.machine.dispatch.queue_limits import (
     TokenBucket,
@@ -26,8 +25,8 @@ from glassraft.jobqueue.machine.workflows.dependencies import (
     DEPENDENCY_STATUS_PENDING,
 )
 from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED_STATES, READY, RUNNING, WAITING
-from glassraft.jobqueue.stored_message_display import reword_stored_message
 from glassraft.jobqueue.validators import WORKER_UNRESPONSIVE_AFTER_MS
+from glassraft.jobqueue.wording import FAILED_ATTEMPT_EVENTS, format_current_attempt, reword_stored_message
 from glassraft.util.console import escape_to_single_line, format_duration_ms, truncate_to_width
 from glassraft.util.plurals import format_count
 

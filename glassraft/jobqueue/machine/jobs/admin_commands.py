@@ -20,8 +20,8 @@ from glassraft.jobqueue.machine.jobs.retry import find_unique_key_conflict, retr
 from glassraft.jobqueue.machine.jobs.submit import check_queue_capacity
 from glassraft.jobqueue.machine.rejections import job_error_response
 from glassraft.jobqueue.machine.retention import prunable_job_id_ranges
-from glassraft.jobqueue.machine.retention.batch_results import is_result_needed_by_batch_dependent
 from glassraft.jobqueue.machine.retention.delete_job_rows import FinishedJob, delete_jobs
+from glassraft.jobqueue.machine.retention.pruning import is_result_needed_by_batch_dependent
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.workflows.dependencies import (
     count_deleted_dependency_rows,

@@ -3,21 +3,28 @@
 A job is pruned when its retention period expires, or when its queue has more jobs in that finished state than the
 cluster allows (a surplus). Neither rule deletes a job that finished less than ten minutes ago, so that a repeated
 Complete receives its original response.
+
+From state machine version 4, a batch's results are kept while an unfinished job depends on the batch. Such a dependency
+is a single link, however many jobs the batch has. When a succeeded job of that batch is due to be pruned, it gets a
+link of its own, with the batch in the place of the dependent job. The link protects the job like any other.
+outcome_propagation.py removes these links in steps once the batch's last dependent has finished.
 """
 
 from collections.abc import Sequence
 from contextlib import closing
 from typing import Final
 
-from glassraft.jobqueue.machine.retention.batch_results import is_result_needed_by_batch_dependent, link_to_batches
 from glassraft.jobqueue.machine.retention.delete_job_rows import FINISHED_JOB_COLUMNS, FinishedJob, delete_jobs
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V4
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.workflows.dependencies import (
+    DEPENDENCY_STATUS_RESOLVED,
+    HAS_UNFINISHED_DEPENDENT_SQL,
     count_deleted_dependency_rows,
     has_unfinished_dependents,
     is_dependency_change_budget_spent,
 )
+from glassraft.jobqueue.states import SUCCEEDED
 from glassraft.jobqueue.validators import MIN_RETENTION_MS
 
 PRUNE_BATCH_SIZE: Final = 1_024
@@ -156,3 +163,19 @@ def _filter_deletable(store: Store, jobs: list[FinishedJob]) -> list[FinishedJob
             count_deleted_dependency_rows(store, job)
             removable.append(job)
     return removable
+
+
+def is_result_needed_by_batch_dependent(store: Store, job: Job | FinishedJob) -> bool:
+    """Return whether a job has succeeded and belongs to a batch on which an unfinished job depends."""
+    return (
+        job.batch is not None
+        and job.state == SUCCEEDED
+        and store.is_version_at_least(STATE_MACHINE_V4)
+        and store.read(HAS_UNFINISHED_DEPENDENT_SQL, (job.batch,)).fetchone() is not None
+    )
+
+
+def link_to_batches(store: Store, jobs: Sequence[FinishedJob]) -> None:
+    """Protect jobs from deletion until their batches release them."""
+    store.write_rows("dependency", [(job.id, job.batch, DEPENDENCY_STATUS_RESOLVED) for job in jobs])
+    store.write_rows("job linked", [(job.id,) for job in jobs])

@@ -109,7 +109,7 @@ def _update_job_batch_dependents(store: Store, batch: Batch, budget: int) -> int
 
 
 def _release_batch_results(store: Store, batch_id: int, budget: int) -> int:
-    """Allow the deletion of jobs that were kept for a batch's dependents (batch_results.py). Return their number."""
+    """Allow the deletion of jobs that were kept for a batch's dependents (pruning.py). Return their number."""
     kept = store.read(SELECT_PINNED_DEPENDENCIES_SQL, (batch_id, budget)).fetchall()
     for (job_id,) in kept:
         _allow_dependency_deletion(store, job_id, batch_id)

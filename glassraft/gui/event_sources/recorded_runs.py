@@ -1,13 +1,44 @@
-"""Detection of the nodes that were down at the end of a recorded run. Killed or paused nodes log no `stop` event."""
+"""Corrections for what the event files of a recorded run lack.
 
+The clocks of simulated nodes are frozen during a scenario, so their timestamps must be corrected. Killed or paused
+nodes log no `stop` event, so the nodes that were down at the end must be detected.
+"""
+
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from glassraft.events import Event
 from glassraft.events.types import STUDENT_REASON
-from glassraft.gui.event_sources.simulated_timestamp_fixup import is_from_simulated_node
+
+SIMULATED_HOST_NAME: Final = "sim"
+
 
 NODE_DOWN_AFTER_SILENCE_S: Final = 2.0
 """Seconds without events after which a node counts as down. A running node writes events at every heartbeat."""
+
+
+def is_from_simulated_node(start: Event) -> bool:
+    """Return whether a `start` event was written by a simulated node."""
+    return start.get("host") == SIMULATED_HOST_NAME
+
+
+def align_send_times(events: Iterable[Event]) -> Iterator[Event]:
+    """Yield the events, setting the `sent_ts` of each simulated `receive` to the timestamp of its `send`.
+
+    Simulated events get increasing timestamps so that they can be displayed one by one. A message's own timestamp
+    comes from the frozen simulation clock, and may be later than its effects.
+    """
+    sent: dict[str, float] = {}
+    simulated = False
+    for event in events:
+        match event["event"]:
+            case "start":
+                simulated = is_from_simulated_node(event)
+            case "send" if simulated:
+                sent[event["id"]] = event["ts"]
+            case "receive" if simulated:
+                event["sent_ts"] = sent.get(event["id"], event["ts"])
+        yield event
 
 
 class DownNodeDetector:

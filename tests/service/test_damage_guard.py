@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from glassraft.replica.loop_inputs import Completion, RequestNotServed
+from glassraft.service.damage_guard import DamageGuard
 from glassraft.service.repair_status import RepairStatus, ScrubStatus
-from glassraft.service.serving_guard import ServingGuard
 from glassraft.storage.node_identity import DamagedQueueFile, DiskFailed
 from tests.service.service_harness import raises_fault
 
@@ -18,7 +18,7 @@ def raise_error(error: Exception) -> None:
 
 @pytest.mark.parametrize("error", [KeyError("job"), UnicodeDecodeError("utf-8", b"\xff", 0, 1, "invalid")])
 def test_unexpected_error_is_damage_only_if_checksums_disagree(error: Exception) -> None:
-    intact, damaged = ServingGuard(1), ServingGuard(2)
+    intact, damaged = DamageGuard(1), DamageGuard(2)
     damaged.verify_queue = lambda: raise_error(DamagedQueueFile("page 7"))
     with pytest.raises(type(error)):
         intact.call(raise_error, (error,))
@@ -28,14 +28,14 @@ def test_unexpected_error_is_damage_only_if_checksums_disagree(error: Exception)
 
 
 def test_full_disk_is_not_damage() -> None:
-    guard = ServingGuard(1)
+    guard = DamageGuard(1)
     with pytest.raises(DiskFailed):
         guard.call(raise_error, (DiskFailed("full"),))
     assert not guard.has_failed
 
 
 def test_result_is_withheld_if_damage_is_found_during_call() -> None:
-    guard = ServingGuard(1)
+    guard = DamageGuard(1)
     with raises_fault("shutting_down"):
         guard.call(guard.fail_all_requests, ())
     with raises_fault("not_leader"):
@@ -43,7 +43,7 @@ def test_result_is_withheld_if_damage_is_found_during_call() -> None:
 
 
 def test_failure_answers_waiting_requests() -> None:
-    guard, completion, future = ServingGuard(1), Completion(), Future[Any]()
+    guard, completion, future = DamageGuard(1), Completion(), Future[Any]()
     guard.completions_by_thread[1] = completion
     guard.deferred_responses.add(future)
     guard.fail_all_requests()

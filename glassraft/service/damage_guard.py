@@ -23,7 +23,7 @@ PAUSE_TO_VERIFICATION_TIME_RATIO: Final = 9
 """After a verification that finds nothing, none runs for this multiple of its duration, which caps the cost at 10%."""
 
 
-class ServingGuard:
+class DamageGuard:
     """The requests that a node is serving, and the switch that ends them all. Thread-safe."""
 
     def __init__(self, node_id: int) -> None:

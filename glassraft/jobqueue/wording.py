@@ -1,0 +1,178 @@
+"""The wording of jobs, queue settings and stored messages that the command line, the dashboard and workers share.
+
+The attempt numbers that users see exclude attempts that were released or never started. A job's `attempt` field
+includes those attempts, because each of them had its own fencing token.
+"""
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from glassraft.jobqueue.states import RUNNING, SUCCEEDED
+from glassraft.util.plurals import format_count
+
+_JSON_STRING_OR_BRACKET_PATTERN: Final = re.compile(r'"(?P<text>(?:[^"\\]|\\.)*)"?(?P<colon>:)?|[\[\]{}]')
+_JSON_ESCAPE_PATTERN: Final = re.compile(r"(?:\\u[0-9a-f]{4})+|\\.")
+
+
+FAILED_ATTEMPT_EVENTS: Final = ("failed", "lease_expired", "timed_out")
+"""The job history events that count as a failed attempt."""
+
+
+_REWORDINGS: Final = (
+    # Job errors
+    (r"(^|: )cancelled by hand$", r"\1cancelled on request"),
+    (r"(job \w+), which it comes after, is ", r"its dependency, \1, is "),
+    (r"a job of (batch .+?), which it comes after, is ", r"it depends on \1, in which a job is "),
+    (r"(never started: \d+ leases in a row) ran out first", r"\1 expired without being renewed"),
+    # Schedule histories
+    (r"^it stands for what was due before, too$", "it also replaces earlier missed runs"),
+    (r"\b(job \w+), the last one, is ", r"the previous \1 is still "),
+    # Rejected operations on one job
+    (r"\b(job \w+|no longer valid: it) is succeeded\b", r"\1 has succeeded"),
+    (r"and only a dead or cancelled job can be tried again", "and only a dead or cancelled job can be retried"),
+    (r"but a job that comes after it is not finished", "but a job that depends on it has not finished"),
+    (
+        r"the jobs before it in this command come after too many: ask again",
+        "the earlier jobs in this command have too many dependencies: try again",
+    ),
+    (r"is no longer valid, so what it submits is not wanted", "is no longer valid, so its submission was rejected"),
+    # Rejected submissions
+    (r"there is no (job \w+) that it could come after", r"its dependency, \1, does not exist"),
+    (
+        r"it would wait for itself: it comes after what waits for batch ",
+        "dependency cycle: the job depends on a job or batch that waits for its own batch ",
+    ),
+    (r"is closed, so no job can come into it: open one with", "is closed and accepts no more jobs: open a batch with"),
+    # Limits
+    (
+        r"there are ([\d,]+) (sessions|schedules|batches), as many as may be:",
+        r"the cluster has reached its limit of \1 \2:",
+    ),
+    (
+        r"there are ([\d,]+) queues, and ([\d,]+) may be: use one of them",
+        r"the cluster has \1 queues, and max_queues is \2: use an existing queue",
+    ),
+    (r"([\d,]+) queues have settings, and no more may", r"at most \1 queues can have settings"),
+    (
+        r"([\d,]+) partitions of a queue may have limits of their own: change the default",
+        r"at most \1 partitions of a queue can have their own limits: change the default limits instead",
+    ),
+    (
+        r"there are ([\d,]+) operations on many jobs, done within the last day or not: try later",
+        r"the limit of \1 bulk operations that are running or finished within the last day is reached: try again later",
+    ),
+    # Client sessions
+    (
+        r"number (\d+) of the session is below (\d+), the lowest that its client awaits",
+        r"sequence number \1 is stale: the session's lowest pending number is \2",
+    ),
+    (
+        r"number (\d+) of the session was a (\w+), so it cannot be a (\w+): number commands anew",
+        r"sequence number \1 was already used for \2 and cannot be reused for \3: use a new number for each command",
+    ),
+    (
+        r"number (\d+) of the session was another (\w+), which is done: number commands anew",
+        r"sequence number \1 was already used for a different \2 command: use a new number for each command",
+    ),
+    (
+        r"number (\d+) of the session was a Take, whose leases are all over: take under the next number",
+        r"sequence number \1 belongs to a Take whose leases have all ended: claim jobs with the next number",
+    ),
+    (
+        r"no command 1 of this session is known, so its (command \d+) was not run: it has expired, or never begun; "
+        r"begin a new one with number 1",
+        r"the session has expired or was never opened, so \1 was not run: start a new session at sequence number 1",
+    ),
+)
+
+
+def format_argument_preview(preview: str) -> str:
+    """Rewrite a job summary's `arguments`, which is JSON that may be truncated, as in `"a.png", width=80`."""
+    return _decode_unicode_escapes(_format_keyword_arguments(preview))
+
+
+def _format_keyword_arguments(preview: str) -> str:
+    """Rewrite each top-level `"name":` in a possibly truncated JSON argument list as `name=`."""
+    depth = 0
+
+    def rewrite(match: re.Match[str]) -> str:
+        nonlocal depth
+        depth += (match[0] in ("[", "{")) - (match[0] in ("]", "}"))
+        return f"{match['text']}=" if match["colon"] and depth == 0 else match[0]
+
+    return _JSON_STRING_OR_BRACKET_PATTERN.sub(rewrite, preview)
+
+
+def _decode_unicode_escapes(json_prefix: str) -> str:
+    """Decode the Unicode escapes in a possibly truncated JSON string."""
+    return _JSON_ESCAPE_PATTERN.sub(
+        lambda match: _decode_utf16_escapes(match[0]) if match[0][1] == "u" else match[0], json_prefix
+    )
+
+
+def _decode_utf16_escapes(escapes: str) -> str:
+    return bytes.fromhex(escapes.replace("\\u", "")).decode("utf-16-be", "surrogatepass")
+
+
+def summarise_settings(settings: Mapping[str, Any]) -> str:
+    parts = [flag for flag in ("paused", "fair") if settings.get(flag)]
+    parts += [format_limits(settings)] if format_limits(settings) else []
+    per_partition = format_limits(settings, "partition_")
+    return ", ".join(parts + ([f"each partition {per_partition}"] if per_partition else []))
+
+
+def format_limits(limits: Mapping[str, Any], prefix: str = "") -> str:
+    """Format a queue's concurrency and rate limits. None is shown as unlimited, or omitted if `prefix` is given."""
+    parts = []
+    for name, kind in ((f"{prefix}max_running", "running"), (f"{prefix}rate", "rate")):
+        limit = limits.get(name)
+        if limit is not None:
+            parts.append(format_rate_limit(limit) if kind == "rate" else f"at most {limit} running")
+        elif name in limits and not prefix:
+            parts.append("no concurrency limit" if kind == "running" else "no rate limit")
+    return ", ".join(parts)
+
+
+def format_rate_limit(rate: Sequence[int]) -> str:
+    starts, per_ms = rate
+    return f"{format_count(starts, 'start')} per {per_ms / 1_000:g} s"
+
+
+def format_current_attempt(failures: int, allowed: int) -> str:
+    """Return a label for a job's current attempt, such as "attempt 2 of 5"."""
+    return f"attempt {failures + 1} of {allowed}"
+
+
+def format_attempts_used(job: Mapping[str, Any]) -> str:
+    """Return the attempts that a job has used and is allowed, such as "2 of 5"."""
+    tries = job["failures"] + (job["state"] in (RUNNING, SUCCEEDED))
+    return f"{tries} of {job.get('attempts_allowed') or job['max_attempts']}"
+
+
+def attempt_number_per_event(events: Sequence[str], failures: int) -> Sequence[int]:
+    """Return the attempt number (1 for the first try) of each event in a job's history.
+
+    The oldest events may be missing, so the numbers are derived from `failures`, the job's current failure count. A
+    manual retry restarts the numbering.
+    """
+    last_retry = max((position for position, event in enumerate(events) if event == "retried"), default=0)
+    earlier_failures = 0 if last_retry else failures - sum(event in FAILED_ATTEMPT_EVENTS for event in events)
+    numbers = []
+    for event in events:
+        earlier_failures = 0 if event == "retried" else earlier_failures
+        numbers.append(earlier_failures + 1)
+        earlier_failures += event in FAILED_ATTEMPT_EVENTS
+    return numbers
+
+
+def reword_stored_message(message: str) -> str:
+    """Return `message` with the state machine's fixed phrases replaced by their display wording.
+
+    Job errors, schedule histories and the responses kept in client sessions are replicated state. Every version must
+    produce them byte for byte, or the nodes of a mixed-version cluster would diverge. The command line and the worker's
+    log therefore translate them when they print them. `--json` and the Python API return them as they are stored.
+    """
+    for pattern, replacement in _REWORDINGS:
+        message = re.sub(pattern, replacement, message)
+    return message
