@@ -16,6 +16,8 @@ import glassraft
 from glassraft import GlassraftError
 from glassraft.cli import exit_codes
 from glassraft.cli.format.cluster import format_setting_value
+from glassraft.gui.controllers.key_bindings import KEY_BINDINGS, KeyBinding
+from glassraft.gui.windows.playground import PlaygroundWindow
 from glassraft.jobqueue import states
 from glassraft.jobqueue.commands.cluster_settings import DEFAULTS, SETTING_DESCRIPTIONS, SETTING_RANGES
 from glassraft.lab import budgets
@@ -103,6 +105,15 @@ def mistakes_tables() -> Sequence[str]:
     return [*lines, ""]
 
 
+def keys_table(title: str, keys: Sequence[KeyBinding]) -> Sequence[str]:
+    return [f"| Key | {title} |", "|---|---|", *(f"| `{key.label}` | {key.description} |" for key in keys)]
+
+
+def playground_keys_table() -> Sequence[str]:
+    own_keys = [key for key in PlaygroundWindow.key_bindings if key not in KEY_BINDINGS]
+    return keys_table("Action in a playground", own_keys)
+
+
 def code_block(text: str) -> Sequence[str]:
     return ["```text", *text.splitlines(), "```"]
 
@@ -133,11 +144,13 @@ SECTION_GENERATORS: dict[tuple[str, str], Callable[[], Sequence[str]]] = {
     },
     ("lab.md", "budgets"): budgets_table,
     ("lab-mistakes.md", "mistakes"): mistakes_tables,
+    ("window.md", "keys"): lambda: keys_table("Action", KEY_BINDINGS),
+    ("window.md", "playground_keys"): playground_keys_table,
     ("wire.md", "faults"): faults_table,
     ("wire.md", "metrics"): wire_reference.metrics_table,
     **{("wire.md", name): partial(wire_reference.format_methods, name) for name in wire_reference.METHODS_BY_SECTION},
-    ("correctness.md", "scenario"): lambda: code_block(regenerate_transcript(EXAMPLE_SCENARIO)),
-    ("correctness.md", "commands"): lambda: code_block(format_command_help()),
+    ("scenarios.md", "scenario"): lambda: code_block(regenerate_transcript(EXAMPLE_SCENARIO)),
+    ("scenarios.md", "commands"): lambda: code_block(format_command_help()),
 }
 
 

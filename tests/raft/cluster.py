@@ -1,4 +1,4 @@
-"""Helpers that build a simulated cluster from scenario commands, which docs/correctness.md describes."""
+"""Helpers that build a simulated cluster from scenario commands, which docs/scenarios.md describes."""
 
 from glassraft.simulation.scenario import Scenario
 from glassraft.simulation.scenario.world import ScenarioWorld

@@ -22,7 +22,7 @@ from glassraft.simulation.scenario.commands.create_cluster import NON_RAFT_CLUST
 from glassraft.simulation.world.node import CRASH_POINTS
 
 PAPER_LESSONS = Path(__file__).parents[2] / "lessons" / "paper"
-DOCS = Path(__file__).parents[2] / "docs" / "correctness.md"
+DOCS = Path(__file__).parents[2] / "docs" / "scenarios.md"
 
 
 def last_output(*lines: str) -> list[str]:

@@ -1,6 +1,6 @@
 """The scenario language: scripts that control a simulated cluster one command at a time.
 
-docs/correctness.md lists the commands and has an example. Read in this order: interpreter.py, syntax.py, commands/,
+docs/scenarios.md lists the commands and has an example. Read in this order: interpreter.py, syntax.py, commands/,
 world.py, network.py, repair_requests.py, transcript.py, released_wording.py, broken_rule_comparison.py.
 """
 
