@@ -364,9 +364,17 @@ class WaitingJobExplainer:
         self._backend = backend
 
     def explain_waiting_job(self, job: str) -> dict[str, Any]:
-        """Explain why a job is waiting. Returns `question`, `conditions` and `conclusion`.
+        """Explain why a job waits (docs/reference/options.md#why-a-job-waits).
 
-        Each condition for starting the job is a struct with `words`, `values` and, if known, the boolean `holds`.
+        Returns `question`, `conditions` and `conclusion`. `conditions` is an array of `{"words", "values", "holds"}` in
+        the order in which `Take` checks them, and `conclusion` describes the first one that fails. The strings are for
+        humans and may change.
+
+        `holds` is a boolean. It is absent after the first failing condition, and if a new leader does not yet know all
+        workers. For a running or finished job, every condition holds. The call reads only a few rows, however many jobs
+        are waiting.
+
+        The fault `not_found` says whether the ID may belong to another cluster.
         """
         number = ids.parse_job_id(job)
         completion = _WaitingJobExplanationFuture(self._backend, require_leader(self._backend), number)
