@@ -35,7 +35,17 @@ html_search_scorer = str(DOCS / "_ext" / "search_scorer.js")
 html_static_path = ["_static"]
 html_css_files = ["site.css"]
 templates_path = ["_templates"]
-html_context = {"redirects": {"index": root_doc, "docs/reference": "docs/reference/options"}}
+html_context = {
+    "redirects": {
+        "index": root_doc,
+        "docs/reference": "docs/reference/options",
+        "docs/how-to/asyncio": "docs/how-to/submit-jobs",
+        "docs/how-to/fastapi": "docs/how-to/web-frameworks",
+        "docs/how-to/flask": "docs/how-to/web-frameworks",
+        "docs/how-to/gunicorn": "docs/how-to/web-frameworks",
+        "docs/how-to/why-not-running": "docs/troubleshooting",
+    }
+}
 html_additional_pages = dict.fromkeys(html_context["redirects"], "redirect.html")
 
 PAGES_OUTSIDE_NAVIGATION = ("README", "logs/README")

@@ -1,6 +1,7 @@
-"""Tests that Node.js's `xmlrpc` package can call a cluster that requires TLS and secrets."""
+"""Tests that the manual's example for Node.js can call a cluster that requires TLS and secrets."""
 
 import json
+import os
 import shutil
 import subprocess
 from pathlib import Path
@@ -10,17 +11,8 @@ import pytest
 from glassraft import JobQueue
 from glassraft.auth.secret_generation import create_secrets_file, make_certificates
 from tests.conftest import MakeCluster
-
-SUBMIT_SCRIPT = """
-const xmlrpc = require("xmlrpc"), fs = require("fs");
-const [port, authority, user, pass] = process.argv.slice(2);
-const client = xmlrpc.createSecureClient({
-  host: "127.0.0.1", port: +port, path: "/", ca: fs.readFileSync(authority),
-  basic_auth: user ? {user, pass} : undefined,
-});
-const job = JSON.stringify({task: "later", args: ["größe", 1]});
-client.methodCall("Submit", ["", 0, 0, job], (error, value) => console.log(error ? error.faultString : value.job));
-"""
+from tests.support.examples import find_examples
+from tests.support.scripts import ROOT
 
 
 @pytest.mark.lengthy
@@ -33,13 +25,15 @@ def test_node_js_client_can_submit_over_tls_only_with_secret(make_cluster: MakeC
     make_certificates(tmp_path / "tls", "test", dict.fromkeys((1, 2, 3), "127.0.0.1"))
     cluster = make_cluster(3, secrets=str(tmp_path / "secrets.json"), tls=str(tmp_path / "tls"))
     secret = json.loads((tmp_path / "secrets.json").read_text())["apps"]["secret"]
-    (tmp_path / "submit.js").write_text(SUBMIT_SCRIPT, "utf-8")
+    [example] = find_examples(ROOT / "docs" / "how-to" / "submit-jobs.md", "js")
 
-    def submit(*credentials: str) -> str:
+    def submit(script: str) -> str:
         port = cluster.config.node(cluster.leader().id).port
-        command = ["node", "submit.js", str(port), str(tmp_path / "tls" / "authority.pem"), *credentials]
-        return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=60).stdout.strip()
+        (tmp_path / "submit.js").write_text(script.replace("7401", str(port)), "utf-8")
+        command, environment = ["node", "../submit.js"], os.environ | {"GLASSRAFT_SECRET": f"apps:{secret}"}
+        process = subprocess.run(command, cwd=tmp_path / "tls", env=environment, capture_output=True, timeout=60)
+        return process.stdout.decode().strip()
 
     with JobQueue(cluster.config.path) as queue:
-        assert queue.get(submit("apps", secret))["args"] == ["größe", 1]
-    assert "this cluster requires authentication" in submit()
+        assert queue.get(submit(example))["args"] == ["größe.png", 100]
+    assert "this cluster requires authentication" in submit(example.replace("basic_auth: {user, pass},", ""))

@@ -16,7 +16,7 @@ from tests.support.scripts import ROOT
 HOW_TO = ROOT / "docs" / "how-to"
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs" / "tutorials").glob("*.md")), *sorted(HOW_TO.glob("*.md"))]
 PAGES.remove(HOW_TO / "django.md")  # Its examples are the files of a project, which tests/django/test_manual.py runs.
-RECIPES = ("fastapi.md", "flask.md", "gunicorn.md", "sentry.md")
+RECIPES = ("sentry.md", "web-frameworks.md")
 """Pages whose examples test_recipes.py runs, with their servers."""
 PAGES = [page for page in PAGES if page.name not in RECIPES]
 
@@ -43,8 +43,9 @@ def stop_foreground_workers(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.usefixtures("stop_foreground_workers")
 @pytest.mark.parametrize("page", [page for page in PAGES if find_examples(page)], ids=lambda page: page.name)
-def test_python_examples_run(page: Path, tmp_path: Path) -> None:
+def test_python_examples_run(page: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The examples run in order, with an inline queue in place of a cluster."""
+    monkeypatch.chdir(tmp_path)
     run_examples(page, tmp_path)
 
 

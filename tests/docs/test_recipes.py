@@ -30,6 +30,19 @@ pytestmark = [pytest.mark.thorough, pytest.mark.skipif(sys.platform == "win32", 
 
 TIMEOUT_S = 60.0
 
+WAITING_VIEW = """
+@task
+def double(number):
+    return 2 * number
+
+queue.schedules.set("hourly", double, 1, every=3600)
+
+@app.post("/double/<int:number>")
+def double_now(number):
+    return {"result": double.submit(number).result(timeout=20)}
+"""
+"""An addition to the Flask example that uses the queue both before and after gunicorn forks."""
+
 
 class Recipe:
     """The files and the running commands of one page, in a directory of their own."""
@@ -44,13 +57,14 @@ class Recipe:
         self._directory, self._port = directory, port
         self._processes: list[subprocess.Popen[bytes]] = []
 
-    def load(self, page: str, *modules: str) -> None:
-        """Write the page's example to the file that its first line names, and read the page's commands."""
+    def load(self, page: str, *modules: str, file: str, program: str, extra_source: str = "") -> None:
+        """Write the page's example whose first line names `file`, and read the commands that start with `program`."""
         if missing := [name for name in modules if find_spec(name) is None]:
             skip_or_fail(f"{', '.join(missing)} is missing: pip install -r tests/requirements.txt")
         path = ROOT / "docs" / "how-to" / page
-        [source], [commands] = find_examples(path), find_examples(path, "sh")
-        (self._directory / source.splitlines()[0].removeprefix("# ")).write_text(source, encoding="utf-8")
+        [source] = [each for each in find_examples(path) if each.startswith(f"# {file}\n")]
+        [commands] = [each for each in find_examples(path, "sh") if each.startswith(program)]
+        (self._directory / file).write_text(source + extra_source, encoding="utf-8")
         self.commands = commands.splitlines()
 
     def start(self, *commands: str) -> None:
@@ -151,7 +165,7 @@ def service() -> Iterator[FakeService]:
 
 
 def test_flask_task_runs_in_an_application_context(recipe: Recipe, queue: JobQueue) -> None:
-    recipe.load("flask.md", "flask")
+    recipe.load("web-frameworks.md", "flask", file="shop.py", program="flask")
     recipe.start(*recipe.commands)
     job = queue.job(recipe.post("/orders/7/receipt")["job"])
     assert job.result(TIMEOUT_S) == "shop@example.org sent the receipt for order 7"
@@ -161,7 +175,7 @@ def test_flask_task_runs_in_an_application_context(recipe: Recipe, queue: JobQue
 def test_fastapi_tasks_share_the_client_that_a_hook_opens(
     recipe: Recipe, queue: JobQueue, service: FakeService
 ) -> None:
-    recipe.load("fastapi.md", "fastapi", "uvicorn", "httpx")
+    recipe.load("web-frameworks.md", "fastapi", "uvicorn", "httpx", file="api.py", program="uvicorn")
     recipe.environment["PRICES_URL"] = f"http://{service.address}"
     recipe.start(*recipe.commands)
     jobs = [queue.job(recipe.post(f"/products/{number}/refresh")["job"]) for number in range(3)]
@@ -171,7 +185,8 @@ def test_fastapi_tasks_share_the_client_that_a_hook_opens(
 
 @pytest.mark.parametrize("worker_class", ["gevent", "gthread", "sync"])
 def test_preloaded_gunicorn_answers_concurrent_requests(recipe: Recipe, queue: JobQueue, worker_class: str) -> None:
-    recipe.load("gunicorn.md", "flask", "gunicorn", "gevent")
+    modules = ("flask", "gunicorn", "gevent")
+    recipe.load("web-frameworks.md", *modules, file="shop.py", program="gunicorn", extra_source=WAITING_VIEW)
     threads = " --threads 4" if worker_class == "gthread" else ""
     recipe.start(*(command.replace("gevent", worker_class + threads) for command in recipe.commands))
     assert queue.submit("double", 1).result(TIMEOUT_S) == 2  # The view's timeout is too short for a slow start.
@@ -183,7 +198,7 @@ def test_preloaded_gunicorn_answers_concurrent_requests(recipe: Recipe, queue: J
 
 
 def test_sentry_gets_one_event_with_the_exception_per_dead_job(recipe: Recipe, service: FakeService) -> None:
-    recipe.load("sentry.md", "sentry_sdk")
+    recipe.load("sentry.md", "sentry_sdk", file="billing.py", program="glassraft")
     recipe.environment["SENTRY_DSN"] = f"http://key@{service.address}/1"
     recipe.start(*recipe.commands)
     eventually(lambda: service.events, TIMEOUT_S)

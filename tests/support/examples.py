@@ -26,7 +26,7 @@ def run_examples(page: Path, directory: Path) -> dict[str, Any]:
     names: dict[str, Any] = {"__name__": "__main__"}
     opened: set[object] = set()
     for example in examples:
-        example = re.sub(r'Queue\(("config.json")?\)', "Queue.inline()", example)
+        example = re.sub(r'Queue\(("(\w+/)?config.json")?\)', "Queue.inline()", example)
         example = re.sub(
             r"from (mail_tasks import welcome|tasks import greet)\n", "", example
         )  # an example above is that file
