@@ -315,7 +315,7 @@ def _await_repairs(world: RandomWorld) -> None:
 
 
 def _unrepaired_nodes(world: RandomWorld) -> list[Node]:
-    newest = max(world.leaders, key=lambda node: node.server.current_term, default=None)
+    newest = world.newest_leader
     voters = () if newest is None else world.voter_ids(newest)
     damaged = (world.nodes[id] for id in world.damage_checks.damage_counts)
     return [node for node in damaged if node.id not in voters or world.disk_damage.is_being_repaired(node)]
@@ -361,7 +361,7 @@ def _await_log_convergence(world: RandomWorld) -> None:
 
 
 def _all_schedules_fired(world: RandomWorld) -> bool:
-    newest = max(world.leaders, key=lambda node: node.server.current_term, default=None)
+    newest = world.newest_leader
     return newest is not None and world.queue_checks.has_no_due_schedules(newest.running_replica.now_ms())
 
 

@@ -14,7 +14,7 @@ from glassraft.jobqueue.machine import schedules
 from glassraft.jobqueue.machine.jobs import history
 from glassraft.raft import core, log
 from glassraft.replica import raft_loop
-from glassraft.simulation.checks import job_schedules
+from glassraft.simulation.checks import queue_invariants
 from glassraft.simulation.single_run import draw_run_inputs, simulate
 from glassraft.simulation.world import patch_production_limits
 from glassraft.simulation.world.production_limit_catalog import NEVER_OVERRIDDEN_CONSTANTS, OVERRIDABLE_CONSTANTS
@@ -81,12 +81,12 @@ def test_tunables_are_not_evaluated_at_import_time() -> None:
 def test_override_reaches_importing_modules_and_is_undone() -> None:
     values = {"raft.core.APPLY_BATCH_ENTRIES": 1, "replica.periodic_job_scheduler.MAX_CATCH_UP_FIRINGS": 2}
     with patch_production_limits.apply_overrides(values):
-        assert (core.APPLY_BATCH_ENTRIES, raft_loop.APPLY_BATCH_ENTRIES, job_schedules.MAX_CATCH_UP_FIRINGS) == (
+        assert (core.APPLY_BATCH_ENTRIES, raft_loop.APPLY_BATCH_ENTRIES, queue_invariants.MAX_CATCH_UP_FIRINGS) == (
             1,
             1,
             2,
         )
-    assert (core.APPLY_BATCH_ENTRIES, raft_loop.APPLY_BATCH_ENTRIES, job_schedules.MAX_CATCH_UP_FIRINGS) == (
+    assert (core.APPLY_BATCH_ENTRIES, raft_loop.APPLY_BATCH_ENTRIES, queue_invariants.MAX_CATCH_UP_FIRINGS) == (
         1_000,
         1_000,
         100,

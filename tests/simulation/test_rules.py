@@ -9,9 +9,9 @@ from glassraft.simulation.exhaustive.cli import (
     BROKEN_RULE_LESSONS_PATH,
     SEARCH_BOUNDS_BY_MUTANT,
     find_shortest_counterexample,
+    format_search_bounds,
     lesson_path_for_broken_rule,
 )
-from glassraft.simulation.exhaustive.report import format_search_bounds
 from glassraft.simulation.mutants.raft import MUTANTS
 from glassraft.simulation.scenario.broken_rule_comparison import (
     BrokenRuleLessonHeader,

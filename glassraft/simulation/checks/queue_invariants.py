@@ -2,28 +2,37 @@
 
 When the first node applies an entry, its response and the state of every job must match the reference model in
 `queue_model`. Every other node must then produce the same response and the same digest.
+
+The classes after `QueueChecks` check the guarantees about clocks and workers, which the model lacks.
 """
 
 import json
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.jobqueue import ids, states
 from glassraft.jobqueue.machine.state_machine import EntryApplyResult
+from glassraft.jobqueue.states import RUNNING
 from glassraft.raft.messages import Entry
-from glassraft.simulation.checks.job_schedules import ScheduleChecks
-from glassraft.simulation.checks.lease_outage_checker import JobLeasesSurviveOutageChecks
-from glassraft.simulation.checks.prefetch import PrefetchChecks
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
-from glassraft.simulation.checks.task_routing import TaskRoutingChecks
+from glassraft.simulation.queue_model.attempts import LEASE_EXPIRED_EVENT
 from glassraft.simulation.queue_model.job import Job
-from glassraft.simulation.queue_model.model import QueueModel, outcome_matches_model
+from glassraft.simulation.queue_model.model import JobSchedule, QueueModel, outcome_matches_model
+from glassraft.simulation.settings import MAX_CLOCK_RATE, MIN_CLOCK_RATE, START_WALL_CLOCK_MS
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
 
 REFERENCE_MODEL_INVARIANT_NAME: Final = "The queue matches its specification"
 """The name under which a disagreement between the state machine and the reference model is reported."""
+
+MAX_CATCH_UP_FIRINGS: Final = 100
+MISFIRE_GRACE_MS: Final = 10_000
+"""Milliseconds by which a periodic job with `catch_up="none"` may be late before it is skipped (docs/guarantees.md)."""
+
+STARVATION_TIMEOUT_S: Final = 1.5
+"""Maximum seconds that a ready job may wait while a capable worker is idle, in the absence of faults and limits."""
 
 
 class QueueChecks:
@@ -196,3 +205,194 @@ class QueueChecks:
             raise PropertyViolation(
                 "Job counts are correct", f"n{node.id} counts {counts}, but stores {len(rows)} jobs"
             )
+
+
+class ScheduleChecks:
+    """A check that the commands that create and fire periodic job schedules carry the correct due times.
+
+    A schedule must never fire early, and must handle missed runs as its `catch_up` option says. The due times of
+    interval schedules are recomputed here. The queue model checks the effects of a firing.
+    """
+
+    def __init__(self, model: QueueModel) -> None:
+        self._model = model
+
+    def check_due_times(self, index: int, command: Mapping[str, Any]) -> None:
+        """Check the due times in a command that sets or fires a job schedule, before it is first applied."""
+        now_ms, arguments = command["t"], command["a"]
+        schedule = self._model.schedules.get(arguments.get("name", ""))
+        if command["op"] == "SetSchedule":
+            is_correct = arguments["due_ms"] == now_ms + arguments["every_ms"]
+        elif (
+            command["op"] == "FireSchedule"
+            and schedule is not None
+            and schedule.matches_version_and_due_time(arguments)
+        ):
+            times = (arguments["for_ms"], arguments["next_ms"])
+            is_correct = schedule.due_ms <= now_ms and times == _expected_firing_times(schedule, now_ms)
+            self._model.coverage_counts["schedules_caught_up"] += (
+                schedule.due_ms + schedule.options["every_ms"] <= now_ms
+            )
+        else:
+            return
+        if not is_correct:
+            raise PropertyViolation(
+                "Schedules fire at their due times", f"entry {index} is {command}; the schedule is {schedule}"
+            )
+
+
+def _expected_firing_times(schedule: JobSchedule, now_ms: int) -> tuple[int | None, int]:
+    """Return the due time that the schedule should fire for (None to skip) and its next due time."""
+    due_ms, every_ms, catch_up = schedule.due_ms, schedule.options["every_ms"], schedule.options["catch_up"]
+    latest_ms = due_ms + (now_ms - due_ms) // every_ms * every_ms
+    if catch_up == "all":
+        first_ms = max(due_ms, latest_ms - (MAX_CATCH_UP_FIRINGS - 1) * every_ms)
+        return first_ms, first_ms + every_ms
+    is_missed = catch_up == "none" and now_ms - latest_ms > MISFIRE_GRACE_MS
+    return None if is_missed else latest_ms, latest_ms + every_ms
+
+
+class TaskRoutingChecks:
+    """Checks of job routing for the workers that have declared which tasks they support.
+
+    A worker must receive only jobs that it can run, and must not be left idle while such a job is ready.
+    """
+
+    def __init__(self, model: QueueModel, tasks_by_worker: Mapping[str, frozenset[str]]) -> None:
+        self._model = model
+        self._tasks_by_worker = tasks_by_worker
+        self.ready_at_s: dict[int, float] = {}
+        """Simulated time at which each job last became ready."""
+
+    def on_jobs_claimed(self, index: int, worker: str, claimed: Collection[Job]) -> None:
+        """Check that the worker supports the task of every job that it has claimed."""
+        tasks = self._tasks_by_worker.get(worker)
+        unsupported = [job for job in claimed if tasks is not None and job.task not in tasks]
+        if unsupported:
+            raise PropertyViolation(
+                "Workers claim only supported tasks",
+                f"entry {index} assigns job {unsupported[0].id_text} to {worker}, which supports only {tasks}",
+            )
+
+    def check_no_ready_job_was_overlooked(
+        self, worker: str, queues: Collection[str], at_s: float, healed_at_s: float
+    ) -> None:
+        """Check that a worker that got no jobs could run none that has long been ready. Limited queues are exempt."""
+        tasks = self._tasks_by_worker.get(worker)
+        if tasks is None:
+            return
+        cutoff_s = at_s - STARVATION_TIMEOUT_S
+        unlimited_queues = set(queues) - self._model.limits.configured_queues
+        waiting = [
+            job for job in self._model.jobs.values() if job.state == states.READY and job.queue in unlimited_queues
+        ]
+        self._model.coverage_counts["left_to_others"] += any(job.task not in tasks for job in waiting)
+        for job in waiting:
+            if job.task in tasks and max(self.ready_at_s[job.number], healed_at_s) < cutoff_s:
+                raise PropertyViolation(
+                    "No job starves while a suitable worker is idle",
+                    f"{worker} receives no job at {at_s:.3f} s, although job {job.id_text} is ready",
+                )
+
+
+class JobLeasesSurviveOutageChecks:
+    """A check that job leases do not expire early because all nodes were down."""
+
+    def __init__(self, model: QueueModel) -> None:
+        self._model = model
+        self._tracked_leases: dict[Job, tuple[int, int, float]] = {}
+        """Per job: fencing token, lease expiry in ms, and earliest permitted expiry in simulated seconds."""
+
+    def on_total_outage(self, at_s: float, clock_skew_s: float) -> None:
+        """Record the minimum remaining time of each job lease when all nodes lose power, allowing for clock skew."""
+        max_skew_s = clock_skew_s + (MAX_CLOCK_RATE - MIN_CLOCK_RATE) * at_s
+        elapsed_ms = max(0.0, START_WALL_CLOCK_MS + (at_s + max_skew_s) * 1000 - self._model.now_ms)
+        for job in self._model.jobs.values():
+            remaining_ms = job.lease_until_ms - self._model.lease_clock_now_ms - elapsed_ms
+            if job.state == RUNNING and remaining_ms > 0:
+                self._tracked_leases[job] = (job.token, job.lease_until_ms, at_s + remaining_ms / 1000 / MAX_CLOCK_RATE)
+                self._model.coverage_counts["leases_in_a_blackout"] += 1
+
+    def on_entry_applied(self, index: int, at_s: float) -> None:
+        """Check that a newly applied log entry has not prematurely expired a job lease held during an outage."""
+        for job, (token, until_ms, until_s) in tuple(self._tracked_leases.items()):
+            if job.state == RUNNING and (job.token, job.lease_until_ms) == (token, until_ms):
+                continue
+            del self._tracked_leases[job]
+            has_expired = any(
+                (event, event_token) == (LEASE_EXPIRED_EVENT, token) for event, event_token, _ in job.history
+            )
+            if has_expired and at_s < until_s:
+                raise PropertyViolation(
+                    "No lease is lost to an outage",
+                    f"entry {index} expires the lease of job {job.id_text} at {at_s:.3f} s, before {until_s} s",
+                )
+
+
+class PrefetchChecks:
+    """Checks of the jobs that wait in workers' buffers, and of last attempts, which must never be among them.
+
+    They do not rely on the reference model's choice of extra jobs.
+    """
+
+    def __init__(self, model: QueueModel) -> None:
+        self._model = model
+        self._prefetched: set[tuple[int, int]] = set()
+        """The attempts that were granted as extra jobs, as (job ID, token)."""
+        self._rerun_requests: Counter[int] = Counter()
+        """How often a worker's release or a manual retry has allowed each job to run again."""
+        self._last_attempts: dict[tuple[str, int], int] = {}
+        """For each claim of a last attempt, by job ID and token, the job's number of rerun requests at that time."""
+        self._last_attempts_started: set[tuple[str, int]] = set()
+        """The last attempts that workers have started, as (job ID, number of rerun requests)."""
+
+    def on_command_applied(self, index: int, op: str, arguments: Mapping[str, Any], outcome: EntryApplyResult) -> None:
+        """Check a command's outcome, after the reference model has applied the command too."""
+        for number, before, after in outcome.transitions:
+            is_retry = before in states.FINISHED_STATES and after in states.UNFINISHED_STATES
+            self._rerun_requests[number] += is_retry
+            if (before, after) == (states.RUNNING, states.DEAD):
+                self._check_death(index, number, arguments["items"] if op == "Release" else ())
+        if op == "Release":
+            self._rerun_requests.update(ids.parse_job_id(item[0]) for item in arguments["items"])
+        elif op == "Take" and outcome.response is not None and outcome.executed_index == index:
+            self._check_claim(index, outcome.response["jobs"], outcome.response.get("prefetched", 0))
+
+    def _check_claim(self, index: int, claimed: Sequence[Sequence[Any]], extra_count: int) -> None:
+        for position, (job_id, token) in enumerate(claimed):
+            job = self._model.jobs.get(ids.parse_job_id(job_id))
+            if job is None:
+                continue  # The comparison with the model reports this.
+            if job.is_on_last_attempt:
+                self._last_attempts[job_id, token] = self._rerun_requests[job.number]
+            if position >= len(claimed) - extra_count:
+                self._prefetched.add((job.number, token))
+                if reason := self._model.reason_not_to_prefetch(job):
+                    raise PropertyViolation(
+                        "Only jobs that can wait are prefetched", f"entry {index} prefetches job {job_id}, {reason}"
+                    )
+
+    def _check_death(self, index: int, number: int, releases: Sequence[Sequence[Any]]) -> None:
+        job = self._model.jobs.get(number)
+        if job is None or job.extended or (number, job.token) not in self._prefetched:
+            return
+        has_expired = job.history[-1][0] == LEASE_EXPIRED_EVENT
+        if has_expired or [job.id_text, job.token] in [item[:2] for item in releases if item[6:] == [True]]:
+            raise PropertyViolation(
+                "No job dies in a buffer", f"entry {index} makes job {job.id_text} dead, which may never have started"
+            )
+
+    def is_last_attempt(self, job: str, token: int) -> bool:
+        """Return whether a claim was for the job's last attempt, which a real worker reads from the response."""
+        return (job, token) in self._last_attempts
+
+    def on_attempt_started(self, job: str, token: int) -> None:
+        """Check that a job's last attempt, such as the only one with `max_attempts=1`, starts at most once."""
+        if not self.is_last_attempt(job, token):
+            return
+        start = job, self._last_attempts[job, token]
+        if start in self._last_attempts_started:
+            raise PropertyViolation(
+                "A last attempt runs at most once", f"job {job} starts its last attempt again under token {token}"
+            )
+        self._last_attempts_started.add(start)

@@ -50,7 +50,7 @@ def resolve_target_node(world: "RandomWorld", target: str) -> "Node | None":
     if not running:
         return None
     if target == "leader":
-        return max(world.leaders, key=lambda node: node.server.current_term, default=None)
+        return world.newest_leader
     if target == "candidate":
         return next((node for node in running if node.server.role != "leader" and node.server.leader_id is None), None)
     if target in ("ahead", "behind"):

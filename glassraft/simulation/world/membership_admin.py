@@ -32,7 +32,7 @@ class MembershipAdmin:
 
     def change_membership(self, change: MembershipChange, server: int) -> None:
         """Ask the leader, if there is one, to add or remove a server, and count the outcome in the coverage report."""
-        leader = self._find_leader()
+        leader = self._world.newest_leader
         if leader is not None:
             self.request_change_with_callback(
                 change, server, RequestResultForwarder(partial(self._on_change_done, leader, change, server))
@@ -42,7 +42,7 @@ class MembershipAdmin:
         self, change: MembershipChange, server: int, completion: "RequestResultForwarder"
     ) -> None:
         """Ask the leader, if there is one, to add or remove a server. `completion` receives the result, if any."""
-        leader = self._find_leader()
+        leader = self._world.newest_leader
         if leader is not None:
             address = self._world.addresses[server] if change == "add" else None
             self._send_request(
@@ -76,13 +76,10 @@ class MembershipAdmin:
 
     def transfer_leadership(self, target: int) -> None:
         """Ask the leader, if there is one, to transfer leadership to `target`, or to any server if `target` is 0."""
-        leader = self._find_leader()
+        leader = self._world.newest_leader
         if leader is not None:
             item = LeadershipTransferRequest(RequestResultForwarder(self._on_leadership_transfer_done), target or None)
             self._send_request(leader, f"transfer leadership to {f'n{target}' if target else 'any node'}", item)
-
-    def _find_leader(self) -> "Node | None":
-        return max(self._world.leaders, key=lambda node: node.server.current_term, default=None)
 
     def _send_request(self, leader: "Node", description: str, item: Input) -> None:
         self._world.add_transcript_line(f"the operator asks n{leader.id} to {description}")

@@ -196,6 +196,11 @@ class World:
         """The running nodes that consider themselves the leader."""
         return [node for node in self.running_nodes if node.server.role == "leader"]
 
+    @property
+    def newest_leader(self) -> Node | None:
+        """The leader with the highest term, or None if there is no leader."""
+        return max(self.leaders, key=lambda node: node.server.current_term, default=None)
+
     def initial_configuration(self, id: int) -> Configuration:
         """Return the configuration for a node's new disk: the initial members, or none if the node must join later."""
         return Configuration(
@@ -205,7 +210,7 @@ class World:
     @property
     def current_members(self) -> tuple[int, ...]:
         """The member IDs according to the leader with the highest term, or the initial members if there is none."""
-        newest = max(self.leaders, key=lambda node: node.server.current_term, default=None)
+        newest = self.newest_leader
         return self.initial_members if newest is None else newest.server.members
 
     def voter_ids(self, node: Node) -> tuple[int, ...]:
