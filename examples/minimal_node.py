@@ -1,8 +1,8 @@
 """A whole node in one sitting: the network, disk, timers and job queue around glassraft/lab/reference.py.
 
-The Raft file makes every decision, and `Server` connects it to the world. A node has one thread for the timers, one
-for each peer and one for each incoming call. They share one lock, which no thread holds while it waits for the
-network. docs/tutorials/minimal-node.md runs a cluster and lists what the production node adds.
+The Raft file is the algorithm. Its calls of `send`, `persist`, `apply` and `reset_election_timer` arrive in `Server`.
+A node has one thread for the timers, one for each peer and one for each incoming call. They share one lock, which no
+thread holds while it waits for the network. docs/tutorials/minimal-node.md runs a cluster of these nodes.
 """
 
 import argparse
@@ -46,13 +46,13 @@ class JobQueue:
                 return index
             case ["take"] if self.jobs:
                 job_id = next(iter(self.jobs))
-                self.jobs[job_id] = self.jobs.pop(job_id)  # It only moves to the back, because its worker may die.
+                self.jobs[job_id] = self.jobs.pop(job_id)  # It moves to the back, and is taken again until finished.
                 return {job_id: self.jobs[job_id]}
             case ["finish", job_id]:
                 return self.jobs.pop(job_id, None) is not None
             case ["list"]:  # Even a read goes through the log, or a deposed leader could return stale jobs (§8).
                 return self.jobs
-        return None
+        return None  # Any other command is a no-op.
 
 
 class Server:
@@ -66,7 +66,7 @@ class Server:
         self.outboxes: dict[int, deque[Any]] = {peer: deque(maxlen=16) for peer in self.raft.peers}
         self.queue = JobQueue()
         self.applied_index = 0
-        self.results: dict[tuple[int, Any], str | None] = {}  # By index and entry, for the clients that are waiting.
+        self.results: dict[tuple[int, Any], str | None] = {}  # For each waiting client: None until applied.
         self.path = Path(f"minimal-{ports[id]}-of-{len(ports)}.json")  # A cluster of another size starts afresh.
         self.saved = ""  # The text that `persist` last wrote.
         if self.path.exists():
@@ -94,7 +94,7 @@ class Server:
                 os._exit(1)
             if self.raft.role != old_role:
                 self.log_event("became", role=self.raft.role)
-                if old_role == "leader":
+                if old_role == "leader":  # A leader has no election timer running.
                     self.reset_election_timer()
                 elif self.raft.role == "leader":  # Committing a no-op commits the entries of earlier terms (§8).
                     self.handle(self.raft.on_command, '["no-op"]')
@@ -151,17 +151,17 @@ class Server:
         return list(self.handle(self.raft.on_append_entries, request))
 
     def execute(self, words: Any) -> str:
-        """Commit a client's command and return its result. Both are JSON, which escapes what XML cannot carry."""
-        command = json.dumps([str(word) for word in json.loads(words)])  # Bad input must fail here, not in `apply`.
+        """Commit a command such as '["submit", "x"]' and return its result. JSON escapes what XML cannot carry."""
+        command = json.dumps([str(word) for word in json.loads(words)])  # Only a list of strings may reach `apply`.
         with self.lock:
             if self.raft.role != "leader":
                 raise Fault(1, "not the leader")
             key = (len(self.raft.log), self.lab.Entry(self.raft.current_term, command))  # What Raft will append.
             self.results[key] = None
             self.handle(self.raft.on_command, command)
-            self.lock.wait_for(lambda: self.results[key], COMMIT_TIMEOUT_S)
+            self.lock.wait_for(lambda: self.results[key] is not None, COMMIT_TIMEOUT_S)  # This releases the lock.
             if (result := self.results.pop(key)) is None:
-                raise Fault(2, "not committed yet")  # It still may be, so a client's retry can execute it twice.
+                raise Fault(2, "outcome unknown")  # It may yet be committed, so a client's retry can execute it twice.
             return result
 
     # The threads
@@ -239,7 +239,7 @@ def main() -> None:
     rpc.register_function(server.request_vote, "RequestVote")
     rpc.register_function(server.append_entries, "AppendEntries")
     rpc.register_function(server.execute, "Execute")
-    server.log_event("started", port=ports[args.id], pid=os.getpid())
+    server.log_event("started", port=ports[args.id], pid=os.getpid(), state=server.path.resolve())
     threading.Thread(target=server.run_timers).start()
     for peer in server.raft.peers:
         threading.Thread(target=server.run_sender, args=(peer, ports[peer])).start()

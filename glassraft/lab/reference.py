@@ -1,15 +1,15 @@
 """Raft in one sitting: Figure 2 of the paper, with the paper's variable names.
 
 Raft keeps identical logs of commands on several servers. The servers elect a leader, which appends each client
-command to its log and replicates it to the others. An entry is committed once a majority has stored it, and every
-server applies the committed entries in order. Section numbers refer to "In Search of an Understandable Consensus
-Algorithm (Extended Version)" by Ongaro and Ousterhout.
+command to its log and replicates it to the others. An entry of the leader's term is committed, with all before
+it, once a majority has stored it. Every server applies the committed entries in order. Section numbers refer to "In
+Search of an Understandable Consensus Algorithm (Extended Version)" by Ongaro and Ousterhout.
 
 Time is divided into numbered terms, each with at most one leader. The base class `Node` declares the state:
 
     current_term   the latest term that this server has seen                     survives a crash
     voted_for      the candidate that it voted for in that term, or None         survives a crash
-    log            its entries, from index 1 (log[0] is a placeholder)           survives a crash
+    log            its entries, from index 1 (log[0] is a placeholder of term 0) survives a crash
     role           "follower", "candidate" or "leader"
     commit_index   the last entry that it knows to be committed
     last_applied   the last entry that it has applied to the state machine
@@ -143,6 +143,7 @@ class Raft(Node):
             self.next_index[peer] = max(old_next_index, self.match_index[peer] + 1)
             self.advance_commit_index()
         elif request.prev_log_index == old_next_index - 1:
+            # Any other rejection is stale: it answers a request from before next_index last changed.
             # Figure 2 decrements next_index by one. The follower's hint skips a whole term (end of §5.3).
             self.next_index[peer] = max(reply.conflict_index, self.match_index[peer] + 1)
 
