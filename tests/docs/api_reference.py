@@ -97,7 +97,14 @@ def format_entry(path: str) -> Iterator[str]:
 
 @cache
 def parse_module(name: str) -> ast.Module:
-    return ast.parse(inspect.getsource(sys.modules[name]))
+    """Parse a module, and replace each default that names a numeric constant with its value."""
+    module = sys.modules[name]
+    tree = ast.parse(inspect.getsource(module))
+    for arguments in (each for each in ast.walk(tree) if isinstance(each, ast.arguments)):
+        for default in (*arguments.defaults, *arguments.kw_defaults):
+            if isinstance(default, ast.Name) and isinstance(value := getattr(module, default.id, None), int | float):
+                default.id = repr(value)
+    return tree
 
 
 def find_definitions(value: Any) -> list[Any]:
