@@ -46,7 +46,7 @@ class _Watchdog:
 def main() -> None:
     requests, answers = _take_standard_streams()
     setup = json.loads(requests.readline())
-    _limit_memory(setup["memory_limit"])
+    _limit_resources(setup["memory_limit"], setup["file_size_limit"])
     faulthandler.enable(answers)
     vars(os).update(fork=_refuse_to_fork, forkpty=_refuse_to_fork)
     watchdog = _Watchdog(setup["watchdog_s"], answers)
@@ -88,15 +88,16 @@ def _refuse_to_fork() -> None:
     raise OSError("a solution must not start processes, because the lab runs every node itself")
 
 
-def _limit_memory(limit: int | None) -> None:
-    """Limit the address space, where the operating system can. Windows and macOS cannot."""
+def _limit_resources(memory_bytes: int | None, file_bytes: int | None) -> None:
+    """Limit the address space and the size of files. Windows enforces neither limit, and macOS only the second."""
     if sys.platform != "win32":
         import resource
 
-        with suppress(ValueError, OSError):
-            resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+        limits = {resource.RLIMIT_CORE: 0, resource.RLIMIT_AS: memory_bytes, resource.RLIMIT_FSIZE: file_bytes}
+        for kind, limit in limits.items():
             if limit is not None:
-                resource.setrlimit(resource.RLIMIT_AS, (limit, limit))
+                with suppress(ValueError, OSError):  # The limit is unsupported, or lower already.
+                    resource.setrlimit(kind, (limit, limit))
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ again, and the time limit leaves a stage unfinished instead of failed. The limit
 import json
 import os
 import re
+import signal
 import subprocess
 import sys
 import threading
@@ -35,15 +36,12 @@ from glassraft.lab.loading import read_source
 from glassraft.lab.verdict import LOAD_CHECK, STAGES, Failure, Report, failure_from_json
 
 DEFAULT_MEMORY_LIMIT: Final = 1 << 30
+MAX_SCRATCH_FILE_BYTES: Final = 16 << 20
 
 _ANSWER_PREFIX: Final = '{"failure": '
 _PACKAGE_PARENT: Final = Path(__file__).resolve().parents[2]
-
-
-def build_child_command(module: str) -> list[str]:
-    """Return the command that calls `main` in a module of this Glassraft, whatever the working directory contains."""
-    code = f"import sys; sys.path.insert(0, sys.argv[1]); import {module} as m; m.main()"
-    return [sys.executable, "-P", "-c", code, str(_PACKAGE_PARENT)]
+_CHILD_PROGRAM: Final = "import sys; sys.path.insert(0, sys.argv[1]); import glassraft.lab.grading_child as m; m.main()"
+"""The program of a child. It imports this copy of Glassraft, whatever the working directory contains."""
 
 
 def grade_file(
@@ -58,6 +56,8 @@ def grade_file(
     memory_limit: int | None = DEFAULT_MEMORY_LIMIT,
     watchdog_s: float = WATCHDOG_S,
     on_update: Callable[[Update], None] = lambda update: None,
+    scratch_directory: str | None = None,
+    stop: threading.Event | None = None,
 ) -> Report:
     """Grade a file as `grade` does, and return the report. Whatever is wrong with the file is a failure in it.
 
@@ -72,16 +72,19 @@ def grade_file(
         memory_limit: The address space of each child in bytes. Only Linux enforces it.
         watchdog_s: The time for one call of a handler.
         on_update: Receives the progress and each result, on the calling thread.
+        scratch_directory: The directory in which the children run and create temporary files. `path` is relative to
+            it, and the size of the files that the children write is limited.
+        stop: An event with which another thread can end the grading, as the time limit would.
 
     Raises:
         BadArgument: A stage or a check does not exist.
     """
     filename, plan = os.fspath(path), make_plan(stages, seeds, checks)
     try:
-        source = read_source(filename)
+        source = read_source(os.path.join(scratch_directory or "", filename))
     except StudentError as error:
         return _report_load_failure(filename, plan, explain_error(LOAD_CHECK, error), on_update)
-    with _ChildPool(filename, source, jobs, time_limit_s, memory_limit, watchdog_s) as pool:
+    with _ChildPool(filename, source, jobs, time_limit_s, memory_limit, watchdog_s, scratch_directory, stop) as pool:
         if failure := pool.result(LOAD_CHECK):
             return _report_load_failure(filename, plan, failure, on_update)
 
@@ -110,7 +113,7 @@ def record_file(path: str | os.PathLike[str], check_id: str, directory: Path) ->
         directory.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise BadArgument(f"cannot create the directory {directory}: {error.strerror}") from None
-    with _ChildPool(filename, source, 1, None, DEFAULT_MEMORY_LIMIT, WATCHDOG_S, directory) as pool:
+    with _ChildPool(filename, source, 1, None, DEFAULT_MEMORY_LIMIT, WATCHDOG_S, record_to=directory) as pool:
         failure = pool.result(LOAD_CHECK) or pool.result(check.id)
     if failure is not None and not failure.replay_command:
         raise StudentError(failure.explanation, failure.line, filename=filename)
@@ -124,12 +127,23 @@ def _report_load_failure(filename: str, plan: Plan, failure: Failure, on_update:
     return report
 
 
+def _kill_group(child: "subprocess.Popen[str]") -> None:
+    with suppress(ProcessLookupError, PermissionError):  # macOS raises the latter if only a zombie remains.
+        if sys.platform == "win32":
+            subprocess.run(["taskkill", "/F", "/T", "/PID", str(child.pid)], capture_output=True)
+        else:
+            os.killpg(child.pid, signal.SIGKILL)
+
+
 class _ChildEnded(Exception):
     """A child has ended without an answer. The message is what `faulthandler` wrote, if anything."""
 
 
 class _ChildPool:
-    """Threads that each pass checks to a child process, and replace it if it ends."""
+    """Threads that each pass checks to a child process, and replace it if it ends.
+
+    Each child leads a process group, which is killed with it, so the student's code leaves no process behind.
+    """
 
     def __init__(
         self,
@@ -139,10 +153,19 @@ class _ChildPool:
         time_limit_s: float | None,
         memory_limit: int | None,
         watchdog_s: float,
-        directory: Path | None = None,
+        scratch_directory: str | None = None,
+        stop: threading.Event | None = None,
+        record_to: Path | None = None,
     ) -> None:
-        self._filename, self._source, self._directory = filename, source, directory
-        self._setup = {"filename": filename, "source": source, "memory_limit": memory_limit, "watchdog_s": watchdog_s}
+        self._filename, self._source, self._record_to = filename, source, record_to
+        self._scratch_directory, self._stop = scratch_directory, stop or threading.Event()
+        self._setup = {
+            "filename": filename,
+            "source": source,
+            "memory_limit": memory_limit,
+            "file_size_limit": MAX_SCRATCH_FILE_BYTES if scratch_directory else None,
+            "watchdog_s": watchdog_s,
+        }
         self._watchdog_s, self._time_limit_s = watchdog_s, time_limit_s
         self._deadline = None if time_limit_s is None else time.monotonic() + time_limit_s
         self._threads = ThreadPoolExecutor(jobs, "grader")
@@ -160,7 +183,7 @@ class _ChildPool:
         with self._lock:
             self._is_closed = True
             for child in self._children:
-                child.kill()
+                _kill_group(child)
         self._threads.shutdown()
         for child in self._children:
             with suppress(OSError), child:  # This closes the pipes and waits.
@@ -177,7 +200,7 @@ class _ChildPool:
         if check_id not in self._futures:
             self.start_only([check_id])
         future = self._futures[check_id]
-        while self._deadline is None or time.monotonic() < self._deadline:
+        while not self._stop.is_set() and (self._deadline is None or time.monotonic() < self._deadline):
             with suppress(TimeoutError):
                 return future.result(timeout=0.2)  # On Windows, Ctrl-C cannot interrupt a wait.
         reason = f"Grading reached its time limit of {self._time_limit_s:g} s at {check_id}."
@@ -202,18 +225,22 @@ class _ChildPool:
         if failure is not None:
             return self._complete(replace(failure, check=check_id))
         if check_id != LOAD_CHECK:
-            failure = self._ask(child, {"check": check_id, "directory": self._directory and str(self._directory)})
+            failure = self._ask(child, {"check": check_id, "directory": self._record_to and str(self._record_to)})
         self._idle_children.append(child)
         return failure and self._complete(failure)
 
     def _start_child(self) -> "subprocess.Popen[str]":
-        # The hash seed fixes the order of sets of strings.
+        environment = {**os.environ, "PYTHONHASHSEED": "0"}  # The hash seed fixes the order of sets of strings.
+        if self._scratch_directory:
+            environment |= dict.fromkeys(("TMPDIR", "TEMP", "TMP"), self._scratch_directory)
         child = subprocess.Popen(
-            build_child_command("glassraft.lab.grading_child"),
+            [sys.executable, "-P", "-c", _CHILD_PROGRAM, str(_PACKAGE_PARENT)],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,
-            env={**os.environ, "PYTHONHASHSEED": "0"},
+            cwd=self._scratch_directory,
+            env=environment,
+            start_new_session=True,
             encoding="utf-8",
             errors="replace",
         )
@@ -229,9 +256,8 @@ class _ChildPool:
         if line.startswith(_ANSWER_PREFIX) and line.endswith("\n"):
             failure = json.loads(line)["failure"]
             return failure and failure_from_json(failure)
-        stack = line + child.stdout.read()
-        child.wait()
-        raise _ChildEnded(stack)
+        # Only `__exit__` waits for a child. Until then, no other process can get the ID of its group.
+        raise _ChildEnded(line + child.stdout.read())
 
     def _explain_exit(self, check_id: str, stack: str) -> Failure:
         """Return the failure for a child that has ended, with the student's line if `stack` has one."""

@@ -6,13 +6,14 @@ import os
 import re
 import shlex
 import sys
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
 
 from glassraft.lab import cli
-from glassraft.lab.class_grading import isolation
 from glassraft.lab.class_grading.isolation import GradingSettings, IsolatedGrader
 from glassraft.lab.class_grading.result_files import StudentResult, format_csv, format_junit
 from glassraft.lab.class_grading.submissions import find_submissions
@@ -89,13 +90,45 @@ def test_process_that_a_submission_starts_is_ended(tmp_path):
     eventually(lambda: not is_running(int(pid_file.read_text())))
 
 
-@pytest.mark.parametrize(("time_limit_s", "kill_delay_s"), [(0.5, 600), (600, -600)])
-def test_time_limit_ends_a_submission_that_waits(tmp_path, monkeypatch, time_limit_s, kill_delay_s):
-    monkeypatch.setattr(isolation, "KILL_DELAY_S", kill_delay_s)
-    write_files(tmp_path, {"a.py": "__import__('time').sleep(600)\n"})
-    report = IsolatedGrader(GradingSettings(["elections", "safety"], [], time_limit_s, 1 << 30)).grade(
-        tmp_path / "a.py"
+@linux_only
+def test_submission_runs_in_a_temporary_directory_with_a_limit_on_file_sizes(tmp_path):
+    source = (
+        "import os, tempfile\n"
+        f"open({str(tmp_path / 'seen')!r}, 'w').write(os.getcwd() + '\\n' + tempfile.gettempdir())\n"
+        "open('large', 'wb').write(bytes(17 << 20))\n"
     )
+    write_files(tmp_path, {"a.py": source})
+    (failure,) = IsolatedGrader(GradingSettings(["elections"], [], 600, 1 << 30)).grade(tmp_path / "a.py").failures
+    assert (failure.line, "File too large" in failure.explanation) == (3, True)
+    directory, temporary = (tmp_path / "seen").read_text().splitlines()
+    assert directory == temporary
+    assert not os.path.exists(directory)
+
+
+@linux_only
+def test_closing_the_grader_ends_a_running_submission(tmp_path):
+    pid_file = tmp_path / "pid"
+    source = f"import os\nos.symlink(str(os.getpid()), {str(pid_file)!r})\n__import__('time').sleep(600)\n"
+    write_files(tmp_path, {"a.py": source})
+    grader = IsolatedGrader(GradingSettings(["elections"], [], 600, 1 << 30))
+    with ThreadPoolExecutor() as threads, closing(grader):
+        report = threads.submit(grader.grade, tmp_path / "a.py")
+        eventually(pid_file.is_symlink)
+    assert report.result().is_unfinished
+    assert not is_running(int(os.readlink(pid_file)))
+
+
+def test_error_in_the_grader_leaves_only_that_submission_unfinished(tmp_path, monkeypatch):
+    monkeypatch.setattr(sys, "executable", str(tmp_path / "missing"))
+    write_files(tmp_path, {"a.py": REFERENCE})
+    report = IsolatedGrader(GradingSettings(["elections"], [], 600, 1 << 30)).grade(tmp_path / "a.py")
+    assert report.is_unfinished
+    assert "FileNotFoundError" in report.failures[0].explanation
+
+
+def test_time_limit_ends_a_submission_that_waits(tmp_path):
+    write_files(tmp_path, {"a.py": "__import__('time').sleep(600)\n"})
+    report = IsolatedGrader(GradingSettings(["elections", "safety"], [], 0.5, 1 << 30)).grade(tmp_path / "a.py")
     assert [stage.status for stage in report.stages] == ["unfinished", "skipped"]
     assert "time limit" in report.failures[0].explanation
 

@@ -1,4 +1,5 @@
 """Grading a whole class, for the `class` command.
 
-submissions.py finds the files, isolation.py grades each through runner.py, and result_files.py writes the results.
+submissions.py finds the files, isolation.py grades each in a temporary directory, and result_files.py writes the
+results.
 """

@@ -1,32 +1,25 @@
-"""Grading each submission in a process group and a temporary directory of its own.
+"""Grading each submission in processes and a temporary directory of its own.
 
 This keeps one student's mistakes out of the others' results. It is not a security sandbox.
 """
 
-import json
 import os
-import signal
-import subprocess
-import sys
 import tempfile
 import threading
-from collections.abc import Callable, Generator, Sequence
-from contextlib import closing, suppress
-from dataclasses import asdict, dataclass, replace
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
 
 from glassraft.lab.checks import LOAD_RULE, add_commands, explain_unfinished
 from glassraft.lab.class_grading.submissions import FILE_NAME, list_python_files
-from glassraft.lab.grader import abandon_plan, make_plan
-from glassraft.lab.process_grading import build_child_command
-from glassraft.lab.verdict import LOAD_CHECK, Failure, Report, StageResult
+from glassraft.lab.grader import Update, abandon_plan, make_plan
+from glassraft.lab.process_grading import grade_file
+from glassraft.lab.verdict import LOAD_CHECK, Failure, Progress, Report, StageResult
 
 MAX_SOURCE_BYTES: Final = 1 << 20
 MAX_OTHER_FILES_NAMED: Final = 3
-
-KILL_DELAY_S: Final = 30.0
-"""Seconds beyond the time limit after which a runner that has not exited is killed."""
+MAX_TEXT_LENGTH: Final = 2_000
 
 
 @dataclass(frozen=True)
@@ -40,14 +33,12 @@ class GradingSettings:
 
 
 class IsolatedGrader:
-    """Grades files, from any number of threads. `close` kills the processes that are still running."""
+    """Grades files, from any number of threads. `close` makes the running calls kill their processes and return."""
 
     def __init__(self, settings: GradingSettings) -> None:
         self._settings = settings
         self._plan = make_plan(settings.stages, settings.seeds, ())
-        self._lock = threading.Lock()
-        self._runners: set[subprocess.Popen[bytes]] = set()
-        self._is_closed = False
+        self._closed = threading.Event()
 
     def grade(self, path: Path, on_progress: Callable[[float], None] = lambda fraction: None) -> Report:
         """Return the report on a file. Whatever is wrong with the file, even its absence, is a failure in it."""
@@ -55,69 +46,27 @@ class IsolatedGrader:
             source = _read_submission(path)
         except ValueError as error:
             return abandon_plan(os.fspath(path), self._plan, [], Failure(LOAD_CHECK, LOAD_RULE, "handout", str(error)))
-        stages: list[dict[str, Any]] = []
-        with tempfile.TemporaryDirectory(prefix="glassraft-class-", ignore_cleanup_errors=True) as directory:
-            Path(directory, FILE_NAME).write_bytes(source)
-            with closing(self._run(directory)) as updates:
-                for update in updates:
-                    if "progress" in update:
-                        on_progress(update["progress"])
-                        continue
-                    stages.append(update["stage"])
-                    if len(stages) == len(self._plan):  # Do not wait for anything that the student's code started.
-                        break
-        finished = [
-            _name_original_file(stage, path) for stage in Report.from_json({"file": "", "stages": stages}).stages
-        ]
-        reason = "The grading process ended without a result, or was killed at the time limit."
+        finished: list[StageResult] = []
+
+        def on_update(update: Update) -> None:
+            if isinstance(update, Progress):
+                on_progress(update.done / max(1, update.total))
+            elif isinstance(update, StageResult):
+                finished.append(_prepare_for_results(update, path))
+
+        options = {**vars(self._settings), "keep_going": True, "on_update": on_update, "stop": self._closed}
+        reason = "Grading was interrupted."
+        if not self._closed.is_set():
+            with tempfile.TemporaryDirectory(prefix="glassraft-class-", ignore_cleanup_errors=True) as directory:
+                Path(directory, FILE_NAME).write_bytes(source)
+                try:
+                    grade_file(FILE_NAME, scratch_directory=directory, **options)
+                except Exception as error:  # One submission must not cost the results of the whole class.
+                    reason = f"Grading ended with an error: {error!r:.200}"
         return abandon_plan(os.fspath(path), self._plan, finished, explain_unfinished(reason))
 
     def close(self) -> None:
-        with self._lock:
-            self._is_closed = True
-            for runner in self._runners:
-                _kill_group(runner)
-
-    def _run(self, directory: str) -> Generator[dict[str, Any], None, None]:
-        """Yield the updates of a runner, and then kill it together with every process that it has started."""
-        with self._lock:
-            if self._is_closed:
-                return
-            runner = subprocess.Popen(
-                build_child_command("glassraft.lab.class_grading.runner"),
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                stderr=subprocess.DEVNULL,
-                cwd=directory,
-                env=os.environ | dict.fromkeys(("TMPDIR", "TEMP", "TMP"), directory),
-                start_new_session=True,
-            )
-            self._runners.add(runner)
-        assert runner.stdin is not None
-        assert runner.stdout is not None
-        delay_s = min(self._settings.time_limit_s + KILL_DELAY_S, threading.TIMEOUT_MAX)
-        timer = threading.Timer(delay_s, _kill_group, [runner])
-        timer.start()
-        try:
-            with suppress(OSError), runner.stdin:
-                runner.stdin.write(json.dumps(asdict(self._settings), default=list).encode() + b"\n")
-            yield from (json.loads(line) for line in runner.stdout if line.endswith(b"\n"))
-        finally:
-            timer.cancel()
-            timer.join()
-            with self._lock:
-                self._runners.remove(runner)
-            _kill_group(runner)  # Before the wait, after which another process could have the same ID.
-            runner.stdout.close()
-            runner.wait()
-
-
-def _kill_group(runner: subprocess.Popen[bytes]) -> None:
-    with suppress(ProcessLookupError, PermissionError):  # macOS raises the latter if only a zombie remains.
-        if sys.platform == "win32":
-            subprocess.run(["taskkill", "/F", "/T", "/PID", str(runner.pid)], capture_output=True)
-        else:
-            os.killpg(runner.pid, signal.SIGKILL)
+        self._closed.set()
 
 
 def _read_submission(path: Path) -> bytes:
@@ -143,11 +92,19 @@ def _describe_missing_file(path: Path) -> str:
     return f"The file {path.name} is missing." + (f" The directory has {found} instead." if found else "")
 
 
-def _name_original_file(stage: StageResult, path: Path) -> StageResult:
-    """Return the stage with commands that name the student's file instead of its temporary copy."""
+def _prepare_for_results(stage: StageResult, path: Path) -> StageResult:
+    """Shorten the texts of a stage's failure, and make its commands name the student's file instead of the copy."""
 
-    def rename(failure: Failure) -> Failure:
-        return add_commands(failure, os.fspath(path), can_replay=bool(failure.replay_command))
+    def prepare(failure: Failure) -> Failure:
+        shortened = Failure(**{name: _shorten(value) for name, value in vars(failure).items()})
+        return add_commands(shortened, os.fspath(path), can_replay=bool(failure.replay_command))
 
-    checks = (replace(check, failure=check.failure and rename(check.failure)) for check in stage.checks)
+    checks = (replace(check, failure=check.failure and prepare(check.failure)) for check in stage.checks)
     return replace(stage, checks=tuple(checks))
+
+
+def _shorten(value: Any) -> Any:
+    """Limit the length of each string, since the student's code chooses some of them."""
+    if isinstance(value, tuple):
+        return tuple(map(_shorten, value))
+    return f"{value[:MAX_TEXT_LENGTH]}..." if isinstance(value, str) and len(value) > MAX_TEXT_LENGTH else value
