@@ -9,8 +9,9 @@ import pytest
 from glassraft.evaluation.benchmarks.machine_baseline import HostBaseline
 from glassraft.evaluation.competitors import cli, measurements
 from glassraft.evaluation.competitors.base import Competitor, ReplicatedCompetitor
-from glassraft.evaluation.competitors.cli import COMPETITORS, CompetitorResults
+from glassraft.evaluation.competitors.cli import COMPETITORS
 from glassraft.evaluation.competitors.measurements import CompetitorMetrics
+from glassraft.evaluation.competitors.rounds import SystemResults
 from glassraft.evaluation.harness.event_metrics import percentiles
 
 BASELINE = HostBaseline(percentiles([0.5]), percentiles([1.0]), percentiles([0.25]))
@@ -107,7 +108,7 @@ def test_table_shows_medians_and_lists_uninstalled_competitors(monkeypatch: pyte
     assert cli.find_installed_competitors() == [InMemoryCompetitor]
     assert UninstalledCompetitor.find_missing_dependencies() == ["no-such-program", "no_such_package"]
     rounds = [CompetitorMetrics(ms, ms / 2, 1000 * ms, 99.5, None, 0.25, 40.0) for ms in (1.0, 9.0, 2.0)]
-    table, settings = cli.build_report_sections({InMemoryCompetitor: CompetitorResults("1", rounds)}, BASELINE)
+    table, settings = cli.build_report_sections({InMemoryCompetitor: SystemResults("1", rounds)}, BASELINE)
     assert table.rows[1] == ("In memory", "2.00", "1.00", "2,000", "100", "-", "0.25", "40", "4.0 / 2.0 / 8.0")
     assert settings.rows[-1] == ("Not here", "not installed", "apt-get install it")
 

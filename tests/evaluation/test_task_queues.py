@@ -7,9 +7,9 @@ from typing import ClassVar
 import pytest
 
 from glassraft.evaluation.__main__ import main
-from glassraft.evaluation.competitors.task_queues import cli, results
+from glassraft.evaluation.competitors.rounds import SystemResults
+from glassraft.evaluation.competitors.task_queues import cli
 from glassraft.evaluation.competitors.task_queues.measurements import RoundResult
-from glassraft.evaluation.competitors.task_queues.results import SystemResults
 from glassraft.evaluation.competitors.task_queues.systems import TASK_QUEUES, Celery, Glassraft, Huey, TaskQueue
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the benchmark requires Linux")
@@ -98,19 +98,19 @@ def make_results(rates_by_system):
 
 
 def test_table_shows_median_range_and_ratio_to_celery():
-    table, _ = results.build_report_sections(make_results({Glassraft: (900, 3000, 1500), Celery: (400, 500, 600)}))
+    table, _ = cli.build_report_sections(make_results({Glassraft: (900, 3000, 1500), Celery: (400, 500, 600)}))
     assert table.rows[1] == ("Glassraft", "1,500", "900 to 3,000", "3.00", "500", "2.0", "100")
 
 
 def test_system_that_failed_in_a_later_round_is_left_out():
     measured = make_results({Glassraft: (900, 1000), Huey: (400,)})
     measured[Huey].failure = "it crashed"
-    assert list(results.select_measured(measured)) == [Glassraft]
+    assert list(cli.select_measured(measured)) == [Glassraft]
 
 
 def test_plot_is_written(tmp_path):
     pytest.importorskip("matplotlib")
-    results.plot_drain_rates(make_results(dict.fromkeys(TASK_QUEUES, (400, 500))), tmp_path / "plot.png")
+    cli.plot_drain_rates(make_results(dict.fromkeys(TASK_QUEUES, (400, 500))), tmp_path / "plot.png")
     assert (tmp_path / "plot.png").read_bytes().startswith(b"\x89PNG")
 
 

@@ -183,11 +183,11 @@ def format_results(results: Sequence[RepairResult]) -> str:
     headers = ["damaged", "stages", "found (s)", "back (s)", "submissions", "failed", "slowest (s)", "lost"]
     rows = [
         [
-            *(each.victim, each.repair, f"{each.found_s:.1f}", f"{each.returned_s:.1f}"),
-            *(f"{each.submissions:,}", f"{each.failed:,}", f"{each.max_latency_s:.2f}", f"{each.lost:,}"),
+            each.victim, each.repair, f"{each.found_s:.1f}", f"{each.returned_s:.1f}",
+            f"{each.submissions:,}", f"{each.failed:,}", f"{each.max_latency_s:.2f}", f"{each.lost:,}",
         ]
         for each in results
-    ]
+    ]  # fmt: skip
     return (
         f"{format_table(headers, rows)}\n\nfound: from the damage until the scrub found it; back: from then until the "
         "node was a voter that had caught up"

@@ -42,10 +42,8 @@ def run_benchmark(down_s: float, advance: ProgressCallback) -> list[Mapping[str,
     """
     with cluster_with_workers(NODE_COUNT, WORKER_COUNT, ("--concurrency", str(WORKER_CONCURRENCY))) as (cluster, queue):
         job_duration_s = RUN_BEFORE_OUTAGE_S + down_s + RUN_AFTER_OUTAGE_S
-        specs = [{"task": SLEEP_TASK, "args": [job_duration_s], "lease": JOB_LEASE_S}] * (
-            WORKER_COUNT * WORKER_CONCURRENCY
-        )
-        jobs = queue.submit_many(specs)
+        spec = {"task": SLEEP_TASK, "args": [job_duration_s], "lease": JOB_LEASE_S}
+        jobs = queue.submit_many([spec] * WORKER_COUNT * WORKER_CONCURRENCY)
         if not poll_until(lambda: count_jobs(queue, RUNNING) >= len(jobs), JOB_START_TIMEOUT_S, JOB_POLL_INTERVAL_S):
             raise GlassraftError(f"not all of the {len(jobs)} jobs started within {JOB_START_TIMEOUT_S:g} s")
         time.sleep(RUN_BEFORE_OUTAGE_S)

@@ -1,16 +1,18 @@
 """The common interface through which the benchmark drives each compared system, such as etcd or RabbitMQ."""
 
+import importlib.metadata
 import importlib.util
 import shutil
 import time
-from abc import ABC, abstractmethod
+from abc import abstractmethod
 from collections.abc import Callable, Collection, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import ClassVar, Final, Protocol, Self
+from typing import ClassVar, Final, Protocol
 
 from glassraft.errors import GlassraftError
+from glassraft.evaluation.harness.processes import Service
 
 START_TIMEOUT_S: Final = 90.0
 STARTUP_POLL_INTERVAL_S: Final = 0.05
@@ -38,18 +40,20 @@ class Worker(Protocol):
         """Close the connection."""
 
 
-class BenchmarkedSystem(ABC):
+class BenchmarkedSystem(Service):
     """A system to benchmark, such as RabbitMQ. A `with` block starts it, then stops it and deletes its files."""
 
     name: ClassVar[str]
     settings: ClassVar[str]
     """A description of the system's settings for the report, including those that differ from its defaults."""
     required_executables: ClassVar[Collection[str]] = ()
-    required_packages: ClassVar[Collection[str]] = ()
+    required_packages: ClassVar[Sequence[str]] = ()
+    """The Python packages to import. The first is the one whose version is reported."""
     install_command: ClassVar[str] = ""
-
-    def __init__(self) -> None:
-        self._exit_stack = ExitStack()
+    is_slow_to_start: ClassVar[bool] = False
+    """Whether the servers keep running between rounds. Otherwise, each round starts them from scratch."""
+    server_version = ""
+    """The name and version of the server that stores the jobs, if `start` runs one, such as "Redis 7.0.15"."""
 
     @classmethod
     def find_missing_dependencies(cls) -> Sequence[str]:
@@ -57,15 +61,9 @@ class BenchmarkedSystem(ABC):
         executables = [name for name in cls.required_executables if shutil.which(name) is None]
         return executables + [name for name in cls.required_packages if importlib.util.find_spec(name) is None]
 
-    def __enter__(self) -> Self:
-        with ExitStack() as stack:
-            self.directory = Path(stack.enter_context(TemporaryDirectory(prefix="peer-", ignore_cleanup_errors=True)))
-            self.start(stack)
-            self._exit_stack = stack.pop_all()
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self._exit_stack.close()
+    def _enter(self, stack: ExitStack) -> None:
+        self.directory = Path(stack.enter_context(TemporaryDirectory(prefix="peer-", ignore_cleanup_errors=True)))
+        self.start(stack)
 
     @abstractmethod
     def start(self, stack: ExitStack) -> None:
@@ -77,7 +75,8 @@ class BenchmarkedSystem(ABC):
 
     @property
     def version(self) -> str:
-        return ""
+        package_version = importlib.metadata.version(self.required_packages[0]) if self.required_packages else ""
+        return ", ".join(filter(None, (package_version, self.server_version)))
 
 
 class Competitor(BenchmarkedSystem):

@@ -4,9 +4,8 @@ import argparse
 import statistics
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Final
+from typing import Final, TypeAlias
 
 from glassraft.evaluation.benchmarks import machine_baseline
 from glassraft.evaluation.benchmarks.machine_baseline import HostBaseline
@@ -18,6 +17,7 @@ from glassraft.evaluation.competitors.huey import Huey
 from glassraft.evaluation.competitors.measurements import CompetitorMetrics, WorkloadSize
 from glassraft.evaluation.competitors.pysyncobj import PySyncObj
 from glassraft.evaluation.competitors.rabbitmq import RabbitMq
+from glassraft.evaluation.competitors.rounds import SystemResults, measure_in_rounds
 from glassraft.evaluation.competitors.rq import Rq
 from glassraft.evaluation.harness import report_document
 from glassraft.evaluation.harness.cli_options import add_int_option, add_quick_option
@@ -31,15 +31,7 @@ DEFAULT_ROUND_COUNT: Final = 5
 ROUND_DURATION_ESTIMATE_S: Final = 30.0
 """Approximate seconds needed to run all measurements once on one system."""
 
-
-@dataclass(slots=True)
-class CompetitorResults:
-    """The version of one benchmarked system, and its results from each repetition of the measurements."""
-
-    version: str = ""
-    rounds: list[CompetitorMetrics] = field(default_factory=list)
-    failure: str = ""
-    """The error message of the system's most recent failed measurement, or "" if none failed."""
+Results: TypeAlias = Mapping[type[Competitor], SystemResults[CompetitorMetrics]]
 
 
 def find_installed_competitors() -> Sequence[type[Competitor]]:
@@ -48,19 +40,9 @@ def find_installed_competitors() -> Sequence[type[Competitor]]:
 
 def measure_competitors(
     competitors: Sequence[type[Competitor]], rounds: int, size: WorkloadSize, advance: ProgressCallback
-) -> Mapping[type[Competitor], CompetitorResults]:
+) -> Results:
     """Benchmark each system `rounds` times, alternating between the systems and starting each one from scratch."""
-    results = {competitor: CompetitorResults() for competitor in competitors}
-    for _ in range(rounds):
-        for competitor, result in results.items():
-            try:
-                with competitor() as running:
-                    result.version = running.version
-                    result.rounds.append(measurements.run_all_measurements(running, size))
-            except Exception as error:  # Any client error: the others are still measured.
-                result.failure = f"{type(error).__name__}: {error}"
-            advance(1, competitor.name)
-    return results
+    return measure_in_rounds(competitors, rounds, lambda each: measurements.run_all_measurements(each, size), advance)
 
 
 RESULT_TABLE_COLUMNS: Final[Mapping[str, Callable[[CompetitorMetrics], float | None]]] = {
@@ -83,9 +65,7 @@ WORKLOAD_DESCRIPTION: Final = (
 )
 
 
-def build_report_sections(
-    results: Mapping[type[Competitor], CompetitorResults], baseline: HostBaseline
-) -> Iterator[ReportSection]:
+def build_report_sections(results: Results, baseline: HostBaseline) -> Iterator[ReportSection]:
     """Yield two report sections: the table of results, and the competitors' versions and settings."""
     rounds = max((len(each.rounds) for each in results.values()), default=0)
     yield ReportSection(
@@ -119,13 +99,15 @@ def build_report_sections(
     )
 
 
-def _format_row(competitor: type[Competitor], results: CompetitorResults, baseline: HostBaseline) -> Sequence[str]:
+def _format_row(
+    competitor: type[Competitor], results: SystemResults[CompetitorMetrics], baseline: HostBaseline
+) -> Sequence[str]:
     cells = [_format_number(_median(list(map(figure, results.rounds)))) for figure in RESULT_TABLE_COLUMNS.values()]
     single_ms = _median([each.latency_ms for each in results.rounds])
     return competitor.name, *cells, "-" if single_ms is None else baseline.format_relative_latency(single_ms)
 
 
-def plot_comparison(results: Mapping[type[Competitor], CompetitorResults], path: Path) -> None:
+def plot_comparison(results: Results, path: Path) -> None:
     """Plot one bar chart per metric, with a bar for each competitor. May raise `NoMatplotlib`."""
     with create_plot(path, 2, 4, figsize=(13.5, 5.2), sharey=True) as (_, panels):
         names = [competitor.name for competitor in results]

@@ -5,32 +5,35 @@ import shutil
 import subprocess
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Final
+from typing import ClassVar, Final
 
-from glassraft.evaluation.competitors.base import wait_until
-from glassraft.evaluation.competitors.processes import ProcessGroup
+from glassraft.evaluation.competitors.base import BenchmarkedSystem, wait_until
+from glassraft.evaluation.harness.processes import ProcessGroup
 from glassraft.supervisor.local_cluster import find_free_ports
 
 DEBIAN_POSTGRES_DIR: Final = Path("/usr/lib/postgresql")
 """The directory in which Debian keeps PostgreSQL's server programs, by version. They are not on the search path."""
 
 
-class RedisServer:
-    """One Redis server on the loopback interface, with `appendfsync always`."""
+class RedisBackedSystem(BenchmarkedSystem):
+    """A system that stores its jobs in one Redis server on the loopback interface, with `appendfsync always`."""
 
-    def __init__(self, directory: Path, stack: ExitStack) -> None:
-        """Start the server in `directory`, wait until it serves requests, and register its cleanup on `stack`."""
+    required_executables: ClassVar = ("redis-server",)
+
+    def start(self, stack: ExitStack) -> None:
         import redis
 
         [self.port] = find_free_ports(1)
-        command = ["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--dir", str(directory)]
+        command = ["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--dir", str(self.directory)]
         command += ["--appendonly", "yes", "--appendfsync", "always", "--save", ""]
-        process = ProcessGroup(command, directory / "redis.log")
-        stack.callback(process.stop)
-        self.pid = process.first_process_pid
+        self._server = ProcessGroup(command, self.directory / "redis.log")
+        stack.callback(self._server.stop)
         with redis.Redis("127.0.0.1", self.port) as client:
             wait_until(client.ping, "Redis accepts connections")
-            self.version = str(client.info()["redis_version"])
+            self.server_version = f"Redis {client.info()['redis_version']}"
+
+    def pids(self) -> list[int]:
+        return [self._server.first_process_pid]
 
 
 def find_postgres_program(name: str) -> str:
@@ -55,17 +58,8 @@ class PostgresServer:
             directory.chmod(0o711)
             shutil.chown(data, user)
         # --no-sync applies only to the files that initdb writes.
-        initdb = [
-            find_postgres_program("initdb"),
-            "--no-sync",
-            "-A",
-            "trust",
-            "-U",
-            "benchmark",
-            "-E",
-            "UTF8",
-            str(data),
-        ]
+        initdb = [find_postgres_program("initdb"), "--no-sync"]
+        initdb += ["-A", "trust", "-U", "benchmark", "-E", "UTF8", str(data)]
         subprocess.run(initdb, cwd=directory, user=user, capture_output=True, check=True)
         command = [find_postgres_program("postgres"), "-D", str(data), "-h", "127.0.0.1", "-p", str(port), "-k", ""]
         stack.callback(ProcessGroup(command, directory / "postgres.log", cwd=directory, user=user).stop)

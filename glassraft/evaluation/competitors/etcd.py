@@ -8,7 +8,7 @@ from contextlib import ExitStack
 from typing import Any, ClassVar, Final
 
 from glassraft.evaluation.competitors.base import REQUEST_TIMEOUT_S, Client, ReplicatedCompetitor, wait_until
-from glassraft.evaluation.competitors.processes import ProcessGroup
+from glassraft.evaluation.harness.processes import ProcessGroup
 from glassraft.supervisor.local_cluster import find_free_ports
 
 GRPC_PUT_METHOD: Final = "/etcdserverpb.KV/Put"

@@ -1,7 +1,6 @@
 """Benchmark adapter for Huey with SQLite storage. Clients and workers open one unreplicated file directly."""
 
 from contextlib import ExitStack
-from importlib.metadata import version
 from typing import Any, ClassVar
 
 from glassraft.evaluation.competitors.base import Client, Competitor, Worker
@@ -45,10 +44,6 @@ class Huey(Competitor):
             """Do nothing. This is the benchmark's task."""
 
         self._no_op: Any = self._huey.task()(no_op)
-
-    @property
-    def version(self) -> str:
-        return version("huey")
 
     def make_client(self, node: int = 0) -> Client:
         return _ClientAndWorker(self._huey, self._no_op)

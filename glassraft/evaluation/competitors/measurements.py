@@ -53,9 +53,7 @@ class CompetitorMetrics(NamedTuple):
 
 def run_all_measurements(competitor: Competitor, size: WorkloadSize) -> CompetitorMetrics:
     """Run each measurement once on a newly started system. The last measurement kills the system's leader."""
-    end_to_end_per_s = _measure_end_to_end_throughput(
-        competitor, size.end_to_end_jobs
-    )  # First, because it needs an empty queue.
+    end_to_end_per_s = _measure_end_to_end_throughput(competitor, size.end_to_end_jobs)  # It needs an empty queue.
     latency_ms, cpu_per_job_ms = _measure_latency(competitor, size.latency_jobs)
     small_per_s = _measure_submit_throughput(competitor, SMALL_PAYLOAD, size.throughput_duration_s)
     large_per_s = _measure_submit_throughput(competitor, LARGE_PAYLOAD, size.throughput_duration_s)
@@ -105,23 +103,22 @@ def _measure_submit_throughput(competitor: Competitor, payload: bytes, seconds: 
 
 def _measure_end_to_end_throughput(competitor: Competitor, jobs: int) -> float | None:
     """Return the jobs per second from the first submission to the last completion, or None without workers."""
+    threads = END_TO_END_BENCHMARK_THREADS
+    jobs_per_thread = jobs // threads
     with contextlib.ExitStack() as stack:
         workers: list[Worker] = []
-        for _ in range(END_TO_END_BENCHMARK_THREADS):
+        for _ in range(threads):
             worker = competitor.make_worker()
             if worker is None:
                 return None
             workers.append(stack.enter_context(contextlib.closing(worker)))
-        clients = [
-            stack.enter_context(contextlib.closing(competitor.make_client()))
-            for _ in range(END_TO_END_BENCHMARK_THREADS)
-        ]
-        done = [0] * END_TO_END_BENCHMARK_THREADS
+        clients = [stack.enter_context(contextlib.closing(competitor.make_client())) for _ in range(threads)]
+        done = [0] * threads
         running = threading.Event()
         running.set()
 
         def submit(number: int) -> None:
-            for _ in range(jobs // END_TO_END_BENCHMARK_THREADS):
+            for _ in range(jobs_per_thread):
                 clients[number].submit(SMALL_PAYLOAD)
 
         def work(number: int) -> None:
@@ -132,13 +129,11 @@ def _measure_end_to_end_throughput(competitor: Competitor, jobs: int) -> float |
                     time.sleep(JOB_POLL_INTERVAL_S)
 
         started_at = time.perf_counter()
-        working, submitting = (
-            ClientThreads(END_TO_END_BENCHMARK_THREADS, range(END_TO_END_BENCHMARK_THREADS), work),
-            ClientThreads(END_TO_END_BENCHMARK_THREADS, range(END_TO_END_BENCHMARK_THREADS), submit),
-        )
-        while sum(done) < jobs // END_TO_END_BENCHMARK_THREADS * END_TO_END_BENCHMARK_THREADS and not (
-            working.has_any_thread_failed or submitting.has_any_thread_failed
-        ):
+        working = ClientThreads(threads, range(threads), work)
+        submitting = ClientThreads(threads, range(threads), submit)
+        while sum(done) < jobs_per_thread * threads:
+            if working.has_any_thread_failed or submitting.has_any_thread_failed:
+                break
             if time.perf_counter() - started_at > MEASUREMENT_TIMEOUT_S:
                 running.clear()
                 raise GlassraftError(

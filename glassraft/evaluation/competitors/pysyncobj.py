@@ -3,11 +3,10 @@
 import sys
 import xmlrpc.client
 from contextlib import ExitStack
-from importlib.metadata import version
 from typing import Any, ClassVar
 
 from glassraft.evaluation.competitors.base import REQUEST_TIMEOUT_S, Client, ReplicatedCompetitor, Worker, wait_until
-from glassraft.evaluation.competitors.processes import ProcessGroup
+from glassraft.evaluation.harness.processes import ProcessGroup
 from glassraft.supervisor.local_cluster import find_free_ports
 
 
@@ -56,10 +55,6 @@ class PySyncObj(ReplicatedCompetitor):
             self._nodes.append((node, port))
         wait_until(lambda: all(_connect(port).is_ready() for port in ports), "PySyncObj elects a leader")
         self._nodes.sort(key=lambda node: not _connect(node[1]).leads())
-
-    @property
-    def version(self) -> str:
-        return version("pysyncobj")
 
     def make_client(self, node: int = 0) -> Client:
         return _ClientAndWorker(self._nodes[node][1])

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, ClassVar, Final
 
 from glassraft.evaluation.competitors.base import Client, ReplicatedCompetitor, Worker, wait_until
-from glassraft.evaluation.competitors.processes import ProcessGroup
+from glassraft.evaluation.harness.processes import ProcessGroup
 from glassraft.supervisor.local_cluster import find_free_ports
 
 RABBITMQ_BIN_DIR: Final = Path("/usr/lib/rabbitmq/bin")

@@ -1,11 +1,9 @@
 """Benchmark adapter for RQ, on one unreplicated Redis server that syncs every write."""
 
-from contextlib import ExitStack
-from importlib.metadata import version
 from typing import Any, ClassVar
 
 from glassraft.evaluation.competitors.base import Client, Competitor, Worker
-from glassraft.evaluation.competitors.database_servers import RedisServer
+from glassraft.evaluation.competitors.database_servers import RedisBackedSystem
 
 
 def no_op(payload: bytes) -> None:
@@ -57,28 +55,17 @@ def _connect(port: int) -> Any:
     return redis.Redis(port=port)
 
 
-class Rq(Competitor):
+class Rq(RedisBackedSystem, Competitor):
     name: ClassVar = "RQ"
     settings: ClassVar = (
         "1 Redis server, not replicated, each write synced (appendfsync always); SimpleWorker, which unlike RQ's "
         "default worker does not fork for each job"
     )
-    required_executables: ClassVar = ("redis-server",)
-    required_packages: ClassVar = ("redis", "rq")
+    required_packages: ClassVar = ("rq", "redis")
     install_command: ClassVar = "apt-get install redis-server; pip install rq"
 
-    def start(self, stack: ExitStack) -> None:
-        self._redis = RedisServer(self.directory, stack)
-
-    @property
-    def version(self) -> str:
-        return f"{version('rq')}, Redis {self._redis.version}"
-
     def make_client(self, node: int = 0) -> Client:
-        return _Client(self._redis.port)
+        return _Client(self.port)
 
     def make_worker(self) -> Worker:
-        return _Worker(self._redis.port)
-
-    def pids(self) -> list[int]:
-        return [self._redis.pid]
+        return _Worker(self.port)

@@ -4,19 +4,19 @@ Each is the standard `worker` command, started through benchmark_tasks.py so tha
 """
 
 import contextlib
-import subprocess
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Self
 
 from glassraft.client.client import JobQueue
+from glassraft.evaluation.harness.processes import ProcessGroup, Service
 from glassraft.supervisor.local_cluster import EMPTY_LIMIT_OVERRIDES, LocalCluster
 
 STOP_TIMEOUT_S = 10.0
+PACKAGE_PARENT_DIR = Path(__file__).parents[3]
 
 
-class WorkerProcesses:
+class WorkerProcesses(Service):
     """A context manager that runs `count` worker processes for a cluster."""
 
     def __init__(self, cluster: LocalCluster, count: int, options: Sequence[str] = (), name_prefix: str = "w") -> None:
@@ -26,46 +26,36 @@ class WorkerProcesses:
         self._options = options
         self._name_prefix = name_prefix
         self.worker_numbers = range(1, count + 1)
-        self._running: dict[int, subprocess.Popen[bytes]] = {}
+        self._running: dict[int, ProcessGroup] = {}
 
-    def __enter__(self) -> Self:
-        with contextlib.ExitStack() as stack:
-            stack.callback(self._stop)
-            for number in self.worker_numbers:
-                self._start(number)
-            self._exit_stack = stack.pop_all()
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self._exit_stack.close()
+    def _enter(self, stack: contextlib.ExitStack) -> None:
+        stack.callback(self._stop)
+        for number in self.worker_numbers:
+            self._start(number)
 
     def name(self, number: int) -> str:
         return f"{self._name_prefix}{number}"
 
     def pid(self, number: int) -> int:
         """Return the ID of a worker's main process."""
-        return self._running[number].pid
+        return self._running[number].first_process_pid
 
     def kill_and_restart(self, number: int) -> None:
-        """Kill a worker with SIGKILL, and start a new one with the same name."""
-        self._running[number].kill()
-        _wait_for_exit(self._running[number])
+        """Kill a worker's main process with SIGKILL, and start a new worker with the same name."""
+        self._running[number].kill(whole_group=False)
         self._start(number)
 
     def _start(self, number: int) -> None:
         command = [sys.executable, "-m", "glassraft.evaluation.harness.benchmark_tasks", "worker"]
         nodes = ",".join(map(str, self._cluster.supervisor.config.nodes))  # Includes nodes that joined later.
         command += ["--supervised", "--cluster", nodes, "--name", self.name(number), *self._options]
-        with self._output.open("ab") as output:
-            self._running[number] = subprocess.Popen(
-                command, cwd=PACKAGE_PARENT_DIR, stdin=subprocess.PIPE, stdout=output, stderr=output
-            )
+        self._running[number] = ProcessGroup(command, self._output, cwd=PACKAGE_PARENT_DIR)
 
     def _stop(self) -> None:
         for process in self._running.values():  # Signal all first: an idle worker takes seconds to stop.
-            _close_stdin(process)
+            process.close_stdin()
         for process in self._running.values():
-            _wait_for_exit(process)
+            process.wait_or_kill(STOP_TIMEOUT_S)
 
 
 @contextlib.contextmanager
@@ -79,21 +69,3 @@ def cluster_with_workers(
         WorkerProcesses(cluster, workers, options),
     ):
         yield cluster, queue
-
-
-PACKAGE_PARENT_DIR = Path(__file__).parents[3]
-
-
-def _close_stdin(process: subprocess.Popen[bytes]) -> None:
-    assert process.stdin is not None
-    process.stdin.close()
-
-
-def _wait_for_exit(process: subprocess.Popen[bytes]) -> None:
-    """Close a worker's standard input, which makes it stop, and wait. Kill it if it does not exit in time."""
-    _close_stdin(process)
-    try:
-        process.wait(STOP_TIMEOUT_S)
-    except subprocess.TimeoutExpired:
-        process.kill()
-        process.wait()

@@ -9,6 +9,7 @@ from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.benchmarks.exactly_once import KillCounts, check_exactly_once
 from glassraft.evaluation.harness.benchmark_tasks import SideEffectDatabase
+from glassraft.evaluation.harness.cluster_control import count_jobs
 from glassraft.evaluation.harness.job_audit import SubmissionOutcomes
 from glassraft.evaluation.nemesis.register_model import Register
 from glassraft.events.invariants import INVARIANTS, InvariantChecker
@@ -61,10 +62,7 @@ def check_job_outcomes(promises: SubmissionOutcomes, queue: JobQueue, sink: Path
 
 def _wait_until_jobs_finish(queue: JobQueue) -> None:
     deadline = time.monotonic() + JOB_COMPLETION_TIMEOUT_S
-    while time.monotonic() < deadline:
-        counts = queue.stats()["states"]
-        if not any(counts[state] for state in UNFINISHED_STATES):
-            return
+    while time.monotonic() < deadline and count_jobs(queue, *UNFINISHED_STATES):
         time.sleep(JOB_POLL_INTERVAL_S)
 
 

@@ -9,10 +9,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import permutations
 from pathlib import Path
-from typing import Any, Final, Self
+from typing import Any, Final
 
 from glassraft.config import Config, NodeAddress
 from glassraft.errors import GlassraftError
+from glassraft.evaluation.harness.processes import Service
 from glassraft.evaluation.harness.worker_processes import WorkerProcesses
 from glassraft.evaluation.nemesis import clock_disk_faults
 from glassraft.evaluation.nemesis.clock_disk_faults import NO_CLOCK_OR_DISK_FAULTS, ClockAndDiskFaults
@@ -43,7 +44,7 @@ class RecoveryTimeout(GlassraftError):
     """A node or the cluster did not become available in time after its injected faults were removed."""
 
 
-class FaultTestbed:
+class FaultTestbed(Service):
     """A context manager that runs a cluster and its workers for fault injection. Their files are kept on exit."""
 
     def __init__(self, nodes: int, directory: Path, rule: str = "", on_crash: Callable[[str], None] = print) -> None:
@@ -57,27 +58,17 @@ class FaultTestbed:
             ),
         )
         self.members = set(range(1, nodes + 1))
-        self._directory, self._initial_node_count, self._mutant_name, self._on_crash = (
-            directory,
-            nodes,
-            rule,
-            on_crash,
-        )
+        self._directory, self._initial_node_count = directory, nodes
+        self._mutant_name, self._on_crash = rule, on_crash
         self._lock = threading.Lock()
         self._reserved_nodes: set[int] = set()
         self._host_conditions: dict[int, ClockAndDiskFaults] = {}
         self._link_lock = threading.Lock()
         self._link_faults: dict[DirectedNetworkLink, list[LinkFault]] = defaultdict(list)
 
-    def __enter__(self) -> Self:
-        with contextlib.ExitStack() as stack:
-            stack.enter_context(self.cluster)
-            self.workers = stack.enter_context(WorkerProcesses(self.cluster, WORKER_COUNT, ("--concurrency", "2")))
-            self._exit_stack = stack.pop_all()
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self._exit_stack.close()
+    def _enter(self, stack: contextlib.ExitStack) -> None:
+        stack.enter_context(self.cluster)
+        self.workers = stack.enter_context(WorkerProcesses(self.cluster, WORKER_COUNT, ("--concurrency", "2")))
 
     # Current members
 
@@ -130,10 +121,9 @@ class FaultTestbed:
 
     def _write_clock_and_disk_faults(self, node: int, conditions: Mapping[str, Any]) -> None:
         with self._lock:
-            self._host_conditions[node] = self._host_conditions.get(node, NO_CLOCK_OR_DISK_FAULTS)._replace(
-                **conditions
-            )
-            clock_disk_faults.write_fault_control_file(self._fault_control_file_path(node), self._host_conditions[node])
+            faults = self._host_conditions.get(node, NO_CLOCK_OR_DISK_FAULTS)._replace(**conditions)
+            self._host_conditions[node] = faults
+            clock_disk_faults.write_fault_control_file(self._fault_control_file_path(node), faults)
 
     def _fault_control_file_path(self, node: int) -> Path:
         return self._directory / f"machine-{node}.json"
@@ -141,16 +131,8 @@ class FaultTestbed:
     def _build_node_command(self, node: int) -> Sequence[str]:
         module = "glassraft.evaluation.nemesis.faulty_node"
         config = self.cluster.supervisor.config
-        command = [
-            sys.executable,
-            "-m",
-            module,
-            str(self._fault_control_file_path(node)),
-            self._mutant_name,
-            "--id",
-            str(node),
-        ]
-        command += ["--config", str(config.path), "--supervised"]
+        command = [sys.executable, "-m", module, str(self._fault_control_file_path(node)), self._mutant_name]
+        command += ["--id", str(node), "--config", str(config.path), "--supervised"]
         if node <= self._initial_node_count:
             return [*command, "--new-once"]
         own, contact = config.node(node), config.node(self._choose_node_to_join_through())
@@ -257,8 +239,6 @@ def combine_network_faults(faults: Sequence[LinkFault]) -> LinkFault:
     """Merge overlapping faults on a network link: a cut prevails, delays add up, and the highest loss rate applies."""
     if CUT_LINK_FAULT in faults:
         return CUT_LINK_FAULT
-    return (
-        LinkFault(sum(fault.delay_ms for fault in faults), max((fault.loss for fault in faults), default=0))
-        if faults
-        else NO_LINK_FAULT
-    )
+    if not faults:
+        return NO_LINK_FAULT
+    return LinkFault(sum(fault.delay_ms for fault in faults), max(fault.loss for fault in faults))

@@ -17,8 +17,9 @@ MAX_MESSAGE_LOSS_PERCENT: Final = 60
 MAX_CLOCK_OFFSET_MS: Final = 600_000
 MAX_CLOCK_DRIFT_FRACTION: Final = 0.1
 
-NodeFaultInjector = Callable[[FaultTestbed, int, PlannedFault], AbstractContextManager[None]]
-ClusterFaultInjector = Callable[[FaultTestbed, PlannedFault], AbstractContextManager[None]]
+ActiveFault = AbstractContextManager[None]
+NodeFaultInjector = Callable[[FaultTestbed, int, PlannedFault], ActiveFault]
+ClusterFaultInjector = Callable[[FaultTestbed, PlannedFault], ActiveFault]
 
 
 @contextmanager
@@ -40,24 +41,26 @@ def _pause_node(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iter
     testbed.cluster.supervisor.resume(node)
 
 
-@contextmanager
-def _isolate_node(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+def _fault_on_all_links_of_node(testbed: FaultTestbed, node: int, fault: LinkFault) -> ActiveFault:
     outbound, inbound = testbed.network_links_of_node(node)
-    with testbed.inject_network_fault([*outbound, *inbound], CUT_LINK_FAULT):
-        yield
+    return testbed.inject_network_fault([*outbound, *inbound], fault)
 
 
-@contextmanager
-def _isolate_node_one_way(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+def _choose_delay(planned: PlannedFault) -> LinkFault:
+    return LinkFault(delay_ms=1 + int(MAX_MESSAGE_DELAY_MS * planned.severity))
+
+
+def _isolate_node(testbed: FaultTestbed, node: int, planned: PlannedFault) -> ActiveFault:
+    return _fault_on_all_links_of_node(testbed, node, CUT_LINK_FAULT)
+
+
+def _isolate_node_one_way(testbed: FaultTestbed, node: int, planned: PlannedFault) -> ActiveFault:
     outbound, inbound = testbed.network_links_of_node(node)
-    with testbed.inject_network_fault(outbound if planned.severity < 0.5 else inbound, CUT_LINK_FAULT):
-        yield
+    return testbed.inject_network_fault(outbound if planned.severity < 0.5 else inbound, CUT_LINK_FAULT)
 
 
-@contextmanager
-def _inject_low_disk(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
-    with testbed.inject_clock_or_disk_fault(node, free_bytes=LOW_DISK_FREE_BYTES):
-        yield
+def _inject_low_disk(testbed: FaultTestbed, node: int, planned: PlannedFault) -> ActiveFault:
+    return testbed.inject_clock_or_disk_fault(node, free_bytes=LOW_DISK_FREE_BYTES)
 
 
 @contextmanager
@@ -74,31 +77,19 @@ def _inject_fsync_failure(testbed: FaultTestbed, node: int, planned: PlannedFaul
         testbed.wait_for_node_exit(node)
 
 
-@contextmanager
-def _delay_node_messages(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
-    outbound, inbound = testbed.network_links_of_node(node)
-    with testbed.inject_network_fault(
-        [*outbound, *inbound], LinkFault(delay_ms=1 + int(MAX_MESSAGE_DELAY_MS * planned.severity))
-    ):
-        yield
+def _delay_node_messages(testbed: FaultTestbed, node: int, planned: PlannedFault) -> ActiveFault:
+    return _fault_on_all_links_of_node(testbed, node, _choose_delay(planned))
 
 
-@contextmanager
-def _inject_message_loss(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
-    outbound, inbound = testbed.network_links_of_node(node)
-    with testbed.inject_network_fault(
-        [*outbound, *inbound], LinkFault(loss=1 + int(MAX_MESSAGE_LOSS_PERCENT * planned.severity))
-    ):
-        yield
+def _inject_message_loss(testbed: FaultTestbed, node: int, planned: PlannedFault) -> ActiveFault:
+    loss = 1 + int(MAX_MESSAGE_LOSS_PERCENT * planned.severity)
+    return _fault_on_all_links_of_node(testbed, node, LinkFault(loss=loss))
 
 
-@contextmanager
-def _skew_clock(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+def _skew_clock(testbed: FaultTestbed, node: int, planned: PlannedFault) -> ActiveFault:
     skew = 2 * planned.severity - 1  # Positive is fast and ahead, negative is slow and behind.
-    with testbed.inject_clock_or_disk_fault(
-        node, ahead_ms=int(MAX_CLOCK_OFFSET_MS * skew), rate=1 + MAX_CLOCK_DRIFT_FRACTION * skew
-    ):
-        yield
+    ahead_ms, rate = int(MAX_CLOCK_OFFSET_MS * skew), 1 + MAX_CLOCK_DRIFT_FRACTION * skew
+    return testbed.inject_clock_or_disk_fault(node, ahead_ms=ahead_ms, rate=rate)
 
 
 @contextmanager
@@ -108,12 +99,8 @@ def _replace_member(testbed: FaultTestbed, node: int, planned: PlannedFault) -> 
     testbed.remove_member(node)
 
 
-@contextmanager
-def _delay_all_messages(testbed: FaultTestbed, planned: PlannedFault) -> Iterator[None]:
-    with testbed.inject_network_fault(
-        testbed.all_network_links(), LinkFault(delay_ms=1 + int(MAX_MESSAGE_DELAY_MS * planned.severity))
-    ):
-        yield
+def _delay_all_messages(testbed: FaultTestbed, planned: PlannedFault) -> ActiveFault:
+    return testbed.inject_network_fault(testbed.all_network_links(), _choose_delay(planned))
 
 
 @contextmanager

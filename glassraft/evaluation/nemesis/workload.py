@@ -3,6 +3,7 @@
 Every response is recorded for checker.py.
 """
 
+import itertools
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -70,20 +71,17 @@ class ClientWorkload:
         self.requests: list[RequestRecord] = []
         self._testbed, self._side_effect_db_path, self._seed, self._started_at = testbed, sink, seed, started_at
         self._stopped = threading.Event()
-        self._lock = threading.Lock()
-        self._last_value = self._last_mark = 0
+        self._register_values, self._marks = itertools.count(1), itertools.count(1)  # `next` is atomic.
         self._in_flight_since: dict[str, float] = {}
 
     @contextmanager
     def run_clients(self) -> Iterator[None]:
         """Run the clients for the duration of the block."""
         read_or_write = partial(self._read_or_write_register, (READ_OPERATION, WRITE_OPERATION))
-        kinds: list[tuple[ClientRequestSender, float]] = [
-            (partial(self._read_or_write_register, (READ_OPERATION,)), RECONNECT_PROBABILITY)
-        ] * READER_CLIENTS
-        kinds += [(read_or_write, RECONNECT_PROBABILITY)] * READ_WRITE_CLIENTS + [
-            (read_or_write, FLAKY_CLIENT_RECONNECT_PROBABILITY)
-        ] * RECONNECTING_CLIENTS
+        read = partial(self._read_or_write_register, (READ_OPERATION,))
+        kinds: list[tuple[ClientRequestSender, float]] = [(read, RECONNECT_PROBABILITY)] * READER_CLIENTS
+        kinds += [(read_or_write, RECONNECT_PROBABILITY)] * READ_WRITE_CLIENTS
+        kinds += [(read_or_write, FLAKY_CLIENT_RECONNECT_PROBABILITY)] * RECONNECTING_CLIENTS
         kinds += [(self._submit_job, RECONNECT_PROBABILITY)] * SUBMITTER_CLIENTS
         clients = ClientThreads(len(kinds), enumerate(kinds, 1), lambda each: self._run_client(each[0], *each[1]))
         try:
@@ -108,12 +106,6 @@ class ClientWorkload:
     def _elapsed_s(self) -> float:
         return time.monotonic() - self._started_at
 
-    def _increment_counter(self, attribute: str) -> int:
-        with self._lock:
-            number: int = getattr(self, attribute) + 1
-            setattr(self, attribute, number)
-            return number
-
     def _read_or_write_register(self, kinds: Sequence[str], queue: JobQueue, name: str, random: Random) -> float:
         """Read or write a register for the linearizability check, and return the seconds to pause afterwards.
 
@@ -122,7 +114,7 @@ class ClientWorkload:
         called_at = self._in_flight_since[name] = self._elapsed_s()
         key = f"register-{int(called_at / NEW_REGISTER_KEY_INTERVAL_S)}"
         kind = random.choice(kinds)
-        value = self._increment_counter("_last_value") if kind == WRITE_OPERATION else None
+        value = next(self._register_values) if kind == WRITE_OPERATION else None
         result, return_at, is_in_doubt = None, None, False
         try:
             result = read_register(queue, key) if value is None else write_register(queue, key, value)
@@ -138,15 +130,10 @@ class ClientWorkload:
         return PAUSE_AFTER_READ_OR_WRITE_S
 
     def _submit_job(self, queue: JobQueue, name: str, random: Random) -> float:
-        called_at, mark, job = self._elapsed_s(), self._increment_counter("_last_mark"), None
-        try:
-            job = queue.submit(RECORD_SIDE_EFFECT_TASK_NAME, self._side_effect_db_path, mark, lease=JOB_LEASE_S)
-            self.submissions.acknowledged[mark] = job
-        except OutcomeUnknown:
-            self.submissions.unknown.add(mark)
-        except GlassraftError:
-            self.submissions.rejected.add(mark)
-        self.requests.append(RequestRecord(name, SUBMIT_REQUEST_KIND, called_at, self._elapsed_s(), job is not None))
+        called_at, mark = self._elapsed_s(), next(self._marks)
+        submit = partial(queue.submit, RECORD_SIDE_EFFECT_TASK_NAME, self._side_effect_db_path, mark, lease=JOB_LEASE_S)
+        succeeded = self.submissions.submit_and_record([mark], lambda: [submit()])
+        self.requests.append(RequestRecord(name, SUBMIT_REQUEST_KIND, called_at, self._elapsed_s(), succeeded))
         return MEAN_SUBMIT_PAUSE_S * 2 * random.random()
 
 

@@ -1,6 +1,5 @@
 """A benchmark of task queues as their users run them: `python -m glassraft.evaluation task-queues`.
 
 systems.py gives each queue's servers, application and worker command. measurements.py runs one round on one queue,
-with producer.py as the submitting process. cli.py alternates between the queues, and results.py writes the table, the
-CSV file and the plot.
+with producer.py as the submitting process. cli.py runs the rounds, and writes the table, the CSV file and the plot.
 """

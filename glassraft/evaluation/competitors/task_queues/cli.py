@@ -6,74 +6,120 @@ producer submits, and how soon a job starts on an idle queue. Systems that are n
 """
 
 import argparse
+import csv
+import os
 import sys
-import time
-from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Final
+from typing import Final, TypeAlias
 
-from glassraft.evaluation.benchmarks.footprint import read_cpu_time_s
-from glassraft.evaluation.competitors.task_queues import results
-from glassraft.evaluation.competitors.task_queues.measurements import QUICK_WORKLOAD, Workload, measure_round
-from glassraft.evaluation.competitors.task_queues.results import Results, SystemResults
-from glassraft.evaluation.competitors.task_queues.systems import TASK_QUEUES, TaskQueue
-from glassraft.evaluation.harness import cli_options, report_document
+from glassraft.evaluation.competitors.rounds import SystemResults, measure_in_rounds
+from glassraft.evaluation.competitors.task_queues.measurements import (
+    QUICK_WORKLOAD,
+    RoundResult,
+    Workload,
+    measure_round,
+)
+from glassraft.evaluation.competitors.task_queues.systems import TASK_QUEUES, Celery, Glassraft, TaskQueue
+from glassraft.evaluation.harness import cli_options
+from glassraft.evaluation.harness.plots import BLUE, GREY, create_plot
+from glassraft.evaluation.harness.report_document import ReportSection, to_markdown
+from glassraft.util.plurals import format_count
 from glassraft.util.progress_bar import Progress, ProgressCallback
 
 DEFAULT_ROUND_COUNT: Final = 5
+LIGHT_GREY: Final = "#B4BCC6"
 
-
-class _LongRunningSystem:
-    """A system whose servers keep running between its rounds, and the CPU time that they use while idle."""
-
-    def __init__(self, system: TaskQueue) -> None:
-        self._system = system
-        self._idle_since: tuple[float, float] | None = None
-        self._idle_s = self._idle_cpu_s = 0.0
-
-    @contextmanager
-    def use(self) -> Iterator[TaskQueue]:
-        """Yield the system for one round."""
-        if self._idle_since is not None:
-            self._idle_s += time.monotonic() - self._idle_since[0]
-            self._idle_cpu_s += self._read_cpu_time_s() - self._idle_since[1]
-        yield self._system
-        self._idle_since = time.monotonic(), self._read_cpu_time_s()
-
-    @property
-    def idle_cpu_share(self) -> float | None:
-        """The share of one core that the servers used between rounds, or None if there was no such time."""
-        return self._idle_cpu_s / self._idle_s if self._idle_s else None
-
-    def _read_cpu_time_s(self) -> float:
-        return sum(map(read_cpu_time_s, self._system.pids()))
+Results: TypeAlias = Mapping[type[TaskQueue], SystemResults[RoundResult]]
 
 
 def measure_task_queues(
     systems: Sequence[type[TaskQueue]], rounds: int, quick: bool, advance: ProgressCallback
 ) -> Results:
     """Measure each system `rounds` times, alternating between them. A system that fails is left out from then on."""
-    measured = {system: SystemResults() for system in systems}
-    long_running: dict[type[TaskQueue], _LongRunningSystem] = {}
-    with ExitStack() as stack:
-        for system in [*systems] * rounds:
-            result = measured[system]
-            try:
-                if result.failure:
-                    continue
-                if system.is_slow_to_start and system not in long_running:
-                    long_running[system] = _LongRunningSystem(stack.enter_context(system()))
-                with long_running[system].use() if system in long_running else system() as running:
-                    result.version = running.version
-                    result.rounds.append(measure_round(running, QUICK_WORKLOAD if quick else Workload(system.backlog)))
-            except Exception as error:  # Each library raises its own errors. The other systems are still measured.
-                result.failure = f"{type(error).__name__}: {error}"
-            finally:
-                advance(1, system.name)
-    for system, servers in long_running.items():
-        measured[system].idle_cpu_share = servers.idle_cpu_share
-    return measured
+
+    def measure(system: TaskQueue) -> RoundResult:
+        return measure_round(system, QUICK_WORKLOAD if quick else Workload(system.backlog))
+
+    return measure_in_rounds(systems, rounds, measure, advance, skip_failed=True)
+
+
+def select_measured(results: Results) -> Results:
+    """Return the results of the systems that completed all their rounds."""
+    return {system: each for system, each in results.items() if each.rounds and not each.failure}
+
+
+def build_report_sections(results: Results) -> Iterator[ReportSection]:
+    """Yield the table of medians, and the table of versions and settings."""
+    measured = select_measured(results)
+    celery = measured.get(Celery)
+    rows = [("System", "Drain, jobs/s", "Range", "Times Celery", "Submit, jobs/s", "Start, ms", "Backlog")]
+    for system, each in measured.items():
+        drain_per_s = each.median("drain_per_s")
+        rows.append(
+            (
+                system.name,
+                f"{drain_per_s:,.0f}",
+                f"{min(each.values('drain_per_s')):,.0f} to {max(each.values('drain_per_s')):,.0f}",
+                f"{drain_per_s / celery.median('drain_per_s'):.2f}" if celery else "-",
+                f"{each.median('submit_per_s'):,.0f}",
+                f"{each.median('start_ms'):,.1f}",
+                f"{each.median('backlog'):,.0f}",
+            )
+        )
+    yield ReportSection("Comparison with other task queues", f"Medians of {_describe_rounds(measured)}.", rows)
+    idle = "".join(
+        f" While idle, the servers of {system.name} used {each.idle_cpu_share:.1%} of a core."
+        for system, each in measured.items()
+        if each.idle_cpu_share is not None
+    )
+    settings = [(system.name, each.version, system.settings) for system, each in measured.items()]
+    yield ReportSection("", f"The settings of each system.{idle}", [("System", "Version", "Settings"), *settings])
+
+
+def write_csv(results: Results, path: Path) -> None:
+    """Write one row per system and round."""
+    with path.open("w", newline="", encoding="utf-8") as file:
+        writer = csv.writer(file, lineterminator="\n")
+        writer.writerow(("system", "version", "storage", "round", *RoundResult._fields))
+        for system, each in select_measured(results).items():
+            for number, figures in enumerate(each.rounds, 1):
+                writer.writerow((system.name, each.version, system.storage, number, *(round(x, 2) for x in figures)))
+
+
+def plot_drain_rates(results: Results, path: Path) -> None:
+    """Plot each system's median drain rate and its range, replicated systems first. May raise `NoMatplotlib`."""
+    measured = select_measured(results)
+    systems = sorted(measured, key=lambda system: (not system.is_replicated, -measured[system].median("drain_per_s")))
+    with create_plot(path, figsize=(8.6, 1.5 + 0.46 * len(systems))) as (figure, axes):
+        for row, system in enumerate(systems):
+            rates, median = measured[system].values("drain_per_s"), measured[system].median("drain_per_s")
+            colour = BLUE if issubclass(system, Glassraft) else GREY if system.is_replicated else LIGHT_GREY
+            axes.barh(row, median, color=colour, height=0.66)
+            axes.hlines(row, min(rates), max(rates), color="black", linewidth=1)
+            axes.annotate(f"{median:,.0f}", (max(rates), row), (5, 0), textcoords="offset points", va="center")
+            label = {"xy": (0, row), "textcoords": "offset points", "ha": "right", "va": "center"}
+            axes.annotate(system.name, xytext=(-7, 5), weight="bold", **label)
+            axes.annotate(system.storage, xytext=(-7, -6), color=GREY, fontsize=8.5, **label)
+        axes.set_yticks([])
+        axes.invert_yaxis()
+        axes.margins(x=0.1, y=0.03)
+        axes.xaxis.set_major_formatter(lambda value, _position: f"{value:,.0f}")
+        axes.set_xlabel("jobs executed per second (submission is not counted)")
+        axes.grid(axis="x")
+        axes.set_axisbelow(True)
+        title = "One worker command drains a backlog of very short jobs"
+        figure.suptitle(title, x=0.01, ha="left", fontsize=12, weight="bold")
+        method = (
+            f"Median and range of {_describe_rounds(measured)}, with all processes on one host with "
+            f"{format_count(os.cpu_count() or 1, 'core')}.\nConcurrency is 4 unless stated. Every system syncs a job "
+            "to disk before accepting it. Light bars are not replicated."
+        )
+        figure.supxlabel(method, x=0.01, ha="left", fontsize=8.5, color=GREY)
+
+
+def _describe_rounds(measured: Results) -> str:
+    return format_count(max((len(each.rounds) for each in measured.values()), default=0), "alternating round")
 
 
 def select_installed(systems: Sequence[type[TaskQueue]]) -> Iterator[type[TaskQueue]]:
@@ -112,12 +158,12 @@ def run_from_cli(options: argparse.Namespace) -> int:
     rounds = 1 if options.quick else options.rounds
     with Progress("task queues", rounds * len(systems)) as progress:
         measured = measure_task_queues(systems, rounds, options.quick, progress.advance)
-    if results.select_measured(measured):
-        print(report_document.to_markdown([*results.build_report_sections(measured)]))
+    if select_measured(measured):
+        print(to_markdown([*build_report_sections(measured)]))
         if options.csv:
-            results.write_csv(measured, options.csv)
+            write_csv(measured, options.csv)
         if options.plot:
-            results.plot_drain_rates(measured, options.plot)
+            plot_drain_rates(measured, options.plot)
     failures = [f"{system.name} failed: {each.failure}" for system, each in measured.items() if each.failure]
     for failure in failures:
         print(f"task-queues: {failure}", file=sys.stderr)

@@ -16,10 +16,10 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from glassraft.errors import GlassraftError
-from glassraft.evaluation.competitors.processes import ProcessGroup
 from glassraft.evaluation.competitors.task_queues import producer
 from glassraft.evaluation.competitors.task_queues.systems import TaskQueue
 from glassraft.evaluation.harness.execution_log import drain_rate
+from glassraft.evaluation.harness.processes import ProcessGroup
 from glassraft.evaluation.harness.worker_processes import PACKAGE_PARENT_DIR
 
 STEP_TIMEOUT_S: Final = 120.0

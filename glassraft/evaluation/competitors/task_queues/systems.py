@@ -9,12 +9,11 @@ import sys
 from abc import abstractmethod
 from collections.abc import Sequence
 from contextlib import ExitStack
-from importlib.metadata import version
 from typing import ClassVar, Final
 
 from glassraft import __version__
 from glassraft.evaluation.competitors.base import BenchmarkedSystem
-from glassraft.evaluation.competitors.database_servers import PostgresServer, RedisServer, find_postgres_program
+from glassraft.evaluation.competitors.database_servers import PostgresServer, RedisBackedSystem, find_postgres_program
 from glassraft.evaluation.competitors.rabbitmq import RABBITMQ_EXECUTABLES, RabbitMqCluster
 from glassraft.supervisor.local_cluster import LocalCluster
 
@@ -29,8 +28,6 @@ class TaskQueue(BenchmarkedSystem):
     is_replicated: ClassVar[bool] = False
     backlog: ClassVar[int]
     """Number of jobs to drain, chosen so that the worker needs several seconds on two cores."""
-    is_slow_to_start: ClassVar[bool] = False
-    """Whether the servers keep running between rounds. Otherwise, each round starts them from scratch."""
 
     @abstractmethod
     def application_source(self) -> str:
@@ -111,11 +108,7 @@ class Celery(TaskQueue):
 
     def start(self, stack: ExitStack) -> None:
         self._cluster = RabbitMqCluster(self.directory, stack)
-        self._version = f"{version('celery')}, RabbitMQ {self._cluster.version}"
-
-    @property
-    def version(self) -> str:
-        return self._version
+        self.server_version = f"RabbitMQ {self._cluster.version}"
 
     def pids(self) -> Sequence[int]:
         return self._cluster.pids()
@@ -158,23 +151,10 @@ class Celery(TaskQueue):
         )
 
 
-class _RedisTaskQueue(TaskQueue):
-    storage: ClassVar = "1 Redis server"
-    required_executables: ClassVar = ("redis-server",)
-    package: ClassVar[str]
-
-    def start(self, stack: ExitStack) -> None:
-        self._redis = RedisServer(self.directory, stack)
-
-    @property
-    def version(self) -> str:
-        return f"{version(self.package)}, Redis {self._redis.version}"
-
-
-class Dramatiq(_RedisTaskQueue):
+class Dramatiq(RedisBackedSystem, TaskQueue):
     name: ClassVar = "Dramatiq, 4 threads"
+    storage: ClassVar = "1 Redis server"
     settings: ClassVar = "1 Redis server with appendfsync always; 4 processes of 1 thread; no results"
-    package: ClassVar = "dramatiq"
     required_packages: ClassVar = ("dramatiq", "redis")
     install_command: ClassVar = "apt-get install redis-server; pip install 'dramatiq[redis]'"
     backlog: ClassVar = 3_000
@@ -188,7 +168,7 @@ class Dramatiq(_RedisTaskQueue):
             from dramatiq.middleware import default_middleware
 
             middleware = [kind() for kind in default_middleware if kind.__name__ != "Prometheus"]
-            dramatiq.set_broker(RedisBroker(host="127.0.0.1", port={self._redis.port}, middleware=middleware))
+            dramatiq.set_broker(RedisBroker(host="127.0.0.1", port={self.port}, middleware=middleware))
 
             @dramatiq.actor
             def job(payload):
@@ -211,13 +191,13 @@ class DramatiqWithDefaultThreads(Dramatiq):
     threads_per_process: ClassVar = 8
 
 
-class Rq(_RedisTaskQueue):
+class Rq(RedisBackedSystem, TaskQueue):
     name: ClassVar = "RQ"
+    storage: ClassVar = "1 Redis server"
     settings: ClassVar = (
         "1 Redis server with appendfsync always; a pool of 4 SimpleWorkers, which unlike the default worker do not "
         "fork for each job"
     )
-    package: ClassVar = "rq"
     required_packages: ClassVar = ("rq",)
     install_command: ClassVar = "apt-get install redis-server; pip install rq"
     backlog: ClassVar = 1_000
@@ -227,7 +207,7 @@ class Rq(_RedisTaskQueue):
             from redis import Redis
             from rq import Queue
 
-            queue = Queue(connection=Redis("127.0.0.1", {self._redis.port}))
+            queue = Queue(connection=Redis("127.0.0.1", {self.port}))
 
             def job(payload):
                 record(payload)
@@ -241,7 +221,7 @@ class Rq(_RedisTaskQueue):
 
     def worker_command(self) -> Sequence[str]:
         options = ("-n", CONCURRENCY, "-w", "rq.worker.SimpleWorker", "--logging-level", "WARNING")
-        return _python_module("rq.cli", "worker-pool", "-u", f"redis://127.0.0.1:{self._redis.port}", *options)
+        return _python_module("rq.cli", "worker-pool", "-u", f"redis://127.0.0.1:{self.port}", *options)
 
 
 class Procrastinate(TaskQueue):
@@ -257,13 +237,10 @@ class Procrastinate(TaskQueue):
         import procrastinate
 
         self._postgres = PostgresServer(self.directory, stack)
+        self.server_version = f"PostgreSQL {self._postgres.version}"
         connector = procrastinate.SyncPsycopgConnector(conninfo=self._postgres.connection_string)
         with procrastinate.App(connector=connector).open() as app:
             app.schema_manager.apply_schema()
-
-    @property
-    def version(self) -> str:
-        return f"{version('procrastinate')}, PostgreSQL {self._postgres.version}"
 
     def application_source(self) -> str:
         return f"""
@@ -305,10 +282,6 @@ class Huey(TaskQueue):
 
     def start(self, stack: ExitStack) -> None:
         """Do nothing, because the producer and the worker open the file themselves."""
-
-    @property
-    def version(self) -> str:
-        return version("huey")
 
     def application_source(self) -> str:
         return """
