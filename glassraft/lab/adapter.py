@@ -18,7 +18,6 @@ from typing import Any
 
 from glassraft.events.types import STUDENT_REASON
 from glassraft.jobqueue.commands.commands import parse_operation_name
-from glassraft.lab.declared_roles import replay_election
 from glassraft.lab.interface import AppendEntries, AppendEntriesReply, Entry, RequestVote, RequestVoteReply
 from glassraft.lab.loading import Submission
 from glassraft.lab.sent_requests import SentRequests
@@ -29,6 +28,7 @@ from glassraft.lab.student_node import (
     SentRequest,
     StudentNode,
     common_prefix_length,
+    replay_election,
 )
 from glassraft.lab.type_checks import ROLES, describe
 from glassraft.raft import inputs
@@ -54,7 +54,7 @@ StartStudent = Callable[[int, Sequence[int], SavedState], StudentNode]
 
 
 def without_extensions(settings: Settings) -> Settings:
-    """Return the settings with everything turned off that Figure 2 lacks, so that no check expects it."""
+    """Turn off the extensions that Figure 2 lacks. Otherwise, the simulator's checks would expect them."""
     return replace(settings, pre_vote=False, check_quorum=False, lease_reads=False, rest_every_s=0, pipeline_batches=1)
 
 
@@ -380,7 +380,10 @@ class StudentServer(Server):
             self._hold_last_event_until_saved()
 
     def _hold_last_event_until_saved(self) -> None:
-        """Delay an event that relies on a `persist`, which is immediate for the student but written in `ready`."""
+        """Delay the last trace event if it depends on state that is not on disk yet.
+
+        For the student, `persist` takes effect at once, but the state is written only when the loop calls `ready`.
+        """
         if self._disk_outdated_from is not None or self._saved_hard_state != self.durable_state:
             self._events_awaiting_disk.append(self.trace_events.pop())
 

@@ -4,9 +4,11 @@ It has no network, timer or disk. `StudentNode.call` runs one handler and return
 handler tests inspect and the adapter carries out.
 """
 
-from collections.abc import Callable, Sequence
+import sys
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from types import FrameType
+from typing import Any, NamedTuple, TypeVar
 
 from glassraft.lab.errors import StudentError
 from glassraft.lab.interface import (
@@ -18,7 +20,6 @@ from glassraft.lab.interface import (
     RequestVote,
     RequestVoteReply,
 )
-from glassraft.lab.line_recording import LineRecorder
 from glassraft.lab.loading import Submission, definition_line
 from glassraft.lab.student_module import MAX_STEPS, StudentModule
 from glassraft.lab.type_checks import (
@@ -30,6 +31,8 @@ from glassraft.lab.type_checks import (
     find_vote_problem,
 )
 
+R = TypeVar("R")
+
 PLACEHOLDER = Entry(term=0, command=None)
 
 EXTRA_STEPS_PER_ENTRY = 100
@@ -40,6 +43,9 @@ ENTRIES_COMPARED_PER_STEP = 1_000
 
 MAX_REQUESTS = 1_000
 """The requests that one call of a handler may send, in addition to one per log entry and peer."""
+
+MAX_LINES_PER_CALL = 5_000
+"""The executed lines after which recording stops, so that an endless loop soon reaches its step limit."""
 
 REPLY_TYPE_BY_HANDLER = {"on_request_vote": RequestVoteReply, "on_append_entries": AppendEntriesReply}
 
@@ -185,13 +191,19 @@ class StudentNode:
         self.first_unsaved_index = len(log)
 
     def error(self, message: str, subject: str) -> StudentError:
-        """Return an error at `lines[subject]` or, if that is unknown, at the handler that was called last."""
+        """Return an error that points to the line that last changed `subject`, which is a key of `lines`.
+
+        If that line is unknown, the error points to the definition of the handler that was called last.
+        """
         handler = getattr(type(self.raft), self._handler_name)
         line = self.lines.get(subject) or definition_line(handler, self._module.filename)
         return self._module.error_at(message, line)
 
     def callers(self, attribute: str) -> list[tuple[int, str]]:
-        """Return the line and function of each call that led to `lines[attribute]`, if lines are recorded."""
+        """Return the line and function of each call that led to the last change of an attribute.
+
+        The list is empty unless this node records lines.
+        """
         recorder = self._line_recorder
         return recorder.callers.get(attribute, []) if recorder and attribute in self.lines else []
 
@@ -289,3 +301,80 @@ class StudentNode:
             self._module.stop(f"apply() takes an Entry of the log, but it was given {describe(entry)}.")
         self._record_line("apply")
         self._result.applied.append(entry)
+
+
+def replay_election(student: StudentNode, voters: Iterable[int]) -> dict[int, RequestVote]:
+    """Take a follower through the election of its current term, and return the requests that it sent, by peer.
+
+    A scenario script needs this to declare a candidate or leader with `given`. Setting `role` would not be enough,
+    because a solution initialises attributes of its own during an election. Everything else that the handlers send or
+    append is discarded.
+    """
+    raft, log = student.raft, list(student.log)
+    raft.current_term -= 1
+    sent = student.call("on_election_timeout").sent
+    requests = {peer: request for peer, request, _ in sent if isinstance(request, RequestVote)}
+    for peer in voters:
+        if peer in requests and raft.role == "candidate":
+            student.call("on_request_vote_reply", peer, requests[peer], RequestVoteReply(raft.current_term, True))
+    student.replace_log(log)
+    return requests
+
+
+class LineRecorder:
+    """A tracer that finds the line of a student's code that last changed each attribute, to explain a failure.
+
+    It stores these lines in `lines`, with the line at which the handler returned under the key "return". The attributes
+    are compared after every line, which is slow, so only the replay of a failure uses this.
+    """
+
+    def __init__(self, raft: Node, student_globals: dict[str, Any], lines: dict[str, int]) -> None:
+        self._raft = raft
+        self._globals = student_globals
+        self._lines = lines
+        self.callers: dict[str, list[tuple[int, str]]] = {}
+        """The line and function of each call that led to the last change of an attribute, innermost first."""
+        self._values: dict[str, object] = {}
+        self._lines_left = 0
+        self._line = 0
+        """The line that is being executed."""
+
+    def run(self, handler: Callable[..., R], *args: object) -> R:
+        """Call a handler and record its changes."""
+        self._values = {name: _copy(vars(self._raft).get(name)) for name in STATE_ATTRIBUTES}
+        self._lines_left = MAX_LINES_PER_CALL
+        previous_tracer = sys.gettrace()
+        sys.settrace(self._trace)
+        try:
+            return handler(*args)
+        finally:
+            sys.settrace(previous_tracer)
+
+    def _trace(self, frame: FrameType, event: str, argument: object) -> Any:
+        if frame.f_globals is not self._globals or self._lines_left <= 0:
+            return None
+        for name, known in self._values.items():
+            value = vars(self._raft).get(name)
+            if type(value) is not type(known) or value != known:
+                self._values[name] = _copy(value)
+                self._lines[name] = self._line
+                self.callers[name] = self._list_calls(frame)[2 if event == "call" else 1 :]
+        if event == "line":
+            self._line = frame.f_lineno
+            self._lines_left -= 1
+        elif event == "return":
+            self._lines["return"] = frame.f_lineno
+            if frame.f_back is not None and frame.f_back.f_globals is self._globals:
+                self._line = frame.f_back.f_lineno  # The caller may assign the result to an attribute.
+        return self._trace
+
+    def _list_calls(self, frame: FrameType | None) -> list[tuple[int, str]]:
+        calls = []
+        while frame is not None and frame.f_globals is self._globals:
+            calls.append((frame.f_lineno, frame.f_code.co_name))
+            frame = frame.f_back
+        return calls
+
+
+def _copy(value: object) -> object:
+    return value.copy() if isinstance(value, list | dict) else value

@@ -11,7 +11,7 @@ from glassraft.evaluation.benchmarks.exactly_once import KillCounts, check_exact
 from glassraft.evaluation.harness.benchmark_tasks import SideEffectDatabase
 from glassraft.evaluation.harness.cluster_control import count_jobs
 from glassraft.evaluation.harness.job_audit import SubmissionOutcomes
-from glassraft.evaluation.nemesis.register_model import Register
+from glassraft.evaluation.nemesis.workload import Register
 from glassraft.events.invariants import INVARIANTS, InvariantChecker
 from glassraft.events.merge import read_all
 from glassraft.events.replay import Fold

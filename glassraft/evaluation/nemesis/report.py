@@ -6,8 +6,7 @@ from typing import Final, NamedTuple
 
 from glassraft.evaluation.harness import plots
 from glassraft.evaluation.nemesis.fault_schedule import MINOR_FAULT_KINDS, OUTAGE_KINDS
-from glassraft.evaluation.nemesis.register_model import READ_OPERATION, WRITE_OPERATION
-from glassraft.evaluation.nemesis.workload import SUBMIT_REQUEST_KIND, RequestRecord
+from glassraft.evaluation.nemesis.workload import READ_OPERATION, SUBMIT_REQUEST_KIND, WRITE_OPERATION, RequestRecord
 
 
 class FaultRecord(NamedTuple):

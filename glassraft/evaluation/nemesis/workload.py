@@ -1,12 +1,12 @@
 """The clients that run during fault injection. Some read and write registers, and others submit jobs.
 
-Every response is recorded for checker.py.
+A register is the `max_running` setting of an otherwise unused queue. Every response is recorded for checker.py.
 """
 
 import itertools
 import threading
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from functools import partial
 from random import Random
@@ -19,7 +19,6 @@ from glassraft.evaluation.harness.benchmark_tasks import RECORD_SIDE_EFFECT_TASK
 from glassraft.evaluation.harness.client_threads import ClientThreads
 from glassraft.evaluation.harness.job_audit import SubmissionOutcomes
 from glassraft.evaluation.nemesis.cluster import FaultTestbed
-from glassraft.evaluation.nemesis.register_model import READ_OPERATION, WRITE_OPERATION
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.simulation.checks.linearizability import Operation
 
@@ -45,6 +44,8 @@ FLAKY_CLIENT_RECONNECT_PROBABILITY: Final = 0.5
 As a result, some clients reach a new leader while others still use the old one.
 """
 
+READ_OPERATION: Final = "read"
+WRITE_OPERATION: Final = "write"
 SUBMIT_REQUEST_KIND: Final = "submit"
 
 
@@ -135,6 +136,17 @@ class ClientWorkload:
         succeeded = self.submissions.submit_and_record([mark], lambda: [submit()])
         self.requests.append(RequestRecord(name, SUBMIT_REQUEST_KIND, called_at, self._elapsed_s(), succeeded))
         return MEAN_SUBMIT_PAUSE_S * 2 * random.random()
+
+
+class Register:
+    """The model of a read/write register for the linearizability checker. Its initial value is 0."""
+
+    initial: int = 0
+
+    def apply(self, state: int, operation: Operation) -> Iterable[int]:
+        """Return a tuple with the register's value after `operation`, or () if the operation's result is impossible."""
+        after: int = operation.argument if operation.kind == WRITE_OPERATION else state
+        return (after,) if not operation.has_response or operation.result == after else ()
 
 
 def read_register(queue: JobQueue, key: str) -> int:
