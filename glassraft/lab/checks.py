@@ -126,7 +126,7 @@ def add_commands(failure: Failure, filename: str, *, can_replay: bool) -> Failur
 
 def explain_error(check_id: str, error: StudentError, trace: Sequence[str] = ()) -> Failure:
     """Return the failure for an exception, an endless loop or a wrong type in the student's code."""
-    explanation = EXPLANATION_BY_EXCEPTION.get(error.message.partition(":")[0], error.message[:500])
+    explanation = EXPLANATION_BY_EXCEPTION.get(error.exception_name, error.message[:500])
     if callers := error.frames[-4:-1]:
         calls = (f"line {frame.line} in {frame.function}" for frame in reversed(callers))
         explanation += f" (Called from {', from '.join(calls)}.)"
@@ -208,7 +208,7 @@ def _run_simulation(submission: Submission, check: Check) -> Outcome:
 
 def _is_out_of_memory(outcome: Outcome) -> bool:
     """Return whether a run used up the memory. It still holds it, so further runs would fail for that reason alone."""
-    return isinstance(outcome.problem, StudentError) and outcome.problem.message.startswith("MemoryError")
+    return isinstance(outcome.problem, StudentError) and outcome.problem.exception_name == "MemoryError"
 
 
 def _explain(check_id: str, outcome: Outcome) -> tuple[Failure | None, History]:

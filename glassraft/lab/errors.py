@@ -21,6 +21,7 @@ class StudentError(Exception):
         frames: The calls in the student's file that led there, outermost first.
         filename: The student's file.
         node_id: The node that was running the code, or None if the file was being loaded.
+        exception_name: The class name of the exception that the code raised, or "" for any other problem.
     """
 
     def __init__(
@@ -30,6 +31,7 @@ class StudentError(Exception):
         frames: Iterable[StudentFrame] = (),
         filename: str = "",
         node_id: int | None = None,
+        exception_name: str = "",
     ) -> None:
         super().__init__(message)
         self.message = message
@@ -37,6 +39,7 @@ class StudentError(Exception):
         self.frames = tuple(frames)
         self.filename = filename
         self.node_id = node_id
+        self.exception_name = exception_name
 
     def __str__(self) -> str:
         place = ", ".join(filter(None, (self.filename, f"line {self.line}" if self.line else "")))

@@ -70,7 +70,10 @@ def make_plan(stages: Sequence[str], seeds: Sequence[int], check_ids: Sequence[s
 
 
 def abandon_plan(filename: str, plan: Plan, finished: Sequence[StageResult], failure: Failure) -> Report:
-    """Return a report in which the first stage after `finished`, if any, has this failure, and the rest are skipped."""
+    """Return the report on a plan that ended early.
+
+    The first stage after those in `finished` gets the failure, and any later stages are skipped.
+    """
     rest = [StageResult(name, len(checks)) for name, checks in plan.items()][len(finished) :]
     rest[:1] = [replace(stage, checks=(CheckResult(failure.check, "file", failure),)) for stage in rest[:1]]
     return Report(filename, (*finished, *rest))

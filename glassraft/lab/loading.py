@@ -119,7 +119,10 @@ def _find_unavailable_imports(tree: ast.Module) -> Iterator[tuple[str, int]]:
 
 
 def _find_misspelt_attributes(raft_class: type[Node], tree: ast.Module) -> Iterator[tuple[str, int]]:
-    """Find assignments to a name of the paper, such as self.votedFor, unless the class has such a property."""
+    """Find assignments that use the paper's spelling of an attribute, such as self.votedFor.
+
+    Such a name is allowed if the class defines it as a property.
+    """
     state_names = {name.replace("_", ""): name for name in STATE_ATTRIBUTES if "_" in name}
     class_names = {each.__name__ for each in raft_class.__mro__}
     classes = [node for node in tree.body if isinstance(node, ast.ClassDef) and node.name in class_names]

@@ -19,7 +19,7 @@ def format_stage(stage: StageResult) -> str:
 
 
 def describe_checks(stage: StageResult) -> str:
-    """Return the checks that a stage passed or the one at which it failed, or "" if it was skipped."""
+    """Describe the checks that a stage passed, or the check at which it failed. A skipped stage gives ""."""
     if stage.status == "passed":
         kinds = Counter(check.kind for check in stage.checks)
         return ", ".join(format_count(count, NOUN_BY_KIND[kind]) for kind, count in kinds.items())

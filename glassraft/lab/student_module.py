@@ -58,7 +58,10 @@ def add_step_counting(tree: ast.Module) -> ast.Module:
 def _import_if_allowed(
     name: str, globals: Any = None, locals: Any = None, fromlist: Any = (), level: int = 0
 ) -> ModuleType:
-    """Import only what every machine has, so that a file that passes for a student passes for the lecturer too."""
+    """Import a module if it belongs to the standard library or to Glassraft.
+
+    Every machine has those, so a file that passes for a student passes for the lecturer too.
+    """
     if level or name.partition(".")[0] not in _IMPORTABLE_PACKAGES:
         raise ModuleNotFoundError(
             f"{name or 'Another file'} cannot be imported. A solution is one file, which can import only the standard "
@@ -123,7 +126,7 @@ class StudentModule:
         raise _Stopped
 
     def current_line(self) -> int | None:
-        """Return the line of the student's code that has called, directly or not, the caller of this method."""
+        """Return the innermost line of the student's code on the call stack, or None if there is none."""
         frame: FrameType | None = sys._getframe(1)
         while frame is not None and frame.f_globals is not self.globals:
             frame = frame.f_back
@@ -168,7 +171,7 @@ class StudentModule:
         text = text.strip().removeprefix(f"{MODULE_NAME}.")
         if text == "AttributeError: can't set attribute":
             text += ". Messages and entries are immutable named tuples, so create a new one instead."
-        return self._error_in(text, frames)
+        return self._error_in(text, frames, type(error).__name__)
 
     def _student_frames(self, stack: Iterable[tuple[FrameType, int]]) -> list[StudentFrame]:
         lines = self._source.split("\n")
@@ -178,5 +181,6 @@ class StudentModule:
             if frame.f_globals is self.globals and frame.f_code.co_filename == self.filename and line
         ]
 
-    def _error_in(self, message: str, frames: list[StudentFrame]) -> StudentError:
-        return StudentError(message, frames[-1].line if frames else None, frames, self.filename, self._node_id)
+    def _error_in(self, message: str, frames: list[StudentFrame], exception_name: str = "") -> StudentError:
+        line = frames[-1].line if frames else None
+        return StudentError(message, line, frames, self.filename, self._node_id, exception_name)

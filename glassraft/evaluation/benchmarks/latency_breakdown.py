@@ -82,7 +82,10 @@ class TimedSubmission(NamedTuple):
 
 
 def build_log_entry_timelines(events: Iterable[Mapping[str, Any]]) -> dict[int, LogEntryTimeline]:
-    """Return, by log index, the replication timeline of each job submission that was not batched with other entries."""
+    """Return the replication timeline of each job submission, by log index.
+
+    A submission that was batched with other entries is left out.
+    """
     timelines: dict[int, LogEntryTimeline] = {}
     by_message: dict[str, LogEntryTimeline] = {}
     """Timelines by the ID of a message that carries or acknowledges the entry."""

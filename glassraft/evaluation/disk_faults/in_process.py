@@ -74,7 +74,10 @@ def open_simulated_cluster(case: Case) -> Iterator["SimulatedCluster"]:
 
 
 class _NoChecks:
-    """A stand-in for the simulator's invariant checks, which need the second copy that its own disks keep."""
+    """A stand-in for the simulator's invariant checks.
+
+    Those checks compare each file with a second copy, which only the simulator's own disks keep.
+    """
 
     def __init__(self) -> None:
         self.commit_index = 0
@@ -234,7 +237,10 @@ class SimulatedCluster:
         self._use_files(node, self._node(node).storage.scrub)
 
     def _use_files(self, id: int, action: Callable[[], Any]) -> Any:
-        """Return the result of `action`, or None if the node is down or gets an error, which it then handles."""
+        """Call `action`, which uses a node's files, and return its result.
+
+        Return None if the node is down. If `action` raises an error, let the node handle it and return None.
+        """
         node = self._node(id)
         try:
             return None if node.replica is None else action()

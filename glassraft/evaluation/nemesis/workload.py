@@ -144,7 +144,7 @@ class Register:
     initial: int = 0
 
     def apply(self, state: int, operation: Operation) -> Iterable[int]:
-        """Return a tuple with the register's value after `operation`, or () if the operation's result is impossible."""
+        """Return the register's possible values after `operation`. There are none if its result is impossible."""
         after: int = operation.argument if operation.kind == WRITE_OPERATION else state
         return (after,) if not operation.has_response or operation.result == after else ()
 

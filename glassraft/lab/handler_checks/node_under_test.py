@@ -59,7 +59,7 @@ class TracedStudentError(StudentError):
     """An error in a handler, with the trace of the test up to the input that caused it."""
 
     def __init__(self, error: StudentError, trace: tuple[str, ...]) -> None:
-        super().__init__(error.message, error.line, error.frames, error.filename, error.node_id)
+        super().__init__(error.message, error.line, error.frames, error.filename, error.node_id, error.exception_name)
         self.trace = trace
 
 
@@ -236,13 +236,19 @@ class NodeUnderTest:
         return self.unanswered[peer].pop(0)
 
     def transmit(self, peer: int, request: AppendEntries | None = None) -> Exchange:
-        """Deliver a request to `peer`, by default the leader's next one, but do not deliver the reply."""
+        """Deliver a request to `peer`, and return the exchange without delivering its reply.
+
+        By default, the request is the next one that the leader sends to that peer.
+        """
         request = request or self.next_request(peer)
         reply = self._call_follower(peer, request)
         return Exchange(peer, request, AppendEntriesReply(reply.term, True) if reply.success else reply)
 
     def exchanges(self, peer: int) -> Iterator[Exchange]:
-        """Yield each exchange before its reply is delivered, until n1 knows that `peer` has its whole log."""
+        """Replicate the log to `peer`, and yield each exchange before its reply is delivered.
+
+        The iteration ends when n1 knows that the peer has its whole log.
+        """
         for _ in range(MAX_EXCHANGES):
             exchange = self.transmit(peer)
             yield exchange
@@ -264,7 +270,10 @@ class NodeUnderTest:
                     pass
 
     def withhold_confirmation(self, peer: int) -> Exchange:
-        """Deliver requests and replies until `peer` accepts some entries, and return that exchange, undelivered."""
+        """Deliver requests and replies until `peer` accepts some entries, and return that exchange.
+
+        Its reply is not delivered, so the leader does not know yet that the peer has the entries.
+        """
         with self.relying_on(REPLICATE):
             for exchange in self.exchanges(peer):
                 if exchange.reply.success and exchange.request.entries:
@@ -339,7 +348,10 @@ class NodeUnderTest:
             )
 
     def fail(self, explanation: str, subject: str = "") -> NoReturn:
-        """End the test at the line of `subject`, a key of `StudentNode.lines`, or else at the last handler."""
+        """End the test with a failure that points to the line that last changed `subject`.
+
+        `subject` is a key of `StudentNode.lines`. If its line is unknown, the failure points to the last handler.
+        """
         line = self.node.error("", subject).line
         if calls := [f"line {at} in {name}" for at, name in self.node.callers(subject)[:3]]:
             explanation += f" Line {line} was reached from {', from '.join(calls)}."

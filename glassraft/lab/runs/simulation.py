@@ -80,7 +80,7 @@ class Simulation:
 
     # Time
 
-    def run(self, seconds: float, until: Callable[[], object] = bool) -> bool:
+    def run(self, seconds: float, until: Callable[[], object] = lambda: False) -> bool:
         """Let time pass, but stop as soon as `until()` is true. Return whether it is."""
         end, deadlines = self.now + seconds, self._deadlines
         while not until():
@@ -199,7 +199,10 @@ class Simulation:
         return self.cluster.nodes[id].state.term
 
     def leader(self, among: Sequence[int] = ()) -> int | None:
-        """Return the leader of the newest term that these nodes, or all, have seen, if it is one of them."""
+        """Return the leader of the newest term, or None if that term has no leader.
+
+        If `among` is given, only the terms and roles of those nodes count.
+        """
         ids = among or self.ids
         newest = max(map(self.term_of, ids))
         return next((id for id in ids if self.cluster.is_leader(id) and self.term_of(id) == newest), None)
@@ -234,7 +237,10 @@ class Simulation:
             raise Violation(Rule.LEADER_ELECTED, text, nodes=group)
 
     def expect_leader(self, *among: int) -> int:
-        """Run the election timers until these nodes, or all, have a leader whose term they know. Return it."""
+        """Run the election timers until there is a leader whose term the nodes know, and return it.
+
+        If a group of nodes is given, only its members count.
+        """
         ids = among or self.ids
         self.has_election_timers = True
         self.run(budgets.PROGRESS_TIMEOUT_S, lambda: len(set(map(self.term_of, ids))) == 1 and self.leader(ids))

@@ -42,7 +42,10 @@ def format_shrunk_run(cluster: Cluster) -> list[str]:
 
 
 def format_end_of_run(cluster: Cluster, ids: Sequence[int]) -> list[str]:
-    """Describe what some nodes did last, without repetitions, in a run that made no progress or exceeded a budget."""
+    """Describe what some nodes did last, and omit repetitions.
+
+    This explains a run that made no progress or exceeded a budget.
+    """
     calls = [
         call
         for call in cluster.history[len(cluster.ids) :][-400:]

@@ -133,7 +133,7 @@ def select_installed(systems: Sequence[type[TaskQueue]]) -> Iterator[type[TaskQu
 
 
 def _option_name(system: type[TaskQueue]) -> str:
-    return system.name.partition(",")[0].lower()
+    return (system.family or system.name).lower()
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:

@@ -23,6 +23,8 @@ CONCURRENCY: Final = "4"
 class TaskQueue(BenchmarkedSystem):
     """A task queue that is measured through its own submit call and its own worker command."""
 
+    family: ClassVar[str] = ""
+    """The name that several configurations of one queue share. `--only` selects them together."""
     storage: ClassVar[str]
     """The storage of the jobs, as a short label for the plot."""
     is_replicated: ClassVar[bool] = False
@@ -49,6 +51,7 @@ def _python_module(*arguments: str) -> Sequence[str]:
 
 class Glassraft(TaskQueue):
     name: ClassVar = "Glassraft"
+    family: ClassVar = "Glassraft"
     storage: ClassVar = "3 nodes, replicated"
     settings: ClassVar = "3 nodes; 4 job processes; claims and results are replicated too; default settings"
     is_replicated: ClassVar = True
@@ -153,6 +156,7 @@ class Celery(TaskQueue):
 
 class Dramatiq(RedisBackedSystem, TaskQueue):
     name: ClassVar = "Dramatiq, 4 threads"
+    family: ClassVar = "Dramatiq"
     storage: ClassVar = "1 Redis server"
     settings: ClassVar = "1 Redis server with appendfsync always; 4 processes of 1 thread; no results"
     required_packages: ClassVar = ("dramatiq", "redis")
