@@ -149,20 +149,10 @@ def make_certificates(directory: Path, cluster: str, hosts: Mapping[int, str]) -
             extensions.write_text(_OPENSSL_CONFIG_TEMPLATE.format(names="DNS:localhost"))
             run("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", ca_key)
             run(
-                *(
-                    "req",
-                    "-x509",
-                    "-new",
-                    "-sha256",
-                    "-key",
-                    ca_key,
-                    "-days",
-                    CERTIFICATE_VALIDITY_DAYS,
-                    "-subj",
-                    subject,
-                ),
-                *("-config", extensions, "-extensions", "authority", "-out", ca_file),
-            )
+                "req", "-x509", "-new", "-sha256", "-key", ca_key,
+                "-days", CERTIFICATE_VALIDITY_DAYS, "-subj", subject,
+                "-config", extensions, "-extensions", "authority", "-out", ca_file,
+            )  # fmt: skip
             created.append(ca_file)
         for id, host in hosts.items():
             certificate = Path(scratch) / f"node-{id}.pem"
@@ -171,10 +161,10 @@ def make_certificates(directory: Path, cluster: str, hosts: Mapping[int, str]) -
             run("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", key)
             run("req", "-new", "-key", key, "-subj", f"/CN=n{id}", "-config", extensions, "-out", request)
             run(
-                *("x509", "-req", "-sha256", "-in", request, "-CA", ca_file, "-CAkey", ca_key),
-                *("-set_serial", f"0x{secrets.token_hex(16)}", "-days", CERTIFICATE_VALIDITY_DAYS),
-                *("-extfile", extensions, "-extensions", "node", "-out", certificate),
-            )
+                "x509", "-req", "-sha256", "-in", request, "-CA", ca_file, "-CAkey", ca_key,
+                "-set_serial", f"0x{secrets.token_hex(16)}", "-days", CERTIFICATE_VALIDITY_DAYS,
+                "-extfile", extensions, "-extensions", "node", "-out", certificate,
+            )  # fmt: skip
             created.append(certificate)
         for certificate in created:
             key = certificate.with_suffix(".key")

@@ -58,7 +58,7 @@ def _positions_with_distinct_keys(jobs: Sequence[str]) -> Sequence[int]:
     """
     first_positions: dict[int | str, int] = {}
     for position, job in enumerate(jobs):
-        key = json.loads(job).get("key") if '"key":' in job else None
+        key = json.loads(job).get("key") if '"key":' in job else None  # The search only saves parsing most jobs.
         first_positions.setdefault(normalise_name(key) if isinstance(key, str) else position, position)
     return list(first_positions.values())
 

@@ -104,15 +104,10 @@ class InvariantChecker:
 
     def _reset(self) -> None:
         tables: Sequence[dict[int, Any]] = (
-            *(self._highest_sent_terms, self._last_votes, self._last_seq_by_node, self._commit_indexes),
-            *(
-                self._leader_by_term,
-                self._term_starts,
-                self._last_committed_by_term,
-                self._leaders_at_election,
-                self._last_applied_by_term,
-            ),
-        )
+            self._highest_sent_terms, self._last_votes, self._last_seq_by_node, self._commit_indexes,
+            self._leader_by_term, self._term_starts, self._last_committed_by_term, self._leaders_at_election,
+            self._last_applied_by_term,
+        )  # fmt: skip
         for table in tables:
             table.clear()
 

@@ -34,8 +34,7 @@ class LabVerdict(NamedTuple):
     @property
     def source_location(self) -> str:
         """The responsible line, as in "my_raft.py, line 7: self.role = 'leader'", or "" if none is known."""
-        return (
-            f"{PurePath(self.file).name}, line {self.line}: {self.line_text.strip()}".removesuffix(": ")
-            if self.line
-            else ""
-        )
+        if not self.line:
+            return ""
+        location, text = f"{PurePath(self.file).name}, line {self.line}", self.line_text.strip()
+        return f"{location}: {text}" if text else location

@@ -42,7 +42,7 @@ class NodeLogTail:
         directory: Path,
         node: int,
         warn: Callable[[str], None],
-        is_wanted: SegmentFilter = bool,
+        is_wanted: SegmentFilter = lambda segment: True,
         *,
         recent_only: bool = False,
     ) -> None:

@@ -219,10 +219,8 @@ class NodeRepair:
         token, now_ms = secrets.token_hex(16), time.time_ns() // 1_000_000
         if interrupted is not None:
             addresses = {str(id): host_port.format_address(*at) for id, at in self._addresses_in(interrupted).items()}
-            record = RepairRecord(
-                "leaving" if interrupted.stage == "joining" else "found",
-                *(cause, interrupted.cluster_id, token, now_ms, addresses, interrupted.voters),
-            )
+            stage: Final = "leaving" if interrupted.stage == "joining" else "found"
+            record = RepairRecord(stage, cause, interrupted.cluster_id, token, now_ms, addresses, interrupted.voters)
         elif cluster := salvage_cluster(self._raft_file):
             addresses = {str(id): host_port.format_address(*address) for id, address in cluster.addresses.items()}
             record = RepairRecord("found", cause, cluster.cluster_id, token, now_ms, addresses, [*cluster.voters])

@@ -31,7 +31,7 @@ class ClientCredentials:
 
     def __init__(
         self,
-        tokens: Callable[[], Sequence[bytes]] = tuple,
+        tokens: Callable[[], Sequence[bytes]] = lambda: (),
         *,
         uses_tls: bool = False,
         ca_file: Path | None = None,

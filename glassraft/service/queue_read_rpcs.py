@@ -35,9 +35,9 @@ from glassraft.service.replica_access import (
 )
 
 JOB_LIST_FILTER_KEYS: Final = (
-    *("state", "queue", "task", "tag", "batch", "partition"),
-    *("since_ms", "before_ms", "limit", "after", "whole"),
-)
+    "state", "queue", "task", "tag", "batch", "partition",
+    "since_ms", "before_ms", "limit", "after", "whole",
+)  # fmt: skip
 
 
 def _encode_page_of_job_details(reader: QueueReader, listed: Sequence[dict[str, Any]]) -> tuple[str, str]:

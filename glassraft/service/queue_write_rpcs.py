@@ -6,14 +6,14 @@ command's sequence number, and the lowest number that still awaits a response. S
 
 import random
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any
 
 from glassraft.jobqueue.canonical_json import encode_json_without_validation
 from glassraft.jobqueue.commands import cluster_settings, commands, schedule_options
-from glassraft.jobqueue.commands.job_options import DEBOUNCE_POLICY
+from glassraft.jobqueue.commands.job_options import is_debounced
 from glassraft.jobqueue.commands.key_order import prepare_for_retries
 from glassraft.jobqueue.commands.queue_options import weighted_shuffle
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V4
@@ -68,10 +68,27 @@ class QueueWriteRpcHandlers:
                 check(*params, **options, limits=LOOSEST_COMMAND_SIZE_LIMITS)
             raise self._backend.make_rpc_error_for_unserved_request(RequestNotServed("not_leader"))
         max_bytes = self._backend.queue.machine.current_cluster_settings.payload_bytes
-        arguments = check(*params, **options, limits=SizeLimits(max_payload_bytes=max_bytes))
-        if f'"on_conflict":"{DEBOUNCE_POLICY}"' in arguments:  # Quotes within a job's arguments are escaped.
-            self._require_state_machine_version(STATE_MACHINE_V4)
+        return check(*params, **options, limits=SizeLimits(max_payload_bytes=max_bytes))
+
+    def _validate_submission(self, jobs: Any, by_job: str, by_token: int) -> str:
+        """Validate a list of jobs, and return the encoded arguments of the command that submits them."""
+        parent = (by_job, by_token) if by_job else None
+        jobs = self._names.resolve_jobs(jobs)
+        arguments = self._validate_with_payload_limit(commands.check_submit_jobs_command, jobs, by=parent)
+        self._require_support_for(jobs)
         return arguments
+
+    def _validate_completions(self, items: Any) -> str:
+        """Validate a list of [id, token, result, jobs?], and return the encoded arguments of the command."""
+        items = self._names.resolve_completions(items)
+        arguments = self._validate_with_payload_limit(commands.check_complete_jobs_command, items)
+        self._require_support_for(job for item in items if len(item) > 3 for job in item[3] or ())
+        return arguments
+
+    def _require_support_for(self, jobs: Iterable[Mapping[str, Any]]) -> None:
+        """Raise a `not_yet` fault if a valid job uses debouncing before the whole cluster supports it."""
+        if any(map(is_debounced, jobs)):
+            self._require_state_machine_version(STATE_MACHINE_V4)
 
     # The lifecycle of a job
 
@@ -86,10 +103,7 @@ class QueueWriteRpcHandlers:
         With `by_job` and `by_token`, the call fails with `stale_token` unless that job's token is still valid. Other
         faults: `not_found` (for `after` or `batch`), `batch_closed`, `key_held`, `full`.
         """
-        parent = (by_job, by_token) if by_job else None
-        arguments = self._validate_with_payload_limit(
-            commands.check_submit_jobs_command, self._names.resolve_jobs([parse_json_param(job, "job")]), by=parent
-        )
+        arguments = self._validate_submission([parse_json_param(job, "job")], by_job, by_token)
         return self._propose_command("Submit", arguments, build_submit_response, session, number, low)
 
     def submit_jobs(
@@ -101,10 +115,7 @@ class QueueWriteRpcHandlers:
         key was held, `"how"` is a JSON list with `"new"`, `"existing"` or `"replaced"` for each job. Within one
         command, the first job with a key wins, unless a later one is debounced.
         """
-        parent = (by_job, by_token) if by_job else None
-        arguments = self._validate_with_payload_limit(
-            commands.check_submit_jobs_command, self._names.resolve_jobs(parse_json_param(jobs, "jobs")), by=parent
-        )
+        arguments = self._validate_submission(parse_json_param(jobs, "jobs"), by_job, by_token)
         return self._propose_command("Submit", arguments, build_submit_many_response, session, number, low)
 
     def claim_jobs(
@@ -228,13 +239,8 @@ class QueueWriteRpcHandlers:
         returned, and a full queue accepts them. If they cause `key_held`, `not_found` or `batch_closed`, nothing is
         changed and the attempt continues.
         """
-        item = [
-            job,
-            token,
-            parse_json_param(result, "result"),
-            self._names.resolve_jobs(parse_json_param(submit, "submit")),
-        ]
-        arguments = self._validate_with_payload_limit(commands.check_complete_jobs_command, [item])
+        item = [job, token, parse_json_param(result, "result"), parse_json_param(submit, "submit")]
+        arguments = self._validate_completions([item])
         return self._propose_command("Complete", arguments, build_single_job_response)
 
     def complete_jobs(self, items: str) -> DeferredResponse[dict[str, Any]]:
@@ -242,9 +248,7 @@ class QueueWriteRpcHandlers:
 
         Responds like `Extend`, with each job's `state`.
         """
-        arguments = self._validate_with_payload_limit(
-            commands.check_complete_jobs_command, self._names.resolve_completions(parse_json_param(items, "items"))
-        )
+        arguments = self._validate_completions(parse_json_param(items, "items"))
         return self._propose_command("Complete", arguments, build_default_response)
 
     def fail_attempt(

@@ -81,7 +81,7 @@ class ScrubStatus:
 class RepairStatus:
     """The state of a node's repair, with the log messages, events and metrics that report it. Thread-safe."""
 
-    def __init__(self, node_id: int, list_damaged_copies: Callable[[], list[str]] = list) -> None:
+    def __init__(self, node_id: int, list_damaged_copies: Callable[[], list[str]] = lambda: []) -> None:
         self._name = f"n{node_id}"
         self.list_damaged_copies = list_damaged_copies
         self.scrub = ScrubStatus()

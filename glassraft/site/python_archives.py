@@ -30,9 +30,9 @@ PACKAGES_WITH_SOURCE: Final = ("glassraft/raft/", "glassraft/lab/")
 DOCUMENTS: Final = ("lessons/**/*.txt", "docs/lessons.md", "docs/glossary.md", "docs/lab.md")
 
 UNUSED_STANDARD_MODULES: Final = (
-    *("_pyrepl", "dbm", "doctest", "ftplib", "imaplib", "mailbox", "optparse", "pdb", "pickletools", "poplib"),
-    *("pydoc", "smtplib", "wave", "wsgiref"),
-)
+    "_pyrepl", "dbm", "doctest", "ftplib", "imaplib", "mailbox", "optparse", "pdb", "pickletools", "poplib",
+    "pydoc", "smtplib", "wave", "wsgiref",
+)  # fmt: skip
 """The larger modules that neither Glassraft nor a solution of the lab has a use for."""
 
 

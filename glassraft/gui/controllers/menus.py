@@ -39,10 +39,9 @@ def with_window_shortcuts(items: Sequence[MenuItem], keys: Sequence[KeyBinding])
 
 
 def pending_message_menu_items(
-    description: str, arguments: str, actions: Mapping[str, Callable[[], None]]
+    title: str, detail: str, arguments: str, actions: Mapping[str, Callable[[], None]]
 ) -> Sequence[MenuItem]:
     """Return the menu for an undelivered playground message: its description and arguments, followed by `actions`."""
-    title, _, detail = description.partition(": ")
     return [
         MenuItem(title, reason=detail),
         MenuItem("Arguments", reason=arguments),

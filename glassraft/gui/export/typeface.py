@@ -27,22 +27,22 @@ FONT_DIRECTORIES: Final = (
 )
 FONT_FILES: Final[Mapping[tuple[str, bool], Sequence[str]]] = {
     ("sans", False): (
-        *("Inter-Medium.ttf", "segoeui.ttf", "DejaVuSans.ttf", "Arial.ttf", "arial.ttf"),
-        *("LiberationSans-Regular.ttf", "NotoSans-Regular.ttf"),
+        "Inter-Medium.ttf", "segoeui.ttf", "DejaVuSans.ttf", "Arial.ttf", "arial.ttf",
+        "LiberationSans-Regular.ttf", "NotoSans-Regular.ttf",
     ),
     ("sans", True): (
-        *("Inter-SemiBold.ttf", "seguisb.ttf", "DejaVuSans-Bold.ttf", "Arial Bold.ttf", "arialbd.ttf"),
-        *("LiberationSans-Bold.ttf", "NotoSans-Bold.ttf"),
+        "Inter-SemiBold.ttf", "seguisb.ttf", "DejaVuSans-Bold.ttf", "Arial Bold.ttf", "arialbd.ttf",
+        "LiberationSans-Bold.ttf", "NotoSans-Bold.ttf",
     ),
     ("mono", False): (
-        *("JetBrainsMono-Regular.ttf", "consola.ttf", "DejaVuSansMono.ttf", "Menlo.ttc"),
-        *("LiberationMono-Regular.ttf", "NotoSansMono-Regular.ttf"),
+        "JetBrainsMono-Regular.ttf", "consola.ttf", "DejaVuSansMono.ttf", "Menlo.ttc",
+        "LiberationMono-Regular.ttf", "NotoSansMono-Regular.ttf",
     ),
     ("mono", True): (
-        *("JetBrainsMono-SemiBold.ttf", "consolab.ttf", "DejaVuSansMono-Bold.ttf", "Menlo.ttc"),
-        *("LiberationMono-Bold.ttf", "NotoSansMono-Bold.ttf"),
+        "JetBrainsMono-SemiBold.ttf", "consolab.ttf", "DejaVuSansMono-Bold.ttf", "Menlo.ttc",
+        "LiberationMono-Bold.ttf", "NotoSansMono-Bold.ttf",
     ),
-}
+}  # fmt: skip
 """Candidate font files for each (family, is_bold), in order of preference. The first one found is used."""
 
 LINE_SEGMENTS_PER_BEZIER: Final = 4

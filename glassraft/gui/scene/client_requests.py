@@ -181,8 +181,8 @@ def _draw_card(
     theme, key, status = context.theme, f"client {request.client}", _describe_status(context, request)
     lines = wrap_text(status, "label", width - 16, context.measure) if status else []
     lines[MAX_STATUS_LINES - 1 :] = [" ".join(lines[MAX_STATUS_LINES - 1 :])] * (len(lines) >= MAX_STATUS_LINES)
-    title = f"{request.client} → n{request.node}: {request.description}"
-    titles = title.split(": ", 1) if context.width < NARROW_PANEL_WIDTH else [title]
+    parts = [f"{request.client} → n{request.node}", request.description]
+    titles = parts if context.width < NARROW_PANEL_WIDTH else [": ".join(parts)]
     box = Box(left, top, left + width, top + 10 + LINE_HEIGHT * (len(titles) + len(lines)))
     ends = (((box.x0 + box.x1) / 2, (box.y0 + box.y1) / 2), layout.centres[request.node])
     yield Line(f"{key} link", ends, theme.timer if request.last_step is None else theme.ink, 1.5, (2, 4))

@@ -140,7 +140,8 @@ def _draw_node(
     if node.repair is not None:
         offset, radius = layout.node_radius * 0.76, 8 if layout.needs_small_fonts else 10
         yield from glyphs.draw_damage_mark(f"n{id} damage", x + offset, y - offset, radius, context.theme)
-    yield from _draw_node_caption(context, layout, id, node_caption_text(context, node, state))
+    is_crowded = is_ring_crowded(context.width, len(layout.centres))
+    yield from _draw_node_caption(context, layout, id, node_caption_text(context, node, state, is_short=is_crowded))
 
 
 def _circle_node_if_voted_for_leader(
@@ -250,8 +251,6 @@ def _remaining_timer_fraction(context: RenderContext, node: ReplayedNode, paused
 def _draw_node_caption(context: RenderContext, layout: NodeRingLayout, id: int, text: str) -> Iterator[Shape]:
     if not text:
         return
-    if is_ring_crowded(context.width, len(layout.centres)):
-        text = text.rpartition(" · ")[2].removeprefix("last seen ")  # The node's shape shows its role.
     width = context.measure(text, "label")
     is_paused_leader = context.model.node_availability(id) == "paused" and context.model.node(id).role == "leader"
     has_crown = context.is_leader(id) or is_paused_leader
@@ -260,33 +259,38 @@ def _draw_node_caption(context: RenderContext, layout: NodeRingLayout, id: int, 
     yield Text(f"n{id} caption", x, y, text, context.theme.muted, "label", "center")
 
 
-def node_caption_text(context: RenderContext, node: ReplayedNode, state: str) -> str:
-    """Return the caption below a node, such as "follower · voted n5"."""
+def node_caption_text(context: RenderContext, node: ReplayedNode, state: str, *, is_short: bool = False) -> str:
+    """Return the caption below a node, such as "follower · voted n5". A short one omits the role."""
+
+    def join(*parts: str) -> str:
+        return parts[-1] if is_short else " · ".join(parts)
+
     if state == "outside":
         return ""
     if state in ("killed", "stopped", "down") and context.does_click_kill_node:
         return context.word_hint("click to restart")
     if state == "stopped":
-        return f"term {node.term} · commit {context.commit_index(node.id):,}"
+        return join(f"term {node.term}", f"commit {context.commit_index(node.id):,}")
     if state not in ("running", "waiting"):
-        return context.format_last_contact(node.id) if context.shows("details") else ""
+        return context.format_last_contact(node.id, is_short=is_short) if context.shows("details") else ""
     if node.repair is not None:
-        return REPAIR_STAGE_LABELS[node.repair.stage]
+        return join(*REPAIR_STAGE_LABELS[node.repair.stage].split(" · "))
     if node.role == "leader":
-        return f"leader · commit {context.commit_index(node.id):,}" if context.shows("commit index") else "leader"
+        commit = f"commit {context.commit_index(node.id):,}"
+        return join("leader", commit) if context.shows("commit index") else "leader"
     if node.role == "candidate" and not context.shows("details") and context.lesson_runner is None:
         return "candidate"  # The summary counts its votes.
     if node.role == "candidate":
-        return f"candidate · {len(node.votes_granted)} of {format_count(len(node.members) or 1, 'vote')}"
+        return join("candidate", f"{len(node.votes_granted)} of {format_count(len(node.members) or 1, 'vote')}")
     if node.pre_votes_granted:
         members = len(node.members) or 1
-        return f"follower · {len(node.pre_votes_granted)} of {members} PreVotes"
+        return join("follower", f"{len(node.pre_votes_granted)} of {members} PreVotes")
     if node.leader_id and not context.shows("details"):
         return "follower"  # Its vote no longer matters.
     if node.voted_for:
-        return f"follower · voted n{node.voted_for}"
+        return join("follower", f"voted n{node.voted_for}")
     if node.leader_id:
-        return f"follower · leader n{node.leader_id}"
+        return join("follower", f"leader n{node.leader_id}")
     return "follower"
 
 
@@ -300,10 +304,9 @@ def _draw_legend(context: RenderContext) -> Iterator[Shape]:
     gap = 18 if is_wide else 10
     has_pre_vote = any(node.settings.get("pre_vote") for node in context.model.fold.nodes.values())
     items = [("pre-vote", "PreVote", 11.0)] * has_pre_vote + [item for item in _LEGEND_ITEMS if context.shows(item[0])]
-    items.insert(len(items) if context.shows("details") else 0, ("timer", "election timer", 9.0))
+    timer_label = "election timer" if is_wide else "timer"
+    items.insert(len(items) if context.shows("details") else 0, ("timer", timer_label, 9.0))
     for key, text, half in items:
-        if not is_wide:
-            text = text.removeprefix("election ")
         x += half
         if x + half + 6 + context.measure(text, "label") > context.width - 6:
             break

@@ -71,12 +71,14 @@ class EntryLabel(NamedTuple):
     """The job's ID or the meaning of a bookkeeping entry, for the hover text."""
     task: str = ""
     is_bookkeeping: bool = False
+    job: str = ""
+    """The name of the job, if the subject is one job."""
 
 
 def label_entry(context: RenderContext, index: int, term: int, scripted: Mapping[tuple[int, int], str]) -> EntryLabel:
     """Describe an entry as far as it is known. `scripted` has the job names from a playground's script."""
     if job := scripted.get((index, term)):
-        return EntryLabel("submit", f"job {job}")
+        return EntryLabel("submit", f"job {job}", job=job)
     model = context.model
     holders = [node for node in model.fold.nodes.values() if index in node.recent and node.term_at(index) == term]
     if not holders:
@@ -89,16 +91,16 @@ def label_entry(context: RenderContext, index: int, term: int, scripted: Mapping
     action = _JOB_COMMAND_NAMES.get(operation, operation)  # The lab's commands are arbitrary strings.
     jobs = model.metrics.entry_jobs.get((index, term))
     if jobs is None:
-        is_pending = operation == "Submit" and all(node.last_applied < index for node in holders)
-        return EntryLabel(action, f"job {index}" if is_pending and not is_scripted(context) else "")
+        is_unapplied = all(node.last_applied < index for node in holders)
+        is_pending = operation == "Submit" and is_unapplied and not is_scripted(context)
+        return EntryLabel(action, f"job {index}", job=str(index)) if is_pending else EntryLabel(action)
     if jobs.job_count == 0:
         return EntryLabel(action, "no job", is_bookkeeping=True)
     if jobs.job_count > 1:
         return EntryLabel(action, f"{jobs.job_count:,} jobs", f"the first is job {jobs.name}")
     recent = model.metrics.jobs.get(jobs.id)
-    return EntryLabel(
-        action, f"job {jobs.name}", "" if jobs.id == jobs.name else jobs.id, recent.task if recent else ""
-    )
+    detail = "" if jobs.id == jobs.name else jobs.id
+    return EntryLabel(action, f"job {jobs.name}", detail, recent.task if recent else "", job=jobs.name)
 
 
 def is_scripted(context: RenderContext) -> bool:
@@ -261,7 +263,7 @@ def _draw_entry(
     yield from _draw_entry_text(context, cells, key, box, term, label, ink)
     if index in context.model.damaged_entries.get(id, ()):
         yield from glyphs.draw_damage_mark(f"{key} damage", box.x1 - 8, box.y0 + 8, 7, theme)
-    is_focused = label.subject.removeprefix("job ") in labels.focus.words or index in labels.focus.indexes
+    is_focused = (label.job or label.subject) in labels.focus.words or index in labels.focus.indexes
     is_explained = context.highlighted_majorities is not None and (index, term) == context.highlighted_majorities.entry
     if is_focused or is_explained or (hovered is not None and hovered[:3] == ("cell", id, index)):
         yield Rect(
@@ -307,7 +309,7 @@ def _draw_entry_text(
 
 def _list_wordings(label: EntryLabel, *, has_two_lines: bool) -> dict[str, Sequence[str]]:
     """Return the possible texts for each line of a cell, longest first."""
-    action, subject, name = label.action, label.subject, label.subject.removeprefix("job ")
+    action, subject, name = label.action, label.subject, label.job or label.subject
     if not subject:
         return {"command": [action]}
     if has_two_lines:

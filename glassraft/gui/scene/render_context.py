@@ -142,14 +142,13 @@ class RenderContext:
     def truncate_text(self, text: str, font: str, width: float) -> str:
         return truncate_text(text, font, width, self.measure)
 
-    def format_last_contact(self, id: int) -> str:
+    def format_last_contact(self, id: int, *, is_short: bool = False) -> str:
         """Return a label such as "last seen 3.2 s ago", or "not seen yet" if the node has never reported."""
         age_s = self.model.seconds_since_node_activity(id)
         if age_s is None:
             return "played by the test" if self.latest_cluster_model.is_handler_test else "not seen yet"
-        if age_s < 100:
-            return f"last seen {age_s:.1f} s ago"
-        return f"last seen {age_s / 60:.0f} min ago"
+        age = f"{age_s:.1f} s ago" if age_s < 100 else f"{age_s / 60:.0f} min ago"
+        return age if is_short else f"last seen {age}"
 
     def format_elapsed_time(self, ts: float) -> str:
         """Format a timestamp as the seconds since the start of the displayed run, such as "12.840"."""

@@ -48,8 +48,8 @@ def draw(context: RenderContext) -> DisplayList:
     if context.view.lesson_text_placement == "beside panels":
         tabs, selected = [tab for tab in tabs if tab[0] != "lesson"], "story" if selected == "lesson" else selected
     widths, gap = _layout_tabs(context, tabs)
-    if gap < MIN_TAB_GAP or context.runs_student_code:  # "What happened and why" becomes "What happened".
-        tabs = [(name, label.partition(" and ")[0]) for name, label in tabs]
+    if gap < MIN_TAB_GAP or context.runs_student_code:
+        tabs = [(name, "What happened" if name == "story" else label) for name, label in tabs]
         widths, gap = _layout_tabs(context, tabs)
     if gap < MIN_TAB_GAP and context.width < NARROW_PANEL_WIDTH:
         tabs = [(name, "Events" if name == "story" else label) for name, label in tabs]

@@ -126,7 +126,7 @@ def hover_text_for_timer_or_message(context: RenderContext, kind: str, index: in
     if kind == "timer":
         return f"click: {describe_timer_expiry(context.model, index)}"
     assert context.playground_step is not None
-    return describe_message(context.model, context.playground_step.held_messages[index])
+    return ": ".join(describe_message(context.model, context.playground_step.held_messages[index]))
 
 
 def choose_timer_command(node: ReplayedNode) -> str:
@@ -154,8 +154,8 @@ def format_rpc_arguments(model: ClusterModel, message: "UndeliveredMessage") -> 
     return "" if flight is None else format_message_arguments(flight.term, flight.fields)
 
 
-def describe_message(model: ClusterModel, message: "UndeliveredMessage") -> str:
-    """Summarise an undelivered message, as in "AppendEntries n1 → n3: entry 3, after index 2 (term 2)"."""
+def describe_message(model: ClusterModel, message: "UndeliveredMessage") -> tuple[str, str]:
+    """Return a title and a summary, such as "AppendEntries n1 → n3" and "entry 3, after index 2 (term 2)"."""
     flight = model.fold.messages.get(message.id)
     fields = {} if flight is None else flight.fields
     term = 0 if flight is None else flight.term
@@ -175,7 +175,7 @@ def describe_message(model: ClusterModel, message: "UndeliveredMessage") -> str:
             text = "accepted" if fields["success"] else "rejected"
         case "AppendEntriesReply":
             text = f"log matches up to index {fields['match']}" if fields["success"] else "rejected"
-    return f"{message.kind} n{message.sender} → n{message.receiver}: {text}"
+    return f"{message.kind} n{message.sender} → n{message.receiver}", text
 
 
 def _format_log_position(position: list[int]) -> str:

@@ -37,9 +37,9 @@ _MAX_ROUNDED_RECT_IMAGE_AREA = 40_000
 """Area in pixels above which a rounded rectangle is drawn as a polygon with cut corners instead of as an image."""
 
 ASCII_FALLBACK_BY_CHARACTER: Final[Mapping[str, str]] = {
-    **{"…": "...", "“": '"', "„": '"', "”": '"'},
-    **{"←": "<-", "→": "->", "↑": "Up", "↓": "Down", "◀": "<", "▶": ">", "▾": "v"},
-}
+    "…": "...", "“": '"', "„": '"', "”": '"',
+    "←": "<-", "→": "->", "↑": "Up", "↓": "Down", "◀": "<", "▶": ">", "▾": "v",
+}  # fmt: skip
 """ASCII replacements for the characters in the interface that a font may lack."""
 
 

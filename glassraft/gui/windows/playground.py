@@ -233,11 +233,9 @@ class PlaygroundWindow(MainWindow):
             actions[card.answer.question] = partial(
                 self.panels.open_explanation_popup, card, "cluster", ("message", index), self._make_render_context
             )
-        description, arguments = (
-            undelivered_messages.describe_message(self.model, message),
-            undelivered_messages.format_rpc_arguments(self.model, message),
-        )
-        items = menus.pending_message_menu_items(description, arguments, actions)
+        title, detail = undelivered_messages.describe_message(self.model, message)
+        arguments = undelivered_messages.format_rpc_arguments(self.model, message)
+        items = menus.pending_message_menu_items(title, detail, arguments, actions)
         self.panels.open_menu(items, event)
 
     # Actions

@@ -208,7 +208,7 @@ def check_prefetch(prefetch: Any, prefetch_bytes: Any) -> None:
 
 def parse_prefetch_of_claim_command(take: str) -> int:
     """Return the number of extra jobs that a worker's encoded request for jobs asks for."""
-    return int(json.loads(take)["prefetch"]) if '"prefetch":' in take else 0
+    return int(json.loads(take).get("prefetch", 0))
 
 
 def limit_prefetch_of_claim_command(take: str, prefetch: int) -> str:

@@ -4,6 +4,7 @@ With these values, a run of a few seconds reaches the limit but still makes prog
 lists the constants that are never overridden, with the reasons.
 """
 
+import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, Literal
@@ -199,7 +200,7 @@ OVERRIDABLE_REPLICA_LIMITS: Final = (
         (100, 1_000),
         "missed due times",
         "replica.periodic_job_scheduler:encode_schedule_run",
-        check_after=lambda bound, arguments, *_, **__: arguments is not None and '"for_ms":null' in arguments,
+        check_after=lambda bound, run, *_, **__: run is not None and json.loads(run)["for_ms"] is None,
     ),
     OverridableConstant(
         "replica.peer_status.REPORT_INTERVAL_S",

@@ -20,16 +20,16 @@ from glassraft.site.app.address import LinkError, shorten
 
 ALLOWED_COMMANDS: Final = frozenset(
     {
-        *("cluster", "given", "holds", "begin", "sent", "goal"),
-        *("timeout", "heartbeat", "wait", "run", "play", "rate"),
-        *("crash", "unplug", "restart", "machine", "pause", "resume"),
-        *("stall", "unstall", "empty", "damage", "scrub", "repair", "copy", "restore"),
-        *("cut", "heal", "hold", "release", "drop", "duplicate", "aside", "flow", "reorder"),
-        *("propose", "submit", "post", "late", "again", "read", "take", "extend", "complete", "fail", "return"),
-        *("add", "remove", "transfer", "cancel", "retry", "purge", "limit", "plan"),
-        *("quiet", "show", "logs", "jobs", "refusals"),
+        "cluster", "given", "holds", "begin", "sent", "goal",
+        "timeout", "heartbeat", "wait", "run", "play", "rate",
+        "crash", "unplug", "restart", "machine", "pause", "resume",
+        "stall", "unstall", "empty", "damage", "scrub", "repair", "copy", "restore",
+        "cut", "heal", "hold", "release", "drop", "duplicate", "aside", "flow", "reorder",
+        "propose", "submit", "post", "late", "again", "read", "take", "extend", "complete", "fail", "return",
+        "add", "remove", "transfer", "cancel", "retry", "purge", "limit", "plan",
+        "quiet", "show", "logs", "jobs", "refusals",
     }
-)
+)  # fmt: skip
 """The commands that a link may contain. Add a new one only if it touches nothing but the simulated cluster."""
 
 MAX_LINES: Final = 1_500

@@ -160,5 +160,6 @@ class BlockedLoopReporter:
             LOGGER.warning(
                 "%s is blocking the event loop at %s, which stalls all async jobs of this worker: await the call, "
                 "move it to asyncio.to_thread, or define the task without async",
-                *(name, location),
+                name,
+                location,
             )

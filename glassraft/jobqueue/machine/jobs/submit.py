@@ -151,10 +151,10 @@ def _insert_jobs(
         args, kwargs = get("args", "[]"), get("kwargs", "{}")
         moves[queue, state] = moves.get((queue, state), 0) + 1
         row = (
-            *(job, state, queue, item["task"], get("priority", 0), now_ms, max(at_ms, now_ms)),
-            *(get("max_attempts", DEFAULT_MAX_ATTEMPTS), get("timeout_ms"), get("lease_ms")),
-            *(backoff.get("base_ms"), backoff.get("factor"), backoff.get("cap_ms"), len(args) + len(kwargs)),
-        )
+            job, state, queue, item["task"], get("priority", 0), now_ms, max(at_ms, now_ms),
+            get("max_attempts", DEFAULT_MAX_ATTEMPTS), get("timeout_ms"), get("lease_ms"),
+            backoff.get("base_ms"), backoff.get("factor"), backoff.get("cap_ms"), len(args) + len(kwargs),
+        )  # fmt: skip
         if item.keys() <= FAST_PATH_JOB_OPTIONS:
             plain_jobs.append(row)
         else:
