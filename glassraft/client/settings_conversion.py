@@ -34,7 +34,10 @@ QueueOrPartitionSettingsT = TypeVar("QueueOrPartitionSettingsT", QueueSettings, 
 
 
 def queue_settings_from_wire(settings: QueueOrPartitionSettingsT) -> QueueOrPartitionSettingsT:
-    """Mark the rate limits received from a node as being in milliseconds, so that `set_queue` keeps them unchanged."""
+    """Mark the rate limits that a node returned as being in milliseconds.
+
+    `set_queue` can then send them back unchanged.
+    """
     converted: dict[str, Any] = {
         name: WireFormatRateLimit(value) if name in RATE_LIMIT_SETTING_NAMES and isinstance(value, list) else value
         for name, value in settings.items()

@@ -83,7 +83,10 @@ def dashboard_urls(
 
 
 def _build_environ(request: Any, path: str) -> dict[str, Any]:
-    """Describe a request, which may have come through ASGI, for a WSGI application that is mounted above `path`."""
+    """Build the WSGI environment for a Django request, which may have arrived through ASGI.
+
+    `path` is the part of the URL that follows the dashboard's mount point.
+    """
     return {name: value for name, value in request.META.items() if isinstance(value, str)} | {
         "SCRIPT_NAME": _to_wsgi_text(request.path.removesuffix(path).rstrip("/")),
         "PATH_INFO": _to_wsgi_text(f"/{path}"),

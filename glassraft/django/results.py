@@ -94,7 +94,10 @@ def copy_task(task: Any, **changes: Any) -> Any:
 
 
 def _starts_of_attempts(history: Sequence[HistoryEvent]) -> list[HistoryEvent]:
-    """Return the events in which a worker claimed the job, except those after which it was snoozed or released."""
+    """Return the events in which a worker claimed the job.
+
+    An attempt that ended with a snooze or a release is left out.
+    """
     released = {event["attempt"] for event in history if event["event"] == "released"}
     return [event for event in history if event["event"] == "taken" and event["attempt"] not in released]
 

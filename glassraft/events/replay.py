@@ -232,7 +232,10 @@ class ReplayedNode:
         self._clear_raft_state_if_waiting()
 
     def _clear_raft_state_if_waiting(self) -> None:
-        """Clear the role and log of a node that waits for its removal, because nothing that it has stored counts."""
+        """Clear the node's role and log if it is waiting for its removal.
+
+        Its Raft file is damaged, so nothing that it has stored counts.
+        """
         if self.is_waiting_for_removal:
             self.alive = self.is_stopped_for_repair = True
             self._set_role("follower", None)

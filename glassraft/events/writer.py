@@ -80,7 +80,10 @@ class EventWriter:
         return self._seq
 
     def heard(self, clock: int) -> None:
-        """Advance the Lamport clock to that of a received message, so that later events are ordered after it."""
+        """Advance the Lamport clock to that of a received message.
+
+        This node's later events are then ordered after the message.
+        """
         if clock > self._clock:
             with self._lock:
                 self._clock = max(self._clock, clock)

@@ -22,7 +22,10 @@ from glassraft.util.plurals import format_count
 
 @for_student_code(observe_entry)
 def why_not_committed(moment: ClusterState, index: int, term: int, node: int | None = None) -> Answer:
-    """Explain why the entry is not committed or, if `node` is given, why that node does not know that it is."""
+    """Explain why an entry is not committed.
+
+    If it is committed and `node` is given, explain why that node does not know it yet.
+    """
     if is_committed(moment, index, term):
         if node is None or moment.node(node).commit_index >= index:
             return _explain_committed_entry(moment, index, term)

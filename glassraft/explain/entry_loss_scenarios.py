@@ -29,7 +29,10 @@ def build_loss_scenario(moment: ClusterState, index: int, term: int) -> tuple[st
 
 
 def build_commit_scenario(moment: ClusterState, index: int, term: int) -> tuple[str, ...]:
-    """Return simulator commands that commit the entry, or an empty tuple if no server that has it can be elected."""
+    """Return the simulator commands that commit an entry.
+
+    The result is empty if no server that has the entry can be elected.
+    """
     path = find_steps_to_commit_entry(moment, index, term)
     return () if path is None else ScenarioBuilder(moment).build_script(path, index)
 
@@ -174,7 +177,10 @@ class ScenarioBuilder:
         return True
 
     def _restart_nodes(self, ids: Collection[int]) -> None:
-        """Add simulator commands that crash and restart the nodes, which makes them followers without a leader."""
+        """Add simulator commands that crash and restart the nodes.
+
+        Afterwards the nodes are followers that know no leader.
+        """
         if ids:
             self._lines += [_format_simulator_command("crash", ids), _format_simulator_command("restart", ids)]
             self._leaders -= set(ids)

@@ -74,6 +74,9 @@ def check_timestamp_not_too_old(at: float) -> float:
 
 
 def reject_yyyymmdd_integer(at: object) -> None:
-    """Raise `BadArgument` for an integer such as 20261224, which is meant as a date but would be read as Unix time."""
+    """Raise `BadArgument` for an integer that looks like a date, such as 20261224.
+
+    It would otherwise be read as a Unix time in 1970.
+    """
     if type(at) is int and at in _INTS_THAT_LOOK_LIKE_YYYYMMDD:
         raise BadArgument(f"{at} would be read as seconds since 1970: write a date as a string, such as '2026-12-24'")

@@ -87,7 +87,10 @@ class LogCommitSummariser:
     def on_apply(
         self, event: Event, node: ReplayedNode, time: EventTimeAndHistoryPosition
     ) -> list[SummarySentenceUpdate]:
-        """Report the entries that the leader applied, preceded by their commit if that has not been reported yet."""
+        """Report the entries that the leader applied.
+
+        If their commit has not been reported yet, it is reported first.
+        """
         updates, covering = self._start_summary_if_due(event, node, time, interval_factor=2), None
         while self._unreported_commits and self._last_committed < event["last"]:
             covering = self._unreported_commits.popleft()

@@ -63,7 +63,10 @@ class EventDescriber:
         return describer(self, event, node) if describer else None
 
     def on_message_received(self, event: Event) -> None:
-        """Note that a peer replied and is thus reachable, so that the next message lost to it is described again."""
+        """Note that a peer has replied and is therefore reachable.
+
+        The next message that is lost on the way to that peer is described again.
+        """
         if event["kind"].endswith("Reply"):
             self._last_seen_by_key.pop(("lost", event["node"], event["from"]), None)
 

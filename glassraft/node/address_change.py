@@ -69,7 +69,10 @@ def apply_new_addresses_option(config: Config, options: argparse.Namespace) -> N
 
 
 def read_known_cluster(config: Config, id: int) -> KnownCluster | None:
-    """Return what a stopped node's files record, even if they are damaged or being repaired, or None if it has none."""
+    """Return the cluster ID and the members that a stopped node's files record.
+
+    The node may be in the middle of a repair, and its files may be damaged. Return None if it has no files.
+    """
     raft_file = config.raft_file(id)
     if record := find_repair_record(config, id):
         return KnownCluster(record.cluster_id, {id, *map(int, record.addresses)})
@@ -139,7 +142,11 @@ def store_new_addresses(config: Config, id: int, known: KnownCluster) -> None:
 
 
 def warn_if_addresses_are_ignored(config: Config, raft: RaftStore) -> None:
-    """Warn if config.json has other addresses for the same members. Before any membership change, this is an error."""
+    """Warn if config.json lists a member at an address other than the stored one.
+
+    The node keeps using the stored addresses. Until the first membership change, such a difference is an error instead,
+    which `check_addresses_unchanged` raises when the node opens its files.
+    """
     addresses = raft.load_addresses()
     members = {id: addresses[id] for id in raft.load_configurations()[-1][1].members if id in addresses}
     if moved := describe_moved_members(config, members):

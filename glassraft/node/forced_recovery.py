@@ -154,7 +154,10 @@ def _check_peer_log_not_ahead_of_ours(
 
 
 def _apply_log_including_uncommitted(files: NodeFiles) -> None:
-    """Apply every log entry, even those not known to be committed, since they may have been acknowledged."""
+    """Apply every log entry, including those that are not known to be committed.
+
+    The lost majority may have committed and acknowledged them.
+    """
     last = files.log.last.index
     while files.queue.machine.applied_index < last:
         files.queue.apply_entries(files.raft.read_entries_up_to_size(files.queue.machine.applied_index + 1, last))

@@ -86,7 +86,10 @@ class Scrubber(threading.Thread):
         return time.thread_time() + self._raft_cpu_s
 
     def _scrub_raft_file(self) -> Iterator[int]:
-        """Yield the size of each slice of the Raft file after checking it in the Raft loop, which owns that file."""
+        """Check the Raft file in slices, and yield the size of each.
+
+        Each check runs in the Raft loop, which owns that file.
+        """
         slices = self._files.raft.scrub()
         sizes: list[int | None] = []
 

@@ -124,7 +124,10 @@ class HistoryBranch(NamedTuple):
 
 
 def list_branches(start: HistoryStep) -> list[HistoryBranch]:
-    """Return the history branches from `start` on, oldest first, so that a new branch never renumbers the others."""
+    """Return the branches of the history from `start` on, oldest first.
+
+    In this order, a new branch never changes the numbers of the others.
+    """
     branch_starts, branches = [start], []
     for first in branch_starts:  # The loop appends to this list.
         steps = [first]

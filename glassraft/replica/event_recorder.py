@@ -172,7 +172,10 @@ class EventRecorder:
             self.writer.write(event.event, event.term, event.why, **fields)
 
     def record_applied_entries(self, entries: Sequence[Entry], outcomes: Sequence[EntryApplyResult]) -> None:
-        """Log the applied entries and the job state changes that they caused, as one event because that is cheaper."""
+        """Log the applied entries and the job state changes that they caused.
+
+        They share one event, which is cheaper than an event per entry.
+        """
         self.counters.finished_jobs.update(
             state for outcome in outcomes for _, _, state in outcome.transitions if state in FINISHED_STATES
         )

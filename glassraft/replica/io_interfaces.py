@@ -91,7 +91,10 @@ class Network(Protocol):
     """The transport for Raft messages: a `PeerNetwork` or a simulated network."""
 
     def remember_request_for_reply(self, arrived: MessageArrived) -> None:
-        """Remember an incoming request before the Raft server handles it, so that `send` can route the reply back."""
+        """Remember an incoming request before the Raft server handles it.
+
+        `send` needs it to route the reply back to the caller.
+        """
 
     def send(self, message: Message, metadata: MessageMetadata) -> None:
         """Send a message without blocking. A failed delivery is reported as a `MessageLost` input."""

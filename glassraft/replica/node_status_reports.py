@@ -50,7 +50,7 @@ def node_state_rpc_response(replica: Replica) -> dict[str, Any]:
 
 
 def node_state_for_event_log(replica: Replica) -> dict[str, object]:
-    """Return a node's full state for the event log, so that a reader of that log can start replaying from there."""
+    """Return a node's full state for the event log. A reader of the log can start its replay at this event."""
     server = replica.server
     return {
         "term": server.current_term,

@@ -144,7 +144,10 @@ class Replica:
         return max(at_ms - self.cluster_clock.read_ms(now, self.clock.wall_ms()), 1) / 1000
 
     def next_time_advance_due_ms(self) -> int | None:
-        """Return when to propose a command that only advances time, or None if none is needed or one is pending."""
+        """Return when to propose a command that only advances time.
+
+        Return None if no such command is needed, or if one is already pending.
+        """
         machine = self.queue.machine
         return machine.next_time_advance_due_ms() if self.last_tick_index <= machine.applied_index else None
 

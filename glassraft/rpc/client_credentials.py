@@ -76,7 +76,10 @@ class ClientCredentials:
         return len(self._tokens())
 
     def authorization_header(self, index: int = 0) -> bytes:
-        """Return the Authorization header for the secret at `index`, which wraps around, or b"" without secrets."""
+        """Return the Authorization header for the secret at `index`, or b"" if there are no secrets.
+
+        An index past the last secret wraps around to the first.
+        """
         tokens = self._tokens()
         return b"Authorization: Basic %b\r\n" % tokens[index % len(tokens)] if tokens else b""
 
@@ -102,7 +105,10 @@ class ClientCredentials:
         return sockets.connect(host, port, timeout_s)
 
     def _warn_of_plaintext_fallback(self, address: str, error: CertificateRejected) -> None:
-        """Warn once per address that TLS failed on a bad certificate, which plain HTTP would otherwise hide."""
+        """Warn that a connection uses plain HTTP because the node's certificate was rejected.
+
+        The fallback would otherwise hide the bad certificate. Each address is reported once.
+        """
         if address not in self._warned_addresses:
             self._warned_addresses.add(address)
             log_warning(f'connecting to {address} without TLS, which will fail once access is "required": {error}')

@@ -96,14 +96,17 @@ class ServerConnection(Caller):
         future.add_done_callback(partial(self._send_deferred_response, encode))
 
     def wait_for_deferred_response(self) -> None:
-        """Block until another thread starts to send the pending response, so that responses stay in request order."""
+        """Block until another thread starts to send the pending response.
+
+        This keeps the responses in the order of their requests.
+        """
         while not self._response_pending.acquire(timeout=DEADLINE_CHECK_INTERVAL_S):
             if self.is_aborted:
                 return
         self._response_pending.release()
 
     def flush_deferred_response(self) -> None:
-        """Block until another thread has sent the pending response in full, so that the connection can be closed."""
+        """Block until another thread has sent the whole pending response. The connection can then be closed."""
         self.wait_for_deferred_response()
         with self._send_lock:
             pass

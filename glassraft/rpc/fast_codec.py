@@ -27,7 +27,10 @@ _match_only_basic_xml_entities = re.compile(r"[^&]*+(?:&(?:amp|lt|gt);[^&]*+)*+"
 
 
 def _is_canonically_escaped(value: str) -> bool:
-    """Return True if a string is escaped exactly as codec.py would escape it, so that no XML parser is needed."""
+    """Return whether a string is escaped exactly as codec.py would escape it.
+
+    Such a string can be decoded without an XML parser.
+    """
     return (
         is_printable_ascii(value)
         and ">" not in value

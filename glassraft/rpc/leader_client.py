@@ -172,7 +172,10 @@ class LeaderClient:
 
 
 def _add_node_upgrade_hint(fault: Fault, method: str) -> Fault:
-    """Reword an `unknown_method` fault as advice to upgrade, since it means that the node is older than the client."""
+    """Reword an `unknown_method` fault as advice to upgrade.
+
+    That fault means that the node is older than the client.
+    """
     if fault.name != "unknown_method":
         return fault
     message = f"the cluster does not support {method}: upgrade all nodes to a newer Glassraft version"

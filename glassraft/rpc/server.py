@@ -337,7 +337,10 @@ def _encode_error(method: str, error: Exception) -> bytes:
 
 @contextlib.contextmanager
 def back_off_on_accept_error() -> Iterator[None]:
-    """Sleep before re-raising if `accept` runs out of descriptors or memory, so that the accept loop does not spin."""
+    """Sleep before re-raising an error of `accept` that means a lack of file descriptors or memory.
+
+    Without the pause, the accept loop would spin.
+    """
     try:
         yield
     except OSError as error:

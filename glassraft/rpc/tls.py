@@ -137,7 +137,10 @@ class TlsSocket(_TlsLayer, socket.socket):
 
 
 def wrap_client_socket(sock: socket.socket, context: ssl.SSLContext, host: str) -> TlsSocket:
-    """Return a `TlsSocket`, or an equivalent that lets other greenlets run if gevent has since patched `socket`."""
+    """Wrap a client's socket in a `TlsSocket`.
+
+    If gevent has patched `socket` in the meantime, the result is an equivalent that lets other greenlets run.
+    """
     return _tls_socket_class(socket.socket)(sock, context, host)
 
 

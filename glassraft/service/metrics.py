@@ -100,7 +100,10 @@ def access_metric(tolerated_violations: int) -> Metric:
 
 
 def fill_missing_counts_with_zero(counts: Mapping[str, int], kinds: Iterable[str]) -> dict[str, float]:
-    """Return a count for every label value, including zeros, so that a Prometheus rate sees the first increment."""
+    """Return a count for every label value, including zeros.
+
+    A Prometheus rate would miss the first increment of a series that did not exist before.
+    """
     return {kind: float(counts.get(kind, 0)) for kind in kinds}
 
 

@@ -37,7 +37,10 @@ UNUSED_STANDARD_MODULES: Final = (
 
 
 def build_runtime(packages: NpmPackages, *, compiles: bool) -> Files:
-    """Return the files of Pyodide, without its index of packages, which would be loaded from another host."""
+    """Return the files of Pyodide.
+
+    Its index of packages is left out, because those packages would be loaded from another host.
+    """
     files = read_files(packages.pyodide, "pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "python_stdlib.zip")
     if compiles:
         inputs = packages.identity | {"unused": repr(UNUSED_STANDARD_MODULES).encode()}

@@ -47,7 +47,10 @@ def mark_cluster_replaced(connection: sqlite3.Connection, successor: str) -> Non
 
 
 def check_not_retired_by_recovery(connection: sqlite3.Connection, path: Path, node_id: int) -> None:
-    """Raise `MissingOrMismatchedFile` if the node may not start, because a recovered cluster has replaced its own."""
+    """Raise `MissingOrMismatchedFile` if a forced recovery has replaced the node's cluster.
+
+    Such a node must not start again.
+    """
     found = _query_if_table_exists(connection, "retired", "SELECT successor FROM retired")
     if found:
         raise MissingOrMismatchedFile(f"{path} is retired: {format_cluster_replaced_message(node_id, found[0][0])}")

@@ -196,7 +196,10 @@ class NodeFilesCopy:
 
 
 def open_tolerantly(path: Path) -> sqlite3.Connection:
-    """Open a read-only connection that reads what it can of a truncated file, which SQLite would reject as a whole."""
+    """Open a read-only connection to a file that may be truncated.
+
+    SQLite would normally reject the whole file. This connection reads the pages that remain.
+    """
     connection = open_read_only(path)
     connection.execute("PRAGMA writable_schema = ON")
     return connection

@@ -85,7 +85,11 @@ class PageChecksums:
     """
 
     def __init__(self, path: Path, connection: sqlite3.Connection, database: RawFile, recorded: ChecksumFile) -> None:
-        """Take over the frames that SQLite recovered from the WAL, and checkpoint them."""
+        """Start to track the checksums of a queue file.
+
+        SQLite may have recovered committed frames from the WAL when it opened the file. They are included in the
+        checksums, and then checkpointed.
+        """
         self._path, self._connection, self._database, self._recorded = path, connection, database, recorded
         self._lock = threading.RLock()
         self._is_closed = False

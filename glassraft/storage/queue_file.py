@@ -176,7 +176,10 @@ def _compute_checksums(path: Path, connection: sqlite3.Connection, raw: RawFile)
 
 
 def add_checksums_to_received_file(path: Path) -> None:
-    """Verify the payloads in a received snapshot and compute its page checksums, so that opening it takes no time."""
+    """Verify the payloads in a received snapshot, and compute its page checksums.
+
+    Doing this in advance lets the node open the file without a delay.
+    """
     with (
         translate_storage_errors(path),
         closing(RawFile(path)) as raw,

@@ -52,7 +52,10 @@ def make_encoder(
 
 
 def is_printable_ascii(text: str) -> bool:
-    """Return True if `text` is ASCII without control characters, five times faster than `isprintable` if it is long."""
+    """Return whether `text` is ASCII without control characters.
+
+    For long texts, this is five times faster than `isprintable`.
+    """
     if len(text) < LONG_STRING_LENGTH:
         return text.isascii() and text.isprintable()
     return text.isascii() and not any(map(text.__contains__, _CONTROL_CHARACTERS))

@@ -13,7 +13,10 @@ from glassraft.util.console import ensure_standard_streams, redirect_to_devnull
 
 
 def hangup_signals_to_handle() -> Sequence[signal.Signals]:
-    """Return `(SIGHUP,)` if that signal needs a handler, or `()` if it is handled, ignored (nohup) or absent."""
+    """Return `(SIGHUP,)` if that signal needs a handler, and otherwise `()`.
+
+    It needs none if it already has one, if it is ignored as under nohup, or on Windows.
+    """
     if sys.platform == "win32" or signal.getsignal(signal.SIGHUP) is not signal.SIG_DFL:
         return ()
     return (signal.SIGHUP,)

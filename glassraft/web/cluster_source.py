@@ -148,7 +148,10 @@ class ClusterSource:
         return self._survey or self._take_survey()
 
     def _refresh_survey(self) -> None:
-        """Start a survey if the last one is old, and wait for it only briefly, since a silent node prolongs it."""
+        """Start a new survey of the nodes if the last one is old.
+
+        This waits for the result only briefly, because a node that does not respond prolongs the survey.
+        """
 
         def try_survey() -> None:
             with suppress(Fault):  # The next read reports that the secret is no longer valid.

@@ -53,7 +53,10 @@ T = TypeVar("T")
 
 
 def current() -> "DashboardData":
-    """Return the data of the request that is being handled."""
+    """Return the `DashboardData` through which the current HTTP request reads and changes the queue.
+
+    app.py creates it for each request, once the visitor has been identified.
+    """
     data: DashboardData = g.glassraft_data
     return data
 
@@ -154,7 +157,11 @@ class DashboardData:
         return self._read(lambda queue, stale: queue.get_batch(name, stale=stale))
 
     def _select_filters(self, filters: Mapping[str, str]) -> dict[str, Any]:
-        """Return the filters that are set, spelt so that lists, counts and bulk operations select the same jobs."""
+        """Return the filters that are set.
+
+        A queue's name is replaced with its stored spelling, so that lists, counts and bulk operations select the same
+        jobs.
+        """
         wanted = {key: filters[key] for key in FILTER_KEYS if filters.get(key)}
         if "queue" in wanted:
             wanted["queue"] = self._find_queue(wanted["queue"]) or wanted["queue"]

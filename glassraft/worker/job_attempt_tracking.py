@@ -63,7 +63,10 @@ class RunningAttemptControl(Protocol):
         """Terminate the task if the executor can, because its outcome is not needed."""
 
     def force_abort(self) -> None:
-        """Terminate a task that has ignored `interrupt` or `abort` for seconds, even if that kills other jobs."""
+        """Terminate a task that has ignored `interrupt` or `abort` for several seconds.
+
+        This may also kill other jobs that run in the same process.
+        """
 
     def get_latest_progress(self) -> Progress | None:
         """Return the progress that the task last reported."""
@@ -180,7 +183,10 @@ class Attempt:
             return True
 
     def discard_arguments(self) -> None:
-        """Free the arguments of a finished job, which would otherwise stay in memory until it has been reported."""
+        """Free the arguments of a finished job.
+
+        They would otherwise stay in memory until the job's outcome has been reported.
+        """
         if not (self.has_started and self.abort_reason):  # an aborted job may still be on its way to a thread
             self.job = {**self.job, "args": None, "kwargs": None}
 

@@ -262,10 +262,13 @@ def build_release_report(
 
 
 def _log_failure(report: OutcomeReport, *, is_dead: bool) -> None:
-    """Log a failed attempt, as an error if the job is dead and its process has not logged an error already.
+    """Log a failed attempt.
 
-    Error trackers group records that have no exception by their template. It therefore contains the task and the kind
-    of failure, such as "timed out" or the exception's class, and nothing that is particular to the job.
+    The record is an error if the job is dead. It is only a warning if the job will be retried, or if the job's process
+    has already logged the error.
+
+    Error trackers group records that have no exception by their template. The template therefore contains the task and
+    the kind of failure, such as "timed out" or the exception's class, and nothing that is particular to the job.
     """
     job, message, level = report.attempt.job, report.log_message, logging.ERROR
     if not is_dead or report.is_logged:  # the traceback is in the job's history

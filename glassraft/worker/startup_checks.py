@@ -93,7 +93,10 @@ class MainModule:
 
 
 def find_modified_task_file(tasks: Iterable[Task[..., Any]], since: float) -> str:
-    """Return the name of a task file modified after `since`, which may define new tasks, or "" if there is none."""
+    """Return the name of a task file that was modified after `since`, or "" if there is none.
+
+    Such a file may define tasks that this process has not imported.
+    """
     for module in (*modules_of(tasks), "__main__"):
         file: str | None = getattr(sys.modules.get(module), "__file__", None)
         with suppress(OSError):

@@ -164,7 +164,10 @@ class UserActionRunner:
     # Link and cluster actions
 
     def can_change_network_link(self, one: int, other: int, action: NetworkLinkAction) -> tuple[bool, str]:
-        """Return whether `action` is permitted and would change the link between two nodes, and the reason if not."""
+        """Return whether `action` can be performed on the link between two nodes, and the reason if not.
+
+        The action must be permitted, and must not be in effect already.
+        """
         forward, backward = self._model.link_fault(one, other), self._model.link_fault(other, one)
         wanted = action.resulting_delay_and_loss(forward)
         if forward == wanted and (action.one_way or backward == wanted):

@@ -133,7 +133,10 @@ class DisplayList(NamedTuple):
 
 
 def move_display_list(display_list: DisplayList, key_prefix: str, x: float, y: float) -> DisplayList:
-    """Shift a drawing by (x, y) and prefix the IDs of its shapes, so that it can be embedded in another drawing."""
+    """Shift a drawing by (x, y) and add a prefix to the keys of its shapes.
+
+    The result can be embedded in another drawing.
+    """
     return DisplayList(
         tuple(_move_shape(shape, f"{key_prefix} {shape.key}", x, y) for shape in display_list.shapes),
         tuple(

@@ -77,7 +77,10 @@ def write_image(file: Path, title: str, size: tuple[int, int], theme: Theme, dra
 
 
 def _load_recording_at_time(source: RecordedEventSource, at_s: float | None, *, real_timing: bool) -> Playback:
-    """Load a recorded run and return it positioned `at_s` seconds after its start, or at its end if that is None."""
+    """Load a recorded run, positioned `at_s` seconds after its start.
+
+    If `at_s` is None, the run is positioned at its end.
+    """
     history = EventHistory()
     model, events = ClusterModel(source.ids, history), source.events()
     while not model.load_recorded_events(events, budget_s=math.inf):

@@ -113,7 +113,10 @@ def explain_verdict(verdict: LabVerdict) -> ExplanationCard:
 
 
 def explain_job_state(model: ClusterModel, id: str) -> ExplanationCard:
-    """Explain a job's state, but not what blocks the job, because the nodes' events do not include that."""
+    """Explain a job's state.
+
+    The explanation does not say what blocks the job, because the nodes' events do not record that.
+    """
     job = model.metrics.jobs.get(id)
     if job is None:  # Newer jobs have displaced it since it was drawn.
         return ExplanationCard(

@@ -147,7 +147,10 @@ def _draw_node(
 def _circle_node_if_voted_for_leader(
     context: RenderContext, layout: NodeRingLayout, id: int, x: float, y: float
 ) -> Iterator[Shape]:
-    """Circle a node that voted for the leader, in bold if it also stores the log entry that the user asked about."""
+    """Circle a node that voted for the leader.
+
+    The circle is bold if the node also stores the log entry that the user asked about.
+    """
     if context.highlighted_majorities is None or id not in context.highlighted_majorities.electors:
         return
     has_both, r = id in context.highlighted_majorities.both, layout.timer_arc_radius + 5

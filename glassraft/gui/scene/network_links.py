@@ -19,7 +19,11 @@ FAULT_SUMMARY_X, FAULT_SUMMARY_Y = 15.0, 45.0
 
 
 def draw_link(context: RenderContext, layout: NodeRingLayout, link: tuple[int, int]) -> Iterator[Shape]:
-    """Draw the line between two nodes, with a cross if cut, a blocked arrow if cut one way, or its delay and loss."""
+    """Draw the line between two nodes, with any injected fault.
+
+    A cut link has a cross, and a link that is cut one way has a blocked arrow. A slow or lossy link shows its delay and
+    loss.
+    """
     theme, key, model = context.theme, f"link {link[0]} {link[1]}", context.model
     (x0, y0), (x1, y1) = (layout.centres[id] for id in link)
     points = ((round(x0), round(y0)), (round(x1), round(y1)))

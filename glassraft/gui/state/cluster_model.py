@@ -186,7 +186,10 @@ class ClusterModel:
         return "running" if node.alive else "unknown"
 
     def is_node_starting(self, id: int, shown: "ClusterModel") -> bool:
-        """Return whether the user has restarted a node that is still down in `shown`, which may trail this model."""
+        """Return whether the user has restarted a node that is still down in `shown`.
+
+        `shown` is the model on the screen, which may trail this one.
+        """
         requested_at, status = self.restart_requests.get(id), shown.statuses.get(id)
         if requested_at is None or status is None:
             return False
@@ -471,14 +474,21 @@ class ClusterModel:
                 self.violations.append(sentence)
 
     def _update_members(self, node: ReplayedNode) -> None:
-        """Adopt a node's view of the membership if that node is the newest leader, or if no leader is known yet."""
+        """Adopt a node's view of the membership if it is the most reliable so far.
+
+        The view of the newest leader wins. Until a leader is known, any node's view is adopted.
+        """
         term = node.term if node.role == "leader" else 0
         if node.members and term >= self._members_term:
             self._members, self._members_term = (*node.members, *node.learners), term
             self.voters = tuple(node.members)
 
     def _is_paused_after_event(self, id: int, timeline: RoleTimeline, at: float) -> bool:
-        """Return whether a node is still paused after an event, which predates the pause or was written by a script."""
+        """Return whether a paused node is still paused after one of its events.
+
+        An event normally shows that the node has resumed. It does not if it predates the pause, or if a script wrote
+        it.
+        """
         span = timeline.current_span
         return (
             span is not None and span.paused and (at <= self.statuses[id].since or self.statuses[id].state == "silent")

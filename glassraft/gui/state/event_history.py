@@ -143,7 +143,10 @@ class EventHistory:
         return _without_numbers(self._find_records_in_range(0, start, end, limit))
 
     def numbered_records_between(self, start: HistoryPosition, end: HistoryPosition) -> list[NumberedHistoryRecord]:
-        """Return the items in (`start`, `end`] with their arrival numbers, so that a replay can stop after any one."""
+        """Return the items in (`start`, `end`] with their arrival numbers.
+
+        The numbers let a replay stop after any item.
+        """
         return self._find_records_in_range(0, start, end)
 
     def _find_records_in_range(

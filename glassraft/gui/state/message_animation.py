@@ -133,7 +133,10 @@ class MessageAnimator:
             self._request_arrivals = {key: row for key, row in self._request_arrivals.items() if row[0] > now - 1}
 
     def remove_delivered_election_messages(self) -> None:
-        """Stop drawing the votes and requests that were received, after a jump to a time that shows their effects."""
+        """Stop drawing the election messages that have been received.
+
+        This is called after a jump to a time at which their effects are already shown.
+        """
         if not self._arrival_times:
             self.animations = {
                 id: each

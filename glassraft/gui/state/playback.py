@@ -167,7 +167,11 @@ class Playback:
             self.go_to_present()
 
     def _pause_at(self, position: HistoryPosition, stops: Collection[HistoryPosition]) -> None:
-        """Pause at a history position, showing only the messages sent or received since the previous one in `stops`."""
+        """Pause at a position in the history.
+
+        `stops` holds all positions at which stepping pauses. The picture shows only the messages that were sent or
+        received between the previous stop and this one.
+        """
         self.is_playing = False
         self._show_history_position(position)
         before = max((each for each in stops if each < position), default=self._history.first)

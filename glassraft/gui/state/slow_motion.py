@@ -105,7 +105,10 @@ class SlowMotionReplay:
         return len(records)
 
     def _must_wait_for(self, item: HistoryRecord) -> bool:
-        """Return whether the clock stops before `item`, at a milestone or because its message is still travelling."""
+        """Return whether the clock must stop before `item`.
+
+        It stops at a milestone, and while the message that `item` receives is still travelling.
+        """
         if isinstance(item, dict) and item["event"] == "receive" and (animation := self._awaited.get(item["id"])):
             self._stopped_until = max(self._stopped_until, animation.arrival)
         return self._clock < self._stopped_until

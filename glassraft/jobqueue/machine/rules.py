@@ -22,7 +22,10 @@ class QueueRules:
         return state == RUNNING and token == current_token
 
     def attempt_ends_cancelled(self, cancel_requested_ms: int | None, event: str) -> bool:
-        """Return whether a job whose attempt did not succeed is cancelled, as it is if cancellation was requested."""
+        """Return whether a job is cancelled after an attempt that did not succeed.
+
+        It is cancelled if its cancellation was requested.
+        """
         return cancel_requested_ms is not None
 
     def deadline_has_passed(self, deadline_ms: int | None, now_ms: int) -> bool:
@@ -36,11 +39,14 @@ class QueueRules:
         return waits_for > 1
 
     def failure_cancels_dependent(self, has_failed: bool, runs_anyway: bool) -> bool:
-        """Return whether a job is cancelled because its dependency failed, which it is unless set to run anyway."""
+        """Return whether a job is cancelled because of its dependency.
+
+        A failed dependency cancels the job, unless the job is set to run anyway.
+        """
         return has_failed and not runs_anyway
 
     def may_be_removed(self, *, is_needed: bool) -> bool:
-        """Return whether a finished job may be deleted, which requires that no unfinished job depends on it."""
+        """Return whether a finished job may be deleted. It is kept while an unfinished job depends on it."""
         return not is_needed
 
     # Schedules

@@ -47,7 +47,10 @@ class SqlWriteBuffer:
         self._has_buffered_rows = False
 
     def buffer_or_execute_statement(self, name: str, rows: Sequence[SqlRow]) -> None:
-        """Run the SQL statement `name` once per row, either immediately or, if buffered, before the next read."""
+        """Run the SQL statement `name` once per row.
+
+        Some statements are buffered. They run before the next read, and all others run immediately.
+        """
         buffer = self._inserts.get(name)
         if buffer is not None:
             buffer.extend(rows)

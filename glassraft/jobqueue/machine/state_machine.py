@@ -68,7 +68,10 @@ class EntryApplyResult:
 
 
 def _count_job_ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
-    """Return the most jobs that a command can create, including handlers for dead jobs, so that IDs can be reserved."""
+    """Return the number of job IDs to reserve for a command.
+
+    This is the most jobs that the command can create, including the handlers for jobs that become dead.
+    """
     if op == "Submit":
         return len(arguments["jobs"])
     if op == "Complete":

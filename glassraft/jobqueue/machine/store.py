@@ -405,7 +405,10 @@ class Store:
         return self.next_prune_ms is not None and self.next_prune_ms <= self.now_ms
 
     def refresh_next_job_deletion_time(self) -> None:
-        """Cache the time at which the next finished job may be deleted, so that most commands need no query."""
+        """Cache the time at which the next finished job may be deleted.
+
+        Most commands then need no query to learn that nothing is due.
+        """
         self.next_prune_ms = self.read(NEXT_JOB_DELETION_TIME_SQL).fetchone()[0]
 
     # The time of the next timer is cached as a lower bound, and made exact on demand

@@ -335,7 +335,10 @@ class FrameTimers:
             self._run_due_timers(EARLY_AFTER_INPUT_S)
 
     def _run_due_timers(self, early_s: float) -> None:
-        """Run the timers that are due, and those without a delay that they set, so that one tick draws a frame."""
+        """Run the timers that are due, within the time budget of one tick.
+
+        If one of them sets a timer without a delay, that timer runs too, so one tick can draw a whole frame.
+        """
         now = self._clock()
         while self._timers and self._timers[0][0] <= now + early_s:
             self._due.append(heapq.heappop(self._timers)[2])

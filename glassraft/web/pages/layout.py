@@ -79,7 +79,10 @@ def get_required(name: str) -> str:
 
 
 def redirect_to(endpoint: str, **values: Any) -> Response:
-    """Redirect to a page after a form was submitted, so that reloading that page does not repeat the action."""
+    """Redirect to a page after a form was submitted.
+
+    The browser then loads the page with GET, so a reload does not repeat the action.
+    """
     return redirect(url_for(endpoint, **values), code=303)
 
 

@@ -73,7 +73,10 @@ class AsyncJobProcess:
         return True
 
     def close(self) -> None:
-        """Let the process exit, or kill it if that takes too long or if it still runs jobs that were released."""
+        """Ask the process to exit, and kill it if that takes too long.
+
+        If it still runs jobs, it is killed at once, because those jobs have been released.
+        """
         with self._lock:
             process, reader, has_jobs = self._process, self._reader, bool(self._runs)
             was_exiting, self._is_exiting = self._is_exiting, True

@@ -166,7 +166,10 @@ def terminate_process_group(process: BaseProcess) -> None:
 
 
 def kill_process_group(process: BaseProcess) -> None:
-    """Kill a child and the processes that its tasks started, which would otherwise overlap the next attempt."""
+    """Kill a child and the processes that its tasks started.
+
+    Those processes would otherwise still run during the job's next attempt.
+    """
     with suppress(OSError):
         if sys.platform != "win32" and process.pid is not None:
             os.killpg(process.pid, signal.SIGKILL)

@@ -13,7 +13,11 @@ from glassraft.jobqueue.machine.store import Job, Store
 
 
 def queue_allows_prefetch(store: Store, queue: str) -> bool:
-    """Return whether a queue has neither limits nor fairness, which a job in a buffer would use without running."""
+    """Return whether jobs of this queue may be prefetched.
+
+    A prefetched job counts as running, so it would use up a limit or a partition's turn while it waits. Queues with
+    limits or partitions therefore allow no prefetching.
+    """
     settings = store.settings.get(queue)
     if settings is None:
         return True

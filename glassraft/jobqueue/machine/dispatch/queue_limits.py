@@ -33,7 +33,10 @@ class TokenBucket:
         return min(self.capacity, self.tokens + (now_ms - self.tokens_ms) * self.capacity // self.per_ms)
 
     def time_tokens_available_ms(self, tokens: int) -> int:
-        """Return the cluster time at which the bucket holds `tokens` thousandths, if no job starts before then."""
+        """Return the cluster time at which the bucket will hold `tokens` thousandths of a token.
+
+        This assumes that no job starts before then.
+        """
         missing = tokens - self.tokens
         return self.tokens_ms - (-missing * self.per_ms) // self.capacity
 

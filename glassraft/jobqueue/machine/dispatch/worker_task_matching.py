@@ -98,7 +98,10 @@ class ClaimableJobFinder:
         """Whether the last `find_jobs` call stopped early without a result, and should be repeated soon."""
 
     def record_job_transitions(self, transitions: Sequence[tuple[int, str, str]]) -> None:
-        """Record the jobs that became ready, because a scan that resumes at a saved position could miss them."""
+        """Record the jobs that became ready.
+
+        A scan that resumes at a saved position would otherwise miss them.
+        """
         if self._cursors:
             self._newly_ready += [job for job, _, state in transitions if state == READY]
             if len(self._newly_ready) > MAX_TRACKED_NEWLY_READY_JOBS:
@@ -264,7 +267,10 @@ class ClaimableJobFinder:
         yield from read(f"{index} AND priority < ? ORDER BY priority DESC, id", (queue, priority))
 
     def _iter_newly_ready_jobs(self, queue: str, cursor: _ReadyJobScanCursor) -> Iterator[ReadyJobRow]:
-        """Yield the newly ready jobs that precede a saved scan position, and forget any that have since changed."""
+        """Yield the newly ready jobs that precede a saved scan position.
+
+        A job whose state, queue or priority has changed since it was recorded is forgotten.
+        """
         for position in list(cursor.newly_ready):
             job = self._store.job(position[1])
             if job is None or (job.state, job.queue, -job.priority) != (READY, queue, position[0]):

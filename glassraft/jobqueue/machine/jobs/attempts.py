@@ -330,7 +330,11 @@ def _release_from_buffer(store: Store, items: Sequence[Sequence[Any]], job_ids: 
 
 
 def _has_only_waited_in_buffer(job: Job) -> bool:
-    """Return whether a running job has not started, and has nothing that an ordinary release would have to check."""
+    """Return whether a prefetched job can be returned to its queue without further checks.
+
+    The job must not have started. It must also have no deadline, no cancellation request, no newer job that supersedes
+    it, and no report that its task is unknown.
+    """
     is_plain = (job.cancel_requested_ms, job.deadline_ms, job.unknown_since_ms) == (None, None, None)
     return is_plain and not job.started and not job.is_superseded
 

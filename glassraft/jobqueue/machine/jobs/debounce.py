@@ -25,7 +25,10 @@ SUBMISSION_TIME_SQL: Final = "SELECT submitted_ms FROM jobs WHERE id = ?"
 
 
 def start_time_ms(store: Store, item: dict[str, Any], replaced_job: int | None = None) -> int:
-    """Return when a debounced job is due: after its delay, but within `max_wait_ms` of the job's first submission."""
+    """Return the time at which a debounced job is due.
+
+    The job is due after its delay. If it has `max_wait_ms`, it is due at most that long after its first submission.
+    """
     at_ms: int = item.get("at_ms") or store.now_ms + item.get("delay_ms", 0)
     if "max_wait_ms" not in item:
         return at_ms

@@ -77,7 +77,10 @@ def create_jobs(
 def _create_keyed_or_workflow_jobs(
     store: Store, items: Sequence[SubmittedJobSpec], first_id: int, *, check_capacity: bool
 ) -> dict[str, Any] | Rejection:
-    """Create jobs that need extra checks, because they may have deduplication keys, dependencies or a job batch."""
+    """Create jobs that may have deduplication keys, dependencies or a batch.
+
+    Each of these needs checks that plain jobs skip.
+    """
     job_ids = list(range(first_id, first_id + len(items)))
     superseded: dict[int, int] = {}
     if any("key" in item for item in items):

@@ -21,7 +21,10 @@ JOB_IDS_IN_JOB_BATCH_SQL: Final = "SELECT id FROM jobs INDEXED BY jobs_by_batch 
 def check_for_cycles(
     store: Store, items: Sequence[dict[str, Any]], lookup: DependencyLookup, batch_ids: Mapping[str, int]
 ) -> Rejection | None:
-    """Return a rejection if a submitted job would wait for the batch (group of jobs) that it joins, or else None."""
+    """Return a rejection if a submitted job would wait for itself, and otherwise None.
+
+    That happens if the job depends, directly or indirectly, on the batch that it joins.
+    """
     candidates = [
         (position, batch_ids[item["batch"]])
         for position, item in enumerate(items)

@@ -53,7 +53,10 @@ def advance_dependents_or_bulk_operation(store: Store, object_id: int, budget: i
 
 
 def _unpin_dependencies_of_purged_job(store: Store, job_id: int, budget: int) -> int:
-    """Allow the deletion of the jobs on which a purged job depended, if the purge came before they were released."""
+    """Allow the deletion of the jobs on which a purged job depended.
+
+    This is needed if the job was purged before it had released its dependencies.
+    """
     held = store.read(SELECT_PINNED_DEPENDENCIES_SQL, (job_id, budget)).fetchall()
     for (dependency_id,) in held:
         _allow_dependency_deletion(store, dependency_id, job_id)
@@ -82,7 +85,10 @@ def _update_job_dependents(store: Store, job: Job, budget: int) -> int:
 
 
 def _update_job_batch_dependents(store: Store, batch: Batch, budget: int) -> int:
-    """Start the jobs that depend on a job batch if it has finished, or cancel them if one of its jobs failed."""
+    """Start or cancel the jobs that depend on a batch.
+
+    They start once the batch has finished. If one of its jobs failed, those that require success are cancelled.
+    """
     used = 0
     statuses = (
         (DEPENDENCY_STATUS_PENDING, DEPENDENCY_STATUS_AWAITS_ANY_OUTCOME)
