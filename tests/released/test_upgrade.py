@@ -41,6 +41,7 @@ class MixedCluster(Cluster):
 
     def __init__(self, config: Config, release: Path) -> None:
         super().__init__(config)
+        self._release = release
         self._checkouts = dict.fromkeys(config.members(), release)
         self.supervisor = Supervisor(config, node_command=self._command, on_exit=self.exits.append)
 
@@ -51,6 +52,9 @@ class MixedCluster(Cluster):
 
     def upgrade_at_next_start(self, id: int) -> None:
         self._checkouts[id] = CURRENT_CHECKOUT
+
+    def roll_back_at_next_start(self, id: int) -> None:
+        self._checkouts[id] = self._release
 
     def send_snapshot(self, sender: int, receiver: int) -> None:
         """Keep `receiver` down until it needs a snapshot, and let it install one from `sender`. This needs load."""
@@ -105,7 +109,7 @@ def run_admin_commands(queue: JobQueue, id: int) -> None:
 
 
 @pytest.mark.lengthy
-@pytest.mark.parametrize("commit", ["ef30842"])
+@pytest.mark.parametrize("commit", ["ef30842", "2968de2a"])
 def test_rolling_upgrade_loses_no_jobs_and_keeps_digests_equal(
     release: Path, tmp_path: Path, ports: PortAllocator
 ) -> None:
@@ -185,3 +189,20 @@ def test_prefetch_starts_after_upgrade_and_old_worker_continues(
         assert len(queue.take("w", ["ahead"], 2, prefetch=3)) == 5
         with running_worker(release, config):
             assert queue.submit("primes", 1, 100).result(60) == 25
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("commit", ["2968de2a"])
+def test_release_with_the_same_formats_continues_from_an_upgraded_node(
+    release: Path, tmp_path: Path, ports: PortAllocator
+) -> None:
+    config = write_config(tmp_path / "cluster", ports.take(1))
+    with closing(MixedCluster(config, release)) as cluster, JobQueue(config.path, timeout_s=60) as queue:
+        cluster.upgrade_at_next_start(1)
+        cluster.start()
+        job = queue.submit("primes", 1, 100)
+        cluster.roll_back_at_next_start(1)
+        cluster.restart(1)
+        with running_worker(release, config):
+            assert job.result(60) == 25
+        cluster.assert_converged_without_incident()

@@ -6,7 +6,7 @@ from pathlib import Path
 import glassraft
 from tests.support.scripts import ROOT
 
-VERSION_BY_RELEASE = {"ef30842": "0.1.0", "56c858f": "0.1.0"}
+VERSION_BY_RELEASE = {"ef30842": "0.1.0", "56c858f": "0.1.0", "2968de2a": "0.2.0"}
 
 
 def parse_version(text: str) -> tuple[int, ...]:
@@ -18,7 +18,7 @@ def test_version_exceeds_every_released_version() -> None:
 
 
 def test_every_release_with_stored_data_has_its_version_listed() -> None:
-    releases = {archive.name[:7] for archive in Path(__file__).parent.glob("*.tar.xz")}
+    releases = {archive.name.split(".")[0].split("_")[0] for archive in Path(__file__).parent.glob("*.tar.xz")}
     assert releases == VERSION_BY_RELEASE.keys()
 
 

@@ -1,10 +1,11 @@
-"""The files and programs that users have from release 56c858f still work with the current package.
+"""The files and programs that users have from releases 56c858f and 2968de2a still work with the current package.
 
-Both archives were made with that release and must never be regenerated:
+The archives were made with those releases and must never be regenerated:
 
-- `56c858f.tar.xz` has the data and event files of three nodes (ports 27411 to 27413), an embedded queue, a backup, a
-  packed run, a teacher's lesson and three scenario scripts. `expected.json` and `expected-embedded.json` hold every
-  job, setting and schedule as they were read just before the stop.
+- `56c858f.tar.xz` and `2968de2a.tar.xz` have the data and event files of three nodes (ports 27411 to 27413, and 27421
+  to 27423), an embedded queue, a backup, a packed run, a teacher's lesson and three scenario scripts. `expected.json`
+  and `expected-embedded.json` hold every job, setting and schedule as they were read just before the stop. The later
+  archive also has a solution of the lab.
 - `56c858f_samples.tar.xz` has a secrets file that no real cluster uses, a learner's saved progress, and unmodified
   copies of `jobs.py`, `README.md` and `docs/guide.md`. The archive hides them from the linter and the docs tests.
 """
@@ -33,6 +34,8 @@ from glassraft.events.replay import Fold
 from glassraft.gui.event_sources.base import RecordedEventSource
 from glassraft.gui.pages.home import ANIMATION_PREFERENCE_KEY, SEEN_RAFT_RULES_STORAGE_KEY
 from glassraft.gui.scene.raft_rules_tab import FIGURE_2_RULES
+from glassraft.lab.loading import load_file
+from glassraft.lab.verdict import STAGES
 from glassraft.learning.course import CHALLENGE_LESSON_FILE_STEM, QUIZ_SUBDIR, read_course, read_lesson
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.learning.progress import PROGRESS_FILE_NAME, LearnerProgress
@@ -40,6 +43,8 @@ from glassraft.learning.translations import load_translators, preferred_translat
 from glassraft.simulation.scenario import regenerate_transcript, split_by_cluster
 from tests.cluster.test_membership import add_nodes
 from tests.conftest import MakeCluster
+from tests.lab.test_adapter import find_failure
+from tests.lab.test_grader import report_for
 from tests.released.test_ef30842 import assert_all_there
 from tests.support.examples import run_examples
 from tests.support.live_cluster import Cluster, PortAllocator, eventually, reserve_released_block
@@ -57,12 +62,12 @@ STATE_LINE = re.compile(r"^n\d+ (?:\w+ +term=|holds ).*", re.MULTILINE)
 def extract(archive: str, directory: Path) -> Path:
     with tarfile.open(Path(__file__).with_name(archive)) as files:
         files.extractall(directory, filter="data")
-    return directory / "56c858f"
+    return directory / re.split(r"[_.]", archive)[0]
 
 
-@pytest.fixture
-def stored(tmp_path: Path) -> Path:
-    return extract("56c858f.tar.xz", tmp_path)
+@pytest.fixture(params=["56c858f", "2968de2a"])
+def stored(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
+    return extract(f"{request.param}.tar.xz", tmp_path)
 
 
 @pytest.fixture
@@ -151,7 +156,8 @@ def test_every_line_of_the_event_files_is_replayed(stored: Path) -> None:
     for event in events:
         fold.apply(event)
     assert sorted(fold.nodes) == [1, 2, 3]
-    assert len({node.commit_index for node in fold.nodes.values()}) == 1
+    last_commits = {event["node"]: event["index"] for event in events if event["event"] == "commit"}
+    assert {id: node.commit_index for id, node in fold.nodes.items()} == last_commits
 
 
 def test_packed_run_opens_with_the_logs_option(stored: Path, tmp_path: Path) -> None:
@@ -177,7 +183,8 @@ def test_teachers_lesson_marks_the_same_answers_as_correct(stored: Path) -> None
             if runner.correct_choice_index is not None:
                 answers.append(runner.current_step.choices[runner.correct_choice_index].text)
             runner.run_step_or_go_to_next()
-    assert answers == ["Nobody: three votes are needed", "Term 2"]
+    nobody = "Nobody" if stored.name == "56c858f" else "None"
+    assert answers == [f"{nobody}: three votes are needed", "Term 2"]
 
 
 @pytest.mark.parametrize("name", SCRIPTS)
@@ -187,6 +194,14 @@ def test_script_plays_to_the_same_state(stored: Path, name: str) -> None:
         recorded = STATE_LINE.findall(script)
         assert recorded
         assert STATE_LINE.findall(regenerate_transcript(script)) == recorded
+
+
+@pytest.mark.thorough
+def test_lab_solution_passes_every_stage_and_runs_the_job_queue(tmp_path: Path) -> None:
+    solution = load_file(extract("2968de2a.tar.xz", tmp_path) / "lab" / "my_raft.py")
+    report = report_for(solution, seeds=range(3))
+    assert [stage.name for stage in report.stages if stage.status == "passed"] == list(STAGES), report.failures
+    assert find_failure(solution, seed=1) is None
 
 
 def test_saved_progress_is_found_under_the_current_keys(samples: Path) -> None:
