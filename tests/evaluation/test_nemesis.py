@@ -13,7 +13,7 @@ from glassraft.evaluation.nemesis.clock_disk_faults import (
     SkewedClock,
     write_fault_control_file,
 )
-from glassraft.evaluation.nemesis.cluster import combine_network_faults
+from glassraft.evaluation.nemesis.cluster import FaultTestbed, combine_network_faults
 from glassraft.evaluation.nemesis.faults import (
     CLUSTER_FAULT_INJECTORS,
     NON_OVERLAPPING_FAULT_INJECTORS,
@@ -207,3 +207,14 @@ def test_short_run_on_real_nodes_keeps_all_guarantees(tmp_path, capsys):
     assert main(["faults", "--minutes", "0.1", "--seed", "1", "--plot", str(plot)]) == 0, capsys.readouterr().out
     assert "every acknowledged job took effect exactly once" in capsys.readouterr().out
     assert plot.stat().st_size > 10_000
+
+
+@pytest.mark.thorough
+def test_new_member_joins_through_another_node_if_its_contact_is_removed(tmp_path, monkeypatch):
+    with FaultTestbed(3, tmp_path) as testbed:
+        testbed.remove_member(1)
+        # Both the supervisor and the node's first command get the contact that a concurrent change has removed.
+        stale, choose = [1, 1], testbed._choose_node_to_join_through
+        monkeypatch.setattr(testbed, "_choose_node_to_join_through", lambda: stale.pop() if stale else choose())
+        testbed.add_member()
+        assert testbed.members == {2, 3, 4}

@@ -63,6 +63,7 @@ class FaultTestbed(Service):
         self._lock = threading.Lock()
         self._reserved_nodes: set[int] = set()
         self._host_conditions: dict[int, ClockAndDiskFaults] = {}
+        self._join_contacts: dict[int, int] = {}
         self._link_lock = threading.Lock()
         self._link_faults: dict[DirectedNetworkLink, list[LinkFault]] = defaultdict(list)
 
@@ -135,7 +136,8 @@ class FaultTestbed(Service):
         command += ["--id", str(node), "--config", str(config.path), "--supervised"]
         if node <= self._initial_node_count:
             return [*command, "--new-once"]
-        own, contact = config.node(node), config.node(self._choose_node_to_join_through())
+        self._join_contacts[node] = self._choose_node_to_join_through()
+        own, contact = config.node(node), config.node(self._join_contacts[node])
         return [*command, "--join", str(contact), "--host", own.host, "--port", str(own.port)]
 
     def _choose_node_to_join_through(self) -> int:
@@ -162,6 +164,8 @@ class FaultTestbed(Service):
                 raise RecoveryTimeout(
                     f"n{id} did not become a voter within {RECOVERY_TIMEOUT_S:g} s after it was started with --join"
                 )
+            if self._join_contacts[id] not in self.members and self.cluster.supervisor.node(id).alive:
+                self.kill_node(id)  # A concurrent change has removed the only node that it knows.
             if not self.cluster.supervisor.node(id).alive:
                 self.cluster.supervisor.start(id)
             time.sleep(RECOVERY_POLL_INTERVAL_S)
