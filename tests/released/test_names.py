@@ -3,6 +3,7 @@
 import importlib
 import pickle
 import pkgutil
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -71,6 +72,13 @@ def test_old_path_is_the_same_module_object(old):
     exec(f"from {parent} import {child}", namespace)
     assert namespace[child] is importlib.import_module(f"glassraft.{old}") is current
     assert current.__spec__.name == current.__name__ == f"glassraft.{MODULES[old]}"
+
+
+def test_every_line_after_the_header_is_a_section_or_one_alias():
+    """The file is read without checks, to keep imports fast."""
+    lines = (ROOT / "glassraft" / "_aliases.txt").read_text("utf-8").partition("\n[modules]\n")[2].splitlines()
+    assert lines
+    assert [line for line in lines if not re.fullmatch(r"|\[[\w.]+\]|\S+ (=|->) [\w.:]+|\w+ := .+", line)] == []
 
 
 def test_no_alias_hides_a_current_module():

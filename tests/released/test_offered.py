@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from glassraft._compat import SECTIONS
 from glassraft.learning.progress import LearnerProgress
 from glassraft.raft.inputs import Propose, Read, TransferLeadership
 from glassraft.raft.progress import Progress
@@ -89,6 +90,15 @@ def test_offered_parameters_keep_their_names_positions_and_defaults(release):
     callables = {path: names for path, names in read_offered(release).items() if names is not None}
     broken = {path: find_broken_parameters(pkgutil.resolve_name(path), names) for path, names in callables.items()}
     assert {path: names for path, names in broken.items() if names} == CONFLICTS[release]
+
+
+def test_every_alias_of_a_member_names_an_existing_one():
+    pattern = re.compile(r"^(\w+)\.\w+ (?:=|->) (\w+)[\w.]*$", re.M)
+    targets = [
+        f"glassraft.{module}:{cls}.{new}" for module, lines in SECTIONS.items() for cls, new in pattern.findall(lines)
+    ]
+    assert targets
+    assert [path for path in targets if not exists(path)] == []
 
 
 def test_learner_progress_accepts_its_file_by_name(tmp_path):
