@@ -36,7 +36,7 @@ from glassraft.gui.drawing.layout import DEFAULT_WINDOW_SIZE
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
 from glassraft.gui.event_sources.base import EventSource, RecordedEventSource
 from glassraft.gui.event_sources.live_cluster import LiveClusterEventSource
-from glassraft.gui.event_sources.run_archive import pack_run_archive
+from glassraft.gui.event_sources.recorded_runs import pack_run_archive
 from glassraft.gui.export.screenshot import ScreenshotOptions
 from glassraft.gui.export.screenshot import save_screenshot as save
 from glassraft.gui.lesson_catalog import LESSONS_CHAPTER_TITLE, CatalogEntry, read_chapters

@@ -7,7 +7,7 @@ This package is a Django app. It needs the `django` extra, and docs/how-to/djang
 - registration.py and attempts.py: how a Django task is found and registered, and how a worker runs it.
 - results.py: the conversion of a job to a `TaskResult`.
 - clients.py: how a process finds the project's cluster.
-- transactions.py, checks.py and dashboard.py: `submit_on_commit`, the system checks and the dashboard's view.
+- transactions.py, apps.py and dashboard.py: `submit_on_commit`, the system checks and the dashboard's view.
 
 Connections are handled in glassraft/tasks/django_connections.py, because every worker does that, even without this app.
 """

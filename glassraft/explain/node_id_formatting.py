@@ -3,6 +3,7 @@
 from collections.abc import Collection, Iterable
 
 from glassraft.explanation_types import Answer, Condition, build_answer
+from glassraft.util.plurals import format_list
 
 __all__ = ["Answer", "Condition", "build_answer", "format_node_list", "format_node_set", "format_tally"]
 
@@ -14,8 +15,7 @@ def format_node_set(ids: Iterable[int]) -> str:
 
 def format_node_list(ids: Iterable[int]) -> str:
     """Format node IDs for a sentence, as in "n1, n2 and n3"."""
-    labels = [f"n{id}" for id in sorted(ids)]
-    return " and ".join([", ".join(labels[:-1]), labels[-1]]) if len(labels) > 1 else "".join(labels) or "no node"
+    return format_list([f"n{id}" for id in sorted(ids)]) or "no node"
 
 
 def format_tally(ids: Collection[int], voters: Collection[int]) -> str:

@@ -6,14 +6,12 @@ This module reads only the titles. The simulator plays the scripts (`visualizer.
 import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from functools import cache
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from glassraft.errors import BadArgument
 from glassraft.gui.drawing.theme import Theme
 from glassraft.util import text_file_decoding
-from glassraft.util.entry_script_paths import SCRIPTS_DIR
 
 PAPER_SCENARIOS_DIR: Final = "lessons/paper"
 BUNDLED_LESSONS_DIR: Final = "lessons/classic"
@@ -51,15 +49,6 @@ class WindowLaunchers(NamedTuple):
 
 
 EMPTY_WINDOW_LAUNCHERS: Final = WindowLaunchers()
-
-
-@cache
-def find_lesson_number_and_title(lesson_id: int) -> tuple[int, str] | None:
-    """Return the number that learners see for a lesson, and its title. Return None if the lesson is not installed."""
-    from glassraft.learning.course import read_lessons_by_id  # lazy: loads the simulator
-
-    lesson = read_lessons_by_id(SCRIPTS_DIR / "lessons").get(lesson_id)
-    return None if lesson is None else (lesson.position, lesson.title)
 
 
 def read_chapters(root: Path) -> Mapping[str, Sequence[CatalogEntry]]:

@@ -7,7 +7,7 @@ from glassraft.errors import BadArgument
 from glassraft.events import ReplayedNode
 from glassraft.jobqueue.ids import IDS_PER_LOG_ENTRY, format_job_id, parse_job_id
 from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_offset
-from glassraft.util.plurals import format_count
+from glassraft.util.plurals import format_count, format_list
 
 JobStateChangeCounts = tuple[Counter[tuple[str, str]], int | str]
 """The number of jobs for each (old state, new state), and the job's ID if all concern one job, or else ""."""
@@ -88,7 +88,7 @@ def format_nodes(ids: Collection[int], self_id: int | None = None) -> str:
     parts = [f"n{id}" for id in sorted(ids) if id != self_id]
     if self_id is not None and self_id in ids:
         parts.append("itself")
-    return parts[0] if len(parts) == 1 else ", ".join(parts[:-1]) + " and " + parts[-1]
+    return format_list(parts)
 
 
 def format_entry_range(first: int, last: int) -> str:

@@ -2,7 +2,7 @@
 
 Read bootstrap.py (creating a cluster), join.py (adding a node), then forced_recovery.py and post_recovery_fencing.py
 (continuing after a majority is lost). For damaged disks, read scrubber.py, repair.py and rejoin.py, with its helpers
-repair_record.py, repair_client.py, repair_event_log.py and standby_server.py. shutdown.py and os_limits.py handle
-signals, errors and resource limits. address_change.py moves members to other addresses. preflight.py holds the checks
-that cluster.py runs before it starts any node.
+repair_record.py, repair_client.py and standby_server.py. shutdown.py and os_limits.py handle signals, errors and
+resource limits. address_change.py moves members to other addresses. preflight.py holds the checks that cluster.py runs
+before it starts any node.
 """

@@ -17,10 +17,9 @@ from glassraft.errors import GlassraftError, StorageError
 from glassraft.events.writer import EventWriter
 from glassraft.node.bootstrap import node_identity_from_config
 from glassraft.node.rejoin import CATCHING_UP_MESSAGE, Rejoin
-from glassraft.node.repair_event_log import RepairEventLog
 from glassraft.node.repair_record import RepairRecord, read_repair_record, write_repair_record
 from glassraft.node.shutdown import EXIT_REJECTED, ShutdownRequest, shut_down_after_failure
-from glassraft.node.standby_server import StandbyServer
+from glassraft.node.standby_server import RepairEventLog, StandbyServer
 from glassraft.raft.configuration import Address
 from glassraft.replica.disk_damage import CommittedEntriesLost, LostAcknowledgedEntries
 from glassraft.replica.replica import Replica

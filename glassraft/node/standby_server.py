@@ -1,16 +1,17 @@
 """The RPC server of a node that takes no part in Raft, because it is checking its files or waiting for its removal.
 
-It reports the node's state to tools and to the leader, and sends clients to other nodes.
+It reports the node's state to tools and to the leader, and sends clients to other nodes. `RepairEventLog`
+writes the node's events while it has no Raft state: during that wait, and when a repair gives up.
 """
 
 import os
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
+from glassraft import __version__
 from glassraft.auth.credentials import load_access_policy, load_server_tls_context
 from glassraft.config import Config, NodeAddress
 from glassraft.events.writer import EventWriter
-from glassraft.node.repair_event_log import EMPTY_RAFT_STATE
 from glassraft.raft.configuration import Address
 from glassraft.rpc.http_get_response_types import Page
 from glassraft.rpc.server import RpcServer, ServerLimits
@@ -21,6 +22,21 @@ from glassraft.service.service import describe_process, read_logged_events
 from glassraft.util import host_port
 
 STOP_GRACE_S: Final = 0.2
+
+
+EVENTS_IN_MEMORY: Final = 1_024
+
+EMPTY_RAFT_STATE: Final[Mapping[str, Any]] = {
+    "role": "follower",
+    "term": 0,
+    "commit_index": 0,
+    "last_applied": 0,
+    "last_log_index": 0,
+    "last_log_term": 0,
+    "first_log_index": 1,
+    "peers": {},
+}
+"""The Raft state that such a node reports. It cannot vouch for anything in its files."""
 
 
 class StandbyServer(RpcServer):
@@ -126,3 +142,39 @@ class StandbyServer(RpcServer):
             raise Fault.named("wrong_cluster", f"{self._node.name} belongs to another cluster")
         self._retire(successor)
         return {}
+
+
+class RepairEventLog(EventWriter):
+    """The writer of a repair's events. It continues the node's event file, and flushes after each event."""
+
+    def __init__(self, config: Config, id: int, cluster_id: str, status: RepairStatus, term: int = 0) -> None:
+        state = {**EMPTY_RAFT_STATE, "voted_for": None, "leader_id": None, "log": [], "members": [], "pid": os.getpid()}
+        super().__init__(
+            id,
+            config.log_file(id) if config.log_events else None,
+            max_bytes=config.limits.event_file_bytes,
+            keep=config.limits.event_files_kept,
+            ring=EVENTS_IN_MEMORY,
+            whole_state=lambda: state | {"cluster_id": cluster_id, "repair": status.summary},
+        )
+        self._cluster, self._status, self._term = config.cluster, status, term
+
+    def start_waiting(self, node: NodeAddress, addresses: Mapping[int, Address]) -> None:
+        """Log that the node has started without a log, followed by the events of its repair."""
+        names = {str(id): host_port.format_address(*address) for id, address in addresses.items()}
+        process: dict[str, Any] = {"pid": os.getpid(), "version": __version__, "host": node.host, "port": node.port}
+        self.write("start", 0, **process, cluster=self._cluster, members=[], names=names, reason="under repair")
+        self._status.set_event_logger(self._write_and_flush)
+
+    def write_stop(self, reason: str) -> None:
+        """Log the repair's remaining events and the end of the process."""
+        self._status.set_event_logger(self._write_and_flush)
+        self._write_and_flush("stop", {"reason": reason})
+
+    def close(self) -> None:
+        self._status.set_event_logger(None)
+        super().close()
+
+    def _write_and_flush(self, event: str, fields: dict[str, str]) -> None:
+        self.write(event, self._term, **fields)
+        self.flush()

@@ -10,6 +10,7 @@ Each HASH is computed from the directory's contents. Its files can therefore be 
 file of another build.
 """
 
+import contextlib
 import json
 import re
 import subprocess
@@ -22,10 +23,9 @@ from typing import Final
 
 import glassraft
 from glassraft.errors import GlassraftError
-from glassraft.site.build_cache import Files, hash_files, move_into, read_files
+from glassraft.site.build_cache import Files, hash_files, move_into, read_files, write_files
 from glassraft.site.first_picture import render_first_pictures, render_lesson_pictures
 from glassraft.site.npm_packages import NpmPackages
-from glassraft.site.output_directory import read_previous_files, write_site
 from glassraft.site.python_archives import APP_DIRECTORY, build_app_archive, build_runtime
 from glassraft.util.entry_script_paths import IS_INSTALLED_PACKAGE, SCRIPTS_DIR
 
@@ -54,6 +54,9 @@ PAGE_WITHOUT_DOCUMENTATION: Final = b"""<!doctype html>
 
 LICENCE_TEXTS: Final = Path(__file__).with_name("licences")
 """The licences that the npm packages do not include: those of Pyodide, Python, their libraries and the manual."""
+
+
+FILE_LIST: Final = ".glassraft-site.json"
 
 
 def build_site(
@@ -174,3 +177,56 @@ def _read_own_licence() -> str:
     if IS_INSTALLED_PACKAGE:
         return metadata.distribution("glassraft").read_text("licenses/LICENSE") or "MIT License\n"
     return (SCRIPTS_DIR / "LICENSE").read_text(encoding="utf-8")
+
+
+def read_previous_files(directory: Path) -> set[str]:
+    """Return the files that the last build wrote.
+
+    Raises:
+        GlassraftError: The directory exists, and is neither empty nor the result of a build.
+    """
+    remedy = "choose a new or empty directory"
+    if directory.exists() and not directory.is_dir():
+        raise GlassraftError(f"cannot build the site in {directory}: it is not a directory; {remedy}")
+    if not (directory / FILE_LIST).exists():
+        # Hidden files are allowed, so that the directory can be a Git work tree.
+        if directory.exists() and any(not path.name.startswith(".") for path in directory.iterdir()):
+            raise GlassraftError(f"cannot build the site in {directory}: it contains other files; {remedy}")
+        return set()
+    try:
+        names = json.loads((directory / FILE_LIST).read_bytes())
+    except ValueError:
+        names = None
+    if not isinstance(names, list) or not all(isinstance(name, str) and _is_inside(directory, name) for name in names):
+        raise GlassraftError(f"cannot build the site in {directory}: {FILE_LIST} in it is damaged; {remedy}")
+    return set(names)
+
+
+def write_site(directory: Path, files: Files) -> None:
+    """Replace the previous build in `directory` with `files`. Raise `GlassraftError` rather than overwrite others.
+
+    The directory contains a list of the files of the last build. A new build deletes only files on that list.
+    """
+    previous = read_previous_files(directory)
+    for name in files.keys() - previous:
+        path = directory / name
+        is_free = not path.exists() or (path.is_file() and path.read_bytes() == files[name])
+        if not is_free or not _is_inside(directory, name):
+            raise GlassraftError(f"cannot write {path}: it is not part of an earlier build; move it away")
+    _write_file_list(directory, previous | files.keys())  # If this build is interrupted, the next one can clean up.
+    # The page comes last, so that a visitor never gets a page whose files are missing.
+    write_files(directory, dict(sorted(files.items(), key=lambda item: item[0] == "index.html")))
+    for name in previous - files.keys():
+        (directory / name).unlink(missing_ok=True)
+        for parent in Path(name).parents[:-1]:
+            with contextlib.suppress(OSError):
+                (directory / parent).rmdir()  # This fails unless the directory is empty.
+    _write_file_list(directory, files.keys())
+
+
+def _is_inside(directory: Path, name: str) -> bool:
+    return directory.resolve() in (directory / name).resolve().parents
+
+
+def _write_file_list(directory: Path, names: Collection[str]) -> None:
+    write_files(directory, {FILE_LIST: json.dumps(sorted(names), indent=0).encode()})

@@ -11,8 +11,7 @@ from typing import Any, Final
 from urllib.parse import quote, unquote
 
 from glassraft.errors import GlassraftError
-from glassraft.site.build import CONTENT_SECURITY_POLICY
-from glassraft.site.output_directory import FILE_LIST
+from glassraft.site.build import CONTENT_SECURITY_POLICY, FILE_LIST
 from glassraft.util.console import quote_command
 
 HOST: Final = "127.0.0.1"

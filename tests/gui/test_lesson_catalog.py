@@ -13,7 +13,6 @@ from glassraft.gui.lesson_catalog import (
     LESSONS_CHAPTER_TITLE,
     RAFT_PAPER_CHAPTER_TITLE,
     CatalogEntry,
-    find_lesson_number_and_title,
     read_chapters,
     read_lessons,
 )
@@ -33,11 +32,6 @@ def test_catalog_lists_every_scenario_with_unique_title_per_chapter() -> None:
         assert max(len(lesson.title) for lesson in lessons) <= 125
     assert all(lesson.has_broken_rule for lesson in found[BROKEN_RULES_CHAPTER_TITLE])
     assert not any(lesson.lesson_number or lesson.has_broken_rule for lesson in found[RAFT_PAPER_CHAPTER_TITLE])
-
-
-def test_lesson_id_gives_the_number_and_title_that_learners_see() -> None:
-    assert find_lesson_number_and_title(3) == (2, "Log replication")
-    assert find_lesson_number_and_title(999) is None
 
 
 def test_lesson_numbers_are_sorted_and_leave_room_for_users() -> None:

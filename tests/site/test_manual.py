@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from glassraft.site.__main__ import create_parser
-from glassraft.site.app import address, run_files, script_limits
+from glassraft.site.app import address, opened_files, script_limits
 from tests.support.fake_page import FakePage
 from tests.support.scripts import ROOT
 
@@ -45,4 +45,4 @@ def test_sidebar_headings_get_a_level_and_wide_content_a_tab_stop(monkeypatch: p
 def test_limits_are_current() -> None:
     assert f"{address.MAX_FRAGMENT_LENGTH:,} characters" in MANUAL
     assert f"{script_limits.MAX_LINES:,} lines and {script_limits.MAX_NODES} nodes" in MANUAL
-    assert f"{run_files.MAX_RUN_BYTES // 10**6} MB of events" in MANUAL
+    assert f"{opened_files.MAX_RUN_BYTES // 10**6} MB of events" in MANUAL

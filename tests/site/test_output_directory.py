@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from glassraft.errors import GlassraftError
+from glassraft.site.build import FILE_LIST, write_site
 from glassraft.site.build_cache import read_files, write_files
-from glassraft.site.output_directory import FILE_LIST, write_site
 
 
 def contents(directory: Path) -> dict[str, bytes]:

@@ -9,9 +9,9 @@ from collections.abc import Mapping
 
 import pytest
 
-from glassraft.gui.event_sources.run_archive import pack_run_archive
+from glassraft.gui.event_sources.recorded_runs import pack_run_archive
 from glassraft.gui.scenario_files import record_scenario
-from glassraft.site.app import run_files
+from glassraft.site.app import opened_files
 from glassraft.site.app.places import ROOT
 from tests.site.visitor import PAUSED_PLAYGROUND, visit
 
@@ -100,7 +100,7 @@ LARGE = b"\n" * 200_000
     ],
 )
 def test_bad_files_are_explained_and_the_window_stays(monkeypatch, files, reason):
-    monkeypatch.setattr(run_files, "MAX_RUN_BYTES", 100_000)
+    monkeypatch.setattr(opened_files, "MAX_RUN_BYTES", 100_000)
     with visit("playground") as visitor:
         visitor.choose_files(files)
         assert reason in visitor.message

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.site.__main__ import main
-from glassraft.site.output_directory import write_site
+from glassraft.site.build import write_site
 from glassraft.site.serve import SiteServer
 from tests.support.site import serve_site
 

@@ -16,8 +16,7 @@ from glassraft.events.background_reader import read_events_in_background
 from glassraft.events.launcher_log import merge_with_launcher_events
 from glassraft.events.rotating_log_files import find_event_files
 from glassraft.gui.event_sources.lazy_event_batch_parsing import UnparsedEventBatch
-from glassraft.gui.event_sources.recorded_runs import align_send_times
-from glassraft.gui.event_sources.run_archive import unpack_run_archive
+from glassraft.gui.event_sources.recorded_runs import align_send_times, unpack_run_archive
 from glassraft.util.non_raising_logging import log_warning
 
 ConnectionState = Literal["running", "closed", "refusing", "silent", "unreachable"]

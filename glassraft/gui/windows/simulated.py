@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
-from glassraft.gui.surface import Surface, WindowKind, WindowRequest
+from glassraft.gui.surface import Surface, WindowRequest
 from glassraft.gui.windows.base import Window
 from glassraft.learning.progress import LearnerProgress
 from glassraft.util.suggested_commands import format_command
@@ -17,8 +17,6 @@ from glassraft.util.suggested_commands import format_command
 if TYPE_CHECKING:
     from glassraft.gui.windows.main import MainWindow
     from glassraft.gui.windows.playground import PlaygroundWindow
-
-SIMULATED_WINDOW_KINDS: Final[tuple[WindowKind, ...]] = ("course", "lesson", "quiz", "playground", "scenario")
 
 DEFAULT_PLAYGROUND_NODES: Final = 5
 

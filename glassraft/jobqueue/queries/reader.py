@@ -7,18 +7,19 @@ verifies their checksums and raises `DamagedPayload` on a mismatch.
 
 import json
 import sqlite3
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from json.encoder import encode_basestring_ascii as quote
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids, payload_checksums
-from glassraft.jobqueue.canonical_json import parse
+from glassraft.jobqueue.canonical_json import encode_json_without_validation, parse
 from glassraft.jobqueue.job_row_lookup import JOB_STATES_SQL, fetch_job_rows, rows_as_dicts
 from glassraft.jobqueue.machine.jobs import history
 from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS, JobRateCounter
 from glassraft.jobqueue.machine.schema import SELECT_LATER_JOBS_PRUNE_TIME_SQL, USES_LATER_JOBS_PRUNE_TIME_SQL
-from glassraft.jobqueue.queries import claimed_jobs, job_batches, job_search, schedules
+from glassraft.jobqueue.queries import job_batches, job_search, schedules
 from glassraft.jobqueue.queries import queues as queue_reader
 from glassraft.jobqueue.states import FINISHED_STATES, READY, RUNNING, STATES, SUCCEEDED
 from glassraft.jobqueue.validators import MAX_TIMESTAMP_MS, check_name, int_validator
@@ -72,6 +73,14 @@ _QUERIES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {
     "batch": ("SELECT 1 FROM batches INDEXED BY batches_by_name WHERE name = :name",),
     "schedule": ("SELECT 1 FROM schedules WHERE name = :name",),
 }
+
+
+CLAIMED_JOBS_SQL: Final = (
+    "SELECT id, token, lease_until_ms, task, args, kwargs, checksum, linked, trace, queue, attempt, failures,"
+    " coalesce(nullif(attempts_allowed, 0), max_attempts), releases, priority, submitted_ms, timeout_ms, lease_ms,"
+    " deadline_ms"
+    " FROM jobs LEFT JOIN arguments ON arguments.job = jobs.id WHERE id IN ({}) ORDER BY id"
+)
 
 
 class QueueReader:
@@ -292,9 +301,7 @@ class QueueReader:
         """
         with self.read_transaction():
             _, _, gap_ms = self._connection.execute(APPLIED_INDEX_AND_TIME_SQL).fetchone()
-            return claimed_jobs.encode_claimed_jobs(
-                self._connection, tokens, prefetched, gap_ms, self._read_job_dependency_ids
-            )
+            return encode_claimed_jobs(self._connection, tokens, prefetched, gap_ms, self._read_job_dependency_ids)
 
     def get_claimed_jobs(self, numbers: Sequence[int]) -> Sequence[dict[str, Any]]:
         """Return the result of `encode_claimed_jobs` as dictionaries, for whichever leases the jobs have."""
@@ -319,3 +326,45 @@ def is_name_stored(connection: sqlite3.Connection, kind: str, name: str, queue: 
     """Return whether an object of this kind has exactly this name. Keys and partition limits belong to `queue`."""
     values = {"name": name, "queue": queue}
     return any(connection.execute(f"{query} LIMIT 1", values).fetchone() for query in _QUERIES_BY_KIND[kind])
+
+
+def encode_claimed_jobs(
+    connection: sqlite3.Connection,
+    tokens: Mapping[int, int | None],
+    prefetched: Collection[int],
+    lease_gap_ms: int,
+    read_dependency_ids: Callable[[int], Sequence[str]],
+) -> str:
+    """Return the canonical JSON list that `QueueReader.encode_claimed_jobs` describes.
+
+    The leader builds it inside the Raft loop, for up to 1,000 jobs at once. The stored arguments are canonical JSON
+    already, so they are inserted as they are, which takes a third of the time of parsing and encoding them again.
+    """
+    rows = {row[0]: row for row in fetch_job_rows(connection.execute, CLAIMED_JOBS_SQL, list(tokens))}
+    encoded = []
+    for number, expected_token in tokens.items():
+        if number not in rows:
+            continue
+        _, token, until_ms, task, args, kwargs, checksum, linked, trace, queue, *numbers = rows[number]
+        if until_ms is None or expected_token not in (token, None):
+            continue
+        attempt, failures, max_attempts, releases, priority, submitted_ms, timeout_ms, lease_ms, deadline_ms = numbers
+        payload_checksums.verify_arguments(number, task, args, kwargs, checksum)
+        if checksum is None:  # An older release wrote the row, so only parsing shows that the text is intact.
+            parse(args), parse(kwargs)
+        after = encode_json_without_validation(read_dependency_ids(number)) if linked else "[]"
+        prefetched_member = '"prefetched":true,' if number in prefetched else ""
+        trace_member = "" if trace is None else f',"trace":{encode_json_without_validation(parse(trace))}'
+        encoded.append(
+            f'{{"after":{after},"args":{args},"attempt":{attempt},"deadline_ms":{_or_null(deadline_ms)},'
+            f'"failures":{failures},"id":"{ids.format_job_id(number)}","kwargs":{kwargs},'
+            f'"lease_ms":{_or_null(lease_ms)},"lease_until_ms":{until_ms + lease_gap_ms},'
+            f'"max_attempts":{max_attempts},{prefetched_member}"priority":{priority},"queue":{quote(queue)},'
+            f'"releases":{releases},"submitted_ms":{submitted_ms},"task":{quote(task)},'
+            f'"timeout_ms":{_or_null(timeout_ms)},"token":{token}{trace_member}}}'
+        )
+    return f"[{','.join(encoded)}]"
+
+
+def _or_null(value: int | None) -> int | str:
+    return "null" if value is None else value

@@ -2,9 +2,8 @@
 
 from typing import NamedTuple
 
-from glassraft.site.app.appearance import Appearance
 from glassraft.site.app.bridge import Bridge, Host
-from glassraft.site.app.html_parts import HtmlParts
+from glassraft.site.app.html_parts import Appearance, HtmlParts
 from glassraft.site.app.inspection import Inspector
 from glassraft.site.app.lab import Lab
 from glassraft.site.app.router import Router

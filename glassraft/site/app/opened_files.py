@@ -1,21 +1,32 @@
 """Files that the user chooses or drops on the page. The other end is `static/run_files.js`.
 
 A scenario script becomes a playground's link. Any other files must be a recorded run, which no link can hold.
+Of a packed run, only the event files are kept. The program inside it is never extracted, let alone run.
 """
 
 import base64
+import gzip
+import io
 import json
-from collections.abc import Callable
-from typing import Final
+import tempfile
+import zipfile
+import zlib
+from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path, PurePosixPath
+from typing import IO, Final
 
 from glassraft.errors import GlassraftError
-from glassraft.gui.surface import WindowRequest
+from glassraft.events.background_reader import MIN_LOG_BYTES_FOR_CHILD_PROCESS
+from glassraft.events.rotating_log_files import find_event_files, is_event_file
+from glassraft.gui.controllers.base import ReadOnlyClusterControls
+from glassraft.gui.drawing.theme import Theme
+from glassraft.gui.event_sources.base import RecordedEventSource
+from glassraft.gui.surface import Surface, WindowRequest
+from glassraft.gui.windows.main import MainWindow
 from glassraft.simulation.scenario import parse_transcript, split_by_cluster
 from glassraft.site.app.address import Address, LinkError
 from glassraft.site.app.bridge import Message
 from glassraft.site.app.places import address_of_request
-from glassraft.site.app.recorded_run import RecordedRun
-from glassraft.site.app.run_files import RunTooLarge
 from glassraft.util.plurals import format_count
 from glassraft.util.suggested_commands import format_command
 
@@ -24,6 +35,62 @@ MAX_SCRIPT_FILE_BYTES: Final = 1_000_000
 
 ShowMessage = Callable[[str, str], None]
 """Shows a message and a command."""
+
+
+MAX_RUN_BYTES: Final = MIN_LOG_BYTES_FOR_CHILD_PROCESS
+"""The size that the events must stay below, uncompressed. A larger run is read by a second process."""
+
+MAX_EVENT_FILES: Final = 200
+MAX_NODES: Final = 15
+
+_ZIP_MAGIC: Final = b"PK"
+_GZIP_MAGIC: Final = b"\x1f\x8b"
+
+
+class RecordedRun:
+    """The event files among `files`, kept until `close` is called. Raises `GlassraftError`."""
+
+    def __init__(self, name: str, files: Iterable[tuple[str, bytes]]) -> None:
+        self.name, self._files = name, tempfile.TemporaryDirectory(prefix="glassraft-run-")
+        try:
+            write_event_files(files, Path(self._files.name))
+            self._source = RecordedEventSource(Path(self._files.name))
+        except GlassraftError as error:
+            self._files.cleanup()
+            error.args = (str(error).replace(self._files.name, "it"),)
+            raise
+
+    def close(self) -> None:
+        self._files.cleanup()
+
+    def create_window(self, surface: Surface, theme: Theme, on_error: Callable[[GlassraftError], None]) -> MainWindow:
+        """Return a window for the run. If its events turn out to be unusable, the window calls `on_error`."""
+        label, source = f"recorded in {self.name}", self._source
+        controls = ReadOnlyClusterControls("this is a recorded run")
+        window = _UntrustedRunWindow(
+            f"Glassraft: {label}", source.ids, controls, source, label, theme=theme, surface=surface
+        )
+        window.on_error = on_error
+        return window
+
+
+class _UntrustedRunWindow(MainWindow):
+    """A window that gives up on events that it cannot replay, instead of failing again in every frame."""
+
+    on_error: Callable[[GlassraftError], None]
+
+    def lay_out_panels(self) -> None:
+        if len(self.model.node_ids) > MAX_NODES:
+            raise RunTooLarge(f"{MAX_NODES} nodes")
+        super().lay_out_panels()
+
+    def _continue_drawing_frame(self) -> None:
+        try:
+            super()._continue_drawing_frame()
+        except RunTooLarge as error:
+            self.on_error(error)
+        except (LookupError, TypeError, ValueError, AttributeError, ArithmeticError) as error:
+            self.on_error(GlassraftError(f"one of its events is malformed ({type(error).__name__}: {error})"))
 
 
 def open_files(message: Message, show_message: ShowMessage) -> Address | RecordedRun | None:
@@ -66,3 +133,63 @@ def _address_of_script(data: bytes) -> Address:
     if not lines:
         raise GlassraftError("it is empty")
     return address_of_request(WindowRequest("playground", script="\n".join(lines)))
+
+
+class RunTooLarge(GlassraftError):
+    """A recorded run exceeds what the browser opens. The desktop window has no such limits."""
+
+    def __init__(self, what: str = f"{MAX_RUN_BYTES // 1_000_000} MB of events") -> None:
+        super().__init__(f"it has more than {what}, which is the limit in a browser")
+
+
+def write_event_files(files: Iterable[tuple[str, bytes]], directory: Path) -> None:
+    """Write the event files in `files`, given as names and contents, to `directory`. Raise `GlassraftError`."""
+    room = MAX_RUN_BYTES
+    try:
+        for count, (name, stream) in enumerate(_open_event_files(files), 1):
+            if count > MAX_EVENT_FILES:
+                raise RunTooLarge(f"{MAX_EVENT_FILES} event files")
+            data = _read_below(stream, room)
+            while data.startswith(_GZIP_MAGIC):  # The reader would decompress it, whatever its name.
+                room -= len(data) + 1_000
+                data = _read_below(gzip.GzipFile(fileobj=io.BytesIO(data)), room)
+            room -= len(data)
+            path = directory / name.removesuffix(".gz")
+            if path.exists():
+                raise GlassraftError(f"it has two files named {path.name}; open one run at a time")
+            path.write_bytes(data)
+    except (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, OSError, ValueError) as error:
+        raise GlassraftError(f"it is truncated or damaged ({error})") from error
+    node_count = len(find_event_files(directory))
+    if not node_count:
+        raise GlassraftError("it has no event files; choose a packed run, or the files node-1.jsonl, ... of a run")
+    if node_count > MAX_NODES:
+        raise RunTooLarge(f"{MAX_NODES} nodes")
+
+
+def _open_event_files(files: Iterable[tuple[str, bytes]]) -> Iterator[tuple[str, IO[bytes]]]:
+    for name, data in files:
+        if is_event_file(name):
+            yield name, io.BytesIO(data)
+        elif data.startswith(_ZIP_MAGIC) or zipfile.is_zipfile(io.BytesIO(data)):
+            yield from _open_archive_members(data)
+
+
+def _open_archive_members(data: bytes) -> Iterator[tuple[str, IO[bytes]]]:
+    with zipfile.ZipFile(io.BytesIO(data)) as archive:
+        for member in archive.infolist():
+            name = PurePosixPath(member.filename).name
+            if not is_event_file(name):
+                continue
+            # `zipfile` limits how much it decompresses at a time only for these methods.
+            if member.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
+                raise GlassraftError(f"its {name} is not compressed with Deflate; unpack the archive first")
+            with archive.open(member) as stream:
+                yield name, stream
+
+
+def _read_below(stream: IO[bytes] | gzip.GzipFile, limit: int) -> bytes:
+    data = stream.read(max(0, limit))
+    if len(data) >= limit:
+        raise RunTooLarge
+    return data

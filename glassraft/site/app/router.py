@@ -20,7 +20,7 @@ from glassraft.site.app.surface import BrowserSurface
 from glassraft.util.suggested_commands import format_command
 
 if TYPE_CHECKING:
-    from glassraft.site.app.recorded_run import RecordedRun
+    from glassraft.site.app.opened_files import RecordedRun
 
 HistoryAction = Literal["push", "replace", "keep"]
 """The effect on the page's history: add an entry, change the current one, or leave the address as it is."""

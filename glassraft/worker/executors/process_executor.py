@@ -8,14 +8,18 @@ from typing import Final
 from glassraft.tasks.invocation import AttemptOutcome
 from glassraft.util.available_cpus import count_available_cpus
 from glassraft.worker.executors.async_job_process import AsyncJobProcess
-from glassraft.worker.executors.base import ABORTED_BEFORE_START_OUTCOME, JobProcessSetup, OutcomeListener
+from glassraft.worker.executors.base import (
+    ABORTED_BEFORE_START_OUTCOME,
+    JobProcessSetup,
+    JobThreadPool,
+    OutcomeListener,
+)
 from glassraft.worker.executors.child_processes import (
     EXIT_TIMEOUT_S,
     ORDERLY_EXIT_TIMEOUT_S,
     ProcessDied,
     ProcessStartError,
 )
-from glassraft.worker.executors.elastic_thread_pool import JobThreadPool
 from glassraft.worker.executors.sync_job_process import SyncJobProcess
 from glassraft.worker.job_attempt_tracking import Attempt
 from glassraft.worker.queue_client_interface import LOGGER

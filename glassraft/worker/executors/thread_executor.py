@@ -15,9 +15,9 @@ from glassraft.worker.executors.base import (
     ABORTED_BEFORE_START_OUTCOME,
     InProcessJobHandle,
     JobProcessSetup,
+    JobThreadPool,
     OutcomeListener,
 )
-from glassraft.worker.executors.elastic_thread_pool import JobThreadPool
 from glassraft.worker.executors.event_loop import BlockedLoopReporter, EventLoopThread
 from glassraft.worker.job_attempt_tracking import Attempt
 
