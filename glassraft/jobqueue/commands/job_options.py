@@ -142,7 +142,7 @@ class JobOption(NamedTuple):
     kind: Literal["name", "integer", "duration", "timestamp", "choice", "list", "json", "job"]
     help: str
     default: str = ""
-    """What applies if the option is omitted, for the help."""
+    """The default, as the help describes it."""
     range: tuple[int, int] = (0, MAX_DURATION_MS)
     """The minimum and maximum of an integer, or of a duration in milliseconds."""
     choices: tuple[str, ...] = ()
