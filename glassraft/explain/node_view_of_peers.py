@@ -1,4 +1,4 @@
-"""What a node knows about its peers, why it cannot reach one (§5.5), and how majorities overlap (§5.4.3)."""
+"""A node's knowledge of its peers, why it cannot reach one (§5.5), and the overlap of majorities (§5.4.3)."""
 
 from typing import NamedTuple
 

@@ -76,7 +76,7 @@ class ClientCredentials:
         return len(self._tokens())
 
     def authorization_header(self, index: int = 0) -> bytes:
-        """Return the Authorization header for the secret at `index`, or b"" if there are no secrets.
+        """Return the Authorization header for the secret at `index`, or b"" if no secret is set.
 
         An index past the last secret wraps around to the first.
         """
