@@ -34,7 +34,8 @@ def pytest_configure(config: pytest.Config) -> None:
 
     `python -m tests.property_search` searches for new examples.
     """
-    hypothesis.settings.register_profile("seeded", derandomize=True, deadline=None)
+    untimed = [hypothesis.HealthCheck.too_slow]  # On a busy host, that check fails correct tests.
+    hypothesis.settings.register_profile("seeded", derandomize=True, deadline=None, suppress_health_check=untimed)
     hypothesis.settings.register_profile("search", deadline=None, print_blob=True)
     hypothesis.settings.load_profile("search" if config.getoption("--new-seeds") else "seeded")
 

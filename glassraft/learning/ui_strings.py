@@ -78,7 +78,7 @@ SEARCH_PROMPT: Final = "Search by lesson number, topic or term"
 SEARCH_NO_RESULTS_MESSAGE: Final = "Nothing matches. Try a lesson number, or a term such as commitIndex."
 SEARCH_LESSONS_HEADING: Final = "Lessons"
 GLOSSARY_TITLE: Final = "Glossary"
-GLOSSARY_DESCRIPTION: Final = "Click a term to find the lessons that use it."
+GLOSSARY_DESCRIPTION: Final = "Choose a term to find the lessons that use it."
 
 LESSON_HEADING: Final = "Lesson {number}"
 

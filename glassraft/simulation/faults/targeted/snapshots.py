@@ -96,7 +96,10 @@ def _is_verifying_snapshot(node: Node) -> bool:
 
 
 def _reply_could_advance_commit_index(message: Message, leader: Node, returning: Node, last_index: int) -> bool:
-    """Return True if a reply could advance the commit index, and the restarted follower can catch up without it."""
+    """Return True if a reply could advance the commit index.
+
+    It counts only if the restarted follower can catch up without it.
+    """
     if not isinstance(message, AppendEntriesReply) or message.receiver != leader.id:
         return False
     return message.sender != returning.id or message.match_index > last_index
