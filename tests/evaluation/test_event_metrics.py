@@ -25,7 +25,8 @@ def send(node: int, at: float, id: str, kind: str = "AppendEntries") -> dict[str
 
 
 def receive(node: int, at: float, id: str, kind: str = "AppendEntries") -> dict[str, object]:
-    return make_event(node, at, "receive", kind=kind, id=id, sent=1, sent_ts=1000.0 + at - 0.001, **{"from": 1})
+    sender = {"from": 1, "sent": 1, "sent_ts": 1000.0 + at - 0.001}
+    return make_event(node, at, "receive", kind=kind, id=id, clock=2, **sender)
 
 
 def becomes_leader(node: int = 1, at: float = 0.0) -> dict[str, object]:

@@ -1,5 +1,6 @@
 """Tests of the simple view: its few controls, its summary, and the parts that a lesson reveals step by step."""
 
+import math
 import re
 from contextlib import ExitStack, closing
 from itertools import combinations, groupby
@@ -238,7 +239,7 @@ def depose_leader(*, is_leader_silent):
     script.set_term(1, 2)
     script.write(1, "role", "term_is_newer", role="follower", was="leader", leader_id=None)
     model = ClusterModel(MEMBERS)
-    model.load_recorded_events(iter(script.events))
+    assert model.load_recorded_events(iter(script.events), budget_s=math.inf)
     return summarise(model, model.sentences).explanation
 
 

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from glassraft.events import Fold, read_all, validate_event
+from glassraft.simulation.random_world import RandomWorld
 from glassraft.simulation.single_run import simulate
-from glassraft.simulation.world import world as worlds
 from glassraft.simulation.world.node import Node
 
 
@@ -16,11 +16,11 @@ def test_event_files_match_schema_and_replay_to_final_state(
 ) -> None:
     final_states: dict[int, tuple[int, int, int, str]] = {}
 
-    def record_state(world: worlds.RandomWorld, node: Node) -> None:
+    def record_state(world: RandomWorld, node: Node) -> None:
         server = node.server
         final_states[node.id] = (server.current_term, server.commit_index, server.log.last_index, server.role)
 
-    monkeypatch.setattr(worlds.RandomWorld, "on_raft_loop_finished", record_state)
+    monkeypatch.setattr(RandomWorld, "on_raft_loop_finished", record_state)
     simulate(seed, record=tmp_path)
     fold = Fold()
     for event in read_all(tmp_path):

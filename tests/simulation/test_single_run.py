@@ -218,12 +218,12 @@ def test_run_does_not_end_while_job_may_still_be_committed() -> None:
         scenario.run(line)
     world = scenario.world
     assert not world.queue_checks.unfinished_count
-    assert not single_run._all_jobs_finished(world)
+    assert single_run._has_uncommitted_entries(world)
     for line in ("crash n1", "heal"):
         scenario.run(line)
-    assert not single_run._all_jobs_finished(world)  # n1 may be elected again.
+    assert single_run._has_uncommitted_entries(world)  # n1 may be elected again.
     scenario.run("timeout n2")  # n2 commits another entry at that index.
-    assert single_run._all_jobs_finished(world)
+    assert not single_run._has_uncommitted_entries(world)
     scenario.close()
 
 
