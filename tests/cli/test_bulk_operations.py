@@ -11,6 +11,7 @@ from glassraft.cli.format import batches
 from tests.conftest import MakeCluster
 
 
+@pytest.mark.thorough
 def test_jobs_are_cancelled_retried_and_purged_by_filter(make_cluster: MakeCluster, call: Any) -> None:
     target = ("--cluster", make_cluster(1).config.path)
     assert call("batches", "open", "night", *target)[0] == 0

@@ -170,6 +170,7 @@ def test_submit_validates_arguments_against_tasks_file(tmp_path: Path) -> None:
         assert "missing a required argument: 'year'; the task's signature is weekly(year: int)" in process.stderr
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("text", "complaint"),
     [

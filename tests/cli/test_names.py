@@ -278,6 +278,7 @@ def create_objects_before_upgrade(queue: JobQueue, name: str) -> str:
         return create_objects(queue, name)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("use", "variant"),
     [

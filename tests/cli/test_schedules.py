@@ -13,6 +13,7 @@ from glassraft.client.client import JobQueue
 from tests.conftest import MakeCluster
 
 
+@pytest.mark.thorough
 def test_schedules_are_added_shown_run_and_dropped(
     make_cluster: MakeCluster, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

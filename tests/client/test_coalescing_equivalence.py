@@ -172,6 +172,7 @@ def assert_equivalent(calls: Sequence[Call]) -> None:
         assert state == final_state(queue)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("make_call", "seed"),
     [

@@ -19,6 +19,8 @@ from tests.support.forks import run_in_fork
 from tests.support.requirements import skip_or_fail
 from tests.support.scripts import run_script
 
+pytestmark = pytest.mark.thorough
+
 GREENLETS = 4
 PATCH = "from gevent import monkey; monkey.patch_all()"
 RUN_IN_GREENLETS = f"""

@@ -15,7 +15,7 @@ from tests.cluster.conftest import MakeConfig, RunCluster
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import Cluster, eventually
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="looks for processes in /proc")
+pytestmark = [pytest.mark.thorough, pytest.mark.skipif(sys.platform != "linux", reason="looks for processes in /proc")]
 
 
 def test_five_nodes_elect_a_leader(make_config: MakeConfig, run_cluster: RunCluster) -> None:
@@ -68,7 +68,6 @@ def test_repeated_signal_stops_all_nodes(make_config: MakeConfig, run_cluster: R
     assert not any(is_running(pid) for pid in nodes)
 
 
-@pytest.mark.thorough
 def test_sigkill_leaves_no_orphans_even_if_node_is_paused(make_config: MakeConfig, run_cluster: RunCluster) -> None:
     """The worker must exit too, even while it is running a job."""
     config = make_config(3)
@@ -85,7 +84,6 @@ def test_sigkill_leaves_no_orphans_even_if_node_is_paused(make_config: MakeConfi
     eventually(lambda: not any(is_running(pid) for pid in started))
 
 
-@pytest.mark.thorough
 def test_worker_runs_jobs_and_is_restarted_after_kill(make_config: MakeConfig, run_cluster: RunCluster) -> None:
     config = make_config(3)
     process = run_cluster(config)
@@ -117,7 +115,6 @@ def test_externally_killed_node_is_reported_and_not_restarted(make_config: MakeC
     assert len(process.descendants()) == 2
 
 
-@pytest.mark.thorough
 def test_loss_of_quorum_is_reported(make_config: MakeConfig, run_cluster: RunCluster) -> None:
     process = run_cluster(make_config(3), "--no-worker")
     process.wait_for_leader()
@@ -199,14 +196,12 @@ def test_remote_address_fails_with_advice_to_run_node_py(make_config: MakeConfig
     assert "run python node.py --id N on each" in process.lines[-1]
 
 
-@pytest.mark.thorough
 def test_even_node_count_prints_warning(make_config: MakeConfig, run_cluster: RunCluster) -> None:
     process = run_cluster(make_config(3), "--nodes", "2", "--no-worker")
     process.wait_for_line("^Warning: 2 nodes tolerate no more failures than 1")
     process.wait_for_leader()
 
 
-@pytest.mark.thorough
 def test_restart_requires_same_node_count(make_config: MakeConfig, run_cluster: RunCluster) -> None:
     config = make_config(5)
     first = run_cluster(config, "--no-worker")
@@ -220,7 +215,6 @@ def test_restart_requires_same_node_count(make_config: MakeConfig, run_cluster: 
     run_cluster(config, "--no-worker").wait_for_leader()
 
 
-@pytest.mark.thorough
 def test_fresh_allows_new_node_count_and_keeps_unrelated_files(
     make_config: MakeConfig, run_cluster: RunCluster, tmp_path: Path
 ) -> None:
@@ -236,7 +230,6 @@ def test_fresh_allows_new_node_count_and_keeps_unrelated_files(
     assert not config.raft_file(3).exists()
 
 
-@pytest.mark.thorough
 def test_cluster_starts_only_if_majority_still_has_its_files(make_config: MakeConfig, run_cluster: RunCluster) -> None:
     config = make_config(3)
     first = run_cluster(config, "--no-worker")
@@ -264,7 +257,6 @@ def test_missing_display_falls_back_to_headless(make_config: MakeConfig, run_clu
     eventually(lambda: "n1 is the leader in term 1." in process.lines)
 
 
-@pytest.mark.thorough
 def test_signal_closes_window_and_stops_every_node(
     make_config: MakeConfig, run_cluster: RunCluster, display: str
 ) -> None:
@@ -277,7 +269,6 @@ def test_signal_closes_window_and_stops_every_node(
     assert not any("without" in line for line in process.lines)
 
 
-@pytest.mark.thorough
 def test_tasks_option_loads_user_tasks_into_worker(
     make_config: MakeConfig, run_cluster: RunCluster, tmp_path: Path
 ) -> None:

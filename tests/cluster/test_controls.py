@@ -16,6 +16,8 @@ from glassraft.rpc.xmlrpc_faults import Fault
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import Cluster, eventually
 
+pytestmark = pytest.mark.thorough
+
 
 def test_controls_kill_and_restart_node(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
@@ -87,7 +89,6 @@ def messages_between(
     return [each for each in messages if each.src in senders and each.dst in receivers]
 
 
-@pytest.mark.thorough
 def test_link_delay_loss_and_one_way_cut_take_effect_and_heal(make_cluster: MakeCluster) -> None:
     """The faults apply to the links of two nodes, and the test passes whichever of the two is the leader."""
     cluster = make_cluster(5, allow_faults=True, heartbeat_ms=20, election_timeout_ms=(1_000, 1_500))
@@ -128,7 +129,6 @@ def test_link_delay_loss_and_one_way_cut_take_effect_and_heal(make_cluster: Make
     assert all(state["role"] in ("leader", "follower") for state in agreed.values())
 
 
-@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows cannot pause a process")
 def test_paused_node_does_not_prevent_healing_other_links(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, allow_faults=True)

@@ -2,10 +2,13 @@
 
 import json
 
+import pytest
+
 from tests.cluster.test_stock_client import StdlibClient
 from tests.conftest import MakeCluster
 
 
+@pytest.mark.thorough
 def test_lease_reads_work_before_and_after_leadership_transfer(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, raft={"lease_reads": True})
     with StdlibClient(cluster) as client:

@@ -182,6 +182,7 @@ def test_cli_lists_and_removes_members_and_removal_survives_restart(
     assert len(restarted.descendants()) == 2
 
 
+@pytest.mark.thorough
 def test_leader_watch_learns_voters_from_cluster(make_cluster: MakeCluster) -> None:
     """The watcher's configuration lists only two of the three voters, so it must learn the third from the cluster."""
     cluster = make_cluster(3)

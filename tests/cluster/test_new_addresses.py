@@ -18,6 +18,8 @@ from tests.node.conftest import RunNode
 from tests.node.node_process import NodeProcess
 from tests.support.live_cluster import PortAllocator, eventually, write_config
 
+pytestmark = pytest.mark.thorough
+
 
 def list_job_ids(config: Config) -> set[str]:
     with JobQueue(config.path) as queue:
@@ -35,7 +37,7 @@ def as_text(config: Config) -> dict[str, str]:
     return {str(node.id): str(node) for node in config.nodes}
 
 
-@pytest.mark.parametrize("from_snapshot", [False, pytest.param(True, marks=pytest.mark.thorough)])
+@pytest.mark.parametrize("from_snapshot", [False, True])
 def test_all_addresses_change_while_one_node_lags(
     make_cluster: MakeCluster, run_node: RunNode, ports: PortAllocator, from_snapshot: bool
 ) -> None:
@@ -82,7 +84,6 @@ def test_all_addresses_change_while_one_node_lags(
     assert list_job_ids(grown) == jobs
 
 
-@pytest.mark.thorough
 def test_local_cluster_moves_to_other_ports_with_one_damaged_node(
     make_config: MakeConfig, run_cluster: RunCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:

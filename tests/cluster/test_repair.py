@@ -132,7 +132,10 @@ def restart_as_leader(cluster: Cluster, id: int) -> None:
     eventually(lambda: cluster.leader().id == id or not call(cluster, cluster.leader().id, "TransferLeadership", id))
 
 
-pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="the tests stop nodes with SIGTERM")
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.skipif(sys.platform == "win32", reason="the tests stop nodes with SIGTERM"),
+]
 
 
 def test_node_with_damaged_raft_file_waits_for_majority_and_then_rejoins(make_cluster: MakeCluster) -> None:
@@ -256,7 +259,6 @@ def test_leader_changes_membership_only_for_node_that_confirms(make_cluster: Mak
     assert call(cluster, leader, "Rejoin", cluster_id, follower, "", "status")["voters"] == [1, 2, 3]
 
 
-@pytest.mark.thorough
 def test_removed_node_rejoins_only_if_started_with_join(make_cluster: MakeCluster, run_node: RunNode) -> None:
     cluster = make_cluster(3, **STABLE_LEADER)
     job = submit(cluster)
@@ -304,7 +306,6 @@ sys.exit(node.main())
 """
 
 
-@pytest.mark.thorough
 def test_repair_resumes_after_kill_at_every_step(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     job = submit(cluster)
@@ -320,7 +321,6 @@ def test_repair_resumes_after_kill_at_every_step(make_cluster: MakeCluster) -> N
     assert local_arguments(cluster, 3, job) == [PAYLOAD]
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("stage", ["joining", "learner"])
 def test_removal_of_rejoining_node_ends_repair(make_cluster: MakeCluster, stage: RepairStage) -> None:
     cluster = make_cluster(3, **STABLE_LEADER)
@@ -343,7 +343,6 @@ def test_removal_of_rejoining_node_ends_repair(make_cluster: MakeCluster, stage:
     assert (state["members"], state["learners"]) == ([1, 2], [])
 
 
-@pytest.mark.thorough
 def test_two_of_five_nodes_rejoin_at_once(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(5, limits=SHORT_LOG)
     job = submit(cluster, more_jobs=40)
@@ -358,7 +357,6 @@ def test_two_of_five_nodes_rejoin_at_once(make_cluster: MakeCluster) -> None:
             assert local_arguments(cluster, id, job) == [PAYLOAD]
 
 
-@pytest.mark.thorough
 def test_node_stops_after_three_repairs_in_a_day(make_cluster: MakeCluster, run_node: RunNode) -> None:
     cluster = make_cluster(3)
     submit(cluster)
@@ -373,7 +371,6 @@ def test_node_stops_after_three_repairs_in_a_day(make_cluster: MakeCluster, run_
     assert (status, "the disk keeps failing" in errors) == (2, True)
 
 
-@pytest.mark.thorough
 def test_node_that_returns_with_older_files_is_told_by_leader_and_rejoins(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, **STABLE_LEADER)
     id, data = cluster.followers(cluster.leader().id)[0], cluster.config.folders.data
@@ -389,7 +386,6 @@ def test_node_that_returns_with_older_files_is_told_by_leader_and_rejoins(make_c
     assert local_arguments(cluster, id, job) == [PAYLOAD]
 
 
-@pytest.mark.thorough
 @pytest.mark.skipif(shutil.which("openssl") is None, reason="needs openssl")
 def test_repair_works_with_secrets_and_tls(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, start=False, secrets="secrets.json", tls="tls")

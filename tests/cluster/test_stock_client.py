@@ -11,6 +11,8 @@ from glassraft.rpc.xmlrpc_faults import Fault
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import Cluster
 
+pytestmark = pytest.mark.thorough
+
 LEASE_MS = 30_000
 
 

@@ -17,6 +17,8 @@ from glassraft.supervisor import fetch_node_status, wait_for_leader
 from glassraft.supervisor.admin_client import add_server, remove_server, transfer_leadership
 from tests.support.live_cluster import eventually, write_config
 
+pytestmark = pytest.mark.thorough
+
 REFERENCE = REFERENCE_PATH.read_text("utf-8")
 ON_COMMAND = "        self.log.append(Entry(self.current_term, command))\n"
 
@@ -33,7 +35,6 @@ def read_files(directory):
     return {path.name: path.read_bytes() for path in directory.iterdir()}
 
 
-@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform != "linux", reason="finds the nodes in /proc")
 def test_jobs_survive_a_killed_leader_and_a_restart(make_config, run_cluster, run_node, raft):
     config = make_config(3, heartbeat_ms=100, election_timeout_ms=(600, 1200), disk={"scrub_interval_s": 1})
@@ -57,7 +58,6 @@ def test_jobs_survive_a_killed_leader_and_a_restart(make_config, run_cluster, ru
     assert {event["why"] for event in logged if event["event"] in ("role", "vote")} == {"student"}
 
 
-@pytest.mark.thorough
 def test_raft_that_never_elects_a_leader_is_reported(make_config, run_cluster, raft):
     shutil.copy(REFERENCE_PATH.with_name("skeleton.py"), raft)
     process = run_cluster(make_config(1), "--raft", str(raft), "--no-worker")
@@ -74,7 +74,6 @@ def test_syntax_error_is_reported_once_before_anything_starts(make_config, run_c
     assert list(raft.parent.iterdir()) == [raft]
 
 
-@pytest.mark.thorough
 def test_exception_stops_the_node_with_the_students_line(make_config, run_node, raft):
     config = make_config(1)
     raft.write_text(REFERENCE.replace(ON_COMMAND, "        {}['oops']\n"), "utf-8")
@@ -93,7 +92,6 @@ def test_exception_stops_the_node_with_the_students_line(make_config, run_node, 
     assert (status, "ZeroDivisionError" in errors, "Traceback" in errors) == (2, True, False)
 
 
-@pytest.mark.thorough
 def test_solution_without_persist_serves_jobs_and_refuses_what_figure_2_lacks(make_config, run_node, raft, ports):
     config = make_config(1)
     raft.write_text(REFERENCE.replace("self.persist()", "pass"), "utf-8")
@@ -122,7 +120,6 @@ def test_option_beyond_figure_2_is_refused(make_config, run_node, raft, option):
     assert f"omit {option}" in errors
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("is_student_first", [False, True])
 def test_the_two_rafts_do_not_bootstrap_together(make_config, run_node, raft, is_student_first):
     config = make_config(2)
@@ -136,7 +133,6 @@ def test_the_two_rafts_do_not_bootstrap_together(make_config, run_node, raft, is
     assert not config.with_student_raft(raft).raft_files()
 
 
-@pytest.mark.thorough
 def test_neither_raft_touches_the_files_of_the_other(make_config, run_cluster, run_node, raft):
     config = make_config(1)
     lab = config.with_student_raft(raft)

@@ -1,11 +1,14 @@
 """Tests of a real cluster with `raft.pre_vote` off, as in the checkout's config.json."""
 
+import pytest
+
 from glassraft import JobQueue
 from glassraft.supervisor.admin_client import set_network_faults
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import eventually
 
 
+@pytest.mark.thorough
 def test_reconnected_follower_deposes_leader_and_cluster_recovers(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, raft={"pre_vote": False}, allow_faults=True)
     leader = cluster.leader()

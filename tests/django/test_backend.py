@@ -9,6 +9,8 @@ import pytest
 from glassraft import JobQueue
 from tests.django.processes import MANAGE, project_environment, run, running_worker
 
+pytestmark = pytest.mark.thorough
+
 CLIENT = """
 import json, django
 django.setup()
@@ -33,14 +35,13 @@ print(json.dumps(values))
 """
 
 
-@pytest.mark.parametrize("cases", ["backend_cases", pytest.param("dashboard_cases", marks=pytest.mark.thorough)])
+@pytest.mark.parametrize("cases", ["backend_cases", "dashboard_cases"])
 def test_cases_pass_in_the_project(cases: str, tmp_path: Path) -> None:
     process = run([*MANAGE, "test", cases], tmp_path, project_environment())
     assert process.returncode == 0, process.stderr
     assert "Ran 0 tests" not in process.stderr
 
 
-@pytest.mark.thorough
 def test_worker_command_runs_discovered_tasks_and_no_others(address: str, queue: JobQueue, tmp_path: Path) -> None:
     host, port = queue.nodes[0]
     config = {"nodes": [{"id": 1, "host": host, "port": port}], "worker": {"slots": 1}}

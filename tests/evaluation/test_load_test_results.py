@@ -73,6 +73,7 @@ def test_plot_fits_readme_width(tmp_path, scenario):
     assert height < width / 2
 
 
+@pytest.mark.thorough
 def test_run_without_commits_can_be_plotted_and_written(tmp_path):
     pytest.importorskip("matplotlib")
     empty = RunMetrics(0, 0, {"no_quorum": 3}, 0.0, percentiles([]), percentiles([]), {}, {}, 0)

@@ -67,6 +67,7 @@ def test_cdf_ends_at_fraction_of_finished_trials() -> None:
     assert simulated_elections.compute_cdf([0.5]) == ([0, 500], [0, 100])
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows tells of closed pipes otherwise")
 def test_plot_is_written_even_if_stdout_is_closed(tmp_path: Path) -> None:
     pytest.importorskip("matplotlib")

@@ -11,6 +11,8 @@ from glassraft.rpc.client import Connection
 from glassraft.supervisor import fetch_node_status, wait_for_leader
 from glassraft.supervisor.local_cluster import LocalCluster
 
+pytestmark = pytest.mark.thorough
+
 TIMEOUT_S = 20.0
 
 

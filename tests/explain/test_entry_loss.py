@@ -233,7 +233,7 @@ def test_learners_and_removed_nodes_do_not_count_as_voters(make_cluster_from: Ma
 
 @pytest.mark.parametrize(
     ("seeds", "cap"),
-    [(range(first, first + 10), 300) for first in range(1, 101, 10)]
+    [pytest.param(range(first, first + 10), 300, marks=pytest.mark.thorough) for first in range(1, 101, 10)]
     + [pytest.param(range(first, first + 25), 6_000, marks=pytest.mark.lengthy) for first in range(101, 201, 25)],
     ids=str,
 )

@@ -29,6 +29,8 @@ from glassraft.learning.progress import LearnerProgress, default_progress_file
 from glassraft.learning.translations import load_translators
 from tests.gui.drivers import on_tk
 
+pytestmark = pytest.mark.thorough
+
 ROOT = Path(__file__).parents[2]
 
 

@@ -41,6 +41,8 @@ from tests.conftest import MakeCluster
 from tests.gui.conftest import OpenWindow
 from tests.gui.drivers import panel_texts
 
+pytestmark = pytest.mark.thorough
+
 IDS = (1, 2, 3)
 
 
@@ -285,7 +287,6 @@ def queues_under_load() -> Iterator[list[JobQueue]]:
     thread.join()
 
 
-@pytest.mark.thorough
 def test_low_rate_on_real_cluster_ends_on_user_input_or_leader_kill(
     make_cluster: MakeCluster,
     open_window: OpenWindow,

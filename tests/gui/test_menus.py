@@ -11,6 +11,8 @@ from tests.gui.conftest import FakeControls, OpenWindow
 from tests.gui.drivers import WindowDriver, on_tk, panel_texts
 from tests.gui.event_streams import MEMBERS, FakeClusterSource
 
+pytestmark = pytest.mark.thorough
+
 
 @pytest.fixture
 def small_window(open_window: OpenWindow) -> WindowDriver:

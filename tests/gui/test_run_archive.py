@@ -16,6 +16,8 @@ from glassraft.util.console import quote_command
 from tests.gui.event_files import write_logs
 from tests.narration.log_files import elected_script, record, save
 
+pytestmark = pytest.mark.thorough
+
 
 @pytest.fixture
 def packed_run(tmp_path: Path) -> Path:

@@ -164,6 +164,7 @@ class LateSource(FakeClusterSource):
         script.commit(self.leader, 1, 0, self.members)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("age_s", [0.1, 5, 600])
 def test_first_election_is_played_from_its_beginning_however_late_the_window_opens(open_window, progress, age_s):
     driver = open_window(LateSource(age_s), MEMBERS)
@@ -180,6 +181,7 @@ def test_first_election_is_played_from_its_beginning_however_late_the_window_ope
     ]
 
 
+@pytest.mark.thorough
 def test_election_that_was_paused_continues_after_resume(open_window, progress):
     driver = open_window(LateSource(5), MEMBERS)
     driver.window.use_saved_view(progress)

@@ -32,6 +32,8 @@ from tests.gui.event_streams import MEMBERS, FakeClusterSource
 from tests.gui.screens import Screen
 from tests.support.scripts import ROOT
 
+pytestmark = pytest.mark.thorough
+
 needs_import = pytest.mark.skipif(shutil.which("import") is None, reason="ImageMagick is not installed")
 
 

@@ -88,6 +88,7 @@ def run_script():
     scenario.close()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("seed", "name"), list(enumerate(CORRECT_VARIANTS)))
 def test_correct_solution_passes_the_simulator(seed, name):
     assert find_failure(load_variant(*CORRECT_VARIANTS[name]), seed) is None

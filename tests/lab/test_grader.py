@@ -80,6 +80,7 @@ def test_solution_passes_exactly_the_stages_that_it_completes(style):
     assert passed == list(STAGES[: STAGES.index(last_stage) + 1]), report.failures
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("check_id", "rule", "edit"),
     [

@@ -99,6 +99,7 @@ def test_ids_are_unique_and_stages_are_in_order() -> None:
     assert stages == sorted(stages, key=STAGES.index)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", CORRECT_SOLUTIONS)
 def test_correct_solution_passes_the_direct_tests_of_its_stages(name: str) -> None:
     source, last_stage = CORRECT_SOLUTIONS[name]

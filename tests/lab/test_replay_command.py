@@ -27,6 +27,8 @@ from glassraft.narration.log_filter import LogFilter
 from glassraft.narration.log_narrator import LogNarrator
 from tests.lab.variants import REFERENCE, load_variant
 
+pytestmark = pytest.mark.thorough
+
 COMMITS_OLD_TERMS = " and self.log[index].term == self.current_term:", ":"
 VOTES_TWICE = "self.voted_for in (None, request.candidate_id)", "True"
 

@@ -29,6 +29,7 @@ def test_every_mutant_has_rule_lesson():
     assert set(RULES) == set(MUTANTS)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("comparison", RULES, indirect=True)
 def test_broken_run_diverges_and_intact_run_has_no_violation(comparison):
     while comparison.next_lesson_step is not None:

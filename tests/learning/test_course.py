@@ -46,6 +46,7 @@ def run_lesson(file: Path, guess: int) -> Sequence[tuple[LessonStep, int]]:
     return found
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("guess", [0, -1])
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
 def test_every_lesson_runs_to_end_for_first_and_last_choice(file: Path, guess: int) -> None:

@@ -42,6 +42,7 @@ def take_quiz(runner, guess):
     return found
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("guess", [0, -1])
 @pytest.mark.parametrize("question", QUESTIONS)
 def test_every_question_has_correct_choice_and_is_scored(question, guess):

@@ -118,6 +118,7 @@ def test_new_node_rejects_calls_until_bootstrap_completes(
     assert not config.raft_file(1).exists()
 
 
+@pytest.mark.thorough
 def test_node_can_retry_bootstrap_after_port_conflict(ports: PortAllocator, tmp_path: Path, run_node: RunNode) -> None:
     """The node was the last one that the others were waiting for, and it had already contacted all of them."""
     config = write_config(tmp_path, ports.take(2))

@@ -26,6 +26,8 @@ from tests.node.conftest import RunNode
 from tests.node.node_process import ROOT, NodeProcess
 from tests.support.live_cluster import PortAllocator, eventually, write_config
 
+pytestmark = pytest.mark.thorough
+
 posix_only = pytest.mark.skipif(sys.platform == "win32", reason="Windows has no such signals")
 TIMEOUT_S = 20.0
 EXIT_REJECTED, EXIT_PORT_IN_USE, EXIT_DISK_FAILED = 2, 3, 4
@@ -63,7 +65,6 @@ def test_files_record_node_and_cluster_identity(config: Config, run_node: RunNod
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
-@pytest.mark.thorough
 def test_memory_is_released_after_large_calls(config: Config, run_node: RunNode) -> None:
     """The connections stay open, so their threads must not retain the memory either."""
     node = run_node(config, "--new").wait_until_leader()
@@ -83,7 +84,6 @@ def test_memory_is_released_after_large_calls(config: Config, run_node: RunNode)
         eventually(lambda: rss_kib() < before + 16 * 1024)
 
 
-@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_peak_memory_is_bounded_under_concurrent_large_calls(config: Config, run_node: RunNode) -> None:
     """Without a limit, eight threads that send 20 MiB each could grow a node to 500 MB."""
@@ -332,7 +332,6 @@ def test_start_with_newer_state_machine_version_is_rejected(config: Config, run_
     )
 
 
-@pytest.mark.thorough
 def test_second_process_for_same_node_is_rejected(config: Config, run_node: RunNode) -> None:
     node = run_node(config, "--new").wait_until_leader()
     status, errors = wait_for_one_line_error(run_node(config))
@@ -391,7 +390,6 @@ def test_unusable_data_directory_fails_with_one_line_error(
     assert "choose another data directory" in errors
 
 
-@pytest.mark.thorough
 @posix_only
 def test_full_disk_stops_node_without_losing_acknowledged_jobs(config: Config, run_node: RunNode) -> None:
     """A file size limit simulates the full disk."""
@@ -450,7 +448,6 @@ def test_events_rpc_resumes_from_cursor(config: Config, run_node: RunNode) -> No
     assert "append" in [event["event"] for event in later]
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     "request_bytes",
     [

@@ -10,6 +10,8 @@ import pytest
 from tests.package.commands import run
 from tests.support.scripts import ROOT
 
+pytestmark = pytest.mark.thorough
+
 
 def package_files() -> set[str]:
     """Return the files of the package, including its templates and static files but not its guides."""
@@ -29,7 +31,6 @@ def test_wheel_requires_packages_only_for_its_extras(wheel: Path) -> None:
     assert {line.partition("extra == ")[2] for line in requirements} == {'"django"', '"typed"', '"web"', '"test"'}
 
 
-@pytest.mark.thorough
 def test_source_distribution_contains_what_the_wheel_is_built_from(wheel: Path, tmp_path: Path) -> None:
     pytest.importorskip("setuptools", minversion="77")
     script = f"from setuptools import build_meta; build_meta.build_sdist({str(tmp_path)!r})"

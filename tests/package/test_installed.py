@@ -15,6 +15,8 @@ from tests.support.examples import find_examples
 from tests.support.live_cluster import PortAllocator
 from tests.support.scripts import ROOT
 
+pytestmark = pytest.mark.thorough
+
 TASK_MODULE = """
 from glassraft import task
 
@@ -46,7 +48,6 @@ def test_wheel_includes_teaching_plan(bin_dir: Path, tmp_path: Path) -> None:
     assert (process.stdout, process.stderr) == ("0 to 5\n", "")
 
 
-@pytest.mark.thorough
 def test_installed_command_runs_cluster_and_plays_lessons(bin_dir: Path, tmp_path: Path, ports: PortAllocator) -> None:
     nodes = [{"id": id, "host": "127.0.0.1", "port": port} for id, port in enumerate(ports.take(3), start=1)]
     (tmp_path / "config.json").write_text(json.dumps({"nodes": nodes}))
@@ -69,7 +70,6 @@ def test_installed_command_runs_cluster_and_plays_lessons(bin_dir: Path, tmp_pat
     assert "ID 1, §5.2" in lessons.stdout, lessons.stderr
 
 
-@pytest.mark.thorough
 def test_three_commands_finish_a_job_as_in_the_tutorial(bin_dir: Path, tmp_path: Path, ports: PortAllocator) -> None:
     tutorial = ROOT / "docs" / "tutorials" / "first-task.md"
     printed = re.findall(r"^    (.*)", run(bin_dir / "glassraft", "init", directory=tmp_path).stdout, re.MULTILINE)
@@ -92,7 +92,6 @@ def test_three_commands_finish_a_job_as_in_the_tutorial(bin_dir: Path, tmp_path:
         assert cluster.wait(60) == 0
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("command", ["list", "cluster run --headless", "node --id 1", "doctor", "logs", "inspect"])
 def test_missing_config_names_the_init_command(command: str, bin_dir: Path, tmp_path: Path) -> None:
     process = run(bin_dir / "glassraft", *command.split(), directory=tmp_path)
@@ -118,7 +117,6 @@ def test_installed_command_reports_missing_cluster_or_tasks(bin_dir: Path, tmp_p
     assert (process.returncode, "No module named 'nowhere'" in process.stderr) == (2, True)
 
 
-@pytest.mark.thorough
 def test_installed_worker_runs_jobs_from_other_directory_given_node_address(
     bin_dir: Path, tmp_path: Path, make_cluster: MakeCluster
 ) -> None:

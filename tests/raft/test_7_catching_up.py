@@ -3,6 +3,8 @@
 from dataclasses import replace
 from random import Random
 
+import pytest
+
 from glassraft.jobqueue.commands import commands
 from glassraft.raft.settings import Settings
 from glassraft.replica.loop_inputs import CommandRequest, RequestResult
@@ -87,6 +89,7 @@ class LoadedWorld(RandomWorld):
         self.follower.start()
 
 
+@pytest.mark.thorough
 def test_follower_catches_up_from_snapshot_at_5000_entries_per_second() -> None:
     world = LoadedWorld(Settings())
     world.restart_follower_after_compaction()
@@ -99,6 +102,7 @@ def test_follower_catches_up_from_snapshot_at_5000_entries_per_second() -> None:
     assert world.follower_lag <= ENTRIES_PER_SECOND * 0.1, "and it stays so"
 
 
+@pytest.mark.thorough
 def test_follower_never_catches_up_without_extra_log_retention() -> None:
     """This is why a leader retains extra entries for a follower that is receiving a snapshot."""
     settings = Settings()

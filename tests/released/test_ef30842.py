@@ -20,6 +20,8 @@ from tests.cluster.test_membership import add_nodes
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import Cluster, PortAllocator, eventually, reserve_released_block
 
+pytestmark = pytest.mark.thorough
+
 ARCHIVE = Path(__file__).with_name("ef30842.tar.xz")
 
 
@@ -75,7 +77,6 @@ def test_a_cluster_s_files_open_whole_and_go_on(stored: Path, ports: PortAllocat
         cluster.close()
 
 
-@pytest.mark.thorough
 @pytest.mark.usefixtures("its_ports")
 def test_it_is_backed_up_and_goes_on_in_a_new_cluster(stored: Path, make_cluster: MakeCluster) -> None:
     expected = json.loads((stored / "expected.json").read_text("utf-8"))

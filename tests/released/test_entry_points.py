@@ -49,6 +49,7 @@ def run_module(command, *arguments):
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", OPTIONS)
 def test_help_shows_the_released_options(command):
     result = run_module(command, "--help")

@@ -16,6 +16,8 @@ from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.simulation.scenario import TranscriptBlock, parse_transcript, run_transcript, to_current_wording
 from tests.released.test_stored_files import extract
 
+pytestmark = pytest.mark.thorough
+
 
 @pytest.fixture(scope="module")
 def lessons(tmp_path_factory: pytest.TempPathFactory) -> Path:

@@ -13,6 +13,8 @@ from glassraft.learning.progress import LearnerProgress
 from glassraft.playground.playground import Playground
 from tests.support.scripts import ROOT
 
+pytestmark = pytest.mark.thorough
+
 
 @pytest.fixture(autouse=True)
 def use_display(display, monkeypatch):

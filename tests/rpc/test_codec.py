@@ -37,6 +37,7 @@ def strictly_equal(left: Any, right: Any) -> bool:
     return repr(left) == repr(right)
 
 
+@pytest.mark.thorough
 @given(st.lists(values, max_size=4))
 def test_call_round_trips(params: list[Any]) -> None:
     method, read = decode_call(encode_call("Submit", params))

@@ -6,6 +6,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from tests.docs.wire_reference import METHODS
 from tests.support.live_cluster import Cluster
 
@@ -16,6 +18,7 @@ def test_every_method_is_documented_once_with_a_help_text() -> None:
     assert sorted(re.findall(r"^#### `(\w+)\(.*\n\n\w", DOCUMENT, re.MULTILINE)) == sorted(METHODS)
 
 
+@pytest.mark.thorough
 def test_example_client_submits_job(make_cluster: Callable[..., Cluster]) -> None:
     first, second, _ = (f"{node.host}:{node.port}" for node in make_cluster(3).config.nodes)
     [example] = re.findall(r"^```python\n(.*?)^```", DOCUMENT, re.DOTALL | re.MULTILINE)

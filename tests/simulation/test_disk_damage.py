@@ -22,6 +22,8 @@ from glassraft.simulation.single_run import Result, draw_run_inputs, simulate
 from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COMPONENTS
 from glassraft.simulation.world.world import make_node_in_memory
 
+pytestmark = pytest.mark.thorough
+
 IN_MEMORY, ON_FILES = 0, 99
 COMPLETE_LOG = RaftSettings(heartbeat_s=0.1, election_shortest_s=0.3, election_longest_s=0.6)
 SHORT_LOG = replace(COMPLETE_LOG, kept_entries=4, compact_entries=3)
@@ -42,7 +44,7 @@ def repairs(result: Result) -> list[str]:
     return [stage for stage in LOCAL_REPAIRS_AND_WAITING for _ in range(result.coverage[f"repairs_{stage}"])]
 
 
-@pytest.mark.parametrize("seed", [IN_MEMORY, pytest.param(ON_FILES, marks=pytest.mark.thorough)])
+@pytest.mark.parametrize("seed", [IN_MEMORY, ON_FILES])
 @pytest.mark.parametrize(
     ("fault", "raft", "expected"),
     [
@@ -143,7 +145,6 @@ def test_removed_node_does_not_add_itself(scenario: Scenario) -> None:
     assert stage(scenario, 3) == "refused"
 
 
-@pytest.mark.thorough
 def test_transcript_of_damage_to_real_files_is_reproducible() -> None:
     schedule = (FaultSchedulePhase(2.0, (DamageFile(1.0, "n1", "raft", "rollback", down_s=0.1, delay_s=0.5),)),)
     lines: list[str] = []

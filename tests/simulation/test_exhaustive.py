@@ -11,6 +11,8 @@ from glassraft.simulation.exhaustive.server_state import FrozenServer, ServerCon
 from glassraft.simulation.exhaustive.visited_states_shard import SearchParameters
 from glassraft.simulation.mutants.raft import MUTANTS
 
+pytestmark = pytest.mark.thorough
+
 SERVER_CONFIG = ServerConfig(members=(1, 2, 3))
 SMALL_BOUNDS = SearchBounds(nodes=3, terms=2, entries=0, crashes=0)
 
@@ -34,13 +36,11 @@ def test_parallel_search_visits_same_states() -> None:
     assert (result.is_complete, result.states, result.depth) == (True, 1321, 9)
 
 
-@pytest.mark.thorough
 def test_no_violation_in_any_message_order() -> None:
     result = search(SearchParameters(SMALL_BOUNDS, by_messages=True))
     assert (result.is_complete, result.violation, result.states) == (True, "", 28_614)
 
 
-@pytest.mark.thorough
 def test_no_violation_with_command_and_crash_or_late_message() -> None:
     assert search(SearchParameters(SMALL_BOUNDS._replace(entries=1, crashes=1))).is_complete
     assert search(SearchParameters(SMALL_BOUNDS._replace(late_messages=1))).is_complete

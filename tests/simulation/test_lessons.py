@@ -178,6 +178,7 @@ def test_lesson_prints_expected_lines(number: int, ends: list[list[str]]) -> Non
     ]
 
 
+@pytest.mark.thorough
 def test_every_lesson_has_one_file_and_ends_by_printing_logs() -> None:
     files = sorted((LESSONS / "classic").glob("*.txt"))
     assert [int(file.name[:2]) for file in files] == [*range(1, 24), *range(81, 86)] == list(EXPECTED_LINES)

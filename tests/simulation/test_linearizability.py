@@ -196,6 +196,7 @@ def test_verdict_matches_brute_force_search(history: list[Operation]) -> None:
         assert violation.culprit in violation.operations
 
 
+@pytest.mark.thorough
 @settings(max_examples=200, deadline=None)
 @given(st.lists(operations(), max_size=6))
 def test_reported_operations_are_minimal(history: list[Operation]) -> None:

@@ -37,28 +37,13 @@ START_SEEDS = {
 """Starting seeds for mutants that are slow to catch. Each seed once caught its mutant; they only save time."""
 
 
-SLOW_MUTANTS = {
-    "commits-beyond-what-was-checked",
-    "failed-after-cancel-is-tried-again",
-    "first-end-is-enough",
-    "learners-vote",
-    "key-freed-at-the-start",
-    "lease-lasts-too-long",
-    "refusals-are-not-kept",
-    "removes-what-others-need",
-    "turns-forgotten",
-    "votes-twice",
-}
-"""Mutants that need many seeds or long runs to be caught."""
-
 SLOWEST_MUTANTS = {"grace-without-end", "rate-of-takes", "retry-forgets-the-key"}
+"""Mutants that need many seeds or long runs to be caught."""
 
 
 def marks_for(name: str) -> list[pytest.MarkDecorator]:
     """Return the pytest marks for the test that catches the mutant."""
-    if name in SLOWEST_MUTANTS:
-        return [pytest.mark.lengthy]
-    return [pytest.mark.thorough] if name in SLOW_MUTANTS else []
+    return [pytest.mark.lengthy if name in SLOWEST_MUTANTS else pytest.mark.thorough]
 
 
 @pytest.mark.parametrize("name", [pytest.param(name, marks=marks_for(name)) for name in MUTANTS])
@@ -84,6 +69,7 @@ def test_every_mutant_is_documented_and_has_assertions_disabled() -> None:
         assert rule.violated_property
 
 
+@pytest.mark.thorough
 def test_catching_seed_reproduces_failure() -> None:
     detection = run_seeds_until_caught("votes-twice", 0, 50)
     assert detection is not None

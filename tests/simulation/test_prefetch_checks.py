@@ -4,10 +4,14 @@ from collections import Counter
 from dataclasses import replace
 from unittest.mock import patch
 
+import pytest
+
 from glassraft.jobqueue.machine.dispatch import prefetch
 from glassraft.simulation.actors.workers import Worker
 from glassraft.simulation.queue_model.model import QueueModel
 from glassraft.simulation.single_run import Result, draw_run_inputs, simulate
+
+pytestmark = pytest.mark.thorough
 
 MAX_SEEDS = 200
 

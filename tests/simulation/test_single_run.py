@@ -30,6 +30,8 @@ from glassraft.simulation.world.network import NetworkConditions
 from glassraft.simulation.world.swappable_node_classes import NodeComponents
 from tests.support.scripts import ROOT
 
+pytestmark = pytest.mark.thorough
+
 CHUNKS = 8
 SEEDS = int(os.environ.get("GLASSRAFT_SEEDS", "40"))
 
@@ -42,7 +44,6 @@ def test_every_property_holds(chunk: int) -> None:
         assert result.simulated_s >= 8.0
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("seed", "seen"),
     [

@@ -11,6 +11,8 @@ from glassraft.simulation.mutants.raft import MUTANTS
 from glassraft.simulation.mutants.runner import fault_schedule_for_mutant, settings_for_mutant
 from glassraft.simulation.single_run import simulate
 
+pytestmark = pytest.mark.thorough
+
 SEEDS = 4
 
 TARGETED_MUTANTS = {

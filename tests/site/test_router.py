@@ -60,6 +60,7 @@ def test_handwritten_link_may_have_a_capital_answer_or_a_file_suffix(typed, frag
         assert (visitor.fragment, visitor.message) == (fragment, "")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("fragment", "reason"),
     [
@@ -214,6 +215,7 @@ def test_game_saves_its_best_score_and_its_link_holds_the_moves():
             assert receiver.window.playground.events == visitor.window.playground.events
 
 
+@pytest.mark.thorough
 def test_solution_in_a_link_is_not_scored_but_the_visitors_own_is():
     with visit("game=3") as sender:
         solve_game(sender)

@@ -29,6 +29,7 @@ def test_environment_of_the_tests_has_the_same_requirements() -> None:
     assert read_requirements("docs") <= read_requirements("tests")
 
 
+@pytest.mark.thorough
 def test_modules_that_build_the_site_import_without_the_other_packages_of_the_tests() -> None:
     others = {re.split(r"[\[=>]", line)[0] for line in read_requirements("tests") - read_requirements("docs")}
     blocked = [name for name, owners in metadata.packages_distributions().items() if owners[0].lower() in others]

@@ -9,6 +9,8 @@ import pytest
 from tests.support.requirements import skip_or_fail
 from tests.support.scripts import run_script
 
+pytestmark = pytest.mark.thorough
+
 HOOKS_MODULE = """
 import asyncio, json, os
 from contextvars import ContextVar
@@ -89,9 +91,7 @@ EXECUTORS = {
 }
 
 
-@pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=[pytest.mark.thorough] * (name == "dask")) for name in EXECUTORS]
-)
+@pytest.mark.parametrize("name", EXECUTORS)
 def test_executor_runs_hooks_in_one_loop_and_isolates_jobs(name: str, tmp_path: Path) -> None:
     if name == "dask" and find_spec("distributed") is None:
         skip_or_fail("Dask is missing: pip install 'dask[distributed]'")

@@ -14,6 +14,8 @@ import pytest
 
 from tests.support.scripts import ROOT, run_script
 
+pytestmark = pytest.mark.thorough
+
 CLI_SCRIPT = "import sys; from glassraft.cli import main; sys.exit(main())"
 
 WORKER_SCRIPT = """
@@ -61,7 +63,6 @@ def task_source(name: str, returns: str) -> str:
     return f"from glassraft import task\n@task(name={name!r})\ndef run(): return {returns}\n"
 
 
-@pytest.mark.thorough
 def test_files_with_same_name_load_as_separate_modules(tmp_path: Path) -> None:
     for kind in ("orders", "bills"):
         write_files(tmp_path / kind, **{"tasks.py": task_source(kind, "__file__")})
@@ -69,14 +70,12 @@ def test_files_with_same_name_load_as_separate_modules(tmp_path: Path) -> None:
     assert results == {kind: str(tmp_path / kind / "tasks.py") for kind in ("orders", "bills")}
 
 
-@pytest.mark.thorough
 def test_file_with_stdlib_or_non_identifier_name_is_loaded(tmp_path: Path) -> None:
     names = ("email", "queue", "calendar", "signal", "json", "my-tasks", "tasks.v2", "two words", "2nd")
     write_files(tmp_path, **{f"{name}.py": task_source(name, repr(f"by {name}")) for name in names})
     assert run_tasks(tmp_path, *(f"{name}.py" for name in names)) == {name: f"by {name}" for name in names}
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("package", "named"),
     [("shop", "shop/mail/tasks.py"), ("email", "email.mail.tasks"), ("my.app", "my.app/mail/tasks")],
@@ -94,7 +93,6 @@ def test_file_in_package_supports_relative_imports(tmp_path: Path, package: str,
     assert run_tasks(tmp_path, named) == {"greet": "to "}
 
 
-@pytest.mark.thorough
 def test_conflicting_helper_modules_are_rejected_with_both_paths(tmp_path: Path) -> None:
     """Regression: Python caches modules by name, so the second file's tasks used the first file's helpers."""
     for kind in ("orders", "bills"):

@@ -9,6 +9,8 @@ import pytest
 
 from tests.support.scripts import ROOT
 
+pytestmark = pytest.mark.thorough
+
 pytest.importorskip("mypy")
 
 

@@ -20,6 +20,8 @@ from tests.support.forks import run_in_fork
 from tests.support.live_cluster import PortAllocator, eventually
 from tests.web.support import LOGIN, REMOTE, allow_slow_nodes, open_app, open_data, post, submit_dead_job
 
+pytestmark = pytest.mark.thorough
+
 PAGES = ("/", "/queues", "/queue?name=mail", "/jobs", "/schedules", "/workers", "/nodes")
 
 
@@ -108,7 +110,6 @@ def test_nobody_is_let_in_while_no_node_can_check_their_secret(ports: PortAlloca
         assert [client.get(page).status_code for page in ("/nodes", "/jobs")] == [200, 503]
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("failure", ["kill", "pause"])
 def test_dashboard_follows_leader_and_shows_stale_data_without_quorum(
     make_cluster: MakeCluster, failure: str, monkeypatch: pytest.MonkeyPatch

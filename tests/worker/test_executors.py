@@ -25,6 +25,8 @@ from tests.support.scripts import run_script
 from tests.support.workers import running_workers, tasks_in_modules
 from tests.worker import sample_hooks
 
+pytestmark = pytest.mark.thorough
+
 TASKS = tasks_in_modules(sample_tasks, sample_hooks)
 NO_BACKOFF = {"base_ms": 0}
 
@@ -152,7 +154,6 @@ def test_sigterm_to_child_processes_does_not_kill_jobs(
     assert queue.wait_until_finished(job)["attempt"] == 1
 
 
-@pytest.mark.thorough
 def test_lease_of_timed_out_thread_is_not_renewed(queue: InMemoryQueue, start: StartWorker, tmp_path: Path) -> None:
     """A thread cannot be killed, so the job's lease expires and the slot is freed only when the task returns."""
     flag = tmp_path / "go on"
@@ -175,7 +176,6 @@ def test_stop_releases_jobs_still_running_in_threads(queue: InMemoryQueue, start
     flag.touch()
 
 
-@pytest.mark.thorough
 def test_progress_is_reported_in_every_executor(
     queue: InMemoryQueue, start: StartWorker, executor: str | Executor, tmp_path: Path
 ) -> None:
@@ -272,7 +272,6 @@ if __name__ == "__main__":
 """
 
 
-@pytest.mark.thorough
 @pytest.mark.skipif(not has_dask, reason="Dask is not installed: pip install 'dask[distributed]'")
 def test_jobs_run_on_dask_cluster(tmp_path: Path) -> None:
     """Runs in a subprocess, because Dask leaks threads. A task that crashes must be called once per attempt."""

@@ -13,6 +13,8 @@ from glassraft import AsyncJobQueue, JobQueue, Worker
 from glassraft.errors import BadArgument
 from tests.support.scripts import ROOT, run_script, start_script
 
+pytestmark = pytest.mark.thorough
+
 posix_only = pytest.mark.skipif(sys.platform == "win32", reason="the test uses POSIX terminals or fork")
 
 PROLOGUE = """
@@ -111,7 +113,6 @@ if __name__ == "__main__":
 
 
 @posix_only
-@pytest.mark.thorough
 def test_worker_survives_in_server_that_forks_and_takes_exit_statuses(tmp_path: Path) -> None:
     """A gunicorn master with --preload does both."""
     out, err = run_script(PROLOGUE + PREFORK_SCRIPT, tmp_path)
@@ -229,7 +230,6 @@ if __name__ == "__main__":
 """
 
 
-@pytest.mark.thorough
 @pytest.mark.skipif(find_spec("distributed") is None, reason="Dask is not installed")
 def test_task_of_main_module_runs_on_dask(tmp_path: Path) -> None:
     """The Dask worker belongs to another program, so it does not have this main module."""

@@ -22,6 +22,8 @@ from tests.support.scripts import run_script
 from tests.support.workers import running_workers, tasks_in_modules
 from tests.worker import lifecycle_tasks
 
+pytestmark = pytest.mark.thorough
+
 TASKS = tasks_in_modules(sample_tasks, lifecycle_tasks)
 TIMED_OUT = "timed out: it ran longer than 1 s"
 ONE_SHORT_ATTEMPT: dict[str, Any] = {"timeout_ms": 1_000, "max_attempts": 1}

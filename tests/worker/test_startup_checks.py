@@ -15,6 +15,8 @@ from tests.conftest import MakeCluster
 from tests.support.live_cluster import eventually
 from tests.support.scripts import ROOT, run_script, start_script
 
+pytestmark = pytest.mark.thorough
+
 UNGUARDED_SCRIPT = """
 from glassraft import Worker, task
 from tests.support.in_memory_queue import InMemoryQueue
@@ -42,7 +44,6 @@ def test_worker_without_main_guard_fails_before_claiming_job(tmp_path: Path) -> 
     )
 
 
-@pytest.mark.thorough
 def test_unguarded_worker_thread_is_not_restarted_in_child_processes(tmp_path: Path) -> None:
     run = (
         "import threading\nworker = Worker(queue, slots=1)\nthread = threading.Thread(target=worker.run)\n"
@@ -265,7 +266,6 @@ def leaves_a_process(file):
 """
 
 
-@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="the test stops the worker with a POSIX signal")
 @pytest.mark.parametrize("task", ["leaves_threads", "leaves_a_process"])
 def test_worker_exit_does_not_wait_for_threads_or_processes_of_tasks(

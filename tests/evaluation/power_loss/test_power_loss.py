@@ -44,6 +44,7 @@ def recordings(work_dir: Path) -> RecordingsByNode:
     return trials.record_simulated_cluster_io(work_dir / "cluster", 1, 0.6)
 
 
+@pytest.mark.thorough
 def test_nodes_keep_guarantees_after_power_loss_at_any_step(recordings: RecordingsByNode, work_dir: Path) -> None:
     results = list(trials.run_trials(recordings, work_dir / "left", Random(1), 0.04))
     assert len(results) > 100

@@ -20,6 +20,8 @@ from glassraft.jobqueue.machine.sql_write_buffer import BUFFERED_INSERT_STATEMEN
 from glassraft.jobqueue.machine.state_machine import StateMachine
 from tests.support.queue_driver import SESSION, START_MS, QueueDriver, all_rows, empty_queue, new_queue
 
+pytestmark = pytest.mark.thorough
+
 Entry = tuple[int, int, str, str]
 
 
@@ -118,7 +120,6 @@ def expected_state(log: list[Entry]) -> tuple[str, dict[str, list[Any]]]:
     return replay(log, commits={entry[0] for entry in log}, restarts=set())
 
 
-@pytest.mark.thorough
 @settings(max_examples=15, deadline=None)
 @given(cuts=st.sets(st.integers(1, 250)), restarts=st.sets(st.integers(1, 250), max_size=20))
 def test_state_is_independent_of_transaction_boundaries_and_restarts(

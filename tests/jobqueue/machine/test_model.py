@@ -25,6 +25,8 @@ from glassraft.simulation.queue_model import timers as model_timers
 from tests.jobqueue.machine.model_driver import ModelDriver
 from tests.support.queue_driver import START_MS
 
+pytestmark = pytest.mark.thorough
+
 QUEUES = ["default", "a", "b"]
 SCHEDULES = ["hourly", "nightly"]
 BATCHES = ["a", "b", "c", "d"]

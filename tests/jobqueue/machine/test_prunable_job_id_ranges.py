@@ -13,6 +13,8 @@ from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS
 from glassraft.jobqueue.machine.retention import prunable_job_id_ranges, pruning
 from tests.jobqueue.machine.model_driver import ModelDriver
 
+pytestmark = pytest.mark.thorough
+
 QUEUES = ("default", "other")
 
 
