@@ -163,7 +163,7 @@ def test_client_is_not_acknowledged_if_another_leader_replaces_its_entry(minimal
         index, entries = len(log) - 1, [[term + 1, '["submit", "theirs"]']]
         connect(cluster.ports[leader]).AppendEntries(term + 1, 3, index - 1, term, entries, index)
         assert f'applied index={index} command=["submit", "theirs"]' in cluster.output(leader)
-        with pytest.raises(Fault, match="not committed"):
+        with pytest.raises(Fault, match="outcome unknown"):
             reply.result()
 
 
