@@ -9,6 +9,7 @@ docs/tutorials/minimal-node.md lists what this production node adds to it.
                                            as --new, but restore a backup; give every node the same file
     python node.py --id 1 --new-addresses  the members have moved to the addresses that config.json now lists
     python node.py --id 2 --recover 1,3    n1 and n3 are permanently lost: form a new cluster from n2's data
+    python node.py --id 2 --accept-damage  every node is suspect: verify n2's data as far as possible, and use it
     python node.py --id 6 --join 127.0.0.1:7401 --port 7406
                                            add a new node to the cluster that has a member at that address
     python node.py --id 1 --raft FILE      run a Raft from the lab, with its own data directory next to FILE
@@ -49,6 +50,7 @@ from glassraft.config import Config, NodeAddress
 from glassraft.config.reader import load_with_student_raft
 from glassraft.errors import ConfigError, GlassraftError, StorageError
 from glassraft.events.writer import EventWriter
+from glassraft.node.accept_damage import accept_damage
 from glassraft.node.address_change import apply_new_addresses_option, warn_if_addresses_are_ignored
 from glassraft.node.bootstrap import bootstrap_node
 from glassraft.node.data_owner import run_as_data_owner
@@ -408,6 +410,11 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
         "permanently lost and no majority remains",
     )
     parser.add_argument(
+        "--accept-damage",
+        action="store_true",
+        help="resume service from this node's suspect files, because no other node has a better copy",
+    )
+    parser.add_argument(
         "--join",
         metavar="HOST:PORT",
         help="join the cluster of the node at this address; not needed once this node is a member",
@@ -445,7 +452,15 @@ def choose_raft(config: Config) -> tuple[type[Server], type[NodeRepair]]:
 def run(options: argparse.Namespace, shutdown: ShutdownRequest) -> int:
     """Prepare the data files, run the node until it is asked to stop, and return the exit status."""
     config = load_with_student_raft(options.config, options.raft)
-    reject_options(config, {"--join": options.join, "--recover": options.recover, "--from": options.backup})
+    reject_options(
+        config,
+        {
+            "--join": options.join,
+            "--recover": options.recover,
+            "--from": options.backup,
+            "--accept-damage": options.accept_damage,
+        },
+    )
     compute_build_id()  # now, so that no Ping waits for it and it describes the code that was loaded
     run_as_data_owner(config, options.id, backup=options.backup, port=options.port)
     server_class, repair_class = choose_raft(config)
@@ -457,6 +472,8 @@ def run(options: argparse.Namespace, shutdown: ShutdownRequest) -> int:
         raise ConfigError(
             "--from creates a new cluster from a backup: it requires --new and cannot be combined with --join"
         )
+    if options.accept_damage and (options.join or options.new is not None):
+        raise ConfigError("--accept-damage needs this node's existing files: omit --new and --join")
     apply_new_addresses_option(config, options)
     address = contact = None
     if options.join:
@@ -464,10 +481,10 @@ def run(options: argparse.Namespace, shutdown: ShutdownRequest) -> int:
 
         address, contact = join.resolve_listen_address(config, options), join.parse_join_address(options.join)
         join.prepare_to_join(config, address, contact)
-    if options.recover:
-        recover_as_single_node(
-            config, options.id, parse_lost_nodes(options.recover), options.host or "", options.port or 0
-        )
+    if options.accept_damage or options.recover:
+        recover = accept_damage if options.accept_damage else recover_as_single_node
+        lost = parse_lost_nodes(options.recover) if options.recover else set()
+        recover(config, options.id, lost, options.host or "", options.port or 0)
     bootstrap = None
     if options.new is not None and not options.join:
         bootstrap = bootstrap_node(config, options.id, options.new, shutdown, options.backup)
@@ -489,6 +506,7 @@ def run(options: argparse.Namespace, shutdown: ShutdownRequest) -> int:
     except GlassraftError:
         # Undo the bootstrap, so that the node can start as a new one again. The others wait for it.
         if bootstrap is not None and not bootstrap.peer_may_have_finished_handshake():
+            remove_database(config.queue_file(options.id))
             remove_database(config.raft_file(options.id))
         raise
     must_join = not repair.is_rejoining

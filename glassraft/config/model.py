@@ -261,13 +261,10 @@ class Config:
         return tuple(node.id for node in self.nodes if self.has_run_before(node.id))
 
     def has_run_before(self, node_id: int) -> bool:
-        """Return True if a node has a Raft file, or files which show that it has lost one.
-
-        A queue file alone shows nothing, because a new node creates it first.
-        """
+        """Return True if a node has a Raft file, or files which show that it has lost one."""
         raft_file = self.raft_file(node_id)
         traces = (raft_file, raft_file.with_name(f"{raft_file.name}-count"), self.repair_file(node_id))
-        return any(path.exists() for path in traces)
+        return any(path.exists() for path in traces) or any(raft_file.parent.glob(f"node-{node_id}.queue.*db"))
 
     def raft_files(self) -> list[Path]:
         """Return the sorted paths of all Raft files in the data directory, including those of unlisted nodes."""

@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import Final
 
 from glassraft.embedded.clock import Clock
-from glassraft.embedded.queue_file import CommitCounter, make_damage_error
+from glassraft.embedded.queue_file import make_damage_error
 from glassraft.errors import DamagedQueue, StorageError
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import cluster_settings
@@ -35,7 +35,7 @@ from glassraft.replica.loop_inputs import (
 from glassraft.replica.periodic_job_scheduler import PeriodicJobScheduler
 from glassraft.replica.proposals import encode_command
 from glassraft.replica.worker_long_polls import JobLongPolls
-from glassraft.storage.node_identity import DamagedFile
+from glassraft.storage.node_identity import DamagedFile, finish_synced_commit, translate_storage_errors
 from glassraft.storage.queue_store import QueueStore
 
 MAX_TIMER_SLEEP_S: Final = 60.0
@@ -64,11 +64,9 @@ class EmbeddedQueueEngine:
         self._is_applying = False
         self._term = queue.machine.applied_term + 1
         queue.on_damage = self._stop_after
-        self._commit_counter = CommitCounter(queue.database_path)
         try:
             self._begin_term()
         except BaseException:
-            self._commit_counter.close()
             self.raise_if_damaged()
             raise
         self._thread = threading.Thread(target=self._run_timer_loop, name="embedded queue", daemon=True)
@@ -137,7 +135,6 @@ class EmbeddedQueueEngine:
             self.long_polls.reject_all("shutting_down")
             self._changed.notify_all()
         self._thread.join()
-        self._commit_counter.close()
         self._job_waiters.close()
 
     # Methods that require the lock
@@ -195,7 +192,8 @@ class EmbeddedQueueEngine:
         try:
             outcomes = self._queue.apply_entries([Entry(index, self._term, kind, command)])
             self._queue.commit_transaction()
-            self._commit_counter.record(index)
+            with translate_storage_errors(self._queue.database_path):
+                finish_synced_commit(self._queue.connection, self._queue.database_path)
             if completion is not None:
                 completion.deliver_result(CommandApplied(index, outcomes[0]))  # For a claim, this reads the jobs.
         except StorageError as error:

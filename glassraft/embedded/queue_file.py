@@ -4,8 +4,12 @@ storage/ keeps the checksums. This module adds what differs from a node: the own
 copy, the file itself is the only log of acknowledged commands, and an error must name a remedy.
 """
 
+import sqlite3
 import threading
-from contextlib import closing, suppress
+import time
+from array import array
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
@@ -13,21 +17,31 @@ from typing import Final
 from glassraft.errors import DamagedQueue, StorageError
 from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.machine.cluster_ids import new_cluster_id
-from glassraft.storage.checksum_file import ChecksumFile, QueueVersion, delete_checksum_file, read_queue_version
+from glassraft.storage.checksum_file import (
+    ChecksumFile,
+    QueueVersion,
+    checksum_file_path,
+    delete_checksum_file,
+    read_queue_version,
+)
 from glassraft.storage.node_identity import (
     DamagedFile,
+    DamagedQueueFile,
     Identity,
     MissingOrMismatchedFile,
     open_read_only,
     translate_storage_errors,
 )
-from glassraft.storage.page_checksums import find_damage_without_sqlite, record_damage
+from glassraft.storage.page_checksums import FileWasRemoved, find_damage_without_sqlite
 from glassraft.storage.queue_store import QueueStore, read_cluster_id
-from glassraft.storage.sqlite_pages import RawFile, wal_path
+from glassraft.storage.scrub_schedule import MAX_SCRUB_BYTES_PER_S, choose_scrub_interval_s
+from glassraft.storage.sqlite_files import query_if_table_exists
+from glassraft.storage.sqlite_pages import RawFile, has_wal, wal_path
 from glassraft.storage.transaction_count import (
     TransactionCount,
     TransactionCountWriter,
     count_file_path,
+    describe_lost_writes,
     read_transaction_count,
 )
 
@@ -38,11 +52,15 @@ EMBEDDED_NODE_IDENTITY: Final = Identity(EMBEDDED_CLUSTER_NAME, EMBEDDED_CLUSTER
 FIRST_SCRUB_DELAY_S: Final = 10.0
 """Seconds before the first scrub, so that a short program does not pay for one."""
 SCRUB_INTERVAL_S: Final = 600.0
-MAX_SCRUB_BYTES_PER_S: Final = 16 * 1024 * 1024
+"""The longest time between two scrubs."""
+
+_OPEN_MARK_SQL: Final = "SELECT applied_index FROM opened NATURAL JOIN pragma_schema_version"
 
 
 def make_damage_error(file: Path, cause: StorageError) -> DamagedQueue:
     problem = cause.problem if isinstance(cause, DamagedFile) else str(cause)
+    if isinstance(cause, FileWasRemoved):
+        return DamagedQueue(f"{file} is not in place ({problem}): close the queue and open it again")
     return DamagedQueue(
         f"{file} is damaged ({problem}): close the queue, then replace the file with a copy, or move it away to start "
         f"with an empty queue. To use it as it is, for example after changing it with sqlite3, delete "
@@ -54,15 +72,41 @@ def open_queue_file(file: Path) -> QueueStore:
     """Open or create an embedded queue's file. Raise `DamagedQueue`, or another `StorageError`."""
     try:
         with translate_storage_errors(file):
-            if not file.exists():
+            if file.exists():
+                _compare_with_side_files(file)
+            else:
                 cluster_id = new_cluster_id(EMBEDDED_CLUSTER_NAME)
                 QueueStore.create(file, replace(EMBEDDED_NODE_IDENTITY, cluster_id=cluster_id))
-            elif (recorded := ChecksumFile.load(file)) is not None:
-                _compare_with_side_files(file, recorded)
-            count_file_path(file).unlink(missing_ok=True)
         return QueueStore(file, _read_identity(file), accepts_older_copy=True)
     except DamagedFile as error:
         raise make_damage_error(file, error) from error
+
+
+@contextmanager
+def marked_as_open(queue: QueueStore) -> Iterator[None]:
+    """Mark the file as open before anything is acknowledged, and remove the mark once the main file is complete.
+
+    The mark holds SQLite's schema version. A copy that SQLite makes has another one, and needs no side files.
+    """
+
+    def add_mark(connection: sqlite3.Connection) -> None:
+        connection.execute("DROP TABLE IF EXISTS opened")
+        connection.execute("CREATE TABLE opened (applied_index INTEGER NOT NULL, schema_version INTEGER NOT NULL)")
+        (version,) = connection.execute("PRAGMA schema_version").fetchone()
+        connection.execute("INSERT INTO opened SELECT applied_index, ? FROM applied", (version,))
+
+    try:
+        queue.write_to_main_file(add_mark)
+    except DamagedFile as error:
+        raise make_damage_error(queue.database_path, error) from error
+    try:
+        yield
+    finally:
+        with suppress(StorageError, OSError):  # The file then looks like that of a killed process.
+            queue.rollback()  # Ctrl-C may have interrupted a command.
+            if queue.checkpoint():
+                queue.write_to_main_file(lambda connection: connection.execute("DROP TABLE opened"))
+                count_file_path(queue.database_path).unlink()
 
 
 def _read_identity(file: Path) -> Identity:
@@ -72,21 +116,35 @@ def _read_identity(file: Path) -> Identity:
     return EMBEDDED_NODE_IDENTITY
 
 
-def _compare_with_side_files(file: Path, recorded: ChecksumFile) -> None:
-    """Record the loss of committed commands, and forget any recorded damage if the owner has replaced the file."""
-    counted = read_transaction_count(file) if wal_path(file).exists() else None  # The process was killed.
-    has_frames = wal_path(file).exists() and wal_path(file).stat().st_size > 0
-    if not recorded.damage and not counted:
-        return
+def _compare_with_side_files(file: Path) -> None:
+    """Raise `DamagedQueueFile` if commands may be lost. Discard the side files if the owner has replaced the file."""
+    recorded, had_wal = ChecksumFile.load(file), wal_path(file).exists()
     try:
         with translate_storage_errors(file), closing(open_read_only(file)) as connection:
             version = read_queue_version(connection, file)
+            marks = query_if_table_exists(connection, "opened", _OPEN_MARK_SQL)
     except DamagedFile:
         return  # `QueueStore` reports it.
-    if counted and version.applied_index < counted.transactions:
-        record_damage(recorded, "its write-ahead log has lost commands that were acknowledged")
-    elif not has_frames and _is_replacement(file, version, recorded):
+    if marks or had_wal:  # The process was killed. Version 0.2.0 sets no mark.
+        counted, opened_at = read_transaction_count(file), marks[0][0] if marks else None
+        if problem := describe_lost_writes(file, counted, version.applied_index, opened_at):
+            recorded = recorded or ChecksumFile(checksum_file_path(file), 0, array("I"), version)
+            _record_loss(file, recorded, problem, version)
+            raise DamagedQueueFile.at(file, problem)
+    if marks:
+        if recorded is not None and recorded.damage:
+            raise DamagedQueueFile.at(file, recorded.damage)
+        return
+    count_file_path(file).unlink(missing_ok=True)
+    if recorded is not None and recorded.damage and not has_wal(file) and _is_replacement(file, version, recorded):
         delete_checksum_file(recorded.path)
+
+
+def _record_loss(file: Path, recorded: ChecksumFile, problem: str, version: QueueVersion) -> None:
+    """Move the evidence of lost commands into the checksum file, so that deleting that file accepts the loss."""
+    recorded.damage = problem
+    recorded.save()
+    TransactionCountWriter(file, TransactionCount(schema.FORMAT_VERSION, version.applied_index)).close()
 
 
 def _is_replacement(file: Path, version: QueueVersion, recorded: ChecksumFile) -> bool:
@@ -96,24 +154,6 @@ def _is_replacement(file: Path, version: QueueVersion, recorded: ChecksumFile) -
         return version.applied_index < then.applied_index or version.cluster_checksum != then.cluster_checksum
     with closing(RawFile(file)) as raw:
         return not find_damage_without_sqlite(file, raw, recorded)
-
-
-class CommitCounter:
-    """A copy of the index of the last committed command, which exists only while the queue is open."""
-
-    def __init__(self, file: Path) -> None:
-        self._file = file
-        with translate_storage_errors(file):
-            self._writer = TransactionCountWriter(file)
-
-    def record(self, applied_index: int) -> None:
-        with suppress(OSError):  # A count that is too low is harmless, and the command has already taken effect.
-            self._writer.write(TransactionCount(schema.FORMAT_VERSION, applied_index))
-
-    def close(self) -> None:
-        with suppress(OSError):
-            self._writer.close()
-            count_file_path(self._file).unlink()
 
 
 class BackgroundScrub(threading.Thread):
@@ -127,11 +167,12 @@ class BackgroundScrub(threading.Thread):
     def run(self) -> None:
         delay_s = FIRST_SCRUB_DELAY_S
         while not self._stopping.wait(delay_s):
-            delay_s = SCRUB_INTERVAL_S
+            started_at = time.monotonic()
             with suppress(StorageError):  # After any other error, the next pass tries again.
                 for size in self._queue.scrub():
                     if self._stopping.wait(size / MAX_SCRUB_BYTES_PER_S):
                         return
+            delay_s = choose_scrub_interval_s(time.monotonic() - started_at, SCRUB_INTERVAL_S)
 
     def stop(self) -> None:
         self._stopping.set()

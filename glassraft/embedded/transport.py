@@ -6,7 +6,6 @@ Only the backend differs: local_command_applier.py replaces the cluster.
 
 import math
 import os
-import sqlite3
 import tempfile
 from collections.abc import Mapping
 from contextlib import ExitStack, closing
@@ -14,8 +13,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from glassraft.embedded.clock import Clock
+from glassraft.embedded.file_locks import QueueLock
 from glassraft.embedded.local_command_applier import EmbeddedQueueEngine
-from glassraft.embedded.queue_file import EMBEDDED_NODE_IDENTITY, BackgroundScrub, open_queue_file
+from glassraft.embedded.queue_file import EMBEDDED_NODE_IDENTITY, BackgroundScrub, marked_as_open, open_queue_file
 from glassraft.errors import BadArgument, GlassraftError, StorageError
 from glassraft.replica.job_completion_waiters import JobWaiters
 from glassraft.replica.loop_inputs import Input, RequestNotServed, RequestResult
@@ -25,7 +25,6 @@ from glassraft.rpc.method_argument_checking import DeferredResponse, RpcMethod, 
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.service.queue_rpc_method_table import queue_rpc_handlers
 from glassraft.service.worker_registry import WorkerRegistry
-from glassraft.storage.node_identity import FileInUse, open_sqlite_connection, translate_storage_errors
 
 DEFAULT_TIMEOUT_S: Final = 15.0
 
@@ -60,9 +59,12 @@ class EmbeddedTransport(Caller):
         self._owner_pid = os.getpid()
         self._clock = clock or Clock()
         with ExitStack() as stack:
-            stack.enter_context(closing(_FileLock(file)))
+            lock = stack.enter_context(closing(QueueLock(file)))
             self.queue = stack.enter_context(closing(open_queue_file(file)))
             self.queue.connection.execute(f"PRAGMA synchronous = {'FULL' if self._temp_directory is None else 'OFF'}")
+            if self._temp_directory is None:
+                stack.enter_context(lock.keep_sqlite_locks())
+                stack.enter_context(marked_as_open(self.queue))
             self._driver = stack.enter_context(closing(EmbeddedQueueEngine(self.queue, self.job_waiters, self._clock)))
             if self._temp_directory is None:
                 scrub = BackgroundScrub(self.queue)
@@ -163,24 +165,3 @@ class EmbeddedTransport(Caller):
 
 def _make_queue_closed_fault() -> Fault:
     return Fault.named("shutting_down", "this queue is closed")
-
-
-class _FileLock:
-    """A portable exclusive lock on a queue file, held until it is closed or the process exits."""
-
-    def __init__(self, file: Path) -> None:
-        lock = file.with_name(f".{file.name}.lock")
-        with translate_storage_errors(lock):
-            self._connection = open_sqlite_connection(lock)
-            try:
-                self._connection.execute("PRAGMA locking_mode = EXCLUSIVE")
-                self._connection.execute("BEGIN EXCLUSIVE")
-            except sqlite3.OperationalError:
-                self._connection.close()
-                raise FileInUse(
-                    f"{file} is already open in this or another process: an embedded queue belongs to one process; "
-                    "close it there, or use a cluster"
-                ) from None
-
-    def close(self) -> None:
-        self._connection.close()

@@ -245,11 +245,11 @@ def bootstrap_node(
     reject_loopback_address(config, id)
     name = STUDENT_CLUSTER_ID_SUFFIX if config.student_raft else name
     files = config.raft_file(id), config.queue_file(id)
-    node_files.check_node_is_new(files[0])
-    if config.has_run_before(id):
+    if config.has_run_before(id) and not files[0].exists():
         raise ConfigError(
             f"n{id} has run before and has lost {files[0]}: start it without --new, so that the other nodes repair it"
         )
+    node_files.check_node_is_new(files[0])
     copied = None if backup is None else PendingBackupRestore(backup, *files)
     with contextlib.ExitStack() as cleanup:
         handshake = BootstrapHandshake(config, id, copied.sha256 if copied else "")

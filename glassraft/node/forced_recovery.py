@@ -9,7 +9,7 @@ import contextlib
 import time
 from collections.abc import Collection, Mapping
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final
 
 from glassraft.auth.credentials import load_user_credentials
 from glassraft.config import Config
@@ -59,7 +59,7 @@ def recover_as_single_node(config: Config, id: int, lost: Collection[int], host:
         for voter in sorted(voters - {id}):
             if voter in lost:
                 for address in sorted({addresses[voter], config.addresses().get(voter, addresses[voter])}):
-                    _check_node_unreachable(voter, address, old_cluster_id, access)
+                    check_node_unreachable(voter, address, old_cluster_id, access)
             else:
                 _check_peer_log_not_ahead_of_ours(voter, addresses[voter], old_cluster_id, files.log.last, access)
         _apply_log_including_uncommitted(files)
@@ -79,7 +79,7 @@ def recover_as_single_node(config: Config, id: int, lost: Collection[int], host:
 def _open_intact_files(config: Config, id: int) -> NodeFiles:
     """Open and verify all of a node's files, or raise `ConfigError`. Every later member would inherit any damage."""
     remedy = (
-        "recover another survivor (list this one as lost), or restore a backup. "
+        "recover another survivor (list this one as lost), restore a backup, or add --accept-damage. "
         f"`{format_command('inspect', config.folders.data, '--id', id, '--export')}` prints the jobs that are readable"
     )
     if config.repair_file(id).exists():
@@ -87,16 +87,12 @@ def _open_intact_files(config: Config, id: int) -> NodeFiles:
     try:
         stored = read_identity_from_file(config.raft_file(id))
         identity = replace(node_identity_from_config(config, id, ""), members=stored.members if stored else {})
-        files = node_files.open_files(config.raft_file(id), identity, thorough=True)
+        return node_files.open_files(config.raft_file(id), identity, thorough=True)
     except DamagedFile as damage:
         raise ConfigError(
             f"--recover cannot use n{id}: {damage}. Start it once without --recover, in case it can repair itself. "
             f"Otherwise {remedy}"
         ) from damage
-    if files.needs_snapshot:
-        files.close()
-        raise ConfigError(f"--recover cannot use n{id}, which lost its queue and has not received a snapshot: {remedy}")
-    return files
 
 
 def _check_majority_lost(id: int, voters: Collection[int], lost: Collection[int]) -> None:
@@ -115,7 +111,7 @@ def _check_majority_lost(id: int, voters: Collection[int], lost: Collection[int]
         )
 
 
-def _check_node_unreachable(id: int, address: Address, cluster: str, access: ClientCredentials) -> None:
+def check_node_unreachable(id: int, address: Address, cluster: str, access: ClientCredentials) -> None:
     """Raise `ConfigError` if a node that the operator declared lost still accepts connections for this cluster."""
     try:
         if call_once(address, "Ping", timeout_s=RPC_TIMEOUT_S, access=access)["cluster"] != cluster:
@@ -131,20 +127,25 @@ def _check_node_unreachable(id: int, address: Address, cluster: str, access: Cli
     )
 
 
-def _check_peer_log_not_ahead_of_ours(
-    id: int, address: Address, cluster: str, last: LogPosition, access: ClientCredentials
-) -> None:
-    """Raise `ConfigError` if another surviving node does not respond, or has a more up-to-date log than this node."""
+def fetch_survivor_state(id: int, address: Address, cluster: str, access: ClientCredentials) -> Mapping[str, Any]:
+    """Return the response to State of a node that is not listed as lost, or raise `ConfigError`."""
     name = f"n{id} at {host_port.format_address(*address)}"
     try:
-        state: Mapping[str, int | str]
-        state = call_once(address, "State", timeout_s=RPC_TIMEOUT_S, access=access)
+        state: Mapping[str, Any] = call_once(address, "State", timeout_s=RPC_TIMEOUT_S, access=access)
     except GlassraftError as error:
         raise ConfigError(
             f"{name} is not listed as lost, but did not report its log ({error}): start it, or add it to --recover"
         ) from error
     if state["cluster"] != cluster:
         raise ConfigError(f"{name} belongs to another cluster: add n{id} to --recover")
+    return state
+
+
+def _check_peer_log_not_ahead_of_ours(
+    id: int, address: Address, cluster: str, last: LogPosition, access: ClientCredentials
+) -> None:
+    """Raise `ConfigError` if another surviving node does not respond, or has a more up-to-date log than this node."""
+    name, state = f"n{id} at {host_port.format_address(*address)}", fetch_survivor_state(id, address, cluster, access)
     peer_last = LogPosition(int(state["last_log_term"]), int(state["last_log_index"]))
     if peer_last > last:
         raise ConfigError(

@@ -18,8 +18,9 @@ from glassraft.rpc.client_credentials import ClientCredentials
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.rpc.sockets import is_loopback
 from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.storage.node_files import list_queue_files
 from glassraft.storage.node_identity import DamagedFile, read_latest_members
-from glassraft.storage.repair import salvage_cluster
+from glassraft.storage.repair import salvage_cluster, set_aside_files
 from glassraft.supervisor.admin_client import (
     add_server,
     fetch_cluster_id,
@@ -107,7 +108,10 @@ def prepare_to_join(config: Config, address: NodeAddress, contact: tuple[str, in
                     f"the node at {host_port.format_address(*contact)} runs a Raft from the lab, and no node can join "
                     "its cluster: give --join the address of another cluster's node"
                 )
-            create_files_for_join(config, id, cluster_id, reject_rejoin_after_data_loss(id, contact, access))
+            joined_after = reject_rejoin_after_data_loss(id, contact, access)
+            if list_queue_files(raft_file):  # It is unreadable, but an operator may still get jobs out of it.
+                set_aside_files(raft_file)
+            create_files_for_join(config, id, cluster_id, joined_after)
 
 
 def reject_rejoin_after_data_loss(id: int, contact: tuple[str, int], access: ClientCredentials) -> LogPosition:

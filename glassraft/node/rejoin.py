@@ -73,7 +73,7 @@ class Rejoin:
                     f"{self.record.cause}. n{id} has been removed from its cluster, so it is not repaired. To add it "
                     f"again, run {format_command('node --id', id, '--join', 'HOST:PORT')}"
                 )
-            self._record(stage="leaving", **self._members_in(answer))
+            self._record(stage="leaving", needed_transactions=None, **self._members_in(answer))
         if self.record.stage == "leaving":
             while (answer := self._call(client, "remove")) is not None and answer["membership"] != "none":
                 pass

@@ -10,19 +10,24 @@ import secrets
 import threading
 import time
 from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
 from typing import Final
 
+from glassraft.auth.credentials import load_peer_credentials
 from glassraft.config import Config, NodeAddress
 from glassraft.errors import GlassraftError, StorageError
 from glassraft.events.writer import EventWriter
 from glassraft.node.bootstrap import node_identity_from_config
 from glassraft.node.rejoin import CATCHING_UP_MESSAGE, Rejoin
-from glassraft.node.repair_record import RepairRecord, read_repair_record, write_repair_record
+from glassraft.node.repair_client import PING_TIMEOUT_S
+from glassraft.node.repair_record import RepairRecord, delete_repair_record, read_repair_record, write_repair_record
 from glassraft.node.shutdown import EXIT_REJECTED, ShutdownRequest, shut_down_after_failure
 from glassraft.node.standby_server import RepairEventLog, StandbyServer
 from glassraft.raft.configuration import Address
 from glassraft.replica.disk_damage import CommittedEntriesLost, LostAcknowledgedEntries
 from glassraft.replica.replica import Replica
+from glassraft.rpc.client import call_once
 from glassraft.service.damage_guard import QUEUE_DAMAGE_ERRORS
 from glassraft.service.repair_status import DamagedFileKind, RepairStatus
 from glassraft.storage.address_overrides import load_address_overrides
@@ -30,12 +35,17 @@ from glassraft.storage.forced_recovery import format_cluster_replaced_message
 from glassraft.storage.node_files import NodeFiles
 from glassraft.storage.node_identity import DamagedRaftFile, DiskFailed
 from glassraft.storage.repair import (
+    NoOtherCopy,
     RepairRefused,
     check_repair_allowed,
+    count_needed_transactions,
+    is_raft_file_back,
     list_damaged_copies,
     open_and_repair,
     salvage_cluster,
+    set_aside_queue_file,
 )
+from glassraft.storage.salvage import read_copy_position
 from glassraft.util import host_port
 from glassraft.util.non_raising_logging import log_info, log_warning
 from glassraft.util.suggested_commands import format_command
@@ -74,6 +84,7 @@ class NodeRepair:
         self._cluster_id = ""
         self._rejoin: Rejoin | None = None
         self._snapshot_cause = "its queue file was found damaged before the last restart"
+        self._suspect_queue: Path | None = None
         self._unexplained_restarts: list[float] = []
         self._stopping = threading.Event()
         self._thread: threading.Thread | None = None
@@ -117,22 +128,37 @@ class NodeRepair:
     def _open_or_rejoin(self, failure: BaseException | None) -> NodeFiles | None:
         record = None
         try:
-            record = self._rejoin.record if self._rejoin else read_repair_record(self._config.repair_file(self._id))
+            record = self._rejoin.record if self._rejoin else self._read_record_and_check_again()
             if record is None or record.has_new_files:
                 files = self._reopen_after(failure) if failure else self._open()
                 return files and self._prepare_to_run(files, record)
         except (DamagedRaftFile, LostAcknowledgedEntries) as damage:
             if _damaged_file_kind(failure) != "raft":
                 self.status.report_damage("raft", str(damage))
-            record = self._record_new_repair(str(damage), record)
+            record = self._record_new_repair(damage, record)
         rejoin = self._make_rejoin(record)
         if not self._leave_cluster(rejoin, was_asked_to_join=bool(self._contacts) and failure is None):
             return None
         return self._prepare_to_run(self._open(), rejoin.record)
 
+    def _read_record_and_check_again(self) -> RepairRecord | None:
+        """Return the record of an unfinished repair. Delete it instead if its cause is gone."""
+        path, identity = self._config.repair_file(self._id), node_identity_from_config(self._config, self._id, "")
+        record = read_repair_record(path)
+        if record is None or not is_raft_file_back(self._raft_file, identity, record.needed_transactions):
+            return record
+        delete_repair_record(path)
+        self.status.report_step("done", "its files are complete again, so it continues as a member")
+        return None
+
     def _open(self, failure: BaseException | None = None) -> NodeFiles:
         identity = node_identity_from_config(self._config, self._id, "")
-        files = open_and_repair(self._raft_file, identity, thorough=failure is not None)
+        try:
+            files = open_and_repair(self._raft_file, identity, thorough=failure is not None)
+        except NoOtherCopy as refusal:
+            if isinstance(damage := refusal.__cause__, DamagedRaftFile) and self._has_peer():
+                raise damage from None
+            raise
         for repair in files.repairs:
             file: DamagedFileKind = "raft" if repair.kind == "compact" else "queue"
             if _damaged_file_kind(failure) != file:
@@ -144,6 +170,16 @@ class NodeRepair:
             else:
                 self.status.report_done(repair.kind)
         return files
+
+    def _has_peer(self) -> bool:
+        """Return whether another node of this cluster responds. Files that lost writes may not list the newest."""
+        cluster, access = salvage_cluster(self._raft_file), load_peer_credentials(self._config)
+        for address in {*self._config.addresses().values(), *self._contacts}:
+            with contextlib.suppress(GlassraftError):
+                ping = call_once(address, "Ping", timeout_s=PING_TIMEOUT_S, access=access)
+                if cluster is not None and ping["cluster"] == cluster.cluster_id and ping["id"] != self._id:
+                    return True
+        return False
 
     def _reopen_after(self, failure: BaseException) -> NodeFiles | None:
         """Verify and open the files after the node has failed. Request shutdown if damage was not the cause."""
@@ -192,8 +228,9 @@ class NodeRepair:
         """Determine the node's address and the stage of its repair. Close the files if that fails."""
         try:
             self._cluster_id = files.raft.identity.cluster_id
-            self.status.summary = {}
+            self.status.summary, self.status.copy, self._suspect_queue = {}, None, files.suspect_queue
             if files.needs_snapshot:
+                self.status.copy = read_copy_position(self._raft_file, files.log)
                 self.status.set_stage("snapshot", self._snapshot_cause, LOCAL_REPAIR_MESSAGES["snapshot"])
             if record is None:
                 self.address = self._choose_address(files.raft.load_addresses().get(self._id))
@@ -211,9 +248,9 @@ class NodeRepair:
 
     # Leaving the cluster
 
-    def _record_new_repair(self, cause: str, interrupted: RepairRecord | None) -> RepairRecord:
+    def _record_new_repair(self, damage: GlassraftError, interrupted: RepairRecord | None) -> RepairRecord:
         """Record that the node must leave and rejoin. `interrupted` is the repair that created the damaged files."""
-        self._rejoin = None
+        self._rejoin, cause, path = None, str(damage), self._config.repair_file(self._id)
         check_repair_allowed(self._raft_file, cause)
         token, now_ms = secrets.token_hex(16), time.time_ns() // 1_000_000
         if interrupted is not None:
@@ -223,13 +260,16 @@ class NodeRepair:
         elif cluster := salvage_cluster(self._raft_file):
             addresses = {str(id): host_port.format_address(*address) for id, address in cluster.addresses.items()}
             record = RepairRecord("found", cause, cluster.cluster_id, token, now_ms, addresses, [*cluster.voters])
+            # The files cannot refute a leader's notice, and a damaged record may have requested the removal.
+            if isinstance(damage, DamagedRaftFile) and not path.exists():
+                record = replace(record, needed_transactions=count_needed_transactions(self._raft_file))
         else:
             raise RepairRefused(
                 f"{cause}. None of n{self._id}'s files shows which cluster it belongs to: move them away, remove the "
                 f"node ({format_command('cluster remove', self._id)}), then add it again "
                 f"({format_command('node --id', self._id, '--join', 'HOST:PORT')})"
             )
-        write_repair_record(self._config.repair_file(self._id), record)
+        write_repair_record(path, record)
         return record
 
     def _addresses_in(self, record: RepairRecord) -> dict[int, Address]:
@@ -244,6 +284,7 @@ class NodeRepair:
 
     def _leave_cluster(self, rejoin: Rejoin, was_asked_to_join: bool) -> bool:
         record, text = rejoin.record, "it takes no part in Raft until the leader has removed it"
+        self.status.copy = read_copy_position(self._raft_file)
         self.status.set_stage("waiting", record.cause, text)
         server = self._start_standby_server(record.cluster_id, self._addresses_in(record), record.voters)
         self._replica, self._cluster_id = None, record.cluster_id
@@ -297,6 +338,10 @@ class NodeRepair:
                 while replica.has_placeholder_queue:
                     if self._stopping.wait(SNAPSHOT_POLL_INTERVAL_S):
                         return
+                if self._suspect_queue is not None:
+                    kept_in = set_aside_queue_file(self._raft_file, self._suspect_queue)
+                    log_info(f"n{self._id}: the damaged queue file is kept in {kept_in}")
+                self.status.copy = None
                 self.status.report_done("snapshot")
         except Exception as error:
             on_failure(error)

@@ -126,8 +126,8 @@ def explain_missing_leader(node_id: int, record: RepairRecord, replies: Mapping[
     else:
         reason += f". The repair needs {needed} of the other voters to be running and healthy. If they cannot be,"
     return (
-        f"{reason} stop this node and run {format_command('node --id N --recover IDS')} on a healthy node, or "
-        "restore a backup"
+        f"{reason} stop this node and run {format_command('node --id N --recover IDS')} on a healthy node. If there "
+        f"is none, {format_command('doctor')} names the best copy to resume from"
     )
 
 

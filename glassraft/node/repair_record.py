@@ -41,6 +41,8 @@ class RepairRecord:
     removal_index: int = 0
     """With `removal_term`, the position of an entry that was committed at or after the node's removal."""
     removal_term: int = 0
+    needed_transactions: int | None = None
+    """The transaction count at which the Raft file is above suspicion again, or None if it never can be."""
 
     @property
     def has_new_files(self) -> bool:
@@ -75,7 +77,7 @@ def find_repair_record(config: Config, id: int) -> RepairRecord | None:
 
 def write_repair_record(path: Path, record: RepairRecord) -> None:
     """Replace the record atomically and durably. Raises `DiskFailed`."""
-    fields = asdict(record)
+    fields = {name: value for name, value in asdict(record).items() if value is not None}  # as version 0.2.0 reads it
     unfinished = path.with_name(path.name + ".new")
     with translate_storage_errors(path):
         unfinished.write_text(json.dumps(fields | {"checksum": _checksum(fields)}, indent=2) + "\n", encoding="ascii")

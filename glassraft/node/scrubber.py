@@ -12,8 +12,8 @@ from typing import Final
 from glassraft.replica.raft_loop_threads import RaftLoopDriver
 from glassraft.service.repair_status import ScrubStatus
 from glassraft.storage.node_files import NodeFiles
+from glassraft.storage.scrub_schedule import MAX_SCRUB_BYTES_PER_S, choose_scrub_interval_s
 
-MAX_BYTES_PER_S: Final = 16 * 1024 * 1024
 MAX_CPU_SHARE: Final = 0.05
 """The largest fraction of one core that a pass uses."""
 
@@ -31,7 +31,7 @@ def _is_temporary(error: Exception) -> bool:
 
 
 class Scrubber(threading.Thread):
-    """The thread that runs a pass every `interval_s` and on request. It passes any damage to `on_failure`."""
+    """The thread that runs a pass at least every `interval_s` and on request. Damage goes to `on_failure`."""
 
     def __init__(
         self,
@@ -58,15 +58,16 @@ class Scrubber(threading.Thread):
             if time.monotonic() < due_at and not self._status.is_requested:
                 self._stopping.wait(REQUEST_POLL_INTERVAL_S)
                 continue
-            due_at = time.monotonic() + self._interval_s
+            started_at = time.monotonic()
             try:
                 self._run_pass()
+                due_at = started_at + choose_scrub_interval_s(time.monotonic() - started_at, self._interval_s)
             except Exception as error:
                 if self._stopping.is_set():  # the files may already be closed
                     return
                 if not _is_temporary(error):
                     return self._on_failure(error)
-                due_at = min(due_at, time.monotonic() + RETRY_INTERVAL_S)
+                due_at = time.monotonic() + min(self._interval_s, RETRY_INTERVAL_S)
 
     def _run_pass(self) -> None:
         self._status.start_pass()
@@ -76,7 +77,7 @@ class Scrubber(threading.Thread):
                 self._status.checked_bytes += size
                 previous_cpu_s, cpu_s = cpu_s, self._used_cpu_s()
                 now = time.monotonic()
-                budget_s = max(size / MAX_BYTES_PER_S, (cpu_s - previous_cpu_s) / MAX_CPU_SHARE)
+                budget_s = max(size / MAX_SCRUB_BYTES_PER_S, (cpu_s - previous_cpu_s) / MAX_CPU_SHARE)
                 resume_at = max(resume_at + budget_s, now)  # time that was lost is not made up in a burst
                 if self._stopping.wait(resume_at - now if resume_at - now >= MIN_PAUSE_S else 0.0):
                     return

@@ -19,6 +19,7 @@ STUDENT_CLUSTER_ID_SUFFIX: Final = "student-raft"
 MISSING_FEATURE_BY_OPTION: Final = {
     "--join": "membership changes",
     "--recover": "membership changes",
+    "--accept-damage": "snapshots",
     "--from": "snapshots",
     "--restore": "snapshots",
 }

@@ -161,7 +161,7 @@ class SnapshotManager:
         incoming = self._get_incoming_snapshot(snapshot)
         assert incoming.configuration, "a snapshot must be verified before it is installed"
         target = self._names.installed_snapshot_path(snapshot.last.index)
-        if target == self._queue.database_path:  # a placeholder has the name of the damaged file that it replaced
+        if target.exists():  # It is the suspect file, which stays until the Raft file names its replacement.
             target = self._names.alternative_snapshot_path(snapshot.last.index)
         snapshot_file.remove_database(target)
         snapshot_file.rename_durably(incoming.path, target)

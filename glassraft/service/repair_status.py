@@ -9,9 +9,10 @@ import secrets
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final, Literal
 
+from glassraft.raft.messages import LogPosition
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.service.prometheus import Metric, make_labelled_metric, make_single_sample_metric
 from glassraft.util.non_raising_logging import log_info, log_warning
@@ -25,6 +26,18 @@ REPAIR_KINDS: Final = ("rejoin", "snapshot", "replay", "compact")
 
 SCRUB_POLL_TIMEOUT_S: Final = 1.0
 """Seconds that the Scrub RPC waits for a result. The caller then asks again."""
+
+
+def is_suspect(state: Mapping[str, Any]) -> bool:
+    """Return whether the node with this response to State can neither lead nor repair another node."""
+    return bool(state.get("repair"))
+
+
+def parse_copy_position(state: Mapping[str, Any]) -> LogPosition:
+    """Return the last entry that service could be resumed from, given a node's response to State."""
+    if is_suspect(state):
+        return LogPosition(*map(int, state["repair"].get("copy", "0,0").split(",")))
+    return LogPosition(state["last_log_term"], state["last_log_index"])
 
 
 class ScrubStatus:
@@ -87,6 +100,8 @@ class RepairStatus:
         self.scrub = ScrubStatus()
         self.summary: dict[str, str] = {}
         """The `repair` field of State and Ping: `stage`, `cause` and `detail`, or nothing. Replaced, never changed."""
+        self.copy: LogPosition | None = None
+        """The last entry in the files of a suspect node that needs a leader. The summary then has it as `copy`."""
         self.confirmable_request: tuple[str, int, str, str] | None = None
         """The cluster ID, node ID, token and step of the Rejoin request that this node is making, if any."""
         self._damage_counts: Counter[str] = Counter()
@@ -96,7 +111,8 @@ class RepairStatus:
         self._unlogged_events: list[tuple[str, dict[str, str]]] = []
 
     def set_stage(self, stage: str, cause: str, detail: str) -> None:
-        self.summary = {"stage": stage, "cause": cause, "detail": detail}
+        copy = {"copy": f"{self.copy.term},{self.copy.index}"} if self.copy else {}
+        self.summary = {"stage": stage, "cause": cause, "detail": detail, **copy}
 
     def describe(self) -> str:
         """Return a sentence about the repair in progress, or "" if there is none."""

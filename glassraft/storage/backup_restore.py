@@ -8,6 +8,7 @@ from pathlib import Path
 
 from glassraft.jobqueue import backup_file
 from glassraft.jobqueue.machine.backup_restore import RestoreParameters, prepare_queue_from_backup
+from glassraft.storage.node_files import restored_queue_path
 from glassraft.storage.node_identity import (
     Identity,
     check_database_header,
@@ -15,7 +16,12 @@ from glassraft.storage.node_identity import (
     translate_storage_errors,
 )
 from glassraft.storage.raft_store import RaftStore
-from glassraft.storage.snapshot_file import check_free_space, read_last_applied_position, remove_database
+from glassraft.storage.snapshot_file import (
+    check_free_space,
+    read_last_applied_position,
+    remove_database,
+    rename_durably,
+)
 from glassraft.util.fsync import make_directory_durably, sync_directory, sync_file
 
 
@@ -25,7 +31,7 @@ class PendingBackupRestore:
     def __init__(self, path: Path, raft_file: Path, queue_file: Path) -> None:
         """Copy and verify the backup at `path`. Raises `BadBackup` or `DiskFailed`, and then leaves no copy behind."""
         self._raft_file, self._queue_file = raft_file, queue_file
-        self._copy = copy = queue_file.with_name(f"{queue_file.name}.new")
+        self._copy = copy = restored_queue_path(queue_file)
         backup = backup_file.read(path)
         self.sha256 = backup.sha256
         with translate_storage_errors(copy):
@@ -43,7 +49,7 @@ class PendingBackupRestore:
             raise
 
     def finish(self, identity: Identity, at_ms: int) -> None:
-        """Make the copied backup the queue of a cluster restored at `at_ms`, then create the node's Raft file."""
+        """Make the copied backup the queue of a cluster restored at `at_ms`, and create the node's Raft file."""
         copy = self._copy
         beginning = RestoreParameters(identity.cluster_id, identity.encode_initial_configuration(), at_ms)
         with translate_storage_errors(copy):
@@ -54,6 +60,6 @@ class PendingBackupRestore:
                 base = read_last_applied_position(connection, copy)
             sync_file(copy)
             remove_database(self._queue_file)
-            copy.replace(self._queue_file)
             sync_directory(copy.parent)
         RaftStore.create(self._raft_file, identity, self._queue_file.name, base)
+        rename_durably(copy, self._queue_file)

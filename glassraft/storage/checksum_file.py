@@ -63,7 +63,7 @@ class ChecksumFile:
     checksums: "array[int]"
     version: QueueVersion
     damage: str = ""
-    """A description of the damage found in the queue file, which is then never opened again."""
+    """A description of the damage found in the queue file, which is then opened only if it matches again."""
 
     @classmethod
     def load(cls, database: Path) -> "ChecksumFile | None":

@@ -8,7 +8,7 @@ notifies them.
 import sqlite3
 from contextlib import closing
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from glassraft.jobqueue.machine.backup_restore import RestoreParameters, move_queue_to_new_cluster
 from glassraft.raft.configuration import Address, parse_addresses
@@ -21,6 +21,7 @@ from glassraft.storage.node_identity import (
     translate_storage_errors,
 )
 from glassraft.storage.snapshot_file import SnapshotPaths
+from glassraft.storage.sqlite_files import query_if_table_exists
 from glassraft.util import host_port
 from glassraft.util.suggested_commands import format_command
 
@@ -51,7 +52,7 @@ def check_not_retired_by_recovery(connection: sqlite3.Connection, path: Path, no
 
     Such a node must not start again.
     """
-    found = _query_if_table_exists(connection, "retired", "SELECT successor FROM retired")
+    found = query_if_table_exists(connection, "retired", "SELECT successor FROM retired")
     if found:
         raise MissingOrMismatchedFile(f"{path} is retired: {format_cluster_replaced_message(node_id, found[0][0])}")
 
@@ -67,7 +68,7 @@ def format_cluster_replaced_message(node_id: int, successor: str) -> str:
 
 def read_excluded_nodes(connection: sqlite3.Connection) -> list[ExcludedNode]:
     """Return the members of the old cluster that were excluded when this node was recovered."""
-    rows = _query_if_table_exists(connection, "left_behind", "SELECT cluster_id, node_id, address FROM left_behind")
+    rows = query_if_table_exists(connection, "left_behind", "SELECT cluster_id, node_id, address FROM left_behind")
     return [ExcludedNode(*row) for row in rows]
 
 
@@ -127,8 +128,3 @@ def force_new_cluster(
 def _create_recovery_tables(connection: sqlite3.Connection) -> None:
     for statement in RECOVERY_SCHEMA:
         connection.execute(statement)
-
-
-def _query_if_table_exists(connection: sqlite3.Connection, table: str, query: str) -> list[Any]:
-    exists = connection.execute("SELECT 1 FROM sqlite_master WHERE name = ?", (table,)).fetchone()
-    return connection.execute(query).fetchall() if exists else []

@@ -17,7 +17,9 @@ from glassraft.errors import StorageError
 from glassraft.jobqueue.payload_checksums import DamagedPayload
 from glassraft.raft.configuration import Address, Configuration, encode_configuration
 from glassraft.storage.address_overrides import load_address_overrides
+from glassraft.storage.sqlite_pages import wal_path
 from glassraft.util import host_port
+from glassraft.util.fsync import sync_file
 from glassraft.util.suggested_commands import format_command
 
 SQLITE_APPLICATION_ID = 0x676C7266  # "glrf", stored in the header of each file
@@ -28,6 +30,8 @@ QUEUE_FILE_HEADER_VERSION = 1
 
 MIN_SQLITE_VERSION = (3, 37, 0)
 """The first SQLite version with STRICT tables. Older versions report the Raft file as corrupt."""
+
+_IS_SYNCED_BY_APPLE_SQL = "SELECT synchronous >= 2 AND sqlite_source_id() LIKE '%apl' FROM pragma_synchronous"
 
 
 class DamagedFile(StorageError):
@@ -229,6 +233,15 @@ def open_sqlite_connection(path: Path) -> sqlite3.Connection:
         return connection
 
 
+def finish_synced_commit(connection: sqlite3.Connection, path: Path) -> None:
+    """Flush the drive's cache after a commit that must be durable, if SQLite has not. Raises `OSError`.
+
+    Apple's build of SQLite only orders writes when it is asked for a full sync. Its source ID ends in "apl".
+    """
+    if sys.platform == "darwin" and connection.execute(_IS_SYNCED_BY_APPLE_SQL).fetchone()[0]:
+        sync_file(wal_path(path))
+
+
 def open_read_only(path: Path) -> sqlite3.Connection:
     """Open a connection that cannot change the database. Closing an ordinary one would checkpoint it."""
     uri = path.resolve().as_uri()
@@ -290,7 +303,10 @@ class translate_storage_errors:
         if code is None:
             return  # misuse of the sqlite3 module is a bug, not a storage error
         if code & SQLITE_PRIMARY_CODE_MASK in (sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED):
-            raise FileInUse(f"{self.path} is in use by another process: stop that node first") from error
+            raise FileInUse(
+                f"{self.path} is in use by another process: stop that node first, or end the other program's "
+                "transaction"
+            ) from error
         if code & SQLITE_PRIMARY_CODE_MASK in DISK_ERROR_CODES:
             raise self._make_disk_error(str(error)) from error
         if code & SQLITE_PRIMARY_CODE_MASK in CORRUPTION_ERROR_CODES or str(error).startswith(CORRUPTION_MESSAGES):

@@ -41,11 +41,15 @@ class OfflineExport:
         with copy_node_files(self._directory, self._id) as copy:
             if copy.is_running:
                 raise BadArgument(f"n{self._id} is running: stop it, or use `{format_command('export --full')}`")
-            if copy.raft.has_problem:
-                self._report_loss(f"{copy.raft.name} is {copy.raft.state}, so the newest changes may be missing")
-            queue_file = self._choose_queue_file(copy)
-            self._apply_remaining_entries(copy, queue_file)
-            yield from self._read_queue(copy, queue_file)
+            yield from self._read_queue(copy, self.bring_queue_up_to_date(copy))
+
+    def bring_queue_up_to_date(self, copy: NodeFilesCopy) -> Path:
+        """Return a queue file in `copy` that has applied as much of the log as is intact. It may not exist."""
+        if copy.raft.has_problem:
+            self._report_loss(f"{copy.raft.name} is {copy.raft.state}, so the newest changes may be missing")
+        queue_file = self._choose_queue_file(copy)
+        self._apply_remaining_entries(copy, queue_file)
+        return queue_file
 
     def _report_loss(self, text: str) -> None:
         self.is_complete = False
@@ -58,7 +62,7 @@ class OfflineExport:
         problem = f"{copy.queue.name} is {copy.queue.state}"
         query = "SELECT cluster_id, idx FROM identity, snapshot"
         cluster_id, compacted_index = read_row(copy.raft_file, query, str, int)
-        if copy.raft.has_problem or compacted_index != 0:
+        if compacted_index != 0 or (copy.raft.has_problem and copy.queue_file.exists()):
             self._report_loss(f"{problem}, so jobs may be missing, and fields without a checksum may be wrong")
             return copy.queue_file
         self._report(f"{problem}, so the jobs are rebuilt from the log")
@@ -80,7 +84,7 @@ class OfflineExport:
         (now_applied,) = read_row(queue_file, "SELECT applied_index FROM applied", int)
         if (now_applied or 0) > applied:
             self._report(
-                f"the export includes log entries {applied + 1} to {now_applied}, of which the last may never have "
+                f"the result includes log entries {applied + 1} to {now_applied}, of which the last may never have "
                 "been committed"
             )
 

@@ -8,6 +8,10 @@ module follows SQLite's writes from the outside:
 2. It runs the checkpoints. Once all frames are in the database, their checksums go into the checksum file.
 3. `verify` compares all other pages with their checksums.
 
+Another program may read the file and checkpoint it at any time. A frame that it adds is a foreign write, which counts
+as damage. After each commit, the count file receives a fingerprint of all pages, which still verifies the file if the
+process is killed and another program then checkpoints it.
+
 After a crash, the WAL still holds every page that differs from the checksum file, so a torn checkpoint is not
 mistaken for damage.
 """
@@ -15,19 +19,22 @@ mistaken for damage.
 import errno
 import os
 import sqlite3
+import sys
 import threading
 import zlib
 from array import array
 from collections.abc import Callable, Collection, Iterable, Iterator
-from contextlib import closing, suppress
+from contextlib import ExitStack, closing, suppress
 from functools import partial
 from itertools import groupby, islice
 from pathlib import Path
 from typing import Final, NoReturn
 
+from glassraft.jobqueue.machine import schema
 from glassraft.storage.checksum_file import ChecksumFile, QueueVersion, checksum_file_path, read_queue_version
-from glassraft.storage.node_identity import DamagedQueueFile, DiskFailed, translate_storage_errors
+from glassraft.storage.node_identity import DamagedQueueFile, DiskFailed, open_read_only, translate_storage_errors
 from glassraft.storage.sqlite_pages import (
+    WAL_HEADER_BYTES,
     Frame,
     RawFile,
     checksum_frame,
@@ -38,9 +45,20 @@ from glassraft.storage.sqlite_pages import (
     read_wal_salt,
     wal_path,
 )
+from glassraft.storage.transaction_count import TransactionCount, TransactionCountWriter
 
 SLICE_PAGES: Final = 112
 """Number of pages that are read and verified at a time. It equals the first three reads of `read_frames`."""
+
+BAD_SECTOR_ERRNOS: Final = (errno.EIO, errno.EACCES) if sys.platform == "win32" else (errno.EIO,)
+"""The errors of a read from a bad sector. Python reports Windows' ERROR_CRC as EACCES."""
+
+MAINTENANCE: Final = "VACUUM, ANALYZE or a change of the journal mode"
+FINGERPRINT_MODULUS: Final = 2**64
+
+
+class FileWasRemoved(DamagedQueueFile):
+    """A file was deleted or replaced while it was open. This is not recorded, because the next open can decide."""
 
 
 def compute_checksums(path: Path, database: RawFile, page_bytes: int, version: QueueVersion) -> ChecksumFile:
@@ -60,12 +78,12 @@ def _compare_pages(database: RawFile, recorded: ChecksumFile, first: int, count:
     try:
         found = checksum_pages(database, recorded.page_bytes, first, len(expected))
     except OSError as error:
-        if error.errno != errno.EIO:
+        if error.errno not in BAD_SECTOR_ERRNOS:
             raise
         return f"the disk cannot read page {first} or one of those that follow it"
     for page, (ours, theirs) in enumerate(zip(expected, found, strict=True), first):
         if ours != theirs and page not in skipped:
-            return f"page {page} does not match its checksum"
+            return f"page {page} does not match its checksum" + (f", as after {MAINTENANCE}" if page == 1 else "")
     return ""
 
 
@@ -79,7 +97,7 @@ def find_damage_without_sqlite(path: Path, database: RawFile, recorded: Checksum
 
 
 class PageChecksums:
-    """The checksums of an open queue file. Only the writing thread may call `after_commit` and `checkpoint`.
+    """The checksums of an open queue file. Only the writing thread may call `begin`, `commit` and `checkpoint`.
 
     The methods raise `DamagedQueueFile`, `OSError` or `sqlite3.Error`.
     """
@@ -93,19 +111,41 @@ class PageChecksums:
         self._path, self._connection, self._database, self._recorded = path, connection, database, recorded
         self._lock = threading.RLock()
         self._is_closed = False
-        self._wal = RawFile(wal_path(path))
-        self._salt = read_wal_salt(self._wal)
         self._frames = array("I")
         """The checksum of each committed frame in the WAL."""
         self._unsettled: dict[int, int] = {}
         """The newest checksum of each page that has changed since the last complete checkpoint."""
         self._newest_frames: dict[int, int] = {}
         """The number of the newest frame of each of those pages."""
-        try:
+        self._version = read_queue_version(connection, path)
+        self._version_being_committed: QueueVersion | None = None
+        self._blank_checksum = zlib.crc32(bytes(recorded.page_bytes))
+        self._fingerprint = sum(
+            _weigh(page, checksum - self._blank_checksum) for page, checksum in enumerate(recorded.checksums, 1)
+        )
+        self._count: TransactionCountWriter | None = None
+        with ExitStack() as on_failure:
+            self._wal = on_failure.enter_context(closing(RawFile(wal_path(path))))
+            self._reader = on_failure.enter_context(closing(open_read_only(path)))
+            self._salt = read_wal_salt(self._wal)
             self._take_over_wal()
-        except BaseException:
-            self._wal.close()
-            raise
+            self._files = on_failure.pop_all()
+
+    def check_fingerprint(self, counted: TransactionCount | None) -> None:
+        """Verify the file against the fingerprint of its last commit, if the count file has that."""
+        expected = self._make_count()
+        is_comparable = counted and counted.fingerprint and counted.transactions == expected.transactions
+        if is_comparable and counted != expected:
+            self.fail(f"it has changed since its last commit, as after a foreign write, {MAINTENANCE}")
+
+    def start_counting(self) -> None:
+        """Start to write the count file. An earlier fingerprint must not return after a power failure."""
+        count = self._make_count()._replace(fingerprint=0)
+        self._count = self._files.enter_context(closing(TransactionCountWriter(self._path, count)))
+
+    def _make_count(self) -> TransactionCount:
+        fingerprint = self._fingerprint % FINGERPRINT_MODULUS
+        return TransactionCount(schema.FORMAT_VERSION, self._version.applied_index, fingerprint)
 
     def _take_over_wal(self) -> None:
         try:
@@ -116,10 +156,9 @@ class PageChecksums:
             frames, is_complete = count_recoverable_frames(self._wal, self._recorded.page_bytes), False
         self._add_frames(islice(self._read_frames(0), frames))
         if is_complete and self._wal.size():
-            self._settle(read_queue_version(self._connection, self._path))
+            self._settle()
             self._connection.execute("PRAGMA busy_timeout = 0")  # Do not wait for an operator's `sqlite3`.
             self._run_checkpoint("TRUNCATE")
-            self._connection.execute("PRAGMA busy_timeout = 1000")
         elif next(self._read_frames(frames), None):  # They must not be mistaken for the next transaction's frames.
             os.truncate(wal_path(self._path), frame_offset(self._recorded.page_bytes, frames))
 
@@ -132,26 +171,67 @@ class PageChecksums:
 
     def _add_frames(self, frames: Iterable[Frame]) -> None:
         for frame in frames:
-            self._unsettled[frame.page] = frame.checksum  # first, so that an interrupted call can be repeated
+            fingerprint = self._fingerprint + _weigh(frame.page, frame.checksum - self._checksum_of(frame.page))
+            # These come first, so that an interrupted call can be repeated.
+            self._unsettled[frame.page], self._fingerprint = frame.checksum, fingerprint
             self._frames.append(frame.checksum)
             self._newest_frames[frame.page] = len(self._frames) - 1
 
-    def after_commit(self) -> None:
-        """Note the pages that the last transaction wrote, and verify the versions from which they were made."""
+    def _checksum_of(self, page: int) -> int:
+        if page in self._unsettled:
+            return self._unsettled[page]
+        checksums = self._recorded.checksums
+        return checksums[page - 1] if page <= len(checksums) else self._blank_checksum
+
+    def begin(self) -> None:
+        """Begin a transaction. No other program can write until it ends, so the next committed frames are its own."""
+        self._connection.execute("BEGIN IMMEDIATE")
+        self.read_new_frames()
+
+    def commit(self) -> None:
+        """Commit the transaction and note its pages. Raises `FileWasRemoved` if a restart could not find them."""
         with self._lock:
+            self._version_being_committed = read_queue_version(self._connection, self._path)
+            try:
+                # While this reader sees the old state, no other program can checkpoint the new frames.
+                self._reader.execute("BEGIN")
+                self._reader.execute("PRAGMA schema_version").fetchall()
+                self._connection.execute("COMMIT")
+                self.read_new_frames()
+            finally:
+                self._reader.rollback()
+        self.check_files_are_in_place()
+
+    def read_new_frames(self) -> None:
+        """Note the frames of this connection's last commit, and fail if any other frame changes a page.
+
+        The call after that commit normally notes them, but Ctrl-C may interrupt it.
+        """
+        with self._lock:
+            self._raise_if_closed()
             self.raise_if_damaged()
             salt = read_wal_salt(self._wal)
             if salt != self._salt:
-                # Pages remain only if another program ran the checkpoint. The new transaction is not synced yet.
-                self._settle(self._recorded.version)
+                self._settle()  # Pages remain only if another program ran the checkpoint.
                 self._salt, self._frames = salt, array("I")
-            frames = list(self._read_frames(len(self._frames)))
-            while frames and not frames[-1].is_commit:  # left over from a transaction that was rolled back
-                frames.pop()
-            changed = {frame.page for frame in frames}
-            self._verify_pages(sorted(changed - self._unsettled.keys()))
-            self._verify_newest_frames(changed & self._newest_frames.keys())
-            self._add_frames(frames)
+            transactions = _split_into_transactions(self._read_frames(len(self._frames)))
+            if self._version_being_committed is not None:
+                self._add_own_transaction(next(transactions, []), self._version_being_committed)
+            for frames in transactions:
+                if any(frame.checksum != self._checksum_of(frame.page) for frame in frames):
+                    self.fail("another program has written to it, for example with VACUUM or ANALYZE")
+                self._add_frames(frames)
+
+    def _add_own_transaction(self, frames: list[Frame], version: QueueVersion) -> None:
+        """Verify the versions from which a transaction's pages were made, and note the new ones."""
+        changed = {frame.page for frame in frames}
+        self._verify_pages(sorted(changed - self._unsettled.keys()))
+        self._verify_newest_frames(changed & self._newest_frames.keys())
+        self._add_frames(frames)
+        self._version, self._version_being_committed = version if frames else self._version, None
+        if self._count is not None:
+            with suppress(OSError):  # A count that is too low is harmless.
+                self._count.write(self._make_count())
 
     def _verify_pages(self, pages: list[int]) -> None:
         for _, run in groupby(enumerate(pages), key=lambda each: (each[1] - each[0], each[1] // SLICE_PAGES)):
@@ -169,12 +249,12 @@ class PageChecksums:
     def checkpoint(self) -> bool:
         """Copy the WAL into the database. Return False if a reader prevents that, so that a later call must do it."""
         with self._lock:
-            self.after_commit()  # Ctrl-C may have interrupted the last call.
+            self.read_new_frames()
             if self._unsettled and self._run_checkpoint("PASSIVE")[1]:
                 for first in range(0, len(self._frames), SLICE_PAGES):
                     if damage := self._find_damaged_frame(first):
                         self.fail(damage)
-                self._settle(read_queue_version(self._connection, self._path))
+                self._settle()
             return not self._unsettled
 
     def _run_checkpoint(self, mode: str) -> tuple[int, bool]:
@@ -182,17 +262,17 @@ class PageChecksums:
         is_busy, frames, copied = self._connection.execute(f"PRAGMA wal_checkpoint({mode})").fetchone()
         return max(0, frames), not is_busy and frames == copied
 
-    def _settle(self, version: QueueVersion) -> None:
+    def _settle(self) -> None:
         """Save the checksums of the pages that a complete checkpoint has written to the database."""
         if not self._unsettled:
             return
         recorded, changed = self._recorded, list(self._unsettled)
         # SQLite never writes a page that it allocates and frees within one transaction.
         added = range(len(recorded.checksums) + 1, max(changed) + 1)
-        recorded.checksums.extend([zlib.crc32(bytes(recorded.page_bytes))] * len(added))
+        recorded.checksums.extend([self._blank_checksum] * len(added))
         for page, checksum in self._unsettled.items():
             recorded.checksums[page - 1] = checksum
-        recorded.version = version
+        recorded.version = self._version
         recorded.save_or_delete([*changed, *added])
         self._newest_frames, self._unsettled = {}, {}
 
@@ -203,6 +283,7 @@ class PageChecksums:
         """
         page_bytes = self._recorded.page_bytes
         self.check_files_are_in_place()
+        self.read_new_frames()
         for first in range(0, len(self._frames), SLICE_PAGES):
             self._check_slice(partial(self._find_damaged_frame, first, from_disk))
             yield SLICE_PAGES * page_bytes
@@ -214,9 +295,14 @@ class PageChecksums:
         self.raise_if_damaged()
 
     def check_files_are_in_place(self) -> None:
-        """Raise `DamagedQueueFile` if the database or its WAL was deleted or replaced while it was open."""
-        files = self._database, self._wal
-        self._check_slice(lambda: "" if all(map(RawFile.is_in_place, files)) else "one of its files was deleted")
+        """Raise `FileWasRemoved` if the database or its WAL was deleted or replaced while it was open."""
+        if not (self._database.is_in_place() and self._wal.is_in_place()):
+            self._raise_if_closed()
+            raise FileWasRemoved.at(self._path, "one of its files was deleted or replaced while it was open")
+
+    def _raise_if_closed(self) -> None:
+        if self._is_closed:
+            raise DiskFailed(f"{self._path} was closed while it was being verified")
 
     def _check_slice(self, find_damage: Callable[[], str]) -> None:
         """Look for damage without delaying the writer. A checkpoint can fake a mismatch, so confirm it when locked."""
@@ -224,8 +310,7 @@ class PageChecksums:
             if not find_damage():
                 return
         with self._lock:
-            if self._is_closed:
-                raise DiskFailed(f"{self._path} was closed while it was being verified")
+            self._raise_if_closed()
             if damage := find_damage():
                 self.fail(damage)
 
@@ -240,7 +325,7 @@ class PageChecksums:
             return ""
         if from_disk:
             start, end = (frame_offset(self._recorded.page_bytes, each) for each in (first, first + SLICE_PAGES))
-            self._wal.drop_from_cache(start, end - start)
+            self._wal.drop_from_cache(start - WAL_HEADER_BYTES, end - start)
         expected = self._frames[first : first + SLICE_PAGES].tolist()
         if [frame.checksum for frame in islice(self._read_frames(first), len(expected))] == expected:
             return ""
@@ -268,10 +353,25 @@ class PageChecksums:
         raise DamagedQueueFile.at(self._path, damage)
 
     def close(self) -> None:
-        """Close the WAL. Call this before closing the connection, which deletes that file."""
+        """Close the side files. Call this before closing the connection, which deletes the WAL."""
         with self._lock:
             self._is_closed = True
-            self._wal.close()
+            self._files.close()
+
+
+def _split_into_transactions(frames: Iterable[Frame]) -> Iterator[list[Frame]]:
+    """Yield the frames of each committed transaction. Any others are left over from one that was rolled back."""
+    transaction: list[Frame] = []
+    for frame in frames:
+        transaction.append(frame)
+        if frame.is_commit:
+            yield transaction
+            transaction = []
+
+
+def _weigh(page: int, checksum: int) -> int:
+    """Return a page's term in the fingerprint. The fingerprint is a sum, so a commit updates only its own pages."""
+    return (zlib.crc32(page.to_bytes(4, "little")) << 1 | 1) * checksum
 
 
 def record_damage(recorded: ChecksumFile, damage: str) -> None:

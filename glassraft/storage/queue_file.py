@@ -23,10 +23,14 @@ from glassraft.storage.node_identity import (
     translate_storage_errors,
 )
 from glassraft.storage.page_checksums import PageChecksums, compute_checksums, find_damage_without_sqlite, record_damage
-from glassraft.storage.sqlite_pages import RawFile, wal_path
+from glassraft.storage.sqlite_pages import RawFile, checksum_pages, has_wal
+from glassraft.storage.transaction_count import read_transaction_count
 
 MAX_BYTES_VERIFIED_AT_STARTUP: Final = 64 * 1024 * 1024
 """Maximum size of a queue file that is verified before it is used. The first scrub verifies a larger one."""
+
+WRITE_LOCK_TIMEOUT_MS: Final = 30_000
+"""How long to wait for another program's write lock. A checkpoint holds it while it waits for readers."""
 
 
 class QueueFile:
@@ -48,7 +52,8 @@ class QueueFile:
         with translate_storage_errors(path):
             self._recorded = ChecksumFile.load(path)
             if self._recorded is not None and self._recorded.damage:
-                raise DamagedQueueFile.at(path, self._recorded.damage)
+                _drop_suspicion_if_restored(path, self._recorded)
+                thorough = True
             self._raw = RawFile(path)
         self._pages: PageChecksums | None = None
         try:
@@ -75,16 +80,21 @@ class QueueFile:
         self.connection.execute("PRAGMA synchronous = NORMAL")
         self.connection.execute("PRAGMA wal_autocheckpoint = 0")
         recorded = self._recorded
+        # An operator accepts a file as it is by deleting its checksums.
+        counted = None if recorded is None else read_transaction_count(self.path)
         is_new = recorded is None or self._was_replaced(recorded, accepts_older_copy)
         if recorded is None or is_new:
             recorded = self._accept_present_contents()
         self._pages = PageChecksums(self.path, self.connection, self._raw, recorded)
+        self._pages.check_fingerprint(counted)
         if not is_new and (thorough or self._raw.size() <= MAX_BYTES_VERIFIED_AT_STARTUP):
             for _ in self._pages.verify(from_disk=False):
                 pass
         if not is_new and thorough:
             check_integrity(self.connection, self.path)
             verify_checksums(self.connection)
+        self._pages.start_counting()
+        self.connection.execute(f"PRAGMA busy_timeout = {WRITE_LOCK_TIMEOUT_MS}")
 
     def _check_owner_and_format(self, identity: Identity) -> None:
         cluster_id, node_id, format = fetch_required_row(
@@ -109,9 +119,11 @@ class QueueFile:
         """
         version, then = read_queue_version(self.connection, self.path), recorded.version
         is_older = version.applied_index < then.applied_index
-        has_wal = wal_path(self.path).stat().st_size > 0
-        if version.is_another_version_than(then) and not has_wal and (accepts_older_copy or not is_older):
-            return True
+        if version.is_another_version_than(then):
+            if not has_wal(self.path) and (accepts_older_copy or not is_older):
+                return True
+            if not is_older and self._has_missed_checkpoint(recorded):
+                return True
         if is_older:
             raise DamagedQueueFile.at(
                 self.path,
@@ -120,6 +132,19 @@ class QueueFile:
             )
         return False
 
+    def _has_missed_checkpoint(self, recorded: ChecksumFile) -> bool:
+        """Return True if the process was killed after the WAL had restarted behind another program's checkpoint.
+
+        Every commit changes the page of the table `applied`, so only a checkpoint changes it in the main file.
+        """
+        (page,) = fetch_required_row(
+            self.connection, self.path, "SELECT rootpage FROM sqlite_master WHERE name = 'applied'"
+        )
+        was_checkpointed = checksum_pages(self._raw, recorded.page_bytes, page, 1) != [
+            *recorded.checksums[page - 1 : page]
+        ]
+        return was_checkpointed and bool(find_damage_without_sqlite(self.path, self._raw, recorded))
+
     def _accept_present_contents(self) -> ChecksumFile:
         """Check a file that has no valid page checksums by other means, and then compute them."""
         self._recorded = None
@@ -127,6 +152,7 @@ class QueueFile:
         check_integrity(self.connection, self.path)
         self.connection.execute("PRAGMA wal_autocheckpoint = 4000")  # The next step may rewrite most of the file.
         add_and_verify_checksums(self.connection)
+        self.connection.execute("DROP TABLE IF EXISTS sqlite_stat1")  # The queries are written for the default plans.
         self.connection.execute("PRAGMA wal_autocheckpoint = 0")
         self._recorded = _compute_checksums(self.path, self.connection, self._raw)
         return self._recorded
@@ -162,11 +188,20 @@ class QueueFile:
         with ExitStack() as files:
             files.callback(self._raw.close)
             with suppress(StorageError, sqlite3.Error, OSError):
-                if keep_wal and wal_path(self.path).stat().st_size:
+                if keep_wal and has_wal(self.path):
                     files.enter_context(closing(open_read_only(self.path))).execute("PRAGMA schema_version").fetchall()
             files.callback(self.connection.close)
             if self._pages is not None:
                 self._pages.close()
+
+
+def _drop_suspicion_if_restored(path: Path, recorded: ChecksumFile) -> None:
+    """Forget recorded damage if the file is again exactly what was checksummed. Otherwise raise `DamagedQueueFile`."""
+    with closing(RawFile(path)) as raw:
+        if has_wal(path) or not recorded.checksums or find_damage_without_sqlite(path, raw, recorded):
+            raise DamagedQueueFile.at(path, recorded.damage)
+    recorded.damage = ""
+    recorded.save(())
 
 
 def _compute_checksums(path: Path, connection: sqlite3.Connection, raw: RawFile) -> ChecksumFile:

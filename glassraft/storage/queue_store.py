@@ -148,6 +148,8 @@ class QueueStore:
         self._has_uncommitted_changes = False
         self._has_unverified_jobs = False
         """Whether the open transaction may have created a job from a schedule or from an `on_dead` option."""
+        self._is_checkpoint_due = False
+        """Whether a change must reach the main file soon, so that it outlasts the loss of the write-ahead log."""
 
     @contextmanager
     def _watch_for_damage(self) -> Iterator[QueueFile]:
@@ -190,12 +192,30 @@ class QueueStore:
         last commit, and the node must stop and reopen it.
         """
         with self._rollback_on_error():
-            if not self._has_uncommitted_changes:
-                self.connection.execute("BEGIN IMMEDIATE")
-                self._has_uncommitted_changes = True
+            self._begin_transaction()
             outcomes = self.machine.apply_all((entry.index, entry.term, entry.kind, entry.command) for entry in entries)
             self._has_unverified_jobs = self._has_unverified_jobs or any(map(_may_create_job_from_template, outcomes))
+            self._is_checkpoint_due = self._is_checkpoint_due or any(each.kind == "configuration" for each in entries)
             return outcomes
+
+    def _begin_transaction(self) -> None:
+        if not self._has_uncommitted_changes:
+            self._file.pages.begin()
+            self._has_uncommitted_changes = True
+
+    def write_to_main_file(self, write: Callable[[sqlite3.Connection], object]) -> None:
+        """Commit a change that is not a command, and checkpoint it as soon as the file's readers allow."""
+        with self._rollback_on_error():
+            self._begin_transaction()
+            write(self.connection)
+        self._is_checkpoint_due = True
+        self.commit_transaction()
+
+    def checkpoint(self) -> bool:
+        """Copy the write-ahead log into the main file. Return False if a reader or a full disk prevents that."""
+        with suppress(DiskFailed), self._watch_for_damage() as file:
+            return file.pages.checkpoint()
+        return False
 
     @contextmanager
     def _rollback_on_error(self) -> Iterator[None]:
@@ -224,13 +244,10 @@ class QueueStore:
         if self._has_uncommitted_changes:
             with self._rollback_on_error():
                 self.machine.flush()
-                self.connection.execute("COMMIT")
+                self._file.pages.commit()
                 self._has_uncommitted_changes = self._has_unverified_jobs = False
-                self._file.pages.after_commit()
-                if self._file.pages.wal_frames >= CHECKPOINT_PAGES:
-                    # If the disk is full, the write-ahead log keeps the changes, and the next commit tries again.
-                    with suppress(DiskFailed), translate_storage_errors(self.database_path):
-                        self._file.pages.checkpoint()
+            if self._is_checkpoint_due or self._file.pages.wal_frames >= CHECKPOINT_PAGES:
+                self._is_checkpoint_due = not self.checkpoint()  # If it fails, the next commit tries again.
 
     def rollback(self) -> None:
         """Restore the file and the in-memory state to the last SQLite commit, even if `apply` was interrupted."""
@@ -251,8 +268,9 @@ class QueueStore:
 
     def flush_to_disk(self) -> None:
         """Flush all committed SQLite transactions to disk, blocking until done. Any thread may call this."""
-        with translate_storage_errors(self.database_path):
-            sync_sqlite_wal(self.database_path)
+        with self._watch_for_damage() as file:
+            sync_sqlite_wal(file.path)
+            file.pages.check_files_are_in_place()
 
     def switch_to_snapshot_file(self, file: str) -> None:
         """Replace the queue's database with `file`, an installed snapshot in the same directory.
@@ -350,9 +368,10 @@ class QueueStore:
         if self._is_closed:
             return
         self._is_closed, is_checkpointed = True, False
-        with suppress(DiskFailed, DamagedFile, sqlite3.ProgrammingError), translate_storage_errors(self.database_path):
+        with suppress(DiskFailed, DamagedFile, sqlite3.ProgrammingError):
             self.commit_transaction()
-            is_checkpointed = self._file.pages.checkpoint()
+        with suppress(DiskFailed, DamagedFile, sqlite3.ProgrammingError), translate_storage_errors(self.database_path):
+            is_checkpointed = self._file.pages.checkpoint()  # This also saves the contents of a deleted WAL.
         with translate_storage_errors(self.database_path):
             self._file.close(keep_wal=not is_checkpointed)
 

@@ -45,9 +45,10 @@ class Seal(NamedTuple):
         )
 
 
-def compute_seal(connection: sqlite3.Connection, path: Path, transactions: int) -> Seal:
-    """Return the seal for the present contents of a Raft file."""
-    tables = connection.execute("SELECT name, sql FROM sqlite_master WHERE type = 'table' ORDER BY name").fetchall()
+def compute_seal(connection: sqlite3.Connection, path: Path, transactions: int, ignored: str = "sqlite_stat?") -> Seal:
+    """Return the seal for the present contents of a Raft file. By default it ignores the tables that ANALYZE adds."""
+    query = "SELECT name, sql FROM sqlite_master WHERE type = 'table' AND name NOT GLOB ? ORDER BY name"
+    tables = connection.execute(query, (ignored,)).fetchall()
     rows = [
         connection.execute(f'SELECT * FROM "{name}" ORDER BY rowid').fetchall()
         for name, _ in tables
@@ -63,6 +64,8 @@ def read_verified_seal(connection: sqlite3.Connection, path: Path) -> Seal:
         connection, path, "SELECT transactions, last_idx, checksum FROM seal"
     )
     seal = compute_seal(connection, path, transactions)
+    if seal.checksum != checksum:  # Version 0.2.0 sealed any statistics that a file had when it was migrated.
+        seal = compute_seal(connection, path, transactions, ignored="")
     if seal.last_index != last_index:
         raise DamagedRaftFile.at(path, f"its log ends at index {seal.last_index} instead of {last_index}")
     if seal.checksum != checksum:

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 
+from glassraft.errors import StorageError
 from glassraft.raft.configuration import Address, Configuration, parse_configuration
 from glassraft.raft.inputs import Persisted
 from glassraft.raft.log import MAX_BYTES_IN_MEMORY, MAX_ENTRIES_IN_MEMORY, Log
@@ -23,6 +24,7 @@ from glassraft.storage.node_identity import (
     SQLITE_APPLICATION_ID,
     DamagedFile,
     DamagedRaftFile,
+    DiskFailed,
     Identity,
     MissingOrMismatchedFile,
     check_addresses_unchanged,
@@ -30,6 +32,7 @@ from glassraft.storage.node_identity import (
     check_integrity,
     check_sqlite_version,
     fetch_required_row,
+    finish_synced_commit,
     open_sqlite_connection,
     read_identity_from_database,
     read_last_log_position_from_database,
@@ -45,11 +48,15 @@ from glassraft.storage.raft_checksums import (
     migrate_from_format_1,
     read_verified_seal,
 )
-from glassraft.storage.sqlite_files import measure_used_and_free_bytes, new_database
-from glassraft.storage.sqlite_pages import RawFile, wal_path
-from glassraft.storage.transaction_count import TransactionCount, TransactionCountWriter, read_transaction_count
+from glassraft.storage.sqlite_files import measure_used_and_free_bytes, new_database, query_if_table_exists
+from glassraft.storage.sqlite_pages import CACHE_BLOCK_BYTES, RawFile, wal_path
+from glassraft.storage.transaction_count import (
+    TransactionCount,
+    TransactionCountWriter,
+    describe_lost_writes,
+    read_transaction_count,
+)
 from glassraft.util.fsync import sync_sqlite_wal
-from glassraft.util.plurals import format_count
 
 JOINED_SCHEMA = "CREATE TABLE joined (term INTEGER NOT NULL, idx INTEGER NOT NULL) STRICT"
 
@@ -67,6 +74,9 @@ SCHEMA = (
     JOINED_SCHEMA,
 )
 
+OPEN_MARK_SCHEMA = "CREATE TABLE IF NOT EXISTS opened (transactions INTEGER NOT NULL) STRICT"
+"""The table has a row from a node's first write until its clean stop. See transaction_count.py."""
+
 WAL_CHECKPOINT_THRESHOLD_PAGES = 2_000
 """Size in pages at which SQLite checkpoints and restarts its write-ahead log."""
 
@@ -83,8 +93,7 @@ Damage in a larger file is detected when it is read or scrubbed.
 
 SCRUB_SLICE_ENTRIES = 500
 SCRUB_SLICE_BYTES = 512 * 1024
-CACHE_DROP_SLICE_BYTES = 2 * 1024 * 1024
-"""These three limit one step of a scrub to about a millisecond, because it delays the Raft loop."""
+"""These two limit one step of a scrub to about a millisecond, because it delays the Raft loop."""
 
 
 class _translate_errors(translate_storage_errors):
@@ -118,8 +127,9 @@ class RaftStore:
             except DamagedRaftFile:
                 self._close_and_keep_wal()
                 raise
-            self._count = on_failure.enter_context(closing(TransactionCountWriter(path)))
-            self._copy_transaction_count()
+            self._wal = on_failure.enter_context(closing(RawFile(wal_path(path))))
+            count = TransactionCount(FORMAT_VERSION, self._seal.transactions)
+            self._count = on_failure.enter_context(closing(TransactionCountWriter(path, count)))
             self._preallocate_wal()
             on_failure.pop_all()
 
@@ -169,9 +179,17 @@ class RaftStore:
 
     def _check_seal(self, counted: TransactionCount | None) -> None:
         self._seal = read_verified_seal(self.connection, self.path)
-        if counted is not None and self._seal.transactions < counted.transactions:
-            lost = format_count(counted.transactions - self._seal.transactions, "synced transaction")
-            raise DamagedRaftFile.at(self.path, f"it has lost {lost}")
+        marks = query_if_table_exists(self.connection, "opened", "SELECT transactions FROM opened")
+        opened_at = marks[0][0] if marks else None
+        if problem := describe_lost_writes(self.path, counted, self._seal.transactions, opened_at):
+            raise DamagedRaftFile.at(self.path, problem)
+        self._is_marked = opened_at is not None and opened_at < self._seal.transactions
+        """Whether the mark is known to be in the main file, as it is before any later transaction."""
+
+    @property
+    def transaction_count(self) -> int:
+        """The number of transactions in the file. It is 1 until the first write after its creation."""
+        return self._seal.transactions
 
     def _close_and_keep_wal(self) -> None:
         """Close a damaged file. SQLite deletes the write-ahead log, which may hold the only copy of what it dropped."""
@@ -356,15 +374,21 @@ class RaftStore:
     def scrub(self) -> Iterator[int]:
         """Read the whole file back from the disk and verify it, a slice per step. Raises `DamagedRaftFile`."""
         with _translate_errors(self.path):
-            if not self._raw.is_in_place():  # SQLite would continue to write to a file that no restart can find.
-                raise DamagedRaftFile.at(self.path, "it was deleted or replaced while the node was running")
-            for offset in range(0, self._raw.size(), CACHE_DROP_SLICE_BYTES):
-                self._raw.drop_from_cache(offset, CACHE_DROP_SLICE_BYTES)
+            self._check_files_are_in_place()
+            for offset in range(0, self._raw.size(), CACHE_BLOCK_BYTES):
+                self._raw.drop_from_cache(offset, CACHE_BLOCK_BYTES)
                 yield 0
             self.connection.execute("PRAGMA shrink_memory")
             self._verify_metadata()
         yield PAGE_BYTES
         yield from self.verify_entries()
+
+    def _check_files_are_in_place(self) -> None:
+        """Raise `DamagedRaftFile` if SQLite is writing to a file that no restart can find."""
+        if not (self._raw.is_in_place() and self._wal.is_in_place()):
+            raise DamagedRaftFile.at(
+                self.path, "it or its -wal file was deleted or replaced while the node was running"
+            )
 
     def _verify_metadata(self) -> None:
         if read_verified_seal(self.connection, self.path) != self._seal:
@@ -387,6 +411,9 @@ class RaftStore:
             and all(entry.term == self._last_term and entry.kind != "configuration" for entry in entries)
         )
         self._run_transaction(write, entries[-1].index if entries and only_appends else 0)
+        if not only_appends and any(entry.kind == "configuration" for entry in entries):
+            with suppress(DiskFailed):
+                self._checkpoint()  # A node that loses its write-ahead log must still know whom to ask.
         if entries:
             self._last_term = entries[-1].term
         if hard_state is not None:
@@ -445,6 +472,30 @@ class RaftStore:
             execute("DELETE FROM membership WHERE idx >= ?", (truncate_from,))
 
     def _run_transaction(self, write: Callable[[], None], appended_up_to: int = 0) -> None:
+        """Commit `write` so that a restart either finds its changes or knows that they may be missing."""
+        if not self._is_marked:
+            self._mark_as_open()
+        self._commit(write, appended_up_to)
+        with _translate_errors(self.path):
+            self._check_files_are_in_place()
+
+    def _mark_as_open(self) -> None:
+        def write() -> None:
+            self.connection.execute(OPEN_MARK_SCHEMA)
+            self.connection.execute("DELETE FROM opened")
+            self.connection.execute("INSERT INTO opened VALUES (?)", (self._seal.transactions + 1,))
+
+        self._commit(write)
+        self._checkpoint()
+        with _translate_errors(self.path):
+            self._count.sync()
+        self._is_marked = True
+
+    def _checkpoint(self) -> None:
+        with _translate_errors(self.path):
+            self.connection.execute("PRAGMA wal_checkpoint(RESTART)").fetchall()
+
+    def _commit(self, write: Callable[[], object], appended_up_to: int = 0) -> None:
         """Run `write` in one synced transaction, seal the file, and copy the transaction count.
 
         Pass `appended_up_to` if `write` changes nothing but the end of the log. Otherwise the other tables are verified
@@ -463,7 +514,8 @@ class RaftStore:
                     seal = compute_seal(self.connection, self.path, transactions)
                 seal.write(self.connection)
             self._seal = seal
-            self._copy_transaction_count()
+            finish_synced_commit(self.connection, self.path)
+            self._count.write(TransactionCount(FORMAT_VERSION, transactions))
 
     @contextmanager
     def _transaction(self) -> Iterator[None]:
@@ -475,9 +527,6 @@ class RaftStore:
             if self.connection.in_transaction:
                 self.connection.execute("ROLLBACK")
             raise
-
-    def _copy_transaction_count(self) -> None:
-        self._count.write(TransactionCount(FORMAT_VERSION, self._seal.transactions))
 
     def _insert_entries(self, entries: Sequence[Entry]) -> None:
         previous_term = self._last_term
@@ -524,8 +573,13 @@ class RaftStore:
         return Persisted(self.hard_state, last_log)
 
     def close(self) -> None:
-        """Close the Raft file. Every completed `save` is already durable."""
+        """Remove the open mark if possible, and close the Raft file. Every completed `save` is already durable."""
+        with suppress(StorageError, sqlite3.ProgrammingError):
+            if self._is_marked:
+                self._checkpoint()  # first, so that the main file is complete before it can lose its mark
+                self._commit(lambda: self.connection.execute("DELETE FROM opened"))
         with _translate_errors(self.path):
+            self._wal.close()
             self.connection.close()
             self._count.close()
             self._raw.close()

@@ -4,6 +4,9 @@ The Raft file holds the node's promises: its vote and the entries that it has ac
 derived from the log or from a snapshot. A damaged queue file is therefore replaced, and the node keeps voting. A
 damaged log entry that the queue has already applied is compacted away. After any other damage to the Raft file, the
 node must leave the cluster and join it again, which glassraft/node/ arranges.
+
+A suspect file may be the best copy that is left. It stays in place, and is checked again at each start, until its
+replacement is verified or the node's removal is committed. salvage.py uses it if no node is above suspicion.
 """
 
 import shutil
@@ -22,10 +25,12 @@ from glassraft.storage import node_files
 from glassraft.storage.address_overrides import load_address_overrides
 from glassraft.storage.node_files import LocalRepair, NodeFiles
 from glassraft.storage.node_identity import (
+    DamagedFile,
     DamagedQueueFile,
     DamagedRaftFile,
     DiskFailed,
     Identity,
+    MissingOrMismatchedFile,
     fetch_required_row,
     open_read_only,
     translate_storage_errors,
@@ -34,7 +39,9 @@ from glassraft.storage.queue_store import QueueStore
 from glassraft.storage.raft_checksums import DamagedLogEntry, read_verified_seal
 from glassraft.storage.raft_store import RaftStore
 from glassraft.storage.snapshot_file import SnapshotPaths
+from glassraft.storage.transaction_count import read_transaction_count
 from glassraft.util.fsync import make_directory_durably, sync_directory
+from glassraft.util.suggested_commands import format_command
 
 DAMAGED_DIRECTORY: Final = "damaged"
 MAX_REPAIRS_PER_DAY: Final = 3
@@ -44,6 +51,16 @@ _TIME_FORMAT: Final = "%Y%m%dT%H%M%S.%fZ"
 
 class RepairRefused(StorageError):
     """The node's files are damaged, and it must stop: no other node has a copy, or its disk keeps failing."""
+
+
+class NoOtherCopy(RepairRefused):
+    """According to its files, the damaged node is the only voter. The error's cause is the damage."""
+
+    def __init__(self, damage: DamagedFile, node_id: int) -> None:
+        super().__init__(
+            f"{damage}, and no other node has a copy: put back any file that was moved, or restore a backup in another "
+            f"directory, or verify and use what is left with {format_command('node --id', node_id, '--accept-damage')}"
+        )
 
 
 class SalvagedCluster(NamedTuple):
@@ -66,10 +83,27 @@ def open_and_repair(raft_file: Path, identity: Identity, thorough: bool = False)
     except DamagedRaftFile as damage:
         cluster = salvage_cluster(raft_file)
         if cluster is not None and cluster.voters == (identity.node_id,):
-            raise RepairRefused(
-                f"{damage}, and no other node has a copy: keep the files, and restore a backup in another directory"
-            ) from damage
+            raise NoOtherCopy(damage, identity.node_id) from damage
         raise
+
+
+def count_needed_transactions(raft_file: Path) -> int:
+    """Return the number of transactions that a suspect Raft file must have before it can be trusted again."""
+    with translate_storage_errors(raft_file):
+        counted = read_transaction_count(raft_file)
+    return counted.transactions if counted else 0
+
+
+def is_raft_file_back(raft_file: Path, identity: Identity, needed_transactions: int | None) -> bool:
+    """Return True if a suspect Raft file and its queue now pass every check, for example after a finished move."""
+    if needed_transactions is None:
+        return False
+    try:
+        files = node_files.open_files(raft_file, identity, thorough=True)
+    except (DamagedFile, MissingOrMismatchedFile):
+        return False
+    with closing(files):
+        return files.raft.transaction_count >= needed_transactions
 
 
 def _open_with_local_repair(raft_file: Path, identity: Identity, thorough: bool) -> NodeFiles:
@@ -84,23 +118,25 @@ def _open_with_local_repair(raft_file: Path, identity: Identity, thorough: bool)
             if _unfinished_directory(raft_file).exists():  # The last repair was interrupted just before its end.
                 _finish_copy(raft_file)
         return files
-    return replace(node_files.open_files(raft_file, identity, thorough=True), repairs=(repair,))
+    files = node_files.open_files(raft_file, identity, thorough=True, placeholder=repair.kind == "snapshot")
+    return replace(files, repairs=(repair,))
 
 
 def _replace_queue_file(raft_file: Path, identity: Identity, damage: DamagedQueueFile) -> LocalRepair:
-    """Replace the queue file with an empty one. The log refills it or, if the log was compacted, a snapshot does."""
+    """Replace the queue file with an empty one if the log can refill it. Otherwise leave it until a snapshot comes."""
     with closing(RaftStore(raft_file, identity)) as raft:
         queue_file = raft_file.parent / raft.queue_file
         is_compacted = raft.last_compacted_position.index > 0
         if is_compacted and raft.load_configurations()[-1][1].voters == (identity.node_id,):
-            raise RepairRefused(
-                f"{damage}, and no other node has a copy: restore a backup in another directory, or delete "
-                f"{queue_file.name}-checksums to use the file as it is"
-            ) from damage
+            raise NoOtherCopy(damage, identity.node_id) from damage
         check_repair_allowed(raft_file, str(damage))
+        if is_compacted:
+            return LocalRepair("snapshot", str(damage), queue_file)
+        for _ in raft.verify_entries():
+            pass
         _keep(raft_file, raft_file.parent.glob(f"{queue_file.name}*"))
         QueueStore.create(queue_file, node_files.queue_identity(raft, identity))
-    return LocalRepair("snapshot" if is_compacted else "replay", str(damage), _finish_copy(raft_file))
+    return LocalRepair("replay", str(damage), _finish_copy(raft_file))
 
 
 def _compact_past_entry(raft_file: Path, identity: Identity, damage: DamagedLogEntry) -> LocalRepair:
@@ -152,13 +188,20 @@ def _time_of_copy(directory: Path) -> float:
         return 0.0
 
 
-def set_aside_files(raft_file: Path) -> Path:
-    """Move all of a node's databases into a new directory under `damaged`, and return it. None may be open.
+def set_aside_queue_file(raft_file: Path, suspect: Path) -> Path:
+    """Move a queue file that a snapshot has replaced into a new directory under `damaged`, and return that."""
+    _keep(raft_file, raft_file.parent.glob(f"{suspect.name}*"))
+    return _finish_copy(raft_file)
+
+
+def set_aside_files(raft_file: Path, spared: str = "") -> Path:
+    """Move a node's databases, except `spared`, into a new directory under `damaged`, and return it. None may be open.
 
     If a kill interrupts this, calling it again moves the remaining files into the same directory.
     """
     prefix = SnapshotPaths(raft_file).file_name_prefix
     files = [*raft_file.parent.glob(f"{prefix}.queue.*"), *raft_file.parent.glob(f"{raft_file.name}*")]
+    files = [path for path in files if path.name != spared]
     copies = list_damaged_copies(raft_file)
     if copies and not files and not _unfinished_directory(raft_file).exists():
         return copies[-1]
@@ -211,23 +254,26 @@ def _finish_copy(raft_file: Path) -> Path:
 
 
 def salvage_cluster(raft_file: Path) -> SalvagedCluster | None:
-    """Return the cluster ID and members from a node's Raft file if they are intact, or else from its queue file."""
-    queue_files = raft_file.parent.glob(f"{SnapshotPaths(raft_file).file_name_prefix}.queue.*db")
-    for path in (raft_file, *sorted(queue_files, reverse=True)):
+    """Return the cluster ID and members from the readable database that reaches furthest into the log.
+
+    That is the Raft file, unless it has lost writes.
+    """
+    found: list[tuple[int, SalvagedCluster]] = []
+    for path in (raft_file, *node_files.list_queue_files(raft_file)):
         with suppress(StorageError, ValueError, TypeError):
-            cluster_id, members = _read_cluster(path, is_raft_file=path == raft_file)
+            cluster_id, members, index = _read_cluster(path, is_raft_file=path == raft_file)
             addresses = parse_addresses(members)
             with suppress(StorageError):  # The file of changed addresses may be damaged too.
                 addresses = load_address_overrides(raft_file, cluster_id).parse_addresses(members)
-            return SalvagedCluster(cluster_id, addresses, parse_configuration(members).voters)
-    return None
+            found.append((int(index), SalvagedCluster(cluster_id, addresses, parse_configuration(members).voters)))
+    return max(found, key=lambda each: each[0])[1] if found else None
 
 
-def _read_cluster(path: Path, *, is_raft_file: bool) -> tuple[str, str]:
-    query = "SELECT cluster_id, configuration FROM applied"
+def _read_cluster(path: Path, *, is_raft_file: bool) -> tuple[str, str, int]:
+    query = "SELECT cluster_id, configuration, applied_index FROM applied"
     with translate_storage_errors(path), closing(open_read_only(path)) as connection:
         if is_raft_file:
             read_verified_seal(connection, path)
-            query = "SELECT cluster_id, configuration FROM identity, membership ORDER BY idx DESC LIMIT 1"
-        cluster_id, configuration = fetch_required_row(connection, path, query)
-    return cluster_id, configuration
+            query = "SELECT cluster_id, configuration, last_idx FROM identity, seal, membership ORDER BY idx DESC"
+        cluster_id, configuration, index = fetch_required_row(connection, path, f"{query} LIMIT 1")
+    return cluster_id, configuration, index

@@ -8,7 +8,7 @@ import sqlite3
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from glassraft.storage.node_identity import (
     QUEUE_FILE_HEADER_VERSION,
@@ -41,6 +41,12 @@ def new_database(path: Path, version: int = QUEUE_FILE_HEADER_VERSION) -> Iterat
             connection.execute("PRAGMA journal_mode = WAL")
         unfinished.replace(path)
         sync_directory(path.parent)
+
+
+def query_if_table_exists(connection: sqlite3.Connection, table: str, query: str) -> list[Any]:
+    """Return the rows of a query on `table`, or none if that table has not been created."""
+    exists = connection.execute("SELECT 1 FROM sqlite_master WHERE name = ?", (table,)).fetchone()
+    return connection.execute(query).fetchall() if exists else []
 
 
 class SpaceUsage(NamedTuple):

@@ -22,11 +22,22 @@ FRAME_HEADER: Final = struct.Struct(">II8s8x")
 FIRST_READ_FRAMES: Final = 16
 MAX_READ_FRAMES: Final = 256
 
+CACHE_BLOCK_BYTES: Final = 2 * 1024 * 1024
+"""Linux caches a file in aligned blocks of up to this size, and evicts only those that a range covers completely."""
+
 
 def wal_path(database: Path) -> Path:
     """Return the path of a database's write-ahead log. SQLite puts it next to the target of a symbolic link."""
     target = database.resolve() if database.is_symlink() else database
     return target.with_name(target.name + "-wal")
+
+
+def has_wal(database: Path) -> bool:
+    """Return whether a database has a write-ahead log with contents. Any reader creates an empty one."""
+    try:
+        return wal_path(database).stat().st_size > 0
+    except FileNotFoundError:
+        return False
 
 
 class RawFile:
@@ -39,6 +50,7 @@ class RawFile:
     def __init__(self, path: Path) -> None:
         self._path = path
         self._file = path.open("rb", buffering=0)
+        self._opened = os.fstat(self._file.fileno())
         self._lock = threading.Lock()
 
     def read(self, offset: int, size: int) -> bytes:
@@ -48,10 +60,14 @@ class RawFile:
             return self._file.read(size)
 
     def drop_from_cache(self, offset: int, size: int) -> None:
-        """Make the next read of this range come from the disk, if the system can."""
+        """Evict the cache blocks that begin in this range, if the system can.
+
+        A caller that passes consecutive ranges from the start of the file then reads all of them from the disk.
+        """
         if hasattr(os, "posix_fadvise"):
             with self._lock:
-                os.posix_fadvise(self._file.fileno(), offset, size, os.POSIX_FADV_DONTNEED)
+                for start in range(offset + -offset % CACHE_BLOCK_BYTES, offset + size, CACHE_BLOCK_BYTES):
+                    os.posix_fadvise(self._file.fileno(), start, CACHE_BLOCK_BYTES, os.POSIX_FADV_DONTNEED)
 
     def size(self) -> int:
         with self._lock:
@@ -59,8 +75,10 @@ class RawFile:
 
     def is_in_place(self) -> bool:
         """Return False if the file has been deleted or replaced since it was opened."""
-        with self._lock:
-            return self._path.exists() and os.path.samestat(os.fstat(self._file.fileno()), self._path.stat())
+        try:
+            return os.path.samestat(self._opened, os.stat(self._path))
+        except FileNotFoundError:
+            return False
 
     def close(self) -> None:
         with self._lock:

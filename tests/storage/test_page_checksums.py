@@ -250,7 +250,7 @@ def test_commit_that_is_interrupted_before_its_pages_are_noted_is_not_damage(sto
         raise KeyboardInterrupt
 
     with monkeypatch.context() as patched:
-        patched.setattr(PageChecksums, "after_commit", interrupt)
+        patched.setattr(PageChecksums, "_add_own_transaction", interrupt)
         with pytest.raises(KeyboardInterrupt):
             commit(store)
     store.close()

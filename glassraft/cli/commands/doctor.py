@@ -30,6 +30,7 @@ from glassraft.rpc.client import Connection, ConnectionFailed
 from glassraft.rpc.client_credentials import ClientCredentials
 from glassraft.rpc.tls import CA_FILE_NAME, CertificateRejected, TlsFailed, TlsSocket, read_ca_expiry
 from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.service.repair_status import is_suspect, parse_copy_position
 from glassraft.supervisor.scrub_client import ScrubResult, scrub_nodes
 from glassraft.util import host_port
 from glassraft.util.build_id import compute_build_id
@@ -212,7 +213,7 @@ def check_nodes(config: Config, access: ClientCredentials) -> tuple[list[Finding
     """Check every node, at its registered address if that differs from config.json. Return findings and statuses."""
     results = {node.id: check_node(config, node, access) for node in config.nodes}
     for node in _find_nodes_with_changed_address(
-        config, {id: state for id, (_, state) in results.items() if state is not None}
+        config, {id: state for id, (_, state) in results.items() if state is not None and _has_raft_state(state)}
     ):
         findings, state = check_node(config, node, access)
         results[node.id] = (
@@ -228,9 +229,11 @@ def check_nodes(config: Config, access: ClientCredentials) -> tuple[list[Finding
             ],
             state,
         )
-    states = {id: state for id, (_, state) in results.items() if state is not None}
+    responses = {id: state for id, (_, state) in results.items() if state is not None}
+    states = {id: state for id, state in responses.items() if _has_raft_state(state)}
     removed = _find_removed_nodes(config, states) - states.keys()  # `check_membership` reports these
-    return [finding for id, (findings, _) in results.items() if id not in removed for finding in findings], states
+    findings = [finding for id, (findings, _) in results.items() if id not in removed for finding in findings]
+    return [*findings, *check_repair_is_possible(config, responses)], states
 
 
 def _find_removed_nodes(config: Config, states: Mapping[int, Mapping[str, Any]]) -> set[int]:
@@ -292,9 +295,32 @@ def check_node(
             Finding(node.name, f"runs version {ping['version']}, but this client is {__version__}", f"upgrade {newer}")
         )
     findings += [*check_repair(node, state), *check_certificate(config, node, access)]
-    if state.get("repair", {}).get("stage") == "waiting":  # it has no Raft state, so it counts as absent
-        return [finding for finding in findings if finding.to_do], None
-    return findings, state
+    return [finding for finding in findings if finding.to_do or _has_raft_state(state)], state
+
+
+def _has_raft_state(state: Mapping[str, Any]) -> bool:
+    """Return False for a node that waits for its removal, which counts as absent."""
+    return bool(state.get("repair", {}).get("stage") != "waiting")
+
+
+def check_repair_is_possible(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Iterator[Finding]:
+    """Name the copy to resume from if there is no leader, and the best copy is on one of a suspect majority."""
+    suspects = [id for id, state in states.items() if is_suspect(state)]
+    if 2 * len(suspects) <= len(states) or any(state["leader_id"] for state in states.values()):
+        return
+    best = max(states, key=lambda id: (parse_copy_position(states[id]), id not in suspects))
+    if best in suspects:
+        absent = ",".join(str(id) for id in states[best]["members"] if id not in states)
+        share = "all" if len(suspects) == len(states) else "most"
+        command = format_command("node --id", best, "--config", config.path.name, "--accept-damage")
+        remedy = f"stop n{best}, which has the best copy, and run on its host: {command}"
+        yield Finding(
+            "cluster",
+            f"{share} nodes that respond are suspect, so none of them can be repaired",
+            f"start the other nodes; if they are lost, {remedy} --recover {absent}"
+            if absent
+            else f"put back any files that were moved, or {remedy}",
+        )
 
 
 def check_repair(node: NodeAddress, state: Mapping[str, Any]) -> Iterator[Finding]:
@@ -379,7 +405,7 @@ def check_membership(config: Config, states: Mapping[int, Mapping[str, Any]]) ->
     responding = members & states.keys()
     has_majority = 2 * len(responding.intersection(newest["members"])) > len(newest["members"])
     for id in sorted(responding):
-        if not states[id]["leader_id"]:
+        if not states[id]["leader_id"] and not is_suspect(states[id]):
             yield Finding(
                 f"n{id}", "does not know of a leader", NO_LEADER_CONTACT_REMEDY if has_majority else NO_MAJORITY_REMEDY
             )
