@@ -5,8 +5,8 @@ Reading order: raft_store.py (term, vote, log and membership), queue_store.py (t
 forced_recovery.py (loss of a majority). sqlite_files.py has shared helpers.
 
 For damaged disks, read raft_checksums.py and transaction_count.py (the Raft file), page_checksums.py (the queue file,
-with queue_file.py, checksum_file.py and sqlite_pages.py), and then repair.py. scrub_schedule.py paces the scrubs, and
-salvage.py is the last resort.
+with queue_file.py, checksum_file.py, content_checksum.py and sqlite_pages.py), and then repair.py. scrub_schedule.py
+paces the scrubs, and salvage.py is the last resort.
 
 address_overrides.py stores changed addresses. stored_membership.py, inspection.py and offline_export.py read a stopped
 node's files, the last two through node_files_copy.py.

@@ -53,6 +53,7 @@ class NodeFiles:
 
     def close(self) -> None:
         try:
+            self.queue.prepare_for_maintenance()
             self.queue.close()
         finally:
             self.raft.close()

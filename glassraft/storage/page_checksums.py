@@ -32,6 +32,7 @@ from typing import Final, NoReturn
 
 from glassraft.jobqueue.machine import schema
 from glassraft.storage.checksum_file import ChecksumFile, QueueVersion, checksum_file_path, read_queue_version
+from glassraft.storage.content_checksum import compute_content_checksum
 from glassraft.storage.node_identity import DamagedQueueFile, DiskFailed, open_read_only, translate_storage_errors
 from glassraft.storage.sqlite_pages import (
     WAL_HEADER_BYTES,
@@ -133,15 +134,22 @@ class PageChecksums:
 
     def check_fingerprint(self, counted: TransactionCount | None) -> None:
         """Verify the file against the fingerprint of its last commit, if the count file has that."""
-        expected = self._make_count()
-        is_comparable = counted and counted.fingerprint and counted.transactions == expected.transactions
-        if is_comparable and counted != expected:
+        own = self._make_count()
+        if counted and counted.transactions == own.transactions and counted.fingerprint not in (0, own.fingerprint):
             self.fail(f"it has changed since its last commit, as after a foreign write, {MAINTENANCE}")
 
     def start_counting(self) -> None:
         """Start to write the count file. An earlier fingerprint must not return after a power failure."""
         count = self._make_count()._replace(fingerprint=0)
         self._count = self._files.enter_context(closing(TransactionCountWriter(self._path, count)))
+
+    def record_contents(self) -> None:
+        """Verify a checkpointed file, and add the checksum of its rows to the count file."""
+        assert self._count is not None
+        checksum = compute_content_checksum(self._connection, self._database)
+        for _ in self.verify(from_disk=False):
+            pass
+        self._count.write(self._make_count()._replace(content_checksum=checksum))
 
     def _make_count(self) -> TransactionCount:
         fingerprint = self._fingerprint % FINGERPRINT_MODULUS

@@ -9,6 +9,7 @@ from glassraft.errors import StorageError
 from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.payload_checksums import add_and_verify_checksums, verify_checksums
 from glassraft.storage.checksum_file import ChecksumFile, checksum_file_path, delete_checksum_file, read_queue_version
+from glassraft.storage.content_checksum import was_only_maintained
 from glassraft.storage.node_identity import (
     DamagedFile,
     DamagedQueueFile,
@@ -82,6 +83,12 @@ class QueueFile:
         recorded = self._recorded
         # An operator accepts a file as it is by deleting its checksums.
         counted = None if recorded is None else read_transaction_count(self.path)
+        if (
+            counted
+            and counted.content_checksum
+            and was_only_maintained(self.connection, self._raw, counted.content_checksum)
+        ):
+            recorded = counted = None
         is_new = recorded is None or self._was_replaced(recorded, accepts_older_copy)
         if recorded is None or is_new:
             recorded = self._accept_present_contents()

@@ -19,6 +19,7 @@ from glassraft.jobqueue.states import DEAD
 from glassraft.raft.log import Log
 from glassraft.raft.messages import Entry, LogPosition
 from glassraft.storage import snapshot_file
+from glassraft.storage.content_checksum import MAX_BYTES_WITH_CONTENT_CHECKSUM
 from glassraft.storage.node_identity import (
     DamagedFile,
     DamagedQueueFile,
@@ -360,6 +361,13 @@ class QueueStore:
             remove_database(target)
             raise
         return created
+
+    def prepare_for_maintenance(self) -> None:
+        """Record the rows' checksum if that is quick, so that the closed file can be verified after a VACUUM."""
+        with suppress(StorageError, sqlite3.ProgrammingError), translate_storage_errors(self.database_path):
+            self.commit_transaction()
+            if self.used_bytes() <= MAX_BYTES_WITH_CONTENT_CHECKSUM and self._file.pages.checkpoint():
+                self._file.pages.record_contents()
 
     def close(self) -> None:
         """Commit, then close the database and its idle readers. If the commit fails, the Raft log has the changes."""

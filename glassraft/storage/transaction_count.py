@@ -21,7 +21,7 @@ from glassraft.util.plurals import format_count
 SUFFIX: Final = "-count"
 
 _FIELDS: Final = struct.Struct("<IQ")
-_FINGERPRINT: Final = struct.Struct("<Q")
+_QUEUE_FIELDS: Final = struct.Struct("<QQ")
 _CRC: Final = struct.Struct("<I")
 
 
@@ -31,7 +31,9 @@ class TransactionCount(NamedTuple):
     format: int
     transactions: int
     fingerprint: int = 0
-    """A checksum of all pages of a queue file at that count, or 0. Version 0.2.0 neither writes nor reads it."""
+    """A checksum of all pages of a queue file at that count, or 0. Version 0.2.0 ignores this field and the next."""
+    content_checksum: int = 0
+    """A checksum of the rows of a cleanly closed queue file (content_checksum.py), or 0."""
 
 
 def count_file_path(database: Path) -> Path:
@@ -43,10 +45,10 @@ def read_transaction_count(database: Path) -> TransactionCount | None:
     try:
         with count_file_path(database).open("rb") as file:
             fields = _read_checked(file, _FIELDS.size)
-            fingerprint = _read_checked(file, _FINGERPRINT.size, covering=fields) or bytes(_FINGERPRINT.size)
+            more = _read_checked(file, _QUEUE_FIELDS.size, covering=fields) or bytes(_QUEUE_FIELDS.size)
     except FileNotFoundError:
         return None
-    return TransactionCount(*_FIELDS.unpack(fields), *_FINGERPRINT.unpack(fingerprint)) if fields else None
+    return TransactionCount(*_FIELDS.unpack(fields), *_QUEUE_FIELDS.unpack(more)) if fields else None
 
 
 def _read_checked(file: BinaryIO, size: int, covering: bytes = b"") -> bytes:
@@ -83,10 +85,10 @@ class TransactionCountWriter:
             raise
 
     def write(self, count: TransactionCount) -> None:
-        fields, fingerprint = _FIELDS.pack(count.format, count.transactions), _FINGERPRINT.pack(count.fingerprint)
+        fields, more = _FIELDS.pack(*count[:2]), _QUEUE_FIELDS.pack(*count[2:])
         crc = zlib.crc32(fields)
         self._file.seek(0)
-        self._file.write(fields + _CRC.pack(crc) + fingerprint + _CRC.pack(zlib.crc32(fingerprint, crc)))
+        self._file.write(fields + _CRC.pack(crc) + more + _CRC.pack(zlib.crc32(more, crc)))
 
     def sync(self) -> None:
         sync_file(self._path)

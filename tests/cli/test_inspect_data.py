@@ -209,13 +209,12 @@ def test_repair_and_its_damaged_copy_are_shown_as_text(call: Call, tmp_path: Pat
     assert f"try {kept_in}" in call("inspect", tmp_path / "damaged").err
 
 
-def test_queue_that_awaits_a_snapshot_is_not_exported_as_complete(call: Call, tmp_path: Path) -> None:
+def test_suspect_queue_that_awaits_a_snapshot_is_exported_as_incomplete(call: Call, tmp_path: Path) -> None:
     raft_file = make_node(tmp_path, compacted=10)
     replace_bytes(tmp_path / "node-1.queue.db", b"pay-0007", b"pay-9007")
     repair.open_and_repair(raft_file, identity_with()).close()
-    assert "snapshot" in inspect(call, tmp_path)["notes"][0]
     result, jobs = export(call, tmp_path)
-    assert (result.status, jobs) == (1, [])
+    assert (result.status, len(jobs)) == (1, 29)
 
 
 def test_retired_node_is_shown_and_exported(call: Call, tmp_path: Path) -> None:

@@ -2,9 +2,12 @@
 
 import shutil
 import sqlite3
+import subprocess
+import sys
 import threading
 from collections.abc import Callable
 from contextlib import closing
+from itertools import combinations
 from pathlib import Path
 
 import pytest
@@ -13,6 +16,7 @@ from glassraft import JobQueue, StorageError, Worker, task
 from glassraft.embedded import queue_file
 from glassraft.errors import DamagedQueue
 from glassraft.storage import queue_file as storage_queue_file
+from tests.support.scripts import ROOT
 
 REMEDY = r"queue\.db is damaged \(.*replace the file with a copy.*delete queue\.db-checksums"
 
@@ -125,7 +129,7 @@ def test_acknowledged_job_in_the_log_of_a_killed_process_is_not_lost_silently(fi
     if damage:
         wal = killed / "queue.db-wal"
         flip_bit(wal, b"account-2000") if damage == "bit flip" else wal.write_bytes(b"")
-        with pytest.raises(DamagedQueue, match="has lost commands"):
+        with pytest.raises(DamagedQueue, match=r"has lost \d synced transaction"):
             JobQueue.embedded(killed / "queue.db")
         (killed / "queue.db-checksums").unlink()
     assert list_accounts(killed / "queue.db") == ["account-1000", "account-2000"][: 1 if damage else 2]
@@ -180,3 +184,86 @@ def test_second_open_and_an_outside_reader_cause_no_false_alarm(file: Path) -> N
         queue.submit(pay, "account-3000")
     assert len(list_accounts(file)) == 3
     assert sorted(path.name for path in file.parent.glob("queue.db*")) == ["queue.db", "queue.db-checksums"]
+
+
+def copy_while_open(file: Path) -> Path:
+    """Return a copy of the queue as a kill would leave it, after a second job."""
+    with JobQueue.embedded(file) as queue:
+        queue.submit(pay, "account-2000")
+        shutil.copytree(file.parent, file.parent / "killed", ignore=shutil.ignore_patterns(".*", "killed"))
+    return file.parent / "killed" / file.name
+
+
+def run_sql_in_another_process(file: Path, statement: str) -> None:
+    program = "import sqlite3, sys; c = sqlite3.connect(sys.argv[1]); c.execute(sys.argv[2]).fetchall(); c.close()"
+    subprocess.run([sys.executable, "-c", program, file, statement], check=True)
+
+
+SIDE_FILES = ("-wal", "-count", "-checksums")
+
+
+@pytest.mark.parametrize("lost", [each for count in (1, 2, 3) for each in combinations(SIDE_FILES, count)], ids="".join)
+def test_killed_queue_has_every_job_or_reports_the_loss(file: Path, lost: tuple[str, ...]) -> None:
+    killed = copy_while_open(file)
+    for suffix in lost:
+        Path(f"{killed}{suffix}").unlink()
+    if "-wal" in lost:
+        for _ in range(2):
+            with pytest.raises(DamagedQueue, match=REMEDY):
+                JobQueue.embedded(killed)
+        Path(f"{killed}-checksums").unlink()
+    assert len(list_accounts(killed)) == (1 if "-wal" in lost else 2)
+
+
+def test_side_files_may_arrive_after_a_first_attempt_to_open(file: Path) -> None:
+    killed = copy_while_open(file)
+    side_files = {path: path.read_bytes() for path in killed.parent.glob("queue.db-*")}
+    for path in side_files:
+        path.unlink()
+    with pytest.raises(DamagedQueue, match="was not closed"):
+        JobQueue.embedded(killed)
+    for path, data in side_files.items():
+        path.write_bytes(data)
+    assert len(list_accounts(killed)) == 2
+
+
+@pytest.mark.parametrize("statement", ["SELECT * FROM jobs", "PRAGMA wal_checkpoint(TRUNCATE)", "VACUUM"])
+def test_killed_queue_opens_after_another_program_has_checkpointed_it(file: Path, statement: str) -> None:
+    killed = copy_while_open(file)
+    run_sql_in_another_process(killed, statement)
+    assert len(list_accounts(killed)) == 2
+
+
+@pytest.mark.parametrize("method", ["backup", "VACUUM INTO"])
+def test_copy_that_sqlite_makes_of_an_open_queue_opens(file: Path, method: str) -> None:
+    copy = file.with_name("copy.db")
+    with JobQueue.embedded(file) as queue, closing(sqlite3.connect(file)) as source:
+        queue.submit(pay, "account-2000")
+        if method == "backup":
+            with closing(sqlite3.connect(copy)) as target:
+                source.backup(target)
+        else:
+            source.execute("VACUUM INTO ?", (str(copy),))
+    assert len(list_accounts(copy)) == 2
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="an open file cannot be deleted")
+def test_no_job_is_acknowledged_into_a_deleted_wal(file: Path) -> None:
+    with JobQueue.embedded(file) as queue:
+        queue.submit(pay, "account-2000")
+        Path(f"{file}-wal").unlink()
+        with pytest.raises(DamagedQueue, match="open it again"):
+            queue.submit(pay, "account-3000")
+    assert list_accounts(file)[:2] == ["account-1000", "account-2000"]
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs open file description locks")
+def test_queue_stays_locked_after_its_own_process_has_copied_it(file: Path, tmp_path_factory) -> None:
+    with JobQueue.embedded(file) as queue:
+        shutil.copytree(file.parent, tmp_path_factory.mktemp("backup"), dirs_exist_ok=True)
+        program = "import glassraft, sys; glassraft.JobQueue.embedded(sys.argv[1])"
+        second = subprocess.run([sys.executable, "-c", program, file], cwd=ROOT, capture_output=True, text=True)
+        assert "already open" in second.stderr
+        run_sql_in_another_process(file, "SELECT * FROM jobs")
+        queue.submit(pay, "account-2000")
+    assert len(list_accounts(file)) == 2

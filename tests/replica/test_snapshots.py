@@ -192,6 +192,7 @@ def test_installed_snapshot_never_takes_name_of_open_queue_file(snapshots: Snaps
         assert snapshots.next_result() == SnapshotVerified(snapshot)
         assert snapshots.manager.install_file(snapshot)[0] == expected
         snapshots.files.queue.switch_to_snapshot_file(expected)
+        snapshots.files.queue.remove_pre_snapshot_databases()
 
 
 def test_snapshot_that_replaces_placeholder_of_same_index_is_found_by_inspect(

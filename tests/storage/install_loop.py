@@ -49,6 +49,7 @@ def main(directory: Path, seed: str, step: str) -> None:
     raft_file = directory / "node-1.raft.db"
     paths = SnapshotPaths(raft_file)
     manager = SnapshotManager(paths, files.raft.identity, files.queue, lambda work: None)
+    files.raft.save_hard_state_and_log(files.raft.hard_state, None, [])  # The first write also commits the open mark.
     files.raft.connection.set_trace_callback(
         lambda statement: killer.reached("committing") if statement == "COMMIT" else None
     )

@@ -65,6 +65,7 @@ def test_configured_members_must_match_before_first_membership_change(new_node: 
 def test_joining_server_starts_with_empty_configuration(new_node: NodeDirectory) -> None:
     identity = Identity(IDENTITY.cluster_id, IDENTITY.cluster, 1, {})
     new_node.raft.unlink()
+    new_node.queue.unlink()
     new_node.create(identity)
     store = new_node.open_raft()
     assert store.load_configurations() == [(0, Configuration(()))]

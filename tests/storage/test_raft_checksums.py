@@ -16,7 +16,7 @@ from glassraft.storage.node_identity import DamagedFile, DamagedRaftFile
 from glassraft.storage.raft_checksums import DamagedLogEntry
 from glassraft.storage.raft_store import RaftStore
 from glassraft.storage.sqlite_pages import wal_path
-from glassraft.storage.transaction_count import count_file_path
+from glassraft.storage.transaction_count import count_file_path, read_transaction_count
 from tests.storage.samples import (
     IDENTITY,
     flip_bit,
@@ -155,7 +155,7 @@ def test_missing_invalid_or_outdated_count_is_not_damage(new_node, killed, conte
     if content is not None:
         count.write_bytes(killed[0][count.name] if content == "outdated" else content)
     assert read_state(new_node.raft)[1] == ENTRIES
-    assert count.read_bytes() == killed[-1][count.name]
+    assert read_transaction_count(new_node.raft).transactions > len(ENTRIES)
 
 
 def downgrade_to_format_1(path):

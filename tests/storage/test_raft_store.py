@@ -108,6 +108,7 @@ def test_files_use_expected_sqlite_pragmas(new_node: NodeDirectory) -> None:
 
 def test_save_is_single_transaction(new_node: NodeDirectory) -> None:
     store = new_node.open_raft()
+    store.save_hard_state_and_log(HardState(1, None), None, [])  # The first write also commits the open mark.
     statements: list[str] = []
     store.connection.set_trace_callback(statements.append)
     store.save_hard_state_and_log(HardState(1, 1), 1, submit_entries(1, 100))

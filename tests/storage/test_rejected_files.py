@@ -227,16 +227,21 @@ def test_macos_falls_back_to_fsync_only_if_full_fsync_is_unsupported(
 
 def test_missing_raft_file_prevents_startup(new_node: NodeDirectory) -> None:
     new_node.raft.unlink()
+    with pytest.raises(DamagedRaftFile, match="although the node's other files do"):
+        new_node.open()
+    new_node.queue.unlink()
     with pytest.raises(MissingOrMismatchedFile, match=r"does not exist.*start it with --new.*must not resume"):
         new_node.open()
     assert not new_node.raft.exists()
 
 
-def test_create_does_not_overwrite_existing_files(new_node: NodeDirectory) -> None:
-    before = new_node.raft.read_bytes()
+@pytest.mark.parametrize(("kept", "lost"), [("raft", "queue"), ("queue", "raft")])
+def test_create_does_not_overwrite_either_database(new_node: NodeDirectory, kept: str, lost: str) -> None:
+    getattr(new_node, lost).unlink()
+    before = getattr(new_node, kept).read_bytes()
     with pytest.raises(MissingOrMismatchedFile, match="must not overwrite it"):
         new_node.create()
-    assert new_node.raft.read_bytes() == before
+    assert getattr(new_node, kept).read_bytes() == before
 
 
 @pytest.mark.parametrize("files_done", [0, 1])
@@ -256,8 +261,9 @@ def test_interrupted_create_can_be_retried(
         patched.setattr(sqlite_files, "write_database_header", write_header_or_die)
         with pytest.raises(KeyboardInterrupt):
             node_dir.create()
-    assert (node_dir.queue.exists(), node_dir.raft.exists()) == (files_done == 1, False)
-    node_dir.create()
+    assert (node_dir.raft.exists(), node_dir.queue.exists()) == (files_done == 1, False)
+    if not files_done:
+        node_dir.create()
     assert node_dir.open().log.last_index == 0
     assert not list(node_dir.raft.parent.glob("*.new"))
 
@@ -275,7 +281,7 @@ def test_new_node_ignores_wal_of_deleted_file(node_dir: NodeDirectory, leftover:
     assert wal
     files.close()
     node_dir.raft.unlink()
-    path.unlink(missing_ok=True)
+    node_dir.queue.unlink()
     path.with_name(path.name + "-wal").write_bytes(wal)
     node_dir.create()
     reopened = node_dir.open()

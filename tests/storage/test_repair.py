@@ -45,9 +45,23 @@ def test_damaged_queue_is_replaced_and_vote_and_log_remain(node_dir, compacted, 
         [made] = files.repairs
         assert (made.kind, files.needs_snapshot, files.queue.machine.applied_index) == (kind, compacted, 0)
         assert (files.raft.hard_state, files.log.last_index) == (HardState(1, 1), 9)
-    assert read_files(made.kept_in).get(node_dir.queue.name) == damaged
+        assert files.suspect_queue == (node_dir.queue if compacted else None)
+    assert read_files(node_dir.queue.parent if compacted else made.kept_in).get(node_dir.queue.name) == damaged
     with reopen(node_dir) as files:
-        assert (files.repairs, files.needs_snapshot) == ((), compacted)
+        assert (len(files.repairs), files.needs_snapshot) == (compacted, compacted)
+    assert len(list_damaged_copies(node_dir.raft)) == (not compacted)
+
+
+def test_suspect_queue_is_used_again_once_it_is_intact(node_dir):
+    fill(node_dir, compacted=True)
+    intact = node_dir.queue.read_bytes()
+    flip_bit_in_text(node_dir.queue, b"order-3.")
+    with reopen(node_dir) as files:
+        assert files.needs_snapshot
+    node_dir.queue.write_bytes(intact)
+    with reopen(node_dir) as files:
+        assert (files.repairs, files.queue.machine.applied_index) == ((), 6)
+    assert list(node_dir.queue.parent.glob("*.queue.*db")) == [node_dir.queue]
 
 
 @pytest.mark.parametrize("identity", [IDENTITY, ALONE], ids=["cluster", "single node"])
@@ -97,11 +111,7 @@ def test_fourth_repair_within_a_day_is_refused(node_dir, monkeypatch):
 
 @pytest.mark.parametrize(
     ("file", "compacted", "owner", "step"),
-    [
-        ("queue", False, QueueStore, "create"),
-        ("queue", True, QueueStore, "create"),
-        ("raft", False, RaftStore, "compact"),
-    ],
+    [("queue", False, QueueStore, "create"), ("raft", False, RaftStore, "compact")],
 )
 def test_repair_that_fails_on_full_disk_counts_once(node_dir, monkeypatch, file, compacted, owner, step):
     def fail(*arguments):
@@ -133,7 +143,7 @@ def test_copy_that_fills_disk_is_deleted(node_dir, monkeypatch):
     assert list(node_dir.raft.parent.glob("damaged/*/*")) == []
 
 
-@pytest.mark.parametrize(("file", "compacted"), [("queue", False), ("queue", True), ("raft", False)])
+@pytest.mark.parametrize(("file", "compacted"), [("queue", False), ("raft", False)])
 def test_local_repair_can_be_killed_at_any_step(node_dir, monkeypatch, file, compacted):
     fill(node_dir, compacted=compacted)
     path, directory = getattr(node_dir, file), node_dir.raft.parent
