@@ -182,6 +182,7 @@ class Node:
             self.files.raft.identity,
             self.files.queue,
             self.background_thread.submit,
+            self.files.suspect_queue,
         )
         self.replica = self._create_replica()
         self.driver = RaftLoopDriver(self.replica, self._on_failure)

@@ -27,6 +27,7 @@ from glassraft.storage.checksum_file import (
 from glassraft.storage.node_identity import (
     DamagedFile,
     DamagedQueueFile,
+    FileInUse,
     Identity,
     MissingOrMismatchedFile,
     open_read_only,
@@ -53,6 +54,9 @@ FIRST_SCRUB_DELAY_S: Final = 10.0
 """Seconds before the first scrub, so that a short program does not pay for one."""
 SCRUB_INTERVAL_S: Final = 600.0
 """The longest time between two scrubs."""
+
+CHECKPOINT_TIMEOUT_S: Final = 10.0
+CHECKPOINT_RETRY_INTERVAL_S: Final = 0.05
 
 _OPEN_MARK_SQL: Final = "SELECT applied_index FROM opened NATURAL JOIN pragma_schema_version"
 
@@ -97,6 +101,7 @@ def marked_as_open(queue: QueueStore) -> Iterator[None]:
 
     try:
         queue.write_to_main_file(add_mark)
+        _wait_for_checkpoint(queue)
     except DamagedFile as error:
         raise make_damage_error(queue.database_path, error) from error
     try:
@@ -107,6 +112,17 @@ def marked_as_open(queue: QueueStore) -> Iterator[None]:
             if queue.checkpoint():
                 queue.write_to_main_file(lambda connection: connection.execute("DROP TABLE opened"))
                 count_file_path(queue.database_path).unlink()
+
+
+def _wait_for_checkpoint(queue: QueueStore) -> None:
+    deadline = time.monotonic() + CHECKPOINT_TIMEOUT_S
+    while not queue.checkpoint():
+        if time.monotonic() > deadline:
+            raise FileInUse(
+                f"{queue.database_path} cannot be opened while another program keeps a read transaction open on it, or "
+                "while its disk is full"
+            )
+        time.sleep(CHECKPOINT_RETRY_INTERVAL_S)
 
 
 def _read_identity(file: Path) -> Identity:

@@ -92,7 +92,9 @@ class SnapshotManager:
         identity: Identity,
         queue: SnapshottableDatabase,
         run_in_background: Callable[[BackgroundFunction], None],
+        suspect_queue: Path | None = None,
     ) -> None:
+        self._suspect_queue = suspect_queue
         self._names = names
         self._identity = identity
         self._queue = queue
@@ -161,7 +163,7 @@ class SnapshotManager:
         incoming = self._get_incoming_snapshot(snapshot)
         assert incoming.configuration, "a snapshot must be verified before it is installed"
         target = self._names.installed_snapshot_path(snapshot.last.index)
-        if target.exists():  # It is the suspect file, which stays until the Raft file names its replacement.
+        if target.exists() or target == self._suspect_queue:  # The Raft file still names that file.
             target = self._names.alternative_snapshot_path(snapshot.last.index)
         snapshot_file.remove_database(target)
         snapshot_file.rename_durably(incoming.path, target)

@@ -124,7 +124,7 @@ def open_files(raft_file: Path, identity: Identity, thorough: bool = False, *, p
         queue_file, stored = raft_file.parent / raft.queue_file, queue_identity(raft, identity)
         suspect = queue_file if placeholder else None
         if placeholder:
-            queue_file = SnapshotPaths(raft_file).installed_snapshot_path(0)
+            queue_file = SnapshotPaths(raft_file).placeholder_path
             QueueStore.create(queue_file, stored)
         elif not queue_file.exists():
             _create_missing_queue_file(raft, queue_file, stored)

@@ -33,6 +33,7 @@ from glassraft.storage.node_identity import (
 from glassraft.storage.queue_store import QueueStore
 from glassraft.storage.raft_checksums import DamagedLogEntry, entry_checksum
 from glassraft.storage.raft_store import RaftStore
+from glassraft.storage.snapshot_file import SnapshotPaths
 from glassraft.util.file_ownership import explain_os_error
 
 if sys.platform == "win32":
@@ -95,6 +96,7 @@ class NodeFilesCopy:
         """Return the name of the queue file that the Raft file names or, failing that, of the newest one."""
         pattern = re.compile(rf"node-{self.id}\.queue(?:\.([0-9]+))?\.db")
         found = {each[0]: int(each[1] or 0) for each in map(pattern.fullmatch, os.listdir(self._directory)) if each}
+        found.pop(SnapshotPaths(self.raft_file).placeholder_path.name, None)
         (named,) = read_row(self.raft_file, "SELECT queue_file FROM snapshot", str)
         if named in found or (not found and pattern.fullmatch(named or "")):
             return str(named)

@@ -139,9 +139,8 @@ class PageChecksums:
             self.fail(f"it has changed since its last commit, as after a foreign write, {MAINTENANCE}")
 
     def start_counting(self) -> None:
-        """Start to write the count file. An earlier fingerprint must not return after a power failure."""
-        count = self._make_count()._replace(fingerprint=0)
-        self._count = self._files.enter_context(closing(TransactionCountWriter(self._path, count)))
+        """Start to write the count file, once the old one has served as evidence."""
+        self._count = self._files.enter_context(closing(TransactionCountWriter(self._path, self._make_count())))
 
     def record_contents(self) -> None:
         """Verify a checkpointed file, and add the checksum of its rows to the count file."""
@@ -200,6 +199,10 @@ class PageChecksums:
         """Commit the transaction and note its pages. Raises `FileWasRemoved` if a restart could not find them."""
         with self._lock:
             self._version_being_committed = read_queue_version(self._connection, self._path)
+            if self._count is not None and self._version_being_committed == self._version:
+                # After a crash, the applied index would not show that the fingerprint is outdated.
+                self._count.write(self._make_count()._replace(fingerprint=0))
+                self._count.sync()
             try:
                 # While this reader sees the old state, no other program can checkpoint the new frames.
                 self._reader.execute("BEGIN")

@@ -24,6 +24,7 @@ from glassraft.raft.messages import LogPosition
 from glassraft.storage import node_files
 from glassraft.storage.address_overrides import load_address_overrides
 from glassraft.storage.node_files import LocalRepair, NodeFiles
+from glassraft.storage.node_files_copy import read_row
 from glassraft.storage.node_identity import (
     DamagedFile,
     DamagedQueueFile,
@@ -91,7 +92,8 @@ def count_needed_transactions(raft_file: Path) -> int:
     """Return the number of transactions that a suspect Raft file must have before it can be trusted again."""
     with translate_storage_errors(raft_file):
         counted = read_transaction_count(raft_file)
-    return counted.transactions if counted else 0
+    (sealed,) = read_row(raft_file, "SELECT transactions FROM seal", int)
+    return max(counted.transactions if counted else 0, sealed or 0)
 
 
 def is_raft_file_back(raft_file: Path, identity: Identity, needed_transactions: int | None) -> bool:

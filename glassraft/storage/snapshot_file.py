@@ -71,6 +71,11 @@ class SnapshotPaths:
         """Return the path that a snapshot up to log `index` gets when it is installed as the queue's database."""
         return self._sibling_path(f"queue.{index}")
 
+    @property
+    def placeholder_path(self) -> Path:
+        """The path of the empty queue that stands in for a suspect one until a snapshot arrives."""
+        return self.installed_snapshot_path(0)
+
     def alternative_snapshot_path(self, index: int) -> Path:
         """Return another path for the same snapshot, in the form that `inspect` and `--fresh` recognise."""
         return self._sibling_path(f"queue.0{index}")

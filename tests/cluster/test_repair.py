@@ -157,7 +157,7 @@ def test_node_with_damaged_raft_file_waits_for_majority_and_then_rejoins(make_cl
         call(cluster, 3, "Get", job, True)
     [finding], state = check_node(cluster.config, cluster.config.node(3), load_user_credentials(cluster.config))
     assert (finding.is_so.startswith("is under repair"), "n2 does not answer" in finding.to_do) == (True, True)
-    assert state is None
+    assert state["repair"]["stage"] == "waiting"
     [finding] = check_majority_responds({1: cluster.state(1)})
     assert "--recover" in finding.to_do
 

@@ -267,3 +267,13 @@ def test_queue_stays_locked_after_its_own_process_has_copied_it(file: Path, tmp_
         run_sql_in_another_process(file, "SELECT * FROM jobs")
         queue.submit(pay, "account-2000")
     assert len(list_accounts(file)) == 2
+
+
+def test_queue_does_not_open_while_a_reader_keeps_its_mark_out_of_the_main_file(file: Path, monkeypatch) -> None:
+    monkeypatch.setattr(queue_file, "CHECKPOINT_TIMEOUT_S", 0.0)
+    with closing(sqlite3.connect(file, isolation_level=None)) as reader:
+        reader.execute("BEGIN")
+        reader.execute("SELECT * FROM jobs").fetchall()
+        with pytest.raises(StorageError, match="keeps a read transaction open"):
+            JobQueue.embedded(file)
+    assert list_accounts(file) == ["account-1000"]

@@ -90,6 +90,17 @@ def test_suspicion_ends_only_if_the_lost_writes_are_back(new_node, files):
     assert repair.is_raft_file_back(new_node.raft, IDENTITY, needed)
 
 
+def test_older_copy_does_not_end_the_suspicion_of_a_file_without_side_files(new_node, files):
+    files.close()
+    older, files = read_files(new_node.raft.parent), new_node.open()
+    write(files)
+    end(files, "killed")
+    restore_files(new_node.raft.parent, {new_node.raft.name: new_node.raft.read_bytes()})
+    needed = repair.count_needed_transactions(new_node.raft)
+    restore_files(new_node.raft.parent, older)
+    assert not repair.is_raft_file_back(new_node.raft, IDENTITY, needed)
+
+
 @pytest.mark.parametrize("suffix", ["", "-wal"])
 @pytest.mark.parametrize("is_replaced", [False, True])
 def test_nothing_is_saved_into_a_raft_file_that_is_not_in_place(new_node, files, suffix, is_replaced):
@@ -175,6 +186,15 @@ def test_foreign_write_reaches_no_snapshot(new_node, files, tmp_path, how, then)
         with pytest.raises(DamagedQueueFile):
             create_snapshot()
     assert not (tmp_path / "snapshot").exists()
+
+
+def test_foreign_write_before_the_first_commit_is_noticed_after_a_kill(new_node, files):
+    files.close()
+    files = new_node.open()
+    sql(new_node.queue, FOREIGN_WRITE)
+    end(files, "killed")
+    with pytest.raises(DamagedQueueFile, match="has changed since its last commit"):
+        last_index(new_node)
 
 
 def test_foreign_write_is_not_adopted_by_the_next_commit(new_node, files):

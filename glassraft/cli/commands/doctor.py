@@ -309,18 +309,18 @@ def check_repair_is_possible(config: Config, states: Mapping[int, Mapping[str, A
     if 2 * len(suspects) <= len(states) or any(state["leader_id"] for state in states.values()):
         return
     best = max(states, key=lambda id: (parse_copy_position(states[id]), id not in suspects))
-    if best in suspects:
-        absent = ",".join(str(id) for id in states[best]["members"] if id not in states)
-        share = "all" if len(suspects) == len(states) else "most"
-        command = format_command("node --id", best, "--config", config.path.name, "--accept-damage")
-        remedy = f"stop n{best}, which has the best copy, and run on its host: {command}"
-        yield Finding(
-            "cluster",
-            f"{share} nodes that respond are suspect, so none of them can be repaired",
-            f"start the other nodes; if they are lost, {remedy} --recover {absent}"
-            if absent
-            else f"put back any files that were moved, or {remedy}",
-        )
+    if best not in suspects:
+        return
+    command = format_command("node --id", best, "--config", config.path.name, "--accept-damage")
+    remedy = f"stop n{best}, which has the best copy, and run on its host: {command}"
+    if not parse_copy_position(states[best]).index:
+        remedy = "put back any files that were moved, or restore a backup"
+    elif absent := ",".join(str(id) for id in states[best]["members"] if id not in states):
+        remedy = f"start the other nodes; if they are lost, {remedy} --recover {absent}"
+    else:
+        remedy = f"put back any files that were moved, or {remedy}"
+    share = "all" if len(suspects) == len(states) else "most"
+    yield Finding("cluster", f"{share} nodes that respond are suspect, so none of them can be repaired", remedy)
 
 
 def check_repair(node: NodeAddress, state: Mapping[str, Any]) -> Iterator[Finding]:

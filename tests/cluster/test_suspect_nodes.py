@@ -1,0 +1,131 @@
+"""Tests of real clusters in which no node is above suspicion."""
+
+import sqlite3
+import sys
+from contextlib import closing
+
+import pytest
+
+from glassraft import JobQueue
+from glassraft.auth.credentials import load_user_credentials
+from glassraft.cli.commands.doctor import check_nodes
+from glassraft.storage.repair import list_damaged_copies
+from tests.cluster.test_repair import PAYLOAD, SHORT_LOG, flip_bit, local_arguments, stop, submit, wait_until_repaired
+from tests.support.live_cluster import eventually
+
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.skipif(sys.platform == "win32", reason="the tests stop nodes with SIGTERM"),
+]
+
+NODES = (1, 2, 3)
+
+
+def restart_all_as_suspects(cluster, stage):
+    for id in NODES:
+        cluster.restart(id)
+    eventually(
+        lambda: all("copy" in (repair := cluster.state(id)["repair"]) and repair["stage"] == stage for id in NODES)
+    )
+
+
+def advice_of_doctor(config):
+    findings, _ = check_nodes(config, load_user_credentials(config))
+    [finding] = [each for each in findings if each.about == "cluster"]
+    assert finding.is_so.startswith("all nodes that respond are suspect")
+    return finding.to_do
+
+
+def vacuum_killed_nodes(cluster):
+    for id in NODES:
+        cluster.kill(id)
+    for id in NODES:
+        with closing(sqlite3.connect(cluster.config.queue_file(id), isolation_level=None)) as connection:
+            connection.execute("VACUUM")
+
+
+def test_one_accepted_queue_file_repairs_the_other_nodes(make_cluster, run_node):
+    cluster = make_cluster(3, limits=SHORT_LOG)
+    job = submit(cluster, 40)
+    eventually(lambda: all(cluster.state(id)["first_log_index"] > 1 for id in NODES))
+    cluster_id = cluster.state(1)["cluster"]
+    vacuum_killed_nodes(cluster)
+    restart_all_as_suspects(cluster, "snapshot")
+    assert "VACUUM" in cluster.state(1)["repair"]["cause"]
+    assert not any(list_damaged_copies(cluster.config.raft_file(id)) for id in NODES)
+    assert "stop n1, which has the best copy" in advice_of_doctor(cluster.config)
+    status, errors = run_node(cluster.config, "--accept-damage", id=1).wait_for_status_and_errors()
+    assert (status, "n1 is running: stop it first" in errors) == (2, True)
+
+    stop(cluster, 1)
+    run_node(cluster.config, "--accept-damage", id=1)
+    for id in (2, 3):
+        assert wait_until_repaired(cluster, id)["cluster"] == cluster_id
+        assert local_arguments(cluster, id, job) == [PAYLOAD]
+
+
+def test_best_copy_starts_a_new_cluster_if_every_raft_file_is_lost(make_cluster, run_node):
+    cluster = make_cluster(3)
+    submit(cluster)
+    stop(cluster, 1)
+    with JobQueue(cluster.config.path) as queue:
+        job = queue.submit("pay", "latest").id
+    assert local_arguments(cluster, 2, job) == ["latest"]
+    for id in (2, 3):
+        stop(cluster, id)
+    for id in NODES:
+        cluster.config.raft_file(id).unlink()
+    restart_all_as_suspects(cluster, "waiting")
+    best = int(advice_of_doctor(cluster.config).partition("stop n")[2][0])
+    assert best != 1
+
+    stop(cluster, 1)
+    status, errors = run_node(cluster.config, "--accept-damage", id=1).wait_for_status_and_errors()
+    assert (status, f"n{best} has a better copy" in errors) == (2, True)
+    stop(cluster, best)
+    status, errors = run_node(cluster.config, "--accept-damage", id=best).wait_for_status_and_errors()
+    assert (status, "n1 at" in errors and "add it to --recover" in errors) == (2, True)
+    run_node(cluster.config, "--accept-damage", "--recover", "1", id=best)
+    assert local_arguments(cluster, best, job) == ["latest"]
+    eventually(lambda: not cluster.supervisor.alive())  # The remaining node is retired.
+    assert list_damaged_copies(cluster.config.raft_file(best))
+
+
+def test_nodes_continue_once_their_raft_files_are_back(make_cluster, tmp_path):
+    cluster = make_cluster(3)
+    job = submit(cluster)
+    for id in NODES:
+        stop(cluster, id)
+        cluster.config.raft_file(id).rename(tmp_path / f"{id}.db")
+    restart_all_as_suspects(cluster, "waiting")
+    for id in NODES:
+        stop(cluster, id)
+        (tmp_path / f"{id}.db").rename(cluster.config.raft_file(id))
+        cluster.restart(id)
+    assert local_arguments(cluster, cluster.leader().id, job) == [PAYLOAD]
+    assert not cluster.config.repair_file(1).exists()
+
+
+def test_queue_with_damaged_arguments_is_not_accepted(make_cluster, run_node):
+    cluster = make_cluster(1, limits=SHORT_LOG)
+    submit(cluster, 40)
+    eventually(lambda: cluster.state(1)["first_log_index"] > 1)
+    stop(cluster, 1)
+    status, errors = run_node(cluster.config, "--accept-damage", id=1).wait_for_status_and_errors()
+    assert (status, "has no damage to accept" in errors) == (2, True)
+    flip_bit(cluster.config.queue_file(1))
+    before = cluster.config.queue_file(1).read_bytes()
+    status, errors = run_node(cluster.config, "--accept-damage", id=1).wait_for_status_and_errors()
+    assert (status, "has no usable copy of the queue" in errors) == (2, True)
+    assert cluster.config.queue_file(1).read_bytes() == before
+
+
+def test_doctor_advises_a_backup_if_no_node_has_a_queue(make_cluster):
+    cluster = make_cluster(3, limits=SHORT_LOG)
+    submit(cluster, 40)
+    eventually(lambda: all(cluster.state(id)["first_log_index"] > 1 for id in NODES))
+    for id in NODES:
+        stop(cluster, id)
+        cluster.config.queue_file(id).unlink()
+    restart_all_as_suspects(cluster, "snapshot")
+    assert advice_of_doctor(cluster.config).endswith("restore a backup")
