@@ -4,7 +4,6 @@ storage/ keeps the checksums. This module adds what differs from a node: the own
 copy, the file itself is the only log of acknowledged commands, and an error must name a remedy.
 """
 
-import sqlite3
 import threading
 import time
 from array import array
@@ -15,8 +14,10 @@ from pathlib import Path
 from typing import Final
 
 from glassraft.errors import DamagedQueue, StorageError
+from glassraft.jobqueue.commands.commands import encode_noop
 from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.machine.cluster_ids import new_cluster_id
+from glassraft.raft.messages import Entry
 from glassraft.storage.checksum_file import (
     ChecksumFile,
     QueueVersion,
@@ -58,7 +59,12 @@ SCRUB_INTERVAL_S: Final = 600.0
 CHECKPOINT_TIMEOUT_S: Final = 10.0
 CHECKPOINT_RETRY_INTERVAL_S: Final = 0.05
 
-_OPEN_MARK_SQL: Final = "SELECT applied_index FROM opened NATURAL JOIN pragma_schema_version"
+_ADD_MARK_SQL: Final = (
+    "CREATE TABLE opened (applied_index INTEGER NOT NULL, schema_version INTEGER NOT NULL)",
+    "INSERT INTO opened SELECT applied_index, schema_version FROM applied, pragma_schema_version",
+)
+_REMOVE_MARK_SQL: Final = "DROP TABLE IF EXISTS opened"
+_READ_MARK_SQL: Final = "SELECT applied_index FROM opened NATURAL JOIN pragma_schema_version"
 
 
 def make_damage_error(file: Path, cause: StorageError) -> DamagedQueue:
@@ -93,14 +99,8 @@ def marked_as_open(queue: QueueStore) -> Iterator[None]:
     The mark holds SQLite's schema version. A copy that SQLite makes has another one, and needs no side files.
     """
 
-    def add_mark(connection: sqlite3.Connection) -> None:
-        connection.execute("DROP TABLE IF EXISTS opened")
-        connection.execute("CREATE TABLE opened (applied_index INTEGER NOT NULL, schema_version INTEGER NOT NULL)")
-        (version,) = connection.execute("PRAGMA schema_version").fetchone()
-        connection.execute("INSERT INTO opened SELECT applied_index, ? FROM applied", (version,))
-
     try:
-        queue.write_to_main_file(add_mark)
+        _commit_with_noop(queue, _REMOVE_MARK_SQL, *_ADD_MARK_SQL)
         _wait_for_checkpoint(queue)
     except DamagedFile as error:
         raise make_damage_error(queue.database_path, error) from error
@@ -110,8 +110,18 @@ def marked_as_open(queue: QueueStore) -> Iterator[None]:
         with suppress(StorageError, OSError):  # The file then looks like that of a killed process.
             queue.rollback()  # Ctrl-C may have interrupted a command.
             if queue.checkpoint():
-                queue.write_to_main_file(lambda connection: connection.execute("DROP TABLE opened"))
+                _commit_with_noop(queue, _REMOVE_MARK_SQL)
                 count_file_path(queue.database_path).unlink()
+
+
+def _commit_with_noop(queue: QueueStore, *statements: str) -> None:
+    """Commit statements with a no-op entry, because the checksums tell a file's versions apart by their last entry."""
+    machine = queue.machine
+    queue.apply_entries([Entry(machine.applied_index + 1, machine.applied_term, "noop", encode_noop(machine.now_ms))])
+    with translate_storage_errors(queue.database_path):
+        for statement in statements:
+            queue.connection.execute(statement)
+    queue.commit_transaction()
 
 
 def _wait_for_checkpoint(queue: QueueStore) -> None:
@@ -138,7 +148,7 @@ def _compare_with_side_files(file: Path) -> None:
     try:
         with translate_storage_errors(file), closing(open_read_only(file)) as connection:
             version = read_queue_version(connection, file)
-            marks = query_if_table_exists(connection, "opened", _OPEN_MARK_SQL)
+            marks = query_if_table_exists(connection, "opened", _READ_MARK_SQL)
     except DamagedFile:
         return  # `QueueStore` reports it.
     if marks or had_wal:  # The process was killed. Version 0.2.0 sets no mark.

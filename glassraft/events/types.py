@@ -98,8 +98,8 @@ FIELD_VALIDATORS_BY_TYPE_NAME: Mapping[str, FieldValueType] = {
         ),
     ),
     "repair": FieldValueType(
-        '{"stage": text, "cause": text, "detail": text}, or {} if there is none',
-        lambda value: isinstance(value, dict) and set(value) in (set(), {"stage", "cause", "detail"}),
+        '{"stage": text, "cause": text, "detail": text} with an optional "copy", or {} if there is none',
+        lambda value: isinstance(value, dict) and set(value) - {"copy"} in (set(), {"stage", "cause", "detail"}),
     ),
     "settings": FieldValueType(
         '{"name": a number, true or false}',

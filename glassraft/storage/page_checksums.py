@@ -199,10 +199,6 @@ class PageChecksums:
         """Commit the transaction and note its pages. Raises `FileWasRemoved` if a restart could not find them."""
         with self._lock:
             self._version_being_committed = read_queue_version(self._connection, self._path)
-            if self._count is not None and self._version_being_committed == self._version:
-                # After a crash, the applied index would not show that the fingerprint is outdated.
-                self._count.write(self._make_count()._replace(fingerprint=0))
-                self._count.sync()
             try:
                 # While this reader sees the old state, no other program can checkpoint the new frames.
                 self._reader.execute("BEGIN")

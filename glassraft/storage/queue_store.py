@@ -204,14 +204,6 @@ class QueueStore:
             self._file.pages.begin()
             self._has_uncommitted_changes = True
 
-    def write_to_main_file(self, write: Callable[[sqlite3.Connection], object]) -> None:
-        """Commit a change that is not a command, and checkpoint it as soon as the file's readers allow."""
-        with self._rollback_on_error():
-            self._begin_transaction()
-            write(self.connection)
-        self._is_checkpoint_due = True
-        self.commit_transaction()
-
     def checkpoint(self) -> bool:
         """Copy the write-ahead log into the main file. Return False if a reader or a full disk prevents that."""
         with suppress(DiskFailed), self._watch_for_damage() as file:

@@ -183,7 +183,7 @@ class RaftStore:
         opened_at = marks[0][0] if marks else None
         if problem := describe_lost_writes(self.path, counted, self._seal.transactions, opened_at):
             raise DamagedRaftFile.at(self.path, problem)
-        self._is_marked = opened_at is not None and opened_at < self._seal.transactions
+        self._is_marked = opened_at is not None and opened_at + 1 < self._seal.transactions
         """Whether the mark is known to be in the main file, as it is before any later transaction."""
 
     @property
@@ -483,12 +483,13 @@ class RaftStore:
         def write() -> None:
             self.connection.execute(OPEN_MARK_SCHEMA)
             self.connection.execute("DELETE FROM opened")
-            self.connection.execute("INSERT INTO opened VALUES (?)", (self._seal.transactions + 1,))
+            self.connection.execute("INSERT INTO opened VALUES (?)", (self._seal.transactions,))
 
-        self._commit(write)
-        self._checkpoint()
+        self._commit(lambda: None)  # The mark must ask for a count that no earlier run has written.
         with _translate_errors(self.path):
             self._count.sync()
+        self._commit(write)
+        self._checkpoint()
         self._is_marked = True
 
     def _checkpoint(self) -> None:
