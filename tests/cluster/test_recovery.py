@@ -140,7 +140,7 @@ def test_damaged_survivor_is_not_recovered(ports: PortAllocator, tmp_path: Path)
         files.queue.apply_entries(submit_entries(1, 5, text="account-1000"))
         files.raft.compact(LogPosition(1, 5))
     config.queue_file(2).write_bytes(config.queue_file(2).read_bytes().replace(b"account-1000", b"account-9000"))
-    with pytest.raises(ConfigError, match=r"is damaged .* restore a backup\. .* --export"):
+    with pytest.raises(ConfigError, match=r"is damaged .* restore a backup, .* --export"):
         recover_as_single_node(config, 2, {1, 3})
     open_and_repair(config.raft_file(2), identity).close()
     with pytest.raises(ConfigError, match="has not received a snapshot"):
