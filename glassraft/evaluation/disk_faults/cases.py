@@ -16,6 +16,7 @@ class File(StrEnum):
     QUEUE_WAL = "queue WAL"
     QUEUE_SHM = "queue shm"
     QUEUE_CHECKSUMS = "queue checksums"
+    QUEUE_COUNT = "queue count"
     DIRECTORY = "whole directory"
 
 
@@ -51,6 +52,7 @@ FILE_WEIGHTS: Final = {
     File.QUEUE_WAL: 4,
     File.QUEUE_SHM: 2,
     File.QUEUE_CHECKSUMS: 2,
+    File.QUEUE_COUNT: 2,
     File.DIRECTORY: 1,
 }
 DAMAGE_WEIGHTS: Final = dict.fromkeys(Damage, 1) | {Damage.BIT_FLIP: 3}

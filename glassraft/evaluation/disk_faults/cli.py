@@ -4,6 +4,9 @@ Each seed selects a fault (a bit flip, a zeroed page, a truncation, a lost file 
 the node's role, the moment, and the state of the other two nodes. The trials run in one process, on real files with
 simulated time, or with --real on clusters of node processes. The exit status is 1 if an acknowledged job was lost or
 changed, if a healthy node stopped, if a node crashed, or if the cluster did not recover.
+
+With --operator, each seed instead selects one combination of what operators do: lose any subset of a node's files, run
+maintenance on a database or write to it, on one node or on all. The trial follows the messages to restore service.
 """
 
 import argparse
@@ -16,6 +19,9 @@ from glassraft.cli.format.jobs import format_table
 from glassraft.evaluation.disk_faults.cases import Case, Damage, File, draw_case
 from glassraft.evaluation.disk_faults.cluster import Cluster
 from glassraft.evaluation.disk_faults.in_process import open_simulated_cluster
+from glassraft.evaluation.disk_faults.operator_cases import list_operator_cases, select_operator_case
+from glassraft.evaluation.disk_faults.operator_sweep import format_operator_outcomes, run_operator_trial
+from glassraft.evaluation.disk_faults.operator_trial import OperatorOutcome
 from glassraft.evaluation.disk_faults.real_cluster import open_real_cluster
 from glassraft.evaluation.disk_faults.trial import Outcome, Trial, TrialResult
 from glassraft.evaluation.harness.cli_options import add_seed_option
@@ -68,15 +74,18 @@ def format_summary(results: Sequence[TrialResult], replay_option: str) -> str:
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     size = parser.add_mutually_exclusive_group()
-    in_process = f"number of faults to inject in this process (default {DEFAULT_FAULT_COUNT:,})"
-    size.add_argument("--faults", type=int_at_least(1), default=DEFAULT_FAULT_COUNT, metavar="N", help=in_process)
+    in_process = f"number of faults to inject in this process (default {DEFAULT_FAULT_COUNT:,}, or all with --operator)"
+    size.add_argument("--faults", type=int_at_least(1), metavar="N", help=in_process)
     size.add_argument("--real", type=int_at_least(1), metavar="N", help="inject N faults into real clusters instead")
+    parser.add_argument("--operator", action="store_true", help="lose sets of files and run maintenance instead")
     add_seed_option(parser, "the first fault, increased by 1 for each further fault")
     parser.add_argument("--verbose", action="store_true", help="describe every trial, not only stops and failures")
 
 
 def run_from_cli(options: argparse.Namespace) -> int:
-    count = options.real or options.faults
+    if options.operator:
+        return _run_operator_sweep(options)
+    count = options.real or options.faults or DEFAULT_FAULT_COUNT
     results = []
     with Progress("faults", count) as progress:
         for seed in range(options.seed, options.seed + count):
@@ -87,3 +96,22 @@ def run_from_cli(options: argparse.Namespace) -> int:
             print(result)
     print(format_summary(results, "--real" if options.real else "--faults"))
     return int(any(result.outcome is Outcome.FAILED for result in results))
+
+
+def _run_operator_sweep(options: argparse.Namespace) -> int:
+    count = options.real or options.faults or len(list_operator_cases())
+    results, failed = [], 0
+    with Progress("trials", count) as progress:
+        for seed in range(options.seed, options.seed + count):
+            results.append(run_operator_trial(select_operator_case(seed), is_real=bool(options.real)))
+            failed += results[-1].outcome is OperatorOutcome.FAILED
+            progress.advance(1, f"{failed} failed")
+    for result in results:
+        if options.verbose or count == 1 or result.outcome is OperatorOutcome.FAILED:
+            print(result)
+    print(format_operator_outcomes(results))
+    if failed:
+        print(f"{failed:,} FAILED; replay one with --operator {'--real' if options.real else '--faults'} 1 --seed SEED")
+    else:
+        print("no job was lost silently, no node led without a majority, and every intact copy restored service")
+    return int(bool(failed))

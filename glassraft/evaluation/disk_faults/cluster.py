@@ -1,4 +1,4 @@
-"""The interface through which a trial drives a cluster of three nodes, whether simulated or real."""
+"""The interface through which a trial drives a cluster, whether simulated or real."""
 
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
@@ -6,6 +6,7 @@ from typing import Any, Final, NamedTuple, Protocol
 
 NODE_IDS: Final = (1, 2, 3)
 KEPT_ENTRIES_WHEN_COMPACTED: Final = 4
+REQUEST_TIMEOUT_S: Final = 30.0
 JOB_LEASE_MS: Final = 3_600_000
 """Long enough that no lease expires during a trial."""
 
@@ -39,7 +40,7 @@ class NodeStatus(NamedTuple):
 
 
 class Cluster(Protocol):
-    """Three nodes with real files. A request that gets no response in time raises `TrialFailed`."""
+    """Nodes with real files. A request that gets no response in time raises `TrialFailed`."""
 
     settle_s: float
     """Seconds within which the running nodes elect a leader and a repair that needs no other node ends."""
@@ -68,7 +69,7 @@ class Cluster(Protocol):
     def exit_cause(self, node: int) -> str:
         """Return the message with which a node exited, or "". Raise `NodeCrashed` after a traceback."""
 
-    def submit(self, jobs: Sequence[Mapping[str, Any]]) -> list[str]: ...
+    def submit(self, jobs: Sequence[Mapping[str, Any]], timeout_s: float = REQUEST_TIMEOUT_S) -> list[str]: ...
 
     def take(self, count: int) -> list[JobRecord]: ...
 
@@ -77,3 +78,25 @@ class Cluster(Protocol):
 
     def read_jobs(self, node: int) -> list[JobRecord] | None:
         """Return the full record of every job in a node's own queue file, or None if it responds with an error."""
+
+
+class Leadership(NamedTuple):
+    """The term and the voters of a node that considers itself the leader."""
+
+    term: int
+    voters: tuple[int, ...]
+
+
+class OperatedCluster(Cluster, Protocol):
+    """A cluster, or an embedded queue as node 1, with the commands that the manual gives to an operator."""
+
+    def leaders(self) -> Mapping[int, Leadership]: ...
+
+    def run_doctor(self) -> str:
+        """Return what `doctor` advises."""
+
+    def accept_damage(self, node: int) -> None:
+        """Start a stopped node with `--accept-damage`. For an embedded queue, delete its checksums and open it."""
+
+    def join(self, node: int, leader: int) -> None:
+        """Remove a node from the leader's cluster if it is a member, move its files away, and start it with --join."""

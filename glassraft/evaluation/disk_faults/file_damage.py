@@ -5,7 +5,7 @@ most hit a job's data, a page header or some other byte that is not zero.
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from random import Random
 from typing import Final
@@ -17,6 +17,15 @@ PAGE_HEADER_BYTES: Final = 24
 """The start of a page that holds its type, its number of cells and the first cell pointers."""
 
 AIM_WEIGHTS: Final = {"job data": 4, "used byte": 4, "page header": 1, "anywhere": 1}
+
+RAFT_SUFFIXES: Final = {File.RAFT: "", File.RAFT_WAL: "-wal", File.RAFT_COUNT: "-count"}
+QUEUE_SUFFIXES: Final = {
+    File.QUEUE: "",
+    File.QUEUE_WAL: "-wal",
+    File.QUEUE_SHM: "-shm",
+    File.QUEUE_CHECKSUMS: "-checksums",
+    File.QUEUE_COUNT: "-count",
+}
 
 DirectoryCopy = Mapping[str, bytes]
 """The contents of all the files of one node, by name."""
@@ -31,19 +40,17 @@ class NodeDirectory:
 
     def path(self, file: File) -> Path:
         """Return the path of one of the node's files, which need not exist."""
-        raft_suffixes = {File.RAFT: "", File.RAFT_WAL: "-wal", File.RAFT_COUNT: "-count"}
-        if file in raft_suffixes:
-            return Path(f"{self._raft_file}{raft_suffixes[file]}")
-        # A queue file that came from a snapshot has the snapshot's index in its name.
+        if file in RAFT_SUFFIXES:
+            return Path(f"{self._raft_file}{RAFT_SUFFIXES[file]}")
+        # A queue file that came from a snapshot has the snapshot's index in its name, and a placeholder has 0.
         queue = max(self._raft_file.parent.glob(f"{self._prefix}queue*.db"), key=_numbers_in_name)
-        suffixes = {File.QUEUE: "", File.QUEUE_WAL: "-wal", File.QUEUE_SHM: "-shm", File.QUEUE_CHECKSUMS: "-checksums"}
-        return Path(f"{queue}{suffixes[file]}")
+        return Path(f"{queue}{QUEUE_SUFFIXES[file]}")
 
-    def _paths(self) -> list[Path]:
+    def paths(self) -> list[Path]:
         return sorted(self._raft_file.parent.glob(f"{self._prefix}*"))
 
     def copy(self) -> DirectoryCopy:
-        return {path.name: path.read_bytes() for path in self._paths()}
+        return {path.name: path.read_bytes() for path in self.paths()}
 
     def damage(self, file: File, damage: Damage, random: Random, older: DirectoryCopy, job_data: bytes) -> str:
         """Damage a file and return a description, or "" if this changed nothing.
@@ -66,8 +73,14 @@ class NodeDirectory:
             return ""
         return damage_bytes_at(path, damage, choose_offset(data, random, job_data), random)
 
+    def close_as_if_killed(self, close: Callable[[], None]) -> None:
+        """Call `close`, and then undo everything that it has changed on disk."""
+        copy = self.copy()
+        close()
+        self.restore(copy)
+
     def restore(self, copy: DirectoryCopy) -> None:
-        for path in self._paths():
+        for path in self.paths():
             path.unlink()
         for name, data in copy.items():
             self._raft_file.with_name(name).write_bytes(data)

@@ -7,7 +7,7 @@ it reopens the files after an error, and takes the steps of leaving and rejoinin
 import traceback
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace
 from functools import partial
 from itertools import count
@@ -22,6 +22,7 @@ from glassraft.evaluation.disk_faults.cluster import (
     JOB_LEASE_MS,
     KEPT_ENTRIES_WHEN_COMPACTED,
     NODE_IDS,
+    REQUEST_TIMEOUT_S,
     JobRecord,
     NodeCrashed,
     NodeStatus,
@@ -52,8 +53,8 @@ from glassraft.storage.node_identity import Identity
 from glassraft.storage.snapshot_file import SnapshotPaths
 from glassraft.util.host_port import format_address
 
-REQUEST_TIMEOUT_S: Final = 30.0
 POLL_INTERVAL_S: Final = 0.2
+CLUSTER_NAME: Final = "simulation"
 
 RAFT_CHECKPOINT_PAGES: Final = 100
 QUEUE_CHECKPOINT_PAGES: Final = (40, 4_000)
@@ -62,15 +63,23 @@ QUEUE_CHECKPOINT_PAGES: Final = (40, 4_000)
 
 @contextmanager
 def open_simulated_cluster(case: Case) -> Iterator["SimulatedCluster"]:
+    with (
+        simulation_directory(case.seed) as directory,
+        closing(SimulatedCluster(TrialWorld(case.seed, directory, case.is_log_compacted))) as cluster,
+    ):
+        yield cluster
+
+
+@contextmanager
+def simulation_directory(seed: int) -> Iterator[Path]:
+    """Yield a temporary directory, and let the databases be checkpointed early in the meantime."""
     with ExitStack() as stack:
         stack.enter_context(patch.object(raft_store, "WAL_CHECKPOINT_THRESHOLD_PAGES", RAFT_CHECKPOINT_PAGES))
-        queue_pages = Random(f"{case.seed} checkpoints").choice(QUEUE_CHECKPOINT_PAGES)
+        queue_pages = Random(f"{seed} checkpoints").choice(QUEUE_CHECKPOINT_PAGES)
         stack.enter_context(patch.object(queue_store, "CHECKPOINT_PAGES", queue_pages))
         directory = sqlite_disks.create_run_directory()
         stack.callback(sqlite_disks.remove_run_directory, directory)
-        cluster = SimulatedCluster(case, directory)
-        stack.callback(cluster.close)
-        yield cluster
+        yield directory
 
 
 class _NoChecks:
@@ -101,13 +110,14 @@ class _TrialNode(Node):
 
     def __init__(self, directory: Path, world: RandomWorld, id: int, clock: NodeClock, random: Random) -> None:
         members = {each: format_address(*world.addresses[each]) for each in world.initial_configuration(id).members}
-        identity = Identity(f"{LATEST_STATE_MACHINE_VERSION}-", "simulation", id, members)
+        identity = Identity(cast(TrialWorld, world).cluster_id, CLUSTER_NAME, id, members)
         self.storage = SimulatedNodeFiles(directory / f"node-{id}.raft.db", identity)
         files = cast(Any, self.storage)
 
         def make_snapshots(node: Node) -> SnapshotManager:
             background = SimulatedSnapshotThread(node).submit_snapshot_work
-            return SnapshotManager(SnapshotPaths(files.raft_file), identity, files.opened.queue, background)
+            opened = files.opened
+            return SnapshotManager(SnapshotPaths(files.raft_file), opened.raft.identity, opened.queue, background)
 
         super().__init__(world, id, clock, random, files.raft, files.queue, files, make_snapshots)
 
@@ -146,16 +156,18 @@ class _DiskDamageWithExits(DiskDamage):
             return False
 
 
-class _TrialWorld(RandomWorld):
+class TrialWorld(RandomWorld):
     """A world without random faults, actors or invariant checks, which records each node's repairs."""
 
-    def __init__(self, case: Case, directory: Path) -> None:
+    def __init__(
+        self, seed: int, directory: Path, is_log_compacted: bool, nodes: int = len(NODE_IDS), standby_hosts: int = 0
+    ) -> None:
         raft = RaftSettings(heartbeat_s=0.25, snapshot_again_s=1.0)
-        if case.is_log_compacted:
+        if is_log_compacted:
             raft = replace(raft, kept_entries=KEPT_ENTRIES_WHEN_COMPACTED, compact_entries=2)
         settings = Settings(
-            nodes=len(NODE_IDS),
-            standby_hosts=0,
+            nodes=nodes,
+            standby_hosts=standby_hosts,
             raft=raft,
             batch_probability=0.0,
             client_concurrency=(),
@@ -167,7 +179,9 @@ class _TrialWorld(RandomWorld):
             detects_leader_exit=True,
         )
         self.repair_stages: defaultdict[int, list[str]] = defaultdict(list)
-        super().__init__(case.seed, settings, UNMUTATED_NODE_COMPONENTS, partial(_TrialNode, directory))
+        self.cluster_id = f"{LATEST_STATE_MACHINE_VERSION}-"
+        """The cluster ID in the files of a new or joining node."""
+        super().__init__(seed, settings, UNMUTATED_NODE_COMPONENTS, partial(_TrialNode, directory))
         self.disk_damage: _DiskDamageWithExits = _DiskDamageWithExits(self)
 
     def _make_invariant_checks(self) -> Any:
@@ -199,10 +213,10 @@ class SimulatedCluster:
 
     settle_s = 5.0
 
-    def __init__(self, case: Case, directory: Path) -> None:
-        self._world = _TrialWorld(case, directory)
+    def __init__(self, world: TrialWorld) -> None:
+        self._world = world
         self._known_nodes = self._world.make_client_node_list()
-        self._sequence_numbers = count(1)
+        self._client_numbers = count(1)
 
     def close(self) -> None:
         for node in self._world.nodes.values():
@@ -215,6 +229,7 @@ class SimulatedCluster:
         return self._node(node).storage.raft_file
 
     def start(self, node: int) -> None:
+        self._world.disk_damage.errors.pop(node, None)
         self._node(node).start()
 
     def stop(self, node: int, *, kill: bool = False) -> None:
@@ -276,10 +291,14 @@ class SimulatedCluster:
         return str(error or self._world.disk_damage.refusals.get(node, ""))
 
     def _execute(
-        self, op: str, arguments: str, on_applied: Callable[[Node, list[Any]], None] = lambda node, jobs: None
+        self,
+        op: str,
+        arguments: str,
+        on_applied: Callable[[Node, list[Any]], None] = lambda node, jobs: None,
+        timeout_s: float = REQUEST_TIMEOUT_S,
     ) -> list[Any]:
         """Run a command and return its response's `jobs`. `on_applied` runs in the loop of the node that responds."""
-        number = next(self._sequence_numbers)
+        number = next(self._client_numbers)
         outcomes: list[CallOutcome] = []
 
         def make_request(node: Node, completion: RequestResultCallback) -> CommandRequest:
@@ -288,16 +307,16 @@ class SimulatedCluster:
                     on_applied(node, result.outcome.response["jobs"])
                 completion.deliver_result(result)
 
-            return CommandRequest(op, arguments, RequestResultForwarder(respond), "client", number, number)
+            return CommandRequest(op, arguments, RequestResultForwarder(respond), f"client {number}", 1, 1)
 
         ClientCall(self._world, self._known_nodes, make_request, outcomes.append)
-        self._world.run(2 * REQUEST_TIMEOUT_S, lambda: bool(outcomes))
+        self._world.run(2 * timeout_s, lambda: bool(outcomes))
         if not outcomes or outcomes[0].value is None:
             raise TrialFailed(f"{op} failed: {outcomes[0].rejection if outcomes else 'no response'}")
         return list(outcomes[0].value["jobs"])
 
-    def submit(self, jobs: Sequence[Mapping[str, Any]]) -> list[str]:
-        return self._execute("Submit", commands.check_submit_jobs_command(jobs))
+    def submit(self, jobs: Sequence[Mapping[str, Any]], timeout_s: float = REQUEST_TIMEOUT_S) -> list[str]:
+        return self._execute("Submit", commands.check_submit_jobs_command(jobs), timeout_s=timeout_s)
 
     def take(self, count: int) -> list[JobRecord]:
         claimed: list[JobRecord] = []

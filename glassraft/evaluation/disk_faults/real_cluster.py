@@ -1,19 +1,22 @@
 """A trial's cluster as three node processes on this host, driven only through RPCs and signals."""
 
 import json
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager
 from pathlib import Path
 from typing import Any, Final
 
 from glassraft.client.deduplicated_rpc_client import SessionClient
 from glassraft.client.session import SESSION_TTL_S
+from glassraft.client.transport import Transport
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.disk_faults.cases import Case
 from glassraft.evaluation.disk_faults.cluster import (
     JOB_LEASE_MS,
     KEPT_ENTRIES_WHEN_COMPACTED,
     NODE_IDS,
+    REQUEST_TIMEOUT_S,
     JobRecord,
     NodeCrashed,
     NodeStatus,
@@ -27,37 +30,55 @@ from glassraft.supervisor import wait_for_leader
 from glassraft.supervisor.admin_client import transfer_leadership
 from glassraft.supervisor.local_cluster import LocalCluster
 
-REQUEST_TIMEOUT_S: Final = 30.0
 POLL_INTERVAL_S: Final = 0.05
+ALL_JOBS_QUERY: Final = json.dumps({"whole": True, "limit": 1_000})
 
 
 @contextmanager
 def open_real_cluster(case: Case) -> Iterator["RealCluster"]:
-    limits = {"kept_log_entries": KEPT_ENTRIES_WHEN_COMPACTED} if case.is_log_compacted else {}
-    with (
-        LocalCluster(len(NODE_IDS), limits=limits) as local,
-        closing(LeaderClient([*local.config.addresses().values()], timeout_s=REQUEST_TIMEOUT_S)) as client,
-    ):
-        yield RealCluster(local, client)
+    with make_local_cluster(len(NODE_IDS), case.is_log_compacted) as local:
+        yield RealCluster(local)
 
 
-@contextmanager
-def _errors_fail_trial(action: str) -> Iterator[None]:
-    try:
-        yield
-    except GlassraftError as error:
-        raise TrialFailed(f"{action} failed: {error}") from error
+def make_local_cluster(nodes: int, is_log_compacted: bool) -> LocalCluster:
+    return LocalCluster(nodes, limits={"kept_log_entries": KEPT_ENTRIES_WHEN_COMPACTED} if is_log_compacted else {})
 
 
-class RealCluster:
+class RpcJobCommands(ABC):
+    """The job commands of `Cluster`, made through a client's RPCs."""
+
+    @abstractmethod
+    def _connect(self, timeout_s: float) -> AbstractContextManager[Transport]: ...
+
+    def _request_jobs(self, method: str, *params: Any, timeout_s: float = REQUEST_TIMEOUT_S) -> list[Any]:
+        try:
+            with self._connect(timeout_s) as client:
+                caller = client if method == "CompleteMany" else SessionClient(client, SESSION_TTL_S)
+                return list(json.loads(caller.call(method, *params)["jobs"]))
+        except GlassraftError as error:
+            raise TrialFailed(f"{method} failed: {error}") from error
+
+    def submit(self, jobs: Sequence[Mapping[str, Any]], timeout_s: float = REQUEST_TIMEOUT_S) -> list[str]:
+        return self._request_jobs("SubmitMany", json.dumps(jobs), timeout_s=timeout_s)
+
+    def take(self, count: int) -> list[JobRecord]:
+        return self._request_jobs("Take", "w1", '["default"]', count, JOB_LEASE_MS, 0)
+
+    def complete(self, items: Sequence[tuple[str, int, Any]]) -> None:
+        check_completions(self._request_jobs("CompleteMany", json.dumps(items)))
+
+
+class RealCluster(RpcJobCommands):
     """The implementation of `Cluster` with node processes."""
 
     settle_s = 6.0
 
-    def __init__(self, local: LocalCluster, client: LeaderClient) -> None:
+    def __init__(self, local: LocalCluster) -> None:
         self._config, self._supervisor = local.config, local.supervisor
-        self._client = client
-        self._session = SessionClient(client, SESSION_TTL_S)
+
+    def _connect(self, timeout_s: float = REQUEST_TIMEOUT_S) -> closing[LeaderClient]:
+        """Return a new client, because a trial may replace the cluster with one that has another ID."""
+        return closing(LeaderClient([*self._config.addresses().values()], timeout_s=timeout_s))
 
     def raft_file(self, node: int) -> Path:
         return self._config.raft_file(node)
@@ -72,9 +93,9 @@ class RealCluster:
 
     def make_leader(self, node: int) -> None:
         def leads() -> bool:
-            return wait_for_leader(self._config, self.settle_s).id == node or (
-                transfer_leadership(self._client, node) == node
-            )
+            with self._connect() as client:
+                is_leader = wait_for_leader(self._config, self.settle_s).id == node
+                return is_leader or transfer_leadership(client, node) == node
 
         if not self.wait_until(leads, REQUEST_TIMEOUT_S):
             raise TrialFailed(f"n{node} could not become the leader")
@@ -126,22 +147,9 @@ class RealCluster:
         if any(line.lstrip().startswith(("Traceback", 'File "')) for line in lines):
             raise NodeCrashed("\n    ".join([f"n{node} printed a traceback:", *lines]))
 
-    def submit(self, jobs: Sequence[Mapping[str, Any]]) -> list[str]:
-        with _errors_fail_trial("a submission"):
-            return list(json.loads(self._session.call("SubmitMany", json.dumps(jobs))["jobs"]))
-
-    def take(self, count: int) -> list[JobRecord]:
-        with _errors_fail_trial("a claim"):
-            return list(json.loads(self._session.call("Take", "w1", '["default"]', count, JOB_LEASE_MS, 0)["jobs"]))
-
-    def complete(self, items: Sequence[tuple[str, int, Any]]) -> None:
-        with _errors_fail_trial("a completion"):
-            responses = json.loads(self._client.call("CompleteMany", json.dumps(items))["jobs"])
-        check_completions(responses)
-
     def read_jobs(self, node: int) -> list[JobRecord] | None:
         try:
-            page = call_node(self._config, node, "List", json.dumps({"whole": True, "limit": 1_000}), True)
+            page = call_node(self._config, node, "List", ALL_JOBS_QUERY, True)
         except GlassraftError:
             return None
         return list(json.loads(page["jobs"]))

@@ -6,6 +6,7 @@ the files behind their back.
 
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
 from itertools import chain
 from pathlib import Path
 from random import Random
@@ -17,7 +18,7 @@ from glassraft.raft.configuration import Configuration
 from glassraft.raft.log import Log
 from glassraft.storage import node_files, repair
 from glassraft.storage.node_files import NodeFiles
-from glassraft.storage.node_identity import Identity
+from glassraft.storage.node_identity import DamagedRaftFile, Identity
 
 
 class SimulatedNodeFiles:
@@ -28,7 +29,7 @@ class SimulatedNodeFiles:
 
     def __init__(self, raft_file: Path, identity: Identity) -> None:
         self.raft_file = raft_file
-        self._identity = identity
+        self._identity = replace(identity, cluster_id="")  # `--accept-damage` can change it.
         self._opened: NodeFiles | None = None
         self.raft, self.queue = _RaftDisk(self), _QueueDisk(self)
         node_files.create(raft_file, raft_file.with_name(f"node-{identity.node_id}.queue.db"), identity)
@@ -43,7 +44,12 @@ class SimulatedNodeFiles:
         return self._opened is not None and self._opened.needs_snapshot
 
     def verify_and_repair(self, *, thorough: bool) -> list[tuple[str, str]]:
-        self._opened = repair.open_and_repair(self.raft_file, self._identity, thorough)
+        try:
+            self._opened = repair.open_and_repair(self.raft_file, self._identity, thorough)
+        except DamagedRaftFile as damage:
+            if repair.salvage_cluster(self.raft_file) is None:  # A real node would not know whom to ask.
+                raise repair.RepairRefused(f"{damage}: remove the node, then add it again with --join") from damage
+            raise
         return [(each.kind, each.cause) for each in self._opened.repairs]
 
     def scrub(self) -> None:
@@ -60,11 +66,7 @@ class SimulatedNodeFiles:
                 opened.close()
 
     def kill(self) -> None:
-        """Close the files, and then undo everything that closing has changed on disk."""
-        directory = NodeDirectory(self.raft_file)
-        copy = directory.copy()
-        self.close()
-        directory.restore(copy)
+        NodeDirectory(self.raft_file).close_as_if_killed(self.close)
 
 
 class _RaftDisk:

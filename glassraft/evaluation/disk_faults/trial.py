@@ -4,9 +4,10 @@ The trial remembers every acknowledged submission and result. It compares them w
 along the way, and at the end with the queue file of every node.
 """
 
-from collections.abc import Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 from enum import StrEnum
+from itertools import count
 from random import Random
 from typing import Any, Final
 
@@ -57,22 +58,37 @@ class AcknowledgedJobs:
         self._cluster = cluster
         self._random = random
         self._expected: dict[str, dict[str, Any]] = {}
+        self._unacknowledged: list[dict[str, Any]] = []
+        self._account_numbers = count(1_000)
 
     def submit_and_run(self, submissions: int) -> None:
         """Submit jobs and run a few, leaving the others ready."""
         for _ in range(submissions):
-            jobs = [self._new_job(len(self._expected) + position) for position in range(JOBS_PER_SUBMISSION)]
-            for id, job in zip(self._cluster.submit(jobs), jobs, strict=True):
-                if self._expected.setdefault(id, job) is not job:
-                    raise TrialFailed(f"the ID {id} was given to two jobs")
+            jobs = [self._new_job() for _ in range(JOBS_PER_SUBMISSION)]
+            self._remember(self._cluster.submit(jobs), jobs)
         self.run(submissions + 1)
 
-    def _new_job(self, number: int) -> dict[str, Any]:
-        memo = "m" * self._random.choice(MEMO_LENGTHS)
-        return {"task": TASK_NAME, "args": [f"account-{1_000 + number}"], "kwargs": {"memo": memo}}
+    def try_to_submit(self, timeout_s: float) -> None:
+        """Submit a job to a cluster that may be out of service. Without an acknowledgement, the job may exist."""
+        jobs = [self._new_job()]
+        try:
+            ids = self._cluster.submit(jobs, timeout_s)
+        except TrialFailed:
+            self._unacknowledged += jobs
+        else:
+            self._remember(ids, jobs)
 
-    def run(self, count: int) -> None:
-        claimed = self._cluster.take(count)
+    def _remember(self, ids: list[str], jobs: list[dict[str, Any]]) -> None:
+        for id, job in zip(ids, jobs, strict=True):
+            if self._expected.setdefault(id, job) is not job:
+                raise TrialFailed(f"the ID {id} was given to two jobs")
+
+    def _new_job(self) -> dict[str, Any]:
+        memo = "m" * self._random.choice(MEMO_LENGTHS)
+        return {"task": TASK_NAME, "args": [f"account-{next(self._account_numbers)}"], "kwargs": {"memo": memo}}
+
+    def run(self, limit: int) -> None:
+        claimed = self._cluster.take(limit)
         for job in claimed:
             if self._expected.get(job["id"], {}).get("state") == SUCCEEDED:
                 raise TrialFailed(f"job {job['id']} was claimed again after it had succeeded")
@@ -86,6 +102,9 @@ class AcknowledgedJobs:
     def check_unchanged(self, jobs: Iterable[JobRecord], reader: str) -> None:
         """Check the task, the arguments and any result of these jobs, which may be out of date."""
         for job in jobs:
+            for submitted in self._unacknowledged:
+                if submitted["args"] == job.get("args"):
+                    self._expected.setdefault(job["id"], submitted)
             expected = self._expected.get(job["id"])
             if expected is None:
                 raise TrialFailed(f"{reader} got job {job['id']}, which was never submitted")
@@ -93,14 +112,48 @@ class AcknowledgedJobs:
                 if field in job and job[field] != expected.get(field):
                     raise TrialFailed(f"{reader} got job {job['id']} with changed {field}: {job[field]!r:.60}")
 
-    def check_complete(self, jobs: list[JobRecord], node: int) -> None:
-        self.check_unchanged(jobs, f"a client of n{node}")
+    def _describe_loss(self, jobs: list[JobRecord]) -> str:
         states = {job["id"]: job["state"] for job in jobs}
         for id, expected in self._expected.items():
             if id not in states:
-                raise TrialFailed(f"n{node} has lost the acknowledged job {id}")
+                return f"the acknowledged job {id}"
             if expected.get("state", states[id]) != states[id]:
-                raise TrialFailed(f"n{node} has lost the acknowledged result of job {id}")
+                return f"the acknowledged result of job {id}"
+        return ""
+
+    def check_on_all(self, running_nodes: Callable[[], Iterable[int]]) -> None:
+        """Check that every node has every acknowledged job, and that they agree on all the other fields too."""
+        copies: dict[int, list[JobRecord] | None] = {}
+
+        def have_equal_jobs() -> bool:
+            copies.clear()
+            copies.update((node, self._cluster.read_jobs(node)) for node in running_nodes())
+            for node, jobs in copies.items():
+                self.check_unchanged(jobs or (), f"a client of n{node}")
+            first, *others = copies.values()
+            return first is not None and not self._describe_loss(first) and all(other == first for other in others)
+
+        # A node's readers see the latest entries only after its next SQLite commit.
+        are_equal = self._cluster.wait_until(have_equal_jobs, self._cluster.settle_s)
+        for node, jobs in copies.items():
+            if jobs is None:
+                raise TrialFailed(f"n{node} cannot list its jobs")
+            if loss := self._describe_loss(jobs):
+                raise TrialFailed(f"n{node} has lost {loss}")
+        if not are_equal:
+            raise TrialFailed("the nodes have different jobs")
+
+
+def has_converged(cluster: Cluster, nodes: Collection[int]) -> bool:
+    """Return whether these nodes are voters that have applied the same log."""
+    status, *others = {cluster.status(node) for node in nodes}
+    return (
+        not others
+        and status is not None
+        and not status.repair_stage
+        and status.applied_index == status.last_index
+        and set(nodes) <= set(status.voters)
+    )
 
 
 class Trial:
@@ -230,16 +283,7 @@ class Trial:
         return [node for node in NODE_IDS if node not in self._down and not self._cluster.exit_cause(node)]
 
     def _has_converged(self) -> bool:
-        """Return whether all running nodes are voters that have applied the same log."""
-        nodes = self._running_nodes()
-        status, *others = {self._cluster.status(node) for node in nodes}
-        return (
-            not others
-            and status is not None
-            and not status.repair_stage
-            and status.applied_index == status.last_index
-            and set(nodes) <= set(status.voters)
-        )
+        return has_converged(self._cluster, self._running_nodes())
 
     def _await_convergence(self) -> None:
         if not self._cluster.wait_until(self._has_converged, RECOVERY_TIMEOUT_S):
@@ -247,25 +291,7 @@ class Trial:
             raise TrialFailed(f"the nodes did not converge within {RECOVERY_TIMEOUT_S:g} s: {statuses}")
 
     def _compare_jobs(self) -> None:
-        """Check that every node has every acknowledged job, and that they agree on all the other fields too."""
-        copies: dict[int, list[JobRecord] | None] = {}
-
-        def have_equal_jobs() -> bool:
-            copies.clear()
-            copies.update((node, self._cluster.read_jobs(node)) for node in self._running_nodes())
-            for node, jobs in copies.items():
-                self._jobs.check_unchanged(jobs or (), f"a client of n{node}")
-            first, *others = copies.values()
-            return first is not None and all(other == first for other in others)
-
-        # A node's readers see the latest entries only after its next SQLite commit.
-        are_equal = self._cluster.wait_until(have_equal_jobs, self._cluster.settle_s)
-        for node, jobs in copies.items():
-            if jobs is None:
-                raise TrialFailed(f"n{node} cannot list its jobs")
-            self._jobs.check_complete(jobs, node)
-        if not are_equal:
-            raise TrialFailed("the nodes have different jobs")
+        self._jobs.check_on_all(self._running_nodes)
 
     # Processes
 
