@@ -12,15 +12,17 @@ from glassraft.raft.settings import Settings as RaftSettings
 from glassraft.simulation import __main__ as command
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.coverage import COVERAGE_DESCRIPTIONS
-from glassraft.simulation.faults.damage_kinds import DamageFile, RollBackDirectory
+from glassraft.simulation.faults.damage_kinds import CheckpointFromOutside, DamageFile, MoveRaftFile, RollBackDirectory
 from glassraft.simulation.faults.fault_schedule import FaultSchedulePhase
 from glassraft.simulation.faults.kinds import Fault
 from glassraft.simulation.random_world import RandomWorld
 from glassraft.simulation.scenario import Scenario, ScenarioError
 from glassraft.simulation.settings import Settings
 from glassraft.simulation.single_run import Result, draw_run_inputs, simulate
+from glassraft.simulation.world.damageable_files import DAMAGE_TARGETS, DamageTarget
 from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COMPONENTS
 from glassraft.simulation.world.world import make_node_in_memory
+from glassraft.storage import raft_store
 
 pytestmark = pytest.mark.thorough
 
@@ -50,12 +52,44 @@ def repairs(result: Result) -> list[str]:
     [
         (DamageFile(2.0, "n1", "queue", "rollback", delay_s=1.0), SHORT_LOG, "snapshot"),
         (DamageFile(2.0, "leader", "raft", "rollback", down_s=0.2, delay_s=0.5), COMPLETE_LOG, "waiting"),
+        (DamageFile(2.0, "leader", "raft", "lost_side_files", down_s=0.2), COMPLETE_LOG, "waiting"),
+        (DamageFile(2.0, "n1", "queue", "foreign_write"), SHORT_LOG, "snapshot"),
+        (DamageFile(2.0, "n1", "queue", "vacuum", down_s=0.2), SHORT_LOG, "snapshot"),
     ],
 )
 def test_damaged_node_is_repaired(seed: int, fault: DamageFile, raft: RaftSettings, expected: str) -> None:
     result = run_faults(fault, seed=seed, raft=raft)
     assert repairs(result) == [expected]
     assert result.coverage["repairs_done"] == 1
+
+
+@pytest.mark.parametrize("seed", [IN_MEMORY, ON_FILES])
+@pytest.mark.parametrize("target", DAMAGE_TARGETS)
+def test_deleted_wal_is_noticed_and_needs_no_repair(seed: int, target: DamageTarget) -> None:
+    result = run_faults(DamageFile(2.0, "leader", target, "lost_wal"), seed=seed)
+    assert (result.coverage["damage_found_in_use"], repairs(result)) == (1, [])
+
+
+@pytest.mark.parametrize("seed", [IN_MEMORY, ON_FILES])
+@pytest.mark.parametrize(("away_s", "removals"), [(0.0, 0), (1.2, 1)])
+def test_node_resumes_only_if_raft_file_is_back_before_it_requests_removal(
+    seed: int, away_s: float, removals: int
+) -> None:
+    coverage = run_faults(MoveRaftFile(2.0, "n1", away_s), seed=seed).coverage
+    assert (coverage["repairs_removed"], coverage["suspicions_dropped"]) == (removals, 1 - removals)
+
+
+def test_foreign_checkpoints_cause_no_repair() -> None:
+    ways = [(1.0, 0.0, False), (1.5, 0.1, False), (2.5, 0.1, True)]
+    result = run_faults(*(CheckpointFromOutside(at, "n1", *way) for at, *way in ways), seed=ON_FILES, raft=SHORT_LOG)
+    assert (result.coverage["foreign_checkpoints"], repairs(result)) == (3, [])
+
+
+def test_real_store_that_trusts_file_without_side_files_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(raft_store, "describe_lost_writes", lambda *arguments: "")
+    schedule = (FaultSchedulePhase(3.5, (DamageFile(2.0, "leader", "raft", "lost_side_files", down_s=0.2),)),)
+    failure = simulate(ON_FILES, three_nodes(), schedule=schedule).failure
+    assert "Persisted state is on disk" in str(failure)
 
 
 def test_queue_is_replayed_if_log_is_complete() -> None:

@@ -5,6 +5,7 @@ A fault is skipped if it would leave that guarantee. These cases are therefore n
 - Damage on half of the initial members or more at once. A node counts until its repair is complete.
 - More than `MAX_DAMAGES_PER_NODE` faults on one node, after which it may rightly refuse another repair.
 - Damage to a write that is not yet synced, which no node can tell from a torn write.
+- A write by another program between a power failure and the next start, when no fingerprint may match the queue file.
 - A rollback of a whole directory to a copy with another term or vote, because the node could then vote twice.
 - A rollback of a whole directory that loses a configuration entry, an uncommitted entry, or an entry that is not on
   a majority of the voters without this node. The node could then help to elect a leader that lacks the entry.
@@ -19,7 +20,7 @@ from random import Random
 from typing import TYPE_CHECKING, Final
 
 from glassraft.simulation.faults.kinds import Fault, IsolateNode, NodeFault, random_duration, random_target_node
-from glassraft.simulation.world.damageable_files import DAMAGE_KINDS, DAMAGE_TARGETS, DamageKind, DamageTarget
+from glassraft.simulation.world.damageable_files import DAMAGE_KINDS, DAMAGE_TARGETS, DamageTarget, FileFault
 
 if TYPE_CHECKING:
     from glassraft.simulation.random_world import RandomWorld
@@ -33,6 +34,7 @@ ROLLBACK_RETRY_INTERVAL_S: Final = 0.2
 
 
 PARTIAL_LOG_POLL_INTERVAL_S: Final = 0.01
+WRITE_LOCK_POLL_INTERVAL_S: Final = 0.01
 
 
 def _may_damage(world: "RandomWorld", node: "Node") -> bool:
@@ -49,7 +51,7 @@ class DamageFile(NodeFault):
     """A fault that damages one file of a node, and then lets the node scrub its files until the damage is gone."""
 
     target: DamageTarget
-    kind: DamageKind
+    kind: FileFault
     down_s: float = 0.0
     """Seconds for which the node is down, having crashed just before the damage. With 0, it keeps running."""
     scrub_interval_s: float = 1.0
@@ -67,6 +69,17 @@ class DamageFile(NodeFault):
             at, random_target_node(random), target, kind, down_s, scrub_interval_s, delay_s, random.random() < 0.4
         )
 
+    @classmethod
+    def create_random_mistake(cls, random: Random, at: float) -> Fault:
+        who, down_s, scrub_interval_s = random_target_node(random), random_duration(random, 1.0), random.uniform(0.1, 4)
+        mistakes = (
+            cls(at, who, "raft", "lost_side_files", down_s, scrub_interval_s, power=random.random() < 0.4),
+            cls(at, who, random.choice(DAMAGE_TARGETS), "lost_wal", 0.0, scrub_interval_s),
+            cls(at, who, "queue", "foreign_write", random.choice((0.0, down_s)), scrub_interval_s),
+            cls(at, who, "queue", "vacuum", random.choice((0.0, down_s)), scrub_interval_s),
+        )
+        return random.choice(mistakes)
+
     def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
         if self.kind == "rollback":
             node.files.keep_copy()
@@ -79,6 +92,8 @@ class DamageFile(NodeFault):
             return
         if self.down_s:
             world.crash_node(node, self.down_s, power=self.power)
+        elif self.kind in ("foreign_write", "vacuum") and node.queue.connection.in_transaction:
+            return world.call_later(WRITE_LOCK_POLL_INTERVAL_S, partial(self._damage, world, node))
         if world.disk_damage.damage(node, self.target, self.kind):
             world.call_later(self.scrub_interval_s, partial(self._scrub, world, node))
 
@@ -92,6 +107,48 @@ class DamageFile(NodeFault):
                     world.stop_node_for_repair(node)
                     node.start()
             world.call_later(self.scrub_interval_s, partial(self._scrub, world, node))
+
+
+@dataclass(frozen=True)
+class MoveRaftFile(NodeFault):
+    """A fault that restarts a node without its Raft file, and again with it after `away_s` seconds."""
+
+    away_s: float
+
+    @classmethod
+    def create_random(cls, random: Random, at: float) -> Fault:
+        return cls(at, random_target_node(random), random.choice((0.0, random_duration(random, 1.0))))
+
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
+        if node.clock.busy_until <= world.time.now and _may_damage(world, node) and not node.files.may_be_damaged:
+            world.call_later(self.away_s, partial(self._move_back, world, node))
+            world.crash_node(node, self.away_s, power=False)
+            world.disk_damage.damage(node, "raft", "moved_file")
+            node.start()
+
+    def _move_back(self, world: "RandomWorld", node: "Node") -> None:
+        if world.nodes[node.id] is node:
+            node.files.move_raft_file_back()
+
+
+@dataclass(frozen=True)
+class CheckpointFromOutside(NodeFault):
+    """Another program's checkpoint of a node's files, after a crash unless `down_s` is 0. It must cause no repair."""
+
+    down_s: float
+    power: bool = False
+
+    @classmethod
+    def create_random(cls, random: Random, at: float) -> Fault:
+        down_s = random.choice((0.0, random_duration(random, 1.0)))
+        return cls(at, random_target_node(random), down_s, random.random() < 0.4)
+
+    def inject_at_node(self, world: "RandomWorld", node: "Node") -> None:
+        if self.down_s:
+            world.crash_node(node, self.down_s, power=self.power)
+        node.files.checkpoint_from_outside()
+        world.coverage.record_hit("foreign_checkpoints")
+        world.add_transcript_line(f"another program checkpoints the files of n{node.id}")
 
 
 @dataclass(frozen=True)

@@ -10,7 +10,13 @@ from dataclasses import dataclass
 from random import Random
 from typing import Final
 
-from glassraft.simulation.faults.damage_kinds import DamageFile, IsolateRejoiningNode, RollBackDirectory
+from glassraft.simulation.faults.damage_kinds import (
+    CheckpointFromOutside,
+    DamageFile,
+    IsolateRejoiningNode,
+    MoveRaftFile,
+    RollBackDirectory,
+)
 from glassraft.simulation.faults.kinds import (
     AddServer,
     ChangeClockRate,
@@ -145,6 +151,9 @@ def with_disk_wipe(schedule: FaultSchedule, random: Random) -> FaultSchedule:
 
 DISK_FAULT_KINDS: Final[tuple[FaultFactory, ...]] = (
     *5 * (DamageFile.create_random,),
+    *4 * (DamageFile.create_random_mistake,),
+    CheckpointFromOutside.create_random,
+    MoveRaftFile.create_random,
     RollBackDirectory.create_random,
     IsolateRejoiningNode.create_random,
 )

@@ -18,9 +18,9 @@ from glassraft.simulation.faults.kinds import (
     random_target_node,
 )
 from glassraft.simulation.mutants.base import MutantRunSettings, register_mutant
-from glassraft.simulation.world.damageable_files import DamageKind, DamageTarget
+from glassraft.simulation.world.damageable_files import DamageTarget, FileFault
 from glassraft.simulation.world.network import NetworkConditions
-from glassraft.simulation.world.raft_disk import InMemoryRaftDisk
+from glassraft.simulation.world.raft_disk import SIDE_FILES_LOST, InMemoryRaftDisk
 from glassraft.simulation.world.swappable_node_classes import RepairRules
 
 SECTION: Final = "damaged-disk.md"
@@ -29,7 +29,7 @@ SHORT_LOG_SETTINGS: Final = {"kept_entries": 4, "compact_entries": 3}
 """Raft settings with which the log is soon compacted, so that a damaged queue needs a snapshot."""
 
 
-def _damage_while_down(target: DamageTarget, kind: DamageKind) -> FaultFactory:
+def _damage_while_down(target: DamageTarget, kind: FileFault) -> FaultFactory:
     return lambda random, at: DamageFile(
         at, random_target_node(random), target, kind, random_duration(random, 0.5), 4.0
     )
@@ -75,6 +75,21 @@ class DiskThatIgnoresLostTail(InMemoryRaftDisk):
     def verify_state(self) -> None:
         if self.contents_without_lost_tail is not None:
             self.replace_contents(self.contents_without_lost_tail)
+        super().verify_state()
+
+
+@register_mutant(
+    SECTION,
+    "Synced writes are never forgotten",
+    _only(_damage_while_down("raft", "lost_side_files")),
+    name="missing-side-files-ignored",
+)
+class DiskThatIgnoresMissingSideFiles(InMemoryRaftDisk):
+    """Mutant that trusts a Raft file that was not closed, although its write-ahead log and its count are missing."""
+
+    def verify_state(self) -> None:
+        if self.unreadable_because == SIDE_FILES_LOST:
+            self.replace_contents(self.contents_without_lost_tail or self.contents)
         super().verify_state()
 
 

@@ -3,6 +3,7 @@
 in_memory_files.py models those checks. sqlite_files.py damages real bytes and runs the production code.
 """
 
+from collections.abc import Callable
 from random import Random
 from typing import TYPE_CHECKING, Final, Literal, Protocol, get_args
 
@@ -15,8 +16,13 @@ DamageTarget = Literal["raft", "queue"]
 DamageKind = Literal["bit_flip", "zeroed_page", "truncation", "lost_file", "rollback"]
 """A way to damage one file. A truncation loses its latest synced writes, and a rollback restores the kept copy."""
 
+OperatorMistake = Literal["lost_side_files", "lost_wal", "moved_file", "foreign_write", "vacuum"]
+"""Damage that a person or a script causes. `lost_side_files` leaves only `*.db` of both databases."""
+
 DAMAGE_TARGETS: Final[tuple[DamageTarget, ...]] = get_args(DamageTarget)
 DAMAGE_KINDS: Final[tuple[DamageKind, ...]] = get_args(DamageKind)
+
+FileFault = DamageKind | OperatorMistake
 
 
 class DamageableFiles(Protocol):
@@ -33,12 +39,18 @@ class DamageableFiles(Protocol):
     def needs_snapshot(self) -> bool:
         """Whether the queue file is an empty placeholder that only a snapshot can fill."""
 
-    def damage(self, target: DamageTarget, kind: DamageKind, random: Random, index: int | None = None) -> str:
+    def damage(self, target: DamageTarget, kind: FileFault, random: Random, index: int | None = None) -> str:
         """Damage one file and describe the damage. Return "" if there is nothing to damage in this way.
 
         `index` is the log entry that a bit flip or a zeroed page hits, or 0 for the term and vote. If it is None,
         the place is random.
         """
+
+    def checkpoint_from_outside(self) -> None:
+        """Let another program checkpoint each database that it can open. This is never damage."""
+
+    def move_raft_file_back(self) -> None:
+        """Undo the damage `moved_file`."""
 
     def keep_copy(self) -> None:
         """Copy all the files, for a later rollback."""
@@ -48,6 +60,12 @@ class DamageableFiles(Protocol):
 
     def scrub(self) -> None:
         """Check all the stored data of a running node, and raise `DamagedFile` if any is damaged."""
+
+    def close_after_error(self) -> None:
+        """Close the files in order, as a node does that has found damage. This saves the contents of a deleted WAL."""
+
+    def make_second_check(self) -> Callable[[], bool]:
+        """Return the check that decides at each later start whether the Raft file, which is now suspect, is back."""
 
     def verify_and_repair(self, *, thorough: bool) -> list[tuple[str, str]]:
         """Check the files of a starting node, and return the kind and the cause of each local repair made.

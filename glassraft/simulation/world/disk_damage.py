@@ -9,11 +9,14 @@ all its files, and does what a real node does:
     "waiting"   Anything else in the Raft file is damaged, or the leader reports that the node has lost entries: take
                 no part in Raft, and ask to be removed. The stages "removed", "rejoining" and "done" follow.
 
+A waiting node checks its files again at each start, and resumes if they are back and it has not yet reached a leader.
+
 While faults are injected, the process can be killed at each step. This module injects whatever it is asked to.
 faults/damage_kinds.py keeps the random faults inside the guarantee.
 """
 
 import re
+from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -21,7 +24,7 @@ from glassraft.jobqueue.machine.state_machine import OutOfOrderEntry
 from glassraft.raft.messages import EMPTY_LOG_POSITION, LogPosition
 from glassraft.replica.disk_damage import LostAcknowledgedEntries
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
-from glassraft.simulation.world.damageable_files import DamageKind, DamageTarget
+from glassraft.simulation.world.damageable_files import DamageTarget, FileFault
 from glassraft.simulation.world.membership_admin import MembershipChange, RequestResultForwarder
 from glassraft.simulation.world.rejoin import Rejoin
 from glassraft.storage.node_identity import DamagedFile, DamagedQueueFile, DamagedRaftFile
@@ -57,7 +60,7 @@ class DiskDamage:
 
     # Damage
 
-    def damage(self, node: "Node", target: DamageTarget, kind: DamageKind, index: int | None = None) -> str:
+    def damage(self, node: "Node", target: DamageTarget, kind: FileFault, index: int | None = None) -> str:
         """Damage a file of a running or stopped node, which does not notice yet. See `DamageableFiles.damage`."""
         text = node.files.damage(target, kind, self._random, index)
         if text:
@@ -123,6 +126,7 @@ class DiskDamage:
     def _stop_and_repair(self, node: "Node", error: Exception) -> None:
         world = self._world
         self._report_damage(node, error)
+        node.files.close_after_error()
         world.stop_node_for_repair(node)
         if isinstance(error, LostAcknowledgedEntries):
             return self._start_rejoin(node, error)
@@ -144,8 +148,12 @@ class DiskDamage:
     def check_files_before_start(self, node: "Node") -> bool:
         """Check and repair the files of a starting node. Return False if it must take no part in Raft."""
         world = self._world
-        if node.id in world.rejoins and world.rejoins[node.id].must_node_stay_down:
-            return False
+        if (rejoin := world.rejoins.get(node.id)) is not None and rejoin.must_node_stay_down:
+            if not (isinstance(rejoin, SelfRepair) and rejoin.is_raft_file_back()):
+                return False
+            rejoin.step = "done"
+            world.coverage.record_hit("suspicions_dropped")
+            world.on_repair_stage(node, "done", "the files are complete again")
         is_thorough = node.id in self._needs_thorough_check
         self._needs_thorough_check.discard(node.id)
         self.refusals.pop(node.id, None)
@@ -179,9 +187,12 @@ class DiskDamage:
         if not is_member and self.repair_stage(node) != "rejoining":
             return self._refuse_repair(node, f"{_describe(cause)}, and n{node.id} is not a member of the cluster")
         world.on_repair_stage(node, "waiting", _describe(cause))
+        is_refutable = isinstance(cause, DamagedRaftFile) and self.repair_stage(node) != "rejoining"
         if node.id in world.rejoins:
             world.rejoins[node.id].step = "done"  # The new files were damaged before the node was promoted.
         rejoin = world.rejoins[node.id] = SelfRepair(world, node.id)
+        if is_refutable:
+            rejoin.second_check = node.files.make_second_check()
         world.call_later(0.0, rejoin.try_next_recovery_step)
 
     def draw_downtime_s(self, node: "Node") -> float:
@@ -216,6 +227,11 @@ class SelfRepair(Rejoin):
     def __init__(self, world: "World", id: int) -> None:
         super().__init__(world, id, "remove" if world.components.repair_rules.must_be_removed_first() else "set aside")
         self._down_until = 0.0
+        self.second_check: Callable[[], bool] | None = None
+        """The check that can end the repair, until the node has requested its removal."""
+
+    def is_raft_file_back(self) -> bool:
+        return self.second_check is not None and self.second_check()
 
     @property
     def _node(self) -> "Node":
@@ -242,7 +258,9 @@ class SelfRepair(Rejoin):
         return downtime_s > 0
 
     def _request_change(self, change: MembershipChange, completion: RequestResultForwarder) -> None:
-        if not self._world.membership_admin.request_own_change(change, self.id, completion):
+        if self._world.membership_admin.request_own_change(change, self.id, completion):
+            self.second_check = None
+        else:
             self._world.coverage.record_hit("repairs_without_a_leader")
 
     def _on_removed(self) -> None:

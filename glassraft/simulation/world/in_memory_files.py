@@ -8,23 +8,26 @@ had stored. The model follows these rules of the production code:
 - The term and vote, and the transaction count against its copy, are verified at start-up.
 - A page of the queue file is verified when it is first changed, and when a snapshot is made. At start-up, the pages
   are verified only if the file is small, which the model decides at random.
+- A deleted write-ahead log is found by the next write. It is harmless unless the node is killed before it closes.
 - A scrub, or a start-up after an error, verifies everything.
 - Damage disappears with the data that it hit: a compacted or truncated entry, or a queue file that a snapshot replaces.
 """
 
+from collections.abc import Callable
 from random import Random
 from typing import Final
 
 from glassraft.raft.configuration import Configuration
 from glassraft.raft.messages import LogPosition
-from glassraft.simulation.world.damageable_files import DamageKind, DamageTarget
+from glassraft.simulation.world.damageable_files import DAMAGE_KINDS, DamageTarget, FileFault
 from glassraft.simulation.world.queue_disk import InMemoryQueueDisk, QueueFileDamage
-from glassraft.simulation.world.raft_disk import InMemoryRaftDisk, RaftDiskContents
+from glassraft.simulation.world.raft_disk import SIDE_FILES_LOST, WAL_DELETED, InMemoryRaftDisk, RaftDiskContents
 from glassraft.storage.node_identity import DamagedQueueFile, DamagedRaftFile
 from glassraft.storage.repair import MAX_REPAIRS_PER_DAY, RepairRefused
 
 TERM_AND_VOTE_HIT_PROBABILITY: Final = 0.2
 ENTRIES_PER_PAGE: Final = 4
+RAFT_FILE_MOVED: Final = "the Raft file has been moved away"
 
 MAX_APPLIES_BEFORE_DAMAGED_PAGE: Final = 40
 """Maximum number of entries that a node applies before one of them changes a damaged page of its queue file."""
@@ -51,12 +54,21 @@ class InMemoryFiles:
 
     # Damage
 
-    def damage(self, target: DamageTarget, kind: DamageKind, random: Random, index: int | None = None) -> str:
+    def damage(self, target: DamageTarget, kind: FileFault, random: Random, index: int | None = None) -> str:
         if kind == "rollback" and self.copied_contents is None:
             return ""
         if target == "queue":
             return self._damage_queue_file(kind, random)
         disk = self._disk
+        if kind in ("lost_wal", "moved_file"):  # These can be undone, which must not undo other damage.
+            disk.unreadable_because = disk.unreadable_because or (
+                WAL_DELETED if kind == "lost_wal" else RAFT_FILE_MOVED
+            )
+            return disk.unreadable_because
+        if kind == "lost_side_files":
+            self._lose_tail(disk.earlier_contents[-1] if disk.earlier_contents else disk.contents)
+            disk.unreadable_because = SIDE_FILES_LOST
+            return disk.unreadable_because
         if kind == "lost_file":
             disk.unreadable_because = "the Raft file is missing"
             return disk.unreadable_because
@@ -88,17 +100,28 @@ class InMemoryFiles:
         disk.damaged_indexes.update(range(index, last + 1))
         return f"log entry {index} is damaged" if last == index else f"log entries {index} to {last} are damaged"
 
-    def _damage_queue_file(self, kind: DamageKind, random: Random) -> str:
+    def _damage_queue_file(self, kind: FileFault, random: Random) -> str:
         if kind == "rollback" and self._queue_copy is self._queue.committed_database_copy:
             return ""
         text = {
             "lost_file": "the queue file is missing",
             "truncation": "the queue file is truncated",
             "rollback": "the queue file is older than its checksums",
+            "lost_wal": WAL_DELETED,
+            "foreign_write": "another program has written to the queue file",
+            "vacuum": "another program has vacuumed the queue file",
         }.get(kind, "a page of the queue file does not match its checksum")
         is_found_at_start = kind not in ("bit_flip", "zeroed_page") or random.random() < 0.5
-        self._queue.damage = QueueFileDamage(text, is_found_at_start, random.randrange(MAX_APPLIES_BEFORE_DAMAGED_PAGE))
+        applies = random.randrange(MAX_APPLIES_BEFORE_DAMAGED_PAGE) if kind in DAMAGE_KINDS else 0
+        self._queue.damage = QueueFileDamage(text, is_found_at_start, applies)
         return text
+
+    def checkpoint_from_outside(self) -> None:
+        """Do nothing, because the model has no write-ahead log."""
+
+    def move_raft_file_back(self) -> None:
+        if self._disk.unreadable_because == RAFT_FILE_MOVED:
+            self._disk.unreadable_because = ""
 
     def keep_copy(self) -> None:
         self.copied_contents = self._disk.contents.copy()
@@ -115,6 +138,15 @@ class InMemoryFiles:
         self._disk.verify_state()
         self._disk.verify_entries(1, self._disk.last_index)
         self._queue.verify_pages()
+
+    def close_after_error(self) -> None:
+        if self._disk.unreadable_because == WAL_DELETED:
+            self._disk.unreadable_because = ""
+        if self._queue.damage is not None and self._queue.damage.text == WAL_DELETED:
+            self._queue.damage = None
+
+    def make_second_check(self) -> Callable[[], bool]:
+        return lambda: not self.may_be_damaged and not self.needs_snapshot
 
     def verify_and_repair(self, *, thorough: bool) -> list[tuple[str, str]]:
         if not self.may_be_damaged:

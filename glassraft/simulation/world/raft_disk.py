@@ -24,6 +24,9 @@ INITIAL_QUEUE_DATABASE_NAME = "queue"
 MAX_LOST_TRANSACTIONS = 6
 """Maximum number of synced transactions that a truncated Raft file loses."""
 
+SIDE_FILES_LOST = "the Raft file was not closed, and its side files are missing"
+WAL_DELETED = "a write-ahead log was deleted while the node was running"
+
 CrashHook = Callable[[str], None]
 """A hook that is called before each action of a node, such as "sync", and may raise to simulate a crash."""
 
@@ -235,6 +238,8 @@ class InMemoryRaftDisk:
 
     def _sync(self) -> None:
         self._before_effect("sync")
+        if self.unreadable_because == WAL_DELETED:
+            raise DamagedRaftFile(WAL_DELETED)
         if self._rollback_contents is not None:
             self.earlier_contents.append(self._rollback_contents)
         self._rollback_contents = None

@@ -9,6 +9,7 @@ import shutil
 import sqlite3
 import tempfile
 from collections.abc import Callable, Sequence
+from functools import partial
 from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING
@@ -55,7 +56,7 @@ class SqliteRaftDisk(InMemoryRaftDisk):
     def __init__(self, directory: Path, identity: Identity, effect: CrashHook, may_crash: Callable[[], bool]) -> None:
         super().__init__(effect)
         self._may_crash = may_crash
-        self._identity = identity
+        self.identity = identity
         self.directory = directory
         self.raft_file = directory / f"node-{identity.node_id}.raft.db"
         first_queue_file = directory / f"node-{identity.node_id}.queue.db"
@@ -63,11 +64,13 @@ class SqliteRaftDisk(InMemoryRaftDisk):
         self.contents.queue_file = first_queue_file.name
         self._image_before_save: DatabaseFileContents = (b"", b"")
         """The contents of the Raft database files before the latest save, kept to simulate a partly written save."""
-        self._count_before_save = b""
+        self._count_before_save: bytes | None = None
+        self._write_to_file: Callable[[], None] | None = None
+        """The real store's part of the save in progress. It remains set if the store raises an error."""
 
     def open_files(self, *, thorough: bool = False) -> NodeFiles:
         """Open the Raft and queue databases as a starting node does, with any local repair."""
-        self.files = repair.open_and_repair(self.raft_file, self._identity, thorough)
+        self.files = repair.open_and_repair(self.raft_file, self.identity, thorough)
         if any(each.kind == "compact" for each in self.files.repairs):
             self._discard_entries_through(self.files.log.base)
         return self.files
@@ -83,7 +86,7 @@ class SqliteRaftDisk(InMemoryRaftDisk):
                 f"{self.files.log.last_index}, but the node persisted {self.hard_state} "
                 f"and a log up to {self.last_index}",
             )
-        self._rollback_contents = None
+        self._rollback_contents = self._write_to_file = None
         self.contents = found[0]
         return self.files.log
 
@@ -102,9 +105,8 @@ class SqliteRaftDisk(InMemoryRaftDisk):
     def save_hard_state_and_log(
         self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]
     ) -> None:
-        """Save to the real SQLite store, then to its in-memory copy. A simulated crash may precede the sync."""
-        self._copy_files_before_save()
-        self.files.raft.save_hard_state_and_log(hard_state, truncate_from, entries)
+        """Save to the in-memory copy and to the real SQLite store. A simulated crash may precede the sync."""
+        self._write_to_file = partial(self.files.raft.save_hard_state_and_log, hard_state, truncate_from, entries)
         super().save_hard_state_and_log(hard_state, truncate_from, entries)
 
     def install_snapshot(
@@ -116,35 +118,39 @@ class SqliteRaftDisk(InMemoryRaftDisk):
         queue_file: str,
         configuration: str,
     ) -> None:
-        self._copy_files_before_save()
         arguments = (hard_state, truncate_from, entries, installation, queue_file, configuration)
-        self.files.raft.install_snapshot(*arguments)
+        self._write_to_file = partial(self.files.raft.install_snapshot, *arguments)
         super().install_snapshot(*arguments)
 
     def compact(self, base: LogPosition) -> None:
-        self._copy_files_before_save()
-        self.files.raft.compact(base)
+        self._write_to_file = partial(self.files.raft.compact, base)
         super().compact(base)
 
-    def _copy_files_before_save(self) -> None:
+    def _sync(self) -> None:
+        assert self._write_to_file is not None
         if self._may_crash():
             self._image_before_save = _read_database_files(self.raft_file)
-            self._count_before_save = count_file_path(self.raft_file).read_bytes()
+            self._count_before_save = _read_if_present(count_file_path(self.raft_file))
+        self._write_to_file()
+        self._write_to_file = None
+        super()._sync()
 
     def make_write_completed_event(self, last_log: LogPosition) -> Persisted:
         return self.files.raft.make_write_completed_event(last_log)
 
     def simulate_process_exit(self, random: Random, *, power: bool) -> None:
         """Leave the SQLite files as a crash would, with no checkpoint. A power failure also tears an unsynced save."""
-        image = _read_database_files(self.raft_file)
+        image, count = _read_database_files(self.raft_file), _read_if_present(count_file_path(self.raft_file))
         self.files.raft.close()
         if power and self._rollback_contents is not None and self._image_before_save[0] == image[0]:
             before, after = self._image_before_save[1], image[1]
             written = random.randrange(len(after) + 1)
             image = (image[0], after[:written] + before[written:])
-            count_file_path(self.raft_file).write_bytes(self._count_before_save)  # It is written after the sync.
-        else:
+            count = self._count_before_save  # It is written after the sync.
+        elif self._write_to_file is None:  # A save that failed may or may not have been committed.
             self._rollback_contents = None
+        if count is not None:
+            count_file_path(self.raft_file).write_bytes(count)
         _restore_database_files(self.raft_file, image)
 
 
@@ -162,8 +168,8 @@ class SqliteQueueDisk:
         self.machine: StateMachine = self._disk.files.queue.machine
         self.connection: sqlite3.Connection = self._disk.files.queue.connection
         self._committed_index = self.machine.applied_index
-        self._synced_bytes = 0
-        """Bytes of the write-ahead log that survive any power failure. Opening the database has emptied that log."""
+        self._synced_image = _read_database_files(self.database_path)
+        """The database and the part of its write-ahead log that survive any power failure."""
 
     def apply_entries(self, entries: Sequence[Entry]) -> list[EntryApplyResult]:
         """Apply entries one at a time, allowing a simulated crash before each."""
@@ -184,7 +190,7 @@ class SqliteQueueDisk:
         """Sync the database, and record how much of its write-ahead log will survive a power failure."""
         self._disk.files.queue.flush_to_disk()
         self.synced_index = self._committed_index
-        self._synced_bytes = len(_read_database_files(self.database_path)[1])
+        self._synced_image = _read_database_files(self.database_path)
 
     @property
     def database_path(self) -> Path:
@@ -198,7 +204,11 @@ class SqliteQueueDisk:
         self._disk.files.queue.remove_pre_snapshot_databases()
 
     def switch_to_snapshot_file(self, file: str) -> None:
-        self._disk.files.queue.switch_to_snapshot_file(file)
+        files = self._disk.files
+        suspect = files.suspect_queue if files.needs_snapshot else None
+        files.queue.switch_to_snapshot_file(file)
+        if suspect is not None:
+            repair.set_aside_queue_file(self._disk.raft_file, suspect)
         self.open()
         self.synced_index = self._committed_index
 
@@ -207,8 +217,8 @@ class SqliteQueueDisk:
         store = self._disk.files.queue
         database, log = _read_database_files(store.database_path)
         store.abandon()
-        if power:
-            synced = min(self._synced_bytes, len(log))
+        if power and database == self._synced_image[0]:  # Otherwise a checkpoint has synced the log since.
+            synced = min(len(self._synced_image[1]), len(log))
             log = log[: random.randint(synced, len(log))]
         _restore_database_files(store.database_path, (database, log))
 
@@ -235,8 +245,11 @@ class FileSnapshotStore(SnapshotManager):
 
 
 def _read_database_files(path: Path) -> DatabaseFileContents:
-    wal = _wal_path(path)
-    return path.read_bytes() if path.exists() else None, wal.read_bytes() if wal.exists() else b""
+    return _read_if_present(path), _read_if_present(_wal_path(path)) or b""
+
+
+def _read_if_present(path: Path) -> bytes | None:
+    return path.read_bytes() if path.exists() else None
 
 
 def _restore_database_files(path: Path, image: DatabaseFileContents) -> None:

@@ -9,7 +9,7 @@ from glassraft.simulation.scenario.syntax import (
     parse_positive_int,
     scenario_command,
 )
-from glassraft.simulation.world.damageable_files import DAMAGE_KINDS, DAMAGE_TARGETS
+from glassraft.simulation.world.damageable_files import DAMAGE_KINDS, DAMAGE_TARGETS, FileFault
 from glassraft.simulation.world.raft_disk import InMemoryRaftDisk
 
 if TYPE_CHECKING:
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
 @scenario_command(
     "damage n1 queue lost_file",
+    "damage n1 raft lost_side_files",
     "damage n1 raft bit_flip [3|vote]",
     help="damage a file, or log entry 3, or the vote; other kinds are zeroed_page, truncation and rollback",
 )
@@ -26,7 +27,8 @@ def damage_file(scenario: "Scenario", args: list[str]) -> None:
     check_arg_count(args, 3, 4)
     [node] = scenario.nodes(args[:1])
     target = DAMAGE_TARGETS[DAMAGE_TARGETS.index(parse_choice(args[1], DAMAGE_TARGETS, "file"))]
-    kind = DAMAGE_KINDS[DAMAGE_KINDS.index(parse_choice(args[2], DAMAGE_KINDS, "kind of damage"))]
+    kinds: tuple[FileFault, ...] = (*DAMAGE_KINDS, "lost_side_files") if target == "raft" else DAMAGE_KINDS
+    kind = kinds[kinds.index(parse_choice(args[2], kinds, "kind of damage"))]
     if kind == "rollback":
         _require_copy(node)
     index = None
