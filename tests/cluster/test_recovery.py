@@ -143,7 +143,7 @@ def test_damaged_survivor_is_not_recovered(ports: PortAllocator, tmp_path: Path)
     with pytest.raises(ConfigError, match=r"is damaged .* restore a backup, .* --export"):
         recover_as_single_node(config, 2, {1, 3})
     open_and_repair(config.raft_file(2), identity).close()
-    with pytest.raises(ConfigError, match="has not received a snapshot"):
+    with pytest.raises(ConfigError, match="is damaged"):  # The suspect file stays until a snapshot replaces it.
         recover_as_single_node(config, 2, {1, 3})
     config.repair_file(2).touch()
     with pytest.raises(ConfigError, match="n2, which is being repaired"):

@@ -18,7 +18,7 @@ from glassraft.storage import raft_store, salvage
 
 SIDE_FILES = (File.RAFT_WAL, File.RAFT_COUNT, File.QUEUE_WAL, File.QUEUE_SHM, File.QUEUE_CHECKSUMS, File.QUEUE_COUNT)
 VACUUM_OF_ALL_QUEUES = OperatorCase(
-    Layout.THREE_NODES, True, Moment.AFTER_STOP, Action.VACUUM, (File.QUEUE,), is_log_compacted=True
+    Layout.THREE_NODES, True, Moment.AFTER_KILL, Action.VACUUM, (File.QUEUE,), is_log_compacted=True
 )
 
 
@@ -50,7 +50,8 @@ def test_short_sweep_keeps_all_three_properties(capsys: pytest.CaptureFixture[st
 
 @pytest.mark.parametrize("layout", [Layout.EMBEDDED, Layout.ONE_NODE])
 def test_sweep_reports_a_silent_loss_without_the_open_mark(layout: Layout, monkeypatch: pytest.MonkeyPatch) -> None:
-    case = OperatorCase(layout, True, Moment.AFTER_KILL, Action.LOSS, SIDE_FILES)
+    # With this seed, no checkpoint follows the last acknowledged command.
+    case = OperatorCase(layout, True, Moment.AFTER_KILL, Action.LOSS, SIDE_FILES, seed=1)
     assert run_operator_trial(case).outcome is OperatorOutcome.REPORTED
     for module in (raft_store, embedded_queue_file):
         monkeypatch.setattr(module, "describe_lost_writes", lambda *arguments: "")

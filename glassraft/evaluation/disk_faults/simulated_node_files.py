@@ -4,9 +4,10 @@ The simulator's own disks keep a second copy of what they should contain. A tria
 the files behind their back.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from itertools import chain
 from pathlib import Path
 from random import Random
@@ -55,6 +56,13 @@ class SimulatedNodeFiles:
     def scrub(self) -> None:
         for _ in chain(self.opened.raft.scrub(), self.opened.queue.scrub()):
             pass
+
+    def close_after_error(self) -> None:
+        self.close()
+
+    def make_second_check(self) -> Callable[[], bool]:
+        needed = repair.count_needed_transactions(self.raft_file)
+        return partial(repair.is_raft_file_back, self.raft_file, self._identity, needed)
 
     def set_aside(self) -> None:
         repair.set_aside_files(self.raft_file)
