@@ -53,7 +53,7 @@ def test_short_sweep_loses_and_changes_nothing(capsys: pytest.CaptureFixture[str
 
 
 def test_sweep_fails_without_the_transaction_count(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(raft_store, "read_transaction_count", lambda path: None)
+    monkeypatch.setattr(raft_store, "describe_lost_writes", lambda *arguments: "")
     monkeypatch.setattr(QueueStore, "check_matches_log", lambda queue, log: None)
     seeds = seeds_with(5, file=File.RAFT_WAL, damage=Damage.LOSS, moment=Moment.AFTER_KILL, peers=Peers.ONLY_LAGGING)
     assert any(run_trial(seed).outcome is Outcome.FAILED for seed in seeds)
