@@ -43,7 +43,8 @@ from glassraft.worker.job_fetcher import CLAIM_LONG_POLL_S, JobFetcher
 from glassraft.worker.lease_renewal_process import LeaseRenewalProcess
 from glassraft.worker.leases import JobTimeoutMonitor, LeaseRenewer
 from glassraft.worker.orphans import JOB_PROCESS_GROUPS
-from glassraft.worker.outcome_reporter import OutcomeReporter, build_outcome_report, build_release_report
+from glassraft.worker.outcome_reporter import OutcomeReporter
+from glassraft.worker.outcome_reports import build_outcome_report, build_release_report
 from glassraft.worker.prefetch_dispatcher import PrefetchDispatcher
 from glassraft.worker.prefetch_policy import MAX_PREFETCH, PrefetchPolicy
 from glassraft.worker.queue_client_interface import LOGGER, QueueNamesOrWeights, WorkerQueueClient

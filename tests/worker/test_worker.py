@@ -23,7 +23,7 @@ from glassraft.worker import LEASE_S, Worker, job_fetcher
 from glassraft.worker.executors.base import InProcessJobHandle, JobProcessSetup
 from glassraft.worker.executors.sync_job_process import SyncJobProcess
 from glassraft.worker.job_attempt_tracking import AbortReason, Attempt
-from glassraft.worker.outcome_reporter import OutcomeReport
+from glassraft.worker.outcome_reports import OutcomeReport
 from glassraft.worker.signals import STOP_SIGNALS, stop_on_signals
 from tests.support import in_memory_queue, sample_tasks
 from tests.support.in_memory_queue import InMemoryQueue, Unreachable

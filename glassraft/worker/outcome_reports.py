@@ -1,0 +1,94 @@
+"""The report that a worker sends for each way in which an attempt can end ("Attempts" in docs/guarantees.md)."""
+
+import logging
+from dataclasses import dataclass
+from typing import Any, Final
+
+from glassraft.jobqueue.canonical_json import parse
+from glassraft.tasks.invocation import TOO_LATE_OUTCOME, AttemptOutcome
+from glassraft.worker.job_attempt_tracking import AbortReason, Attempt
+from glassraft.worker.queue_client_interface import LOGGER
+
+REPORT_KIND_COMPLETE: Final = "complete"
+REPORT_KIND_FAIL: Final = "fail"
+REPORT_KIND_RELEASE: Final = "release"
+
+
+@dataclass(slots=True)
+class OutcomeReport:
+    """The outcome of an attempt, to be sent to the queue.
+
+    `arguments` follow (job, token) in the request. `log_message` is empty if the outcome is already logged.
+    """
+
+    kind: str
+    attempt: Attempt
+    arguments: tuple[Any, ...]
+    log_message: str
+    size: int = 0
+    is_too_late: bool = False
+    """Whether the job is released because it was prefetched and did not start in time."""
+    is_logged: bool = False
+    """Whether the job's process has logged the failure as an error, with its exception."""
+
+    @property
+    def rpc_arguments(self) -> tuple[Any, ...]:
+        """The job ID, fencing token and outcome, as one item of a CompleteMany, FailMany or ReleaseMany request."""
+        job = self.attempt.job
+        return (job["id"], job["token"], *self.arguments)
+
+
+def build_outcome_report(attempt: Attempt, done: AttemptOutcome, elapsed_s: float) -> OutcomeReport:
+    """Convert an attempt's outcome to a report that completes, fails or requeues its job."""
+    reason = attempt.abort_reason
+    if done.ok:
+        return OutcomeReport(
+            REPORT_KIND_COMPLETE,
+            attempt,
+            (parse(done.result), done.submit),
+            f"succeeded in {elapsed_s:.2f} s" if LOGGER.isEnabledFor(logging.INFO) else "",
+            _estimate_report_size(done),
+        )
+    if done.is_too_late or reason is AbortReason.NOT_STARTED_IN_TIME:
+        # The last flag reports that the job never started, so that the release does not count against it.
+        arguments: tuple[Any, ...] = (0.0, TOO_LATE_OUTCOME.error, False, False, True)
+        return OutcomeReport(REPORT_KIND_RELEASE, attempt, arguments, "", is_too_late=True)
+    if reason in (AbortReason.WORKER_STOPPING, AbortReason.SHARED_PROCESS_KILLED, AbortReason.START_NOT_REPORTED):
+        return build_release_report(attempt, reason.value, f"was released: {reason.value}")
+    if reason is AbortReason.TIMED_OUT:
+        error = f"timed out: it ran longer than {attempt.job['timeout_ms'] / 1_000:g} s"
+        if attempt.loop_blocker:
+            error += f"; its event loop was blocked by {attempt.loop_blocker}"
+        log_message = f"failed: {error}\n{done.traceback}".rstrip()
+        arguments = (error, done.traceback, True)
+        return OutcomeReport(REPORT_KIND_FAIL, attempt, arguments, log_message, _estimate_report_size(done))
+    if done.snooze_s is not None:
+        log_message = f"will run again in {done.snooze_s:g} s: {done.error}"
+        return build_release_report(attempt, done.error, log_message, delay_s=done.snooze_s)
+    if done.cancel:
+        return build_release_report(
+            attempt, done.error, f"was cancelled by its task: {done.error}", cancels_itself=True
+        )
+    log_message = f"failed after {elapsed_s:.2f} s: {done.error}\n{done.traceback}".rstrip()
+    arguments = (done.error, done.traceback, done.retry)
+    return OutcomeReport(
+        REPORT_KIND_FAIL, attempt, arguments, log_message, _estimate_report_size(done), is_logged=done.is_logged
+    )
+
+
+def build_release_report(
+    attempt: Attempt,
+    reason: str,
+    log_message: str,
+    *,
+    delay_s: float = 0.0,
+    task_is_unknown: bool = False,
+    cancels_itself: bool = False,
+) -> OutcomeReport:
+    """Build a report that returns the job to its queue for `delay_s` seconds, or cancels it if `cancels_itself`."""
+    return OutcomeReport(REPORT_KIND_RELEASE, attempt, (delay_s, reason, task_is_unknown, cancels_itself), log_message)
+
+
+def _estimate_report_size(done: AttemptOutcome) -> int:
+    """Return the approximate number of bytes that an outcome adds to a command."""
+    return len(done.result) + len(done.error) + len(done.traceback) + len(str(done.submit or ""))
