@@ -16,6 +16,7 @@ from glassraft.client.transport import Transport
 from glassraft.client.worker_admin_api import ClaimedJobs, encode_job_success_report, parse_claimed_jobs
 from glassraft.jobqueue.canonical_json import canonical, encode_in_order
 from glassraft.jobqueue.commands.commands import DEFAULT_PREFETCH_BYTES, check_prefetch
+from glassraft.jobqueue.validators import MAX_ERROR_BYTES, MAX_TRACEBACK_BYTES
 from glassraft.rpc.codec import escape_invalid_xml_chars
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.job_specs import (
@@ -192,7 +193,7 @@ class WorkerApiMixin:
             One dictionary per item, as for `cancel_many`.
         """
         wire = (
-            (job, token, escape_invalid_xml_chars(error), escape_invalid_xml_chars(traceback), retry)
+            (job, token, _encode_error(error), _encode_traceback(traceback), retry)
             for job, token, error, traceback, retry in items
         )
         return self._call_in_chunks("FailMany", wire)
@@ -210,7 +211,7 @@ class WorkerApiMixin:
             One dictionary per item, as for `cancel_many`.
         """
         wire = (
-            (job, token, duration_to_ms(delay), escape_invalid_xml_chars(reason), *flags)
+            (job, token, duration_to_ms(delay), _encode_error(reason), *flags)
             for job, token, delay, reason, *flags in items
         )
         return self._call_in_chunks("ReleaseMany", wire)
@@ -241,7 +242,7 @@ class WorkerApiMixin:
         Raises:
             Fault: `stale_token`, `wrong_state` or `not_found` if the attempt is no longer current.
         """
-        params = (str(job), token, escape_invalid_xml_chars(error), escape_invalid_xml_chars(traceback), retry)
+        params = (str(job), token, _encode_error(error), _encode_traceback(traceback), retry)
         return str(self._transport.call("Fail", *params)["state"])
 
     def release(
@@ -266,9 +267,9 @@ class WorkerApiMixin:
         """
         flags = (True,) if task_is_unknown else ()
         return str(
-            self._transport.call(
-                "Release", str(job), token, duration_to_ms(delay), escape_invalid_xml_chars(reason), *flags
-            )["state"]
+            self._transport.call("Release", str(job), token, duration_to_ms(delay), _encode_error(reason), *flags)[
+                "state"
+            ]
         )
 
     def tell_unknown(self, worker: str, tasks: Iterable[str], queue: str, task: str) -> UnknownTaskAdvice:
@@ -317,8 +318,17 @@ class WorkerApiMixin:
         Raises:
             Fault: `stale_token`, `wrong_state` or `not_found` if the attempt is no longer current.
         """
-        params = (str(job), token, 0, escape_invalid_xml_chars(reason), False, True)
+        params = (str(job), token, 0, _encode_error(reason), False, True)
         return str(self._transport.call("Release", *params)["state"])
+
+
+def _encode_error(text: str) -> str:
+    """Escape an error or a reason, without the excess that the node would discard and that could fail the request."""
+    return escape_invalid_xml_chars(text[:MAX_ERROR_BYTES])[:MAX_ERROR_BYTES]
+
+
+def _encode_traceback(text: str) -> str:
+    return escape_invalid_xml_chars(text[-MAX_TRACEBACK_BYTES:])[-MAX_TRACEBACK_BYTES:]
 
 
 def _has_too_many_parameters(fault: Fault) -> bool:

@@ -57,6 +57,9 @@ Validator: TypeAlias = Callable[[Any], Any]
 """A function that validates one field of a command and returns its normalised value, or raises `BadArgument`."""
 
 _match_valid_name = re.compile(r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]{1,200}").fullmatch
+_NON_ASCII_ESCAPE: Final = re.compile(r"\\u(?!00[0-7])")
+_TWO_BYTE_ESCAPE: Final = re.compile(r"\\u(?:00[89a-f]|0[1-7]|d[89a-f])")
+"""The escape of a character that has two bytes in UTF-8, or of one half of a character that has four."""
 
 
 def decode_cli_argument(text: str) -> str:
@@ -139,17 +142,31 @@ def encode_payload_any_size(value: Any, label: str) -> str:
 
 
 def check_payload_size(text: str, label: str, limits: SizeLimits) -> None:
-    """Raise `TooLarge` if the JSON of a job's arguments or result exceeds `limits.max_payload_bytes`."""
-    if len(text) > limits.max_payload_bytes:
+    """Raise `TooLarge` if the ASCII JSON of a job's arguments or result would exceed the limit if it were UTF-8."""
+    if len(text) <= limits.max_payload_bytes:
+        return
+    size = len(text) // 3  # An escape at most triples a character's size, so huge input needs no counting.
+    is_estimate = size > limits.max_payload_bytes and "\\u" in text
+    if not is_estimate:
+        size = _count_utf8_bytes(text)
+    if size > limits.max_payload_bytes:
         limit = f"{limits.max_payload_bytes:,}"
         if limits is LOOSEST_COMMAND_SIZE_LIMITS:
             limit = (
                 f"{DEFAULT_COMMAND_SIZE_LIMITS.max_payload_bytes:,} by default, and a cluster may allow up to {limit}"
             )
         raise TooLarge(
-            f"{label} is {len(text):,} bytes of JSON; the limit is {limit}: store large data in a file or database, "
-            "and pass a reference to it"
+            f"{label} is {'at least ' if is_estimate else ''}{size:,} bytes of JSON; the limit is {limit}: "
+            "store large data in a file or database, and pass a reference to it"
         )
+
+
+def _count_utf8_bytes(ascii_json: str) -> int:
+    """Return the size of JSON text with its non-ASCII characters in UTF-8 instead of six-byte escapes."""
+    if "\\u" not in ascii_json:
+        return len(ascii_json)
+    text = ascii_json.replace("\\\\", "")  # An escaped backslash does not start an escape.
+    return len(ascii_json) - 3 * len(_NON_ASCII_ESCAPE.findall(text)) - len(_TWO_BYTE_ESCAPE.findall(text))
 
 
 def reject_unknown_options(given: Mapping[str, Any], known: Collection[str], message: str) -> None:

@@ -19,7 +19,7 @@ from types import TracebackType
 from typing import Any, Final, NamedTuple
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.validators import TooLarge, encode_payload
+from glassraft.jobqueue.validators import MAX_ERROR_BYTES, MAX_TRACEBACK_BYTES, TooLarge, encode_payload
 from glassraft.tasks import current_job_context, django_connections, tracing
 from glassraft.tasks.current_job_context import NULL_WORKER_CHANNEL, CurrentJob, WorkerChannel
 from glassraft.tasks.hook_context import HookContext
@@ -226,14 +226,35 @@ def _may_retry(task: Task[..., Any], error: BaseException) -> bool:
 def _outcome_from_error(task: Task[..., Any], error: BaseException, is_logged: bool) -> AttemptOutcome:
     match error:
         case Snooze():
-            return AttemptOutcome(False, error=str(error), snooze_s=error.seconds)
+            return AttemptOutcome(False, error=str(error)[:MAX_ERROR_BYTES], snooze_s=error.seconds)
         case Cancel():
-            return AttemptOutcome(False, error=str(error), cancel=True)
+            return AttemptOutcome(False, error=str(error)[:MAX_ERROR_BYTES], cancel=True)
         case _InvalidResultError():
-            return AttemptOutcome(False, error=str(error), retry=False, is_logged=is_logged)
-    formatted = "".join(traceback.format_exception(type(error), error, _skip_own_frames(error.__traceback__)))
-    message = "".join(traceback.format_exception_only(type(error), error)).strip()
+            return AttemptOutcome(False, error=str(error)[:MAX_ERROR_BYTES], retry=False, is_logged=is_logged)
+    formatted = _shorten_traceback(
+        traceback.format_exception(type(error), error, _skip_own_frames(error.__traceback__))
+    )
+    message = "".join(traceback.format_exception_only(type(error), error)).strip()[:MAX_ERROR_BYTES]
     return AttemptOutcome(False, error=message, traceback=formatted, retry=_may_retry(task, error), is_logged=is_logged)
+
+
+def _shorten_traceback(parts: Sequence[str]) -> str:
+    """Join the parts of a traceback. If it is too long, cut long messages first, which would displace the frames."""
+    if sum(len(part.encode("utf-8", "replace")) for part in parts) > MAX_TRACEBACK_BYTES:
+        parts = [part if len(part) <= MAX_ERROR_BYTES else f"{part[:MAX_ERROR_BYTES]}...\n" for part in parts]
+    return "".join(parts)[-MAX_TRACEBACK_BYTES:]
+
+
+def _shorten_logged_traceback(record: logging.LogRecord) -> bool:
+    """Give formatters a shortened text for a huge exception. Error trackers still get the exception itself."""
+    if record.exc_info:
+        parts = traceback.format_exception(*record.exc_info)
+        if sum(map(len, parts)) > MAX_TRACEBACK_BYTES:
+            record.exc_text = _shorten_traceback(parts).rstrip()
+    return True
+
+
+LOGGER.addFilter(_shorten_logged_traceback)
 
 
 def _skip_own_frames(frames: TracebackType | None) -> TracebackType | None:
