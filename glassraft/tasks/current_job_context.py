@@ -204,7 +204,8 @@ def _ms_to_seconds(ms: int | None) -> float | None:
 
 
 _process_wide_current_job: CurrentJob | None = None
-_current_job_var: ContextVar[CurrentJob | None] = ContextVar("current job", default=None)
+_current_job_var: ContextVar[Sequence[CurrentJob]] = ContextVar("current job", default=())
+"""The job, in a list that is emptied when it ends, because threads and asyncio tasks keep copies of the context."""
 
 
 def current_job() -> CurrentJob:
@@ -222,18 +223,21 @@ def current_job() -> CurrentJob:
                 job.progress((done + 1) / len(rows))
 
     Raises:
-        NoJob: No job is running, for example because the task was called directly instead of being submitted.
+        NoJob: No job is running, for example because the task was called directly instead of being submitted, or
+            because the calling thread or asyncio task has outlived its job.
     """
     current = _find_current_job()
     if current is None:
-        raise NoJob("there is no current job: the function was called directly instead of being submitted as a job")
+        raise NoJob(
+            "there is no current job: the function was called directly instead of being submitted as a job, "
+            "or its job has ended"
+        )
     return current
 
 
 def _find_current_job() -> CurrentJob | None:
-    return (
-        _current_job_var.get() or _process_wide_current_job
-    )  # Threads that a task starts fall back to the process-wide job.
+    # Threads that a task starts fall back to the process-wide job.
+    return next(iter(_current_job_var.get()), _process_wide_current_job)
 
 
 @contextmanager
@@ -246,13 +250,15 @@ def use_as_current_job(
     """
     global _process_wide_current_job
     current = CurrentJob.of(job, channel)
-    token = _current_job_var.set(current)
+    holder = [current]
+    token = _current_job_var.set(holder)
     if whole_process:
         _process_wide_current_job = current
     try:
         with use_worker_client_as_fallback(channel.queue_client):
             yield current
     finally:
+        holder.clear()
         _current_job_var.reset(token)
         if whole_process:
             _process_wide_current_job = None
