@@ -8,7 +8,8 @@ import functools
 import inspect
 import sys
 import types
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 from glassraft.errors import BadArgument
@@ -79,8 +80,36 @@ def describe_likely_mistake(function: Callable[..., Any], name: str) -> str:
             f"task {name!r} is a generator function, so a job would never run its body: return a list instead of "
             "yielding, and report progress with current_job().progress"
         )
-    first = next(iter(get_signature(function).parameters), "") if _is_function_in_class_body(function) else ""
-    return _describe_unbound_method(function, first) if first in ("self", "cls") else ""
+    return _describe_unbound_method(function, _first_parameter(function)) if is_unbound_method(function) else ""
+
+
+def is_unbound_method(function: Callable[..., Any]) -> bool:
+    """Return True if a function was defined in a class body and still needs a value for `self` or `cls`."""
+    return _is_function_in_class_body(function) and _first_parameter(function) in ("self", "cls")
+
+
+def check_arguments_not_shifted(method: Callable[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
+    """Raise `BadArgument` if the first argument of an unbound method seems to be meant for its second parameter.
+
+    A caller may pass its own value for `self` or `cls`. That is assumed if the value is None or belongs to the method's
+    class, or if the call would otherwise have too many arguments.
+    """
+    if not args or args[0] is None:
+        return
+    *scope, name = method.__qualname__.split(".")
+    classes = (args[0] if isinstance(args[0], type) else args[0].__class__).__mro__
+    # A `@staticmethod` above `@task` is visible only in the finished class.
+    owner = functools.reduce(lambda outer, part: getattr(outer, part, None), scope, sys.modules.get(method.__module__))
+    is_static = isinstance(inspect.getattr_static(owner, name, None), staticmethod)
+    if is_static or any(each.__qualname__ == ".".join(scope) for each in classes):
+        return
+    with suppress(TypeError):
+        get_signature(method).bind(None, *args, **kwargs)
+        raise BadArgument(_describe_unbound_method(method, _first_parameter(method)))
+
+
+def _first_parameter(function: Callable[..., Any]) -> str:
+    return next(iter(get_signature(function).parameters), "")
 
 
 def _is_function_in_class_body(function: Any) -> bool:

@@ -8,6 +8,8 @@ import dataclasses
 import datetime
 import enum
 import functools
+import logging
+import reprlib
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -18,14 +20,20 @@ from typing import Any, Final, NamedTuple, Optional
 from pydantic import BaseModel, PydanticSchemaGenerationError, TypeAdapter, ValidationError
 from pydantic.fields import FieldInfo
 
-from glassraft.errors import BadArgument
+from glassraft.errors import BadArgument, NoJob
 from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.tasks.annotations import AnnotationScope, replace_iterable_with_list, stored_result_type
 from glassraft.tasks.callables import get_signature, iter_layers
+from glassraft.tasks.current_job_context import current_job
+from glassraft.tasks.dropped_fields import DroppedFieldFinder
+
+LOGGER: Final = logging.getLogger("glassraft.tasks")
 
 MAX_REPORTED_ERRORS: Final = 3
 _SCHEMAS_WITHOUT_JSON_FORM: Final = ("callable", "is-instance", "is-subclass")
 _JSON_SCALAR_TYPES: Final = frozenset((str, int, float, bool, type(None)))
+_SHORT_REPR: Final = reprlib.Repr()
+_SHORT_REPR.maxlist, _SHORT_REPR.maxstring = 5, 100
 
 
 class ValueCodec(NamedTuple):
@@ -142,13 +150,17 @@ class CallCodec:
         """The converter for each parameter by name, and for the result under "return"."""
         return {name: self._build_value_codec(name) for name in (*self._signature.parameters, "return")}
 
+    @functools.cached_property
+    def _finders(self) -> Mapping[str, DroppedFieldFinder]:
+        return {name: DroppedFieldFinder(codec.adapter.core_schema) for name, codec in self._codecs.items()}
+
     def encode_call(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> tuple[list[Any], dict[str, Any]]:
         """Return the JSON forms of arguments that bind to the signature."""
-        return self._convert_call(ValueCodec.encode, args, kwargs)
+        return self._convert_call(functools.partial(self._convert, ValueCodec.encode), args, kwargs)
 
     def decode_call(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> tuple[list[Any], dict[str, Any]]:
-        """Return the values of stored arguments that bind to the signature."""
-        return self._convert_call(ValueCodec.decode, args, kwargs)
+        """Return the values of stored arguments that bind to the signature, and log any fields that they lose."""
+        return self._convert_call(self._decode_argument, args, kwargs)
 
     def encode_result(self, value: Any) -> Any:
         """Return the JSON form of a return value."""
@@ -158,8 +170,18 @@ class CallCodec:
         """Return the value of a stored result."""
         return self._convert(ValueCodec.decode, "return", value)
 
+    def _decode_argument(self, name: str, stored: Any, keyword: str = "") -> Any:
+        value = self._convert(ValueCodec.decode, name, stored, keyword)
+        if dropped := sorted(set(self._finders[name].find(stored, value))):
+            with suppress(NoJob):  # `assert_submitted` decodes arguments too.
+                LOGGER.warning(
+                    "%s %s: dropped the fields %s, which this worker's version of the task does not declare",
+                    *(current_job().id, self._describe(name, keyword), _SHORT_REPR.repr(dropped)),
+                )
+        return value
+
     def _convert_call(
-        self, convert: Callable[[ValueCodec, Any], Any], args: Sequence[Any], kwargs: Mapping[str, Any]
+        self, convert: Callable[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]
     ) -> tuple[list[Any], dict[str, Any]]:
         _ = self._codecs  # An undefined name is reported even if the call has no arguments.
         parameters = self._signature.parameters.values()
@@ -169,8 +191,8 @@ class CallCodec:
         keywords = {each.name for each in parameters if each.kind in (each.POSITIONAL_OR_KEYWORD, each.KEYWORD_ONLY)}
         others = next((each.name for each in parameters if each.kind is each.VAR_KEYWORD), "")
         return (
-            [self._convert(convert, name, value) for value, name in zip(args, positional, strict=False)],
-            {key: self._convert(convert, key if key in keywords else others, kwargs[key], key) for key in kwargs},
+            [convert(name, value) for value, name in zip(args, positional, strict=False)],
+            {key: convert(key if key in keywords else others, kwargs[key], key) for key in kwargs},
         )
 
     def _convert(self, convert: Callable[[ValueCodec, Any], Any], name: str, value: Any, keyword: str = "") -> Any:

@@ -17,10 +17,12 @@ from typing import TYPE_CHECKING, Any, Final, Generic, ParamSpec, SupportsIndex,
 from glassraft.errors import BadArgument, ResultsGone
 from glassraft.jobqueue.validators import check_name, normalise_name
 from glassraft.tasks.callables import (
+    check_arguments_not_shifted,
     check_task_callable,
     describe_likely_mistake,
     get_signature,
     is_async_callable,
+    is_unbound_method,
     iter_layers,
 )
 from glassraft.tasks.default_queue import default_queue
@@ -46,7 +48,10 @@ OneOrMoreExceptionTypes: TypeAlias = type[BaseException] | Iterable[type[BaseExc
 
 
 class StoredArgumentsError(GiveUp):
-    """A job's stored arguments do not fit its typed task, whose signature may have changed since the submission."""
+    """A job's stored arguments do not fit its typed task, whose signature may have changed since the submission.
+
+    The job is retried, because another worker may have a version that fits. Callers of `decode_call` catch `GiveUp`.
+    """
 
 
 class Submittable(Generic[P, R]):
@@ -64,6 +69,7 @@ class Submittable(Generic[P, R]):
         self.job_options = job_options
         self._cached_signature: inspect.Signature | None = None
         self._codec: CallCodec | None = None
+        self._is_unbound_method = False
 
     def submit(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Submit a job that calls the task to the default queue (see `configure`), and return the job.
@@ -111,6 +117,7 @@ class Submittable(Generic[P, R]):
         other = Submittable(self.name, self.function, merged)
         other._cached_signature = self._function_signature
         other._codec = self._codec
+        other._is_unbound_method = self._is_unbound_method
         return other
 
     @property
@@ -173,8 +180,12 @@ class Submittable(Generic[P, R]):
             kwargs: The job's `kwargs`.
 
         Raises:
-            GiveUp: The arguments do not fit the signature of a typed task, so another attempt would not help.
+            GiveUp: The arguments do not fit the signature of a typed task. Unlike other `GiveUp` errors, this one
+                allows a retry.
+            BadArgument: The task is an unbound method, and the first argument would become its `self` or `cls`.
         """
+        if self._is_unbound_method:
+            check_arguments_not_shifted(self.function, args, kwargs)
         if self._codec is None:
             return args, kwargs
         try:
@@ -182,7 +193,7 @@ class Submittable(Generic[P, R]):
             return self._codec.decode_call(args, kwargs)
         except BadArgument as error:
             raise StoredArgumentsError(
-                f"the stored arguments do not fit: {error}. Change the task to accept them and retry the job, "
+                f"the stored arguments do not fit: {error}. Deploy a version of the task that accepts them, "
                 "or submit a new job"
             ) from None
 
@@ -214,6 +225,8 @@ class Submittable(Generic[P, R]):
         Raises:
             BadArgument: The arguments do not fit the signature.
         """
+        if self._is_unbound_method:
+            check_arguments_not_shifted(self.function, args, kwargs)
         try:
             bound = self._function_signature.bind(*args, **kwargs)
             bound.apply_defaults()
@@ -266,6 +279,7 @@ class Task(Submittable[P, R]):
         self.give_up_on = _flatten_exception_classes("give_up_on", give_up_on)
         self.is_async: bool = function.is_async if isinstance(function, Task) else is_async_callable(function)
         self._codec = _make_codec(name, function) if typed else None
+        self._is_unbound_method = is_unbound_method(function)
         functools.update_wrapper(self, function, updated=())
         # A callable object's own attributes, such as `name`, must not replace the task's.
         vars(self).update(
@@ -274,6 +288,8 @@ class Task(Submittable[P, R]):
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
         """Call the function directly with the given arguments, without creating a job."""
+        if self._is_unbound_method:
+            check_arguments_not_shifted(self.function, args, kwargs)
         return self.function(*args, **kwargs)
 
     def __reduce_ex__(self, protocol: SupportsIndex) -> str | tuple[Any, ...]:
@@ -304,7 +320,10 @@ class Task(Submittable[P, R]):
 
         Args:
             error: The exception that the task raised. `GiveUp` and `ResultsGone` never allow a retry.
+                Stored arguments that do not fit a typed task always do, because the task has not run.
         """
+        if isinstance(error, StoredArgumentsError):
+            return True
         if isinstance(error, (GiveUp, ResultsGone, *self.give_up_on)):
             return False
         return self.retry_on is None or isinstance(error, self.retry_on)

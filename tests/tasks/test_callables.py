@@ -151,6 +151,65 @@ def test_methods_that_earlier_releases_ran_still_run() -> None:
         assert queue.submit("ignores_cls", None, 2).result() == 2
 
 
+class Mailer:
+    """Methods whose arguments fit even if the first one is taken for `self` or `cls`."""
+
+    def send(self, to: str, language: str = "en") -> list[str]:
+        return [to, language]
+
+    async def send_async(self, to: str, language: str = "en") -> list[str]:
+        return [to, language]
+
+    @classmethod
+    def send_from_class(cls, to: str, language: str = "en") -> list[str]:
+        return [to, language]
+
+    @staticmethod
+    def describe(cls: str, language: str = "en") -> list[str]:
+        return [cls, language]
+
+
+@pytest.mark.parametrize("method", [Mailer.send, Mailer.send_async, vars(Mailer)["send_from_class"].__func__])
+def test_method_does_not_run_with_shifted_arguments(method: Any) -> None:
+    class Decorated(Mailer):
+        send = task(name="send", max_attempts=1)(method)
+
+    send = Decorated().send
+    with JobQueue.inline() as queue, using(queue):
+        for call in (send, send.submit, send.spec, send.options(priority=1).submit):
+            with pytest.raises(BadArgument, match=r"is an unbound method.*register the bound method"):
+                call("ada", "de")
+        with pytest.raises(JobFailed, match="is an unbound method"):
+            queue.submit("send", "ada", "de").result()
+        assert send.submit(None, "ada").result() == ["ada", "en"]
+        assert send.submit("unused", "ada", "de").result() == ["ada", "de"]
+
+
+def test_direct_call_of_method_works_if_it_gets_its_object() -> None:
+    class Decorated:
+        @task
+        def send(self, to: str, language: str = "en") -> list[str]:
+            return [to, language]
+
+        @classmethod
+        @task
+        def send_from_class(cls, to: str, language: str = "en") -> list[str]:
+            return [to, language]
+
+    class Derived(Decorated): ...
+
+    mailer: Any = Derived()
+    assert mailer.send(mailer, "ada") == mailer.send_from_class("ada") == ["ada", "en"]
+    with pytest.raises(BadArgument, match="no value for 'cls'"):
+        mailer.send_from_class.spec("ada", "de")
+
+
+@pytest.mark.parametrize("method", [Mailer().send, Mailer().send_async, Mailer.send_from_class, Mailer.describe])
+def test_bound_or_static_method_gets_all_its_arguments(method: Any) -> None:
+    with JobQueue.inline() as queue:
+        assert queue.submit(task(method), "ada").result() == ["ada", "en"]
+
+
 @pytest.mark.parametrize("method", [str.lower, str.format, str.__str__])
 def test_method_of_built_in_type_works_without_warning(method: Any, caplog: pytest.LogCaptureFixture) -> None:
     task(name="text")(method)

@@ -11,7 +11,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 import glassraft
-from glassraft import AsyncJobQueue, BadArgument, JobFailed, JobQueue, Task, chain, current_job, group, task, using
+from glassraft import AsyncJobQueue, BadArgument, JobQueue, Task, chain, current_job, group, task, using
 from glassraft.tasks import registry
 from glassraft.tasks.typed_calls import decode_job_result
 from glassraft.testing import assert_submitted, drain, submitted
@@ -114,20 +114,6 @@ def test_result_from_node_that_omits_the_task_is_converted(queue: JobQueue, late
     job = later.submit(DAY)
     drain()
     assert decode_job_result(queue, {"id": job, "state": "succeeded", "result": "2026-12-25"}) == NEXT
-
-
-@pytest.mark.parametrize(
-    ("args", "reason"), [(["soon"], "parameter 'day': Input should be"), ([], "missing a required argument: 'day'")]
-)
-def test_stored_job_that_no_longer_fits_is_dead_at_once(queue: JobQueue, args: list[Any], reason: str) -> None:
-    job = queue.submit("changed", *args)
-
-    @task(typed=True, retry_on=Exception)
-    def changed(day: date) -> None: ...
-
-    assert drain() == [job]
-    with pytest.raises(JobFailed, match=f"the stored arguments do not fit: .*{reason}"):
-        job.result(0)
 
 
 def test_stored_result_that_no_longer_fits_is_reported(queue: JobQueue, later: Task[..., date]) -> None:
