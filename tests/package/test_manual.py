@@ -179,7 +179,7 @@ def test_damaged_disk(site: Site) -> None:
     shutil.rmtree(second.path("/var/lib/glassraft/data/damaged"))
     first.repeat(doctor)
     check_jobs_exist(first, job)
-    page.check_all_blocks_were_run()
+    page.check_all_blocks_were_run({"--accept-damage": "all nodes must be damaged; test_operator_sweep.py runs it"})
 
 
 def test_authentication(site: Site) -> None:

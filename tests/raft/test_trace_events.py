@@ -103,7 +103,8 @@ class ReplayCheckingWorld(RandomWorld):
         unsaved = server.log.slice(saved + 1, max_entries=len(replayed.log), max_bytes=sys.maxsize)
         assert replayed.log[disk.base.index :] == [*disk.entries, *unsaved]
         progress = {peer: (known.next_index, known.match_index) for peer, known in server.progress.items()}
-        assert replayed.progress == progress
+        # A leader drops a removed server without an event, once it has stopped replicating to it.
+        assert {peer: known for peer, known in replayed.progress.items() if peer in server.peers} == progress
 
 
 @pytest.mark.thorough

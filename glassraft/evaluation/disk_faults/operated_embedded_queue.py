@@ -6,7 +6,7 @@ import signal
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from multiprocessing import get_context
-from multiprocessing.managers import BaseManager
+from multiprocessing.managers import BaseManager, RemoteError
 from pathlib import Path
 from typing import Any
 
@@ -76,8 +76,16 @@ class OperatedEmbeddedQueue(RpcJobCommands):
             self._child = _ChildProcess(ctx=get_context("spawn"))
             self._child.start()
         with suppress(GlassraftError), self._exit_on_error():
-            self._program = self._child.Program(self._file) if self._child else _Program(self._file)
+            self._program = self._open_in_child() if self._child else _Program(self._file)
             self._program.copy_own_files()
+
+    def _open_in_child(self) -> Any:
+        try:
+            return self._child.Program(self._file)
+        except RemoteError as error:  # A manager sends only the traceback of a constructor's exception.
+            if "glassraft.errors.DamagedQueue:" not in str(error):
+                raise
+            raise GlassraftError(str(error).strip("-\n").splitlines()[-1]) from None
 
     def stop(self, node: int, *, kill: bool = False) -> None:
         program, self._program = self._program, None

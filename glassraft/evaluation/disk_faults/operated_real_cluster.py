@@ -14,7 +14,7 @@ from glassraft.evaluation.disk_faults.operator_cases import OperatorCase
 from glassraft.evaluation.disk_faults.real_cluster import RealCluster, make_local_cluster
 from glassraft.evaluation.harness.cluster_control import call_node
 from glassraft.supervisor.local_cluster import find_free_ports
-from glassraft.supervisor.supervisor import SCRIPTS_DIR
+from glassraft.util.entry_script_paths import SCRIPTS_DIR
 
 
 @contextmanager

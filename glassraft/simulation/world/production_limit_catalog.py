@@ -607,6 +607,7 @@ NEVER_OVERRIDDEN_CONSTANTS: Final[Mapping[str, str]] = {
         storage.raft_store.PAGE_BYTES storage.checksum_file storage.sqlite_pages""",
     "limits of checksums and repairs, which only the few runs on real files use": """
         jobqueue.payload_checksums storage.page_checksums storage.queue_file storage.repair
+        storage.content_checksum storage.node_files_copy
         storage.raft_store.SCRUB_SLICE_BYTES storage.raft_store.SCRUB_SLICE_ENTRIES""",
     "the choice between equivalent SQL statements: runs reach both": """
         jobqueue.machine.sql_write_buffer.MIN_ROWS_PER_GROUPED_UPDATE""",
