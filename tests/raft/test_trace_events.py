@@ -63,7 +63,7 @@ class ReplayedState:
         elif event.event == "commit":
             assert fields["was"] == self.commit_index
             self.commit_index = fields["index"]
-        elif event.event == "progress":
+        elif event.event == "progress" and fields["peer"] in peers:  # A leader also updates a removed server.
             self.progress[fields["peer"]] = (fields["next"], fields["match"])
         elif event.event == "membership" and self.role == "leader":
             start = (len(self.log) + 1, 0)
@@ -103,8 +103,7 @@ class ReplayCheckingWorld(RandomWorld):
         unsaved = server.log.slice(saved + 1, max_entries=len(replayed.log), max_bytes=sys.maxsize)
         assert replayed.log[disk.base.index :] == [*disk.entries, *unsaved]
         progress = {peer: (known.next_index, known.match_index) for peer, known in server.progress.items()}
-        # A leader drops a removed server without an event, once it has stopped replicating to it.
-        assert {peer: known for peer, known in replayed.progress.items() if peer in server.peers} == progress
+        assert replayed.progress == progress
 
 
 @pytest.mark.thorough
