@@ -635,6 +635,8 @@ class ClaimedJob(_JobBase):
     """Maximum duration of the attempt, or None."""
     deadline_ms: int | None
     """Timestamp from which no attempt may start, or None."""
+    at_ms: NotRequired[int]
+    """Timestamp at which the job became due, if that was after its submission."""
     trace: NotRequired[dict[str, str]]
     """OpenTelemetry trace context in which the task runs."""
     prefetched: NotRequired[bool]

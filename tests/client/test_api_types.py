@@ -184,6 +184,9 @@ def test_types_match_real_responses(make_cluster, monkeypatch):
             patch.setattr(queue._transport, "measure_staleness_ms", lambda: 5)
             read_jobs(check, queue, stale=True)
         exercise_bulk_operations(check, queue)
+        queue.submit("delayed", queue="delayed", delay=1)
+        clock.move(2)
+        check(queue.take, "w4", ["delayed"])
 
     never_present, always_present = set(), set()
     for name, kind in TYPES.items():

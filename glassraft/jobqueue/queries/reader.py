@@ -78,7 +78,7 @@ _QUERIES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {
 CLAIMED_JOBS_SQL: Final = (
     "SELECT id, token, lease_until_ms, task, args, kwargs, checksum, linked, trace, queue, attempt, failures,"
     " coalesce(nullif(attempts_allowed, 0), max_attempts), releases, priority, submitted_ms, timeout_ms, lease_ms,"
-    " deadline_ms"
+    " deadline_ms, at_ms"
     " FROM jobs LEFT JOIN arguments ON arguments.job = jobs.id WHERE id IN ({}) ORDER BY id"
 )
 
@@ -298,6 +298,7 @@ class QueueReader:
         omitted. Each job has id, token, queue, task, args, kwargs, attempt, failures, max_attempts, releases,
         priority, submitted_ms, lease_until_ms (cluster time) and after (job IDs). Its own timeout_ms, lease_ms and
         deadline_ms are null if unset, and trace is omitted if unset. The `prefetched` jobs are marked as such.
+        A job that became due after its submission has at_ms.
         """
         with self.read_transaction():
             _, _, gap_ms = self._connection.execute(APPLIED_INDEX_AND_TIME_SQL).fetchone()
@@ -345,7 +346,7 @@ def encode_claimed_jobs(
     for number, expected_token in tokens.items():
         if number not in rows:
             continue
-        _, token, until_ms, task, args, kwargs, checksum, linked, trace, queue, *numbers = rows[number]
+        _, token, until_ms, task, args, kwargs, checksum, linked, trace, queue, *numbers, at_ms = rows[number]
         if until_ms is None or expected_token not in (token, None):
             continue
         attempt, failures, max_attempts, releases, priority, submitted_ms, timeout_ms, lease_ms, deadline_ms = numbers
@@ -354,9 +355,10 @@ def encode_claimed_jobs(
             parse(args), parse(kwargs)
         after = encode_json_without_validation(read_dependency_ids(number)) if linked else "[]"
         prefetched_member = '"prefetched":true,' if number in prefetched else ""
+        at_member = f'"at_ms":{at_ms},' if at_ms > submitted_ms else ""
         trace_member = "" if trace is None else f',"trace":{encode_json_without_validation(parse(trace))}'
         encoded.append(
-            f'{{"after":{after},"args":{args},"attempt":{attempt},"deadline_ms":{_or_null(deadline_ms)},'
+            f'{{"after":{after},"args":{args},{at_member}"attempt":{attempt},"deadline_ms":{_or_null(deadline_ms)},'
             f'"failures":{failures},"id":"{ids.format_job_id(number)}","kwargs":{kwargs},'
             f'"lease_ms":{_or_null(lease_ms)},"lease_until_ms":{until_ms + lease_gap_ms},'
             f'"max_attempts":{max_attempts},{prefetched_member}"priority":{priority},"queue":{quote(queue)},'
