@@ -1,5 +1,6 @@
 """The task context and the signals that Django's API prescribes for each attempt at a job in a worker."""
 
+import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from traceback import format_exception
@@ -10,8 +11,9 @@ from django.utils import timezone
 from glassraft.django import results, tasks_api
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.jobqueue.validators import encode_payload
-from glassraft.tasks.current_job_context import current_job
+from glassraft.tasks.current_job_context import current_job, get_claimed_job
 from glassraft.tasks.outcomes import Cancel, GiveUp, Snooze
+from glassraft.tasks.registry import TASKS
 
 _FIELDS_FROM_HISTORY: Final = ("enqueued_at", "started_at", "worker_ids", "errors")
 
@@ -49,7 +51,8 @@ class Attempt:
 
     def __init__(self, task: Any, alias: str, args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
         job, now = current_job(), timezone.now()
-        task = results.copy_task(task, backend=alias, queue_name=job.queue)
+        self._job = get_claimed_job(job)
+        task = results.task_of_job(task, self._job, alias)
         self._sender = type(tasks_api.task_backends[alias])
         self._result = results.new_result(task, job.id, args, kwargs, result_class=_RunningTaskResult)
         self._update(status=tasks_api.TaskResultStatus.RUNNING, last_attempted_at=now, is_first_claim=job.attempt == 1)
@@ -67,8 +70,8 @@ class Attempt:
         if isinstance(value, Snooze | Cancel | GiveUp):
             raise value
         try:
-            value = tasks_api.normalize_json(value)
-            encode_payload(value, "result")  # Django's check allows integer keys, NaN and any size.
+            value = json.loads(json.dumps(tasks_api.normalize_json(value)))  # Keys become strings, as in a JSONField.
+            encode_payload(value, "result")  # Django's check allows NaN and any size.
         except (TypeError, ValueError, BadArgument) as error:
             raise InvalidReturnValue(f"the task's return value cannot be stored: {error}") from None
         self._finish(status=tasks_api.TaskResultStatus.SUCCESSFUL, finished_at=timezone.now(), _return_value=value)
@@ -84,7 +87,14 @@ class Attempt:
             self._result.errors.append(
                 results.JobError(exception_class_path=path, traceback="".join(format_exception(error)))
             )
-        self._finish(status=tasks_api.TaskResultStatus.FAILED, finished_at=timezone.now())
+        if self._will_retry(error):  # Django logs FAILED as an error, which it also mails to the admins.
+            self._finish(status=tasks_api.TaskResultStatus.READY)
+        else:
+            self._finish(status=tasks_api.TaskResultStatus.FAILED, finished_at=timezone.now())
+
+    def _will_retry(self, error: BaseException) -> bool:
+        has_attempts_left = self._job["failures"] + 1 < self._job["max_attempts"]
+        return has_attempts_left and not isinstance(error, Cancel) and TASKS[self._job["task"]].may_retry(error)
 
     def _finish(self, **fields: Any) -> None:
         self._update(**fields)

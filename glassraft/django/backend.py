@@ -6,7 +6,6 @@ from typing import Any
 
 from django.apps import apps
 from django.core import checks
-from django.utils import timezone
 
 from glassraft.client.client import JobQueue
 from glassraft.django import registration, results, tasks_api
@@ -87,7 +86,7 @@ class Backend(tasks_api.BaseTaskBackend):
         spec, queue = self.build_job_spec(task, args, kwargs), self.queue
         job = queue.submit(spec["task"], **{name: value for name, value in spec.items() if name != "task"})
         if job.how == "new" and queue.cluster is not None:
-            result = results.new_result(task, job.id, spec["args"], spec["kwargs"], enqueued_at=timezone.now())
+            result = results.EnqueuedTaskResult.of(task, job, spec["args"], spec["kwargs"])
         else:  # The job may have run already.
             result = results.result_of_job(task, job.refresh())
         if job.how != "existing":

@@ -4,16 +4,19 @@ import builtins
 import re
 import sys
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import fields
 from datetime import UTC, datetime
 from typing import Any, Final
 
 from django.conf import settings
+from django.utils import timezone
 
 from glassraft.api_types import HistoryEvent, JobDetails
 from glassraft.django import tasks_api
-from glassraft.errors import JobFailed
+from glassraft.errors import GlassraftError, JobFailed
 from glassraft.jobqueue.states import CANCELLED, DEAD, RUNNING, SUCCEEDED
+from glassraft.tasks.job_handle import Job
 
 _STATUS_BY_STATE: Final = {
     RUNNING: tasks_api.TaskResultStatus.RUNNING,
@@ -39,6 +42,34 @@ class JobError(tasks_api.TaskError):
             if isinstance(found, type) and issubclass(found, BaseException):
                 return found
         return JobFailed
+
+
+class EnqueuedTaskResult(tasks_api.TaskResult):
+    """The `TaskResult` of a new job, which equals the one that `get_result` returns.
+
+    The response to a submission lacks the cluster's time. To save a request, `enqueued_at` is read on first use.
+    """
+
+    @classmethod
+    def of(cls, task: Any, job: Job[Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
+        result = new_result(task, job.id, args, kwargs, result_class=cls)
+        object.__delattr__(result, "enqueued_at")
+        vars(result).update(_job=job, _local_time=timezone.now())
+        return result
+
+    def __getattr__(self, name: str) -> Any:
+        if name != "enqueued_at":
+            raise AttributeError(f"'TaskResult' object has no attribute {name!r}")
+        enqueued_at = self._local_time
+        with suppress(GlassraftError):  # The job may have been pruned, or the cluster may be unavailable.
+            enqueued_at = _to_datetime(self._job.refresh()["submitted_ms"])
+        object.__setattr__(self, name, enqueued_at)
+        return enqueued_at
+
+    def __eq__(self, other: object) -> bool:
+        """Compare all fields but the task, because `get_result` does not restore the job options of `Task.using`."""
+        names = (each.name for each in fields(tasks_api.TaskResult) if each.name != "task")
+        return isinstance(other, tasks_api.TaskResult) and all(getattr(self, n) == getattr(other, n) for n in names)
 
 
 def new_result(
@@ -78,9 +109,9 @@ def result_of_job(task: Any, job: JobDetails) -> Any:
     return result
 
 
-def task_of_job(task: Any, job: JobDetails, alias: str) -> Any:
-    """Return a declared task with the queue, priority and start time of one of its jobs."""
-    is_deferred = job["attempt"] == 0 and job["at_ms"] > job["submitted_ms"]
+def task_of_job(task: Any, job: Mapping[str, Any], alias: str) -> Any:
+    """Return a declared task with the queue, priority and start time of one of its stored or claimed jobs."""
+    is_deferred = job["failures"] == 0 and job.get("at_ms", 0) > job["submitted_ms"]  # A retry overwrites the time.
     run_after = _to_datetime(job["at_ms"]) if is_deferred else None
     return copy_task(task, backend=alias, queue_name=job["queue"], priority=job["priority"], run_after=run_after)
 
@@ -96,9 +127,9 @@ def copy_task(task: Any, **changes: Any) -> Any:
 def _starts_of_attempts(history: Sequence[HistoryEvent]) -> list[HistoryEvent]:
     """Return the events in which a worker claimed the job.
 
-    An attempt that ended with a snooze or a release is left out.
+    An attempt that ended with a snooze or a release is left out, unless that ended the job, as `Cancel` does.
     """
-    released = {event["attempt"] for event in history if event["event"] == "released"}
+    released = {event["attempt"] for event in history if event["event"] == "released" and not _is_failure(event)}
     return [event for event in history if event["event"] == "taken" and event["attempt"] not in released]
 
 

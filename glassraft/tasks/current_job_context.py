@@ -93,6 +93,7 @@ class CurrentJob:
     _channel: WorkerChannel = field(default=NULL_WORKER_CHANNEL, repr=False)
     _follow_up_jobs: list[Mapping[str, Any]] = field(default_factory=list, repr=False)
     _awaited_jobs: set[str] = field(default_factory=set, repr=False)
+    _claimed_job: Mapping[str, Any] = field(default_factory=dict, repr=False)
 
     @classmethod
     def of(cls, job: Mapping[str, Any], channel: WorkerChannel) -> "CurrentJob":
@@ -113,6 +114,7 @@ class CurrentJob:
             job.get("failures", 0),
             tuple(job.get("after", ())),
             channel,
+            _claimed_job=job,
         )
 
     @overload
@@ -305,6 +307,11 @@ def free_worker_slot_while_waiting() -> Iterator[None]:
 def get_follow_up_jobs(job: CurrentJob) -> tuple[Mapping[str, Any], ...]:
     """Return the specs of the jobs that the task asked to submit if it succeeds (`submit_on_success`)."""
     return tuple(job._follow_up_jobs)
+
+
+def get_claimed_job(job: CurrentJob) -> Mapping[str, Any]:
+    """Return the job as `JobQueue.take` returned it."""
+    return job._claimed_job
 
 
 class JobLogFilter(logging.Filter):

@@ -18,7 +18,7 @@ from django.utils import timezone
 from shop import tasks
 from shop.models import Order
 
-from glassraft import BadArgument, JobFailed, JobQueue, using
+from glassraft import BadArgument, JobFailed, JobQueue, NoQuorum, using
 from glassraft.django import get_queue, submit_on_commit
 from glassraft.django.tasks_api import InvalidTask, TaskResultDoesNotExist, signals, task, task_backends
 from glassraft.tasks.registry import TASKS
@@ -46,6 +46,10 @@ class QueueTestCase(TestCase):
 
 
 class Results(QueueTestCase):
+    def as_if_remote(self):
+        """Make the backend take the embedded queue for a cluster, on which `enqueue` avoids reading the new job."""
+        return mock.patch.object(type(task_backends["default"]), "queue", mock.Mock(wraps=self.queue, cluster="n1"))
+
     def test_result_goes_from_ready_to_successful(self):
         result = tasks.add.enqueue(1, b=2)
         assert (result.status, result.args, result.kwargs, result.attempts) == ("READY", [1], {"b": 2}, 0)
@@ -53,6 +57,43 @@ class Results(QueueTestCase):
         self.finished(result)
         assert (result.status, result.return_value, result.attempts, result.errors) == ("SUCCESSFUL", 3, 1, [])
         assert result.enqueued_at <= result.started_at == result.last_attempted_at <= result.finished_at
+
+    def test_enqueue_returns_the_stored_result_without_reading_the_job(self):
+        self.clock.move(3_600)
+        later = timezone.now() + timedelta(days=1)
+        for each in (tasks.add, tasks.add.using(key="k", timeout=5, run_after=later)):
+            with self.as_if_remote(), mock.patch.object(JobQueue, "get") as get:
+                result = each.enqueue(1, b=(2,))
+            assert not get.called
+            stored = tasks.add.get_result(result.id)
+            assert (result, result.enqueued_at) == (stored, stored.enqueued_at)
+            assert result != tasks.add.enqueue(1, b=(2,))
+
+    def test_enqueued_at_is_the_local_time_if_the_job_cannot_be_read(self):
+        before = timezone.now()
+        with self.as_if_remote():
+            result = tasks.add.enqueue(1, 2)
+        with mock.patch.object(JobQueue, "get", side_effect=NoQuorum("no leader")):
+            assert before <= result.enqueued_at <= timezone.now()
+
+    def test_context_and_result_have_the_priority_queue_and_start_time_of_the_job(self):
+        assert self.finished(tasks.describe_own_task.enqueue()).return_value == [0, "default", None]
+        later = (timezone.now() + timedelta(hours=1)).replace(microsecond=0)
+        result = tasks.describe_own_task.using(priority=7, queue_name="mail, urgent", run_after=later).enqueue()
+        self.clock.move(7_200)
+        assert self.finished(result).return_value == [7, "mail, urgent", later.timestamp()]
+        assert tasks.describe_own_task.get_result(result.id).task == result.task
+
+    def test_keys_of_a_return_value_become_strings(self):
+        assert self.finished(tasks.return_by_name.enqueue("integer key")).return_value == {"1": "one"}
+
+    def test_interrupted_job_has_failed_without_an_exception_class(self):
+        result = tasks.add.enqueue(1, 2)
+        [job] = self.queue.take("w1", ["default"], 1)
+        self.queue.fail(job["id"], job["token"], "interrupted: the worker is shutting down")
+        [error] = self.finished(result).errors
+        assert (result.status, result.attempts, error.exception_class) == ("FAILED", 1, JobFailed)
+        assert error.traceback == "interrupted: the worker is shutting down"
 
     def test_claimed_job_is_running(self):
         result = tasks.add.enqueue(1, 2)
@@ -233,7 +274,20 @@ class Signals(QueueTestCase):
         for signal in (signals.task_enqueued, signals.task_started, signals.task_finished):
             self.connect(signal, lambda task_result, **_: seen.append((task_result.status, len(task_result.errors))))
         self.finished(tasks.succeed_second_time.enqueue())
-        assert seen == [("READY", 0), ("RUNNING", 0), ("FAILED", 1), ("RUNNING", 1), ("SUCCESSFUL", 1)]
+        assert seen == [("READY", 0), ("RUNNING", 0), ("READY", 1), ("RUNNING", 1), ("SUCCESSFUL", 1)]
+
+    def test_only_the_last_attempt_is_logged_as_an_error(self):
+        for each, args in ((tasks.fail_by_name.using(max_attempts=3), ["json"]), (tasks.give_up, [])):
+            with self.assertLogs(signals.logger, "ERROR") as logs:
+                self.finished(each.enqueue(*args))
+            assert len(logs.records) == 1
+
+    def test_cancel_is_a_failed_attempt_even_if_more_are_left(self):
+        seen = []
+        self.connect(signals.task_finished, lambda task_result, **_: seen.append(task_result.status))
+        result = self.finished(tasks.cancel_itself.enqueue())
+        assert (seen, result.status, result.attempts) == (["FAILED"], "FAILED", 1)
+        assert result.started_at is not None
 
     def test_exception_is_available_to_receivers_of_sync_and_async_tasks(self):
         seen = []
@@ -245,7 +299,7 @@ class Signals(QueueTestCase):
     def test_result_that_cannot_be_stored_is_signalled_as_a_failure(self):
         seen = []
         self.connect(signals.task_finished, lambda task_result, **_: seen.append(task_result.status))
-        for name in ("integer key", "nan", "too large"):
+        for name in ("model", "nan", "too large"):
             [error] = self.finished(tasks.return_by_name.enqueue(name)).errors
             assert issubclass(error.exception_class, TypeError)
             assert "typed=True" not in error.traceback

@@ -53,6 +53,17 @@ def return_by_name(name):
     return {"model": Order(), "integer key": {1: "one"}, "nan": float("nan"), "too large": "x" * 2**20}[name]
 
 
+@task(takes_context=True)
+def describe_own_task(context):
+    own = context.task_result.task
+    return [own.priority, own.queue_name, own.run_after and own.run_after.timestamp()]
+
+
+@task(max_attempts=3)
+def cancel_itself():
+    raise glassraft.Cancel("not needed")
+
+
 @task(timeout=1)
 def hang():
     threading.Event().wait()
