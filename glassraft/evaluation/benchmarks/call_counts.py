@@ -1,9 +1,11 @@
 """Count the Python function calls per committed submission on the client, the leader and a follower.
 
 One producer submits jobs to three nodes, one job at a time. Every process counts the calls of Python functions in all
-of its threads, including those of the standard library. Resuming a generator counts as a call. The jobs are submitted
-in short rounds, and the median round is reported, which leaves out most of the work of timers. Unlike a time, the count
-hardly depends on the machine's load.
+of its threads, including those of the standard library. Resuming a generator counts as a call.
+
+The count leaves out the work of timers, so that it does not depend on the machine's load: heartbeats, the periodic
+commit of the queue file, and the batches for the follower that the majority does not need. To this end, the nodes'
+monotonic clocks are slowed down after the warm-up, and the median of many short rounds is reported.
 """
 
 import argparse
@@ -26,12 +28,13 @@ WARM_UP_JOBS: Final = 50
 JOBS_PER_ROUND: Final = 10
 
 _COUNTER: Final = """
-import collections, json, os, runpy, sys, threading
+import collections, json, os, math, runpy, sys, threading, time
 
 calls = collections.deque()
 
 def record(frame, event, argument):
-    calls.append(frame.f_code)
+    if frame.f_code.co_name != "slow_monotonic":
+        calls.append(frame.f_code)
 
 def count_calls():
     threading.settrace(record)
@@ -44,11 +47,20 @@ def print_counts():
 """The start of both programs below. They are text so that they can also run in a checkout that lacks this module."""
 
 _NODE: Final = """
+real_monotonic, slowed_at = time.monotonic, math.inf
+
+def slow_monotonic():
+    now = real_monotonic()
+    return min(now, slowed_at) + max(0, now - slowed_at) / 50
+
 def answer_requests():
+    global slowed_at
     for _ in sys.stdin:
+        slowed_at = min(slowed_at, real_monotonic())
         print_counts()
     os._exit(0)
 
+time.monotonic = slow_monotonic
 threading.Thread(target=answer_requests, daemon=True).start()
 count_calls()
 sys.argv = sys.argv[1:]
@@ -57,7 +69,7 @@ runpy.run_path(sys.argv[0], run_name="__main__")
 """Runs a node, and prints its calls since the previous request for each line of input."""
 
 _CLIENT: Final = """
-import socket, time
+import socket
 from glassraft import JobQueue
 
 for port in sys.argv[2:]:
@@ -73,7 +85,7 @@ for line in sys.stdin:
     sys.settrace(None)
     print_counts()
 """
-"""Waits for the nodes' ports. Then submits the number of jobs in each line of input, and prints the calls that this took."""
+"""Waits for the nodes. Then submits the number of jobs in each line of input, and prints the calls that this took."""
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
@@ -102,7 +114,7 @@ def run_from_cli(options: argparse.Namespace) -> int:
 def measure(checkout: Path, rounds: int) -> dict[str, Counter[str]]:
     """Return the calls of each function in the median round of the client, the leader and the busier follower.
 
-    The busiest node is the leader. It may replicate to the other follower in batches, which takes fewer calls.
+    The busiest node is the leader. The idle follower is the one that the majority does not need.
     """
     with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as processes:
 
@@ -147,7 +159,8 @@ def _write_config(path: Path) -> list[int]:
 
 def _request_calls(process: subprocess.Popen[str], jobs: int = 0) -> Counter[str]:
     """Send a line to one of the programs above, and return the calls that it prints."""
-    assert process.stdin and process.stdout
+    assert process.stdin
+    assert process.stdout
     print(jobs, file=process.stdin, flush=True)
     for line in process.stdout:
         if line.startswith("["):  # a node also prints its log messages
