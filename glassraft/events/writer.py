@@ -163,18 +163,22 @@ class EventWriter:
         self._buffer_event("state", int(term) if isinstance(term, int) else 0, "", _encode_fields_as_json(fields))
         self._last_state_seq = self._seq
 
-    def _serialize_to_ring_buffer(self, event: _BufferedEvent) -> str:
-        """Serialize an event, store the line in the ring buffer and return it. The caller must hold `_lock`."""
-        seq, clock, ts, mono, name, term, why, fields = event
-        encoded = fields if isinstance(fields, str) else _encode_fields_as_json(fields)
-        reason = f',"why":{_encode_json_string(why)}' if why else ""
-        rest = "}" if encoded == "{}" else "," + encoded[1:]
-        line = (
-            f'{{"ts":{ts:.6f},"mono":{mono:.6f},"clock":{clock}{self._node_json_fragment}{seq}'
-            f',"event":"{name}","term":{term}{reason}{rest}'
-        )
-        self._ring[seq % len(self._ring)] = line
-        return line
+    def _serialize_buffer(self) -> list[str]:
+        """Move the buffered events to the ring buffer, and return them as JSON lines. The caller must hold `_lock`."""
+        lines = []
+        for seq, clock, ts, mono, name, term, why, fields in self._buffer:
+            encoded = fields if isinstance(fields, str) else _encode_fields_as_json(fields)
+            reason = f',"why":{_encode_json_string(why)}' if why else ""
+            rest = "}" if encoded == "{}" else "," + encoded[1:]
+            line = (
+                f'{{"ts":{ts:.6f},"mono":{mono:.6f},"clock":{clock}{self._node_json_fragment}{seq}'
+                f',"event":"{name}","term":{term}{reason}{rest}'
+            )
+            self._ring[seq % len(self._ring)] = line
+            lines.append(line)
+        self._buffer.clear()
+        self._flushed_seq = self._seq
+        return lines
 
     def _write_full_node_state_event(self) -> None:
         self._state_due = False
@@ -185,19 +189,14 @@ class EventWriter:
     def _drain_buffer(self) -> list[str]:
         """Move the buffered events to the in-memory ring buffer, and return them as JSON lines."""
         with self._lock:
-            lines = [self._serialize_to_ring_buffer(event) for event in self._buffer]
-            self._buffer.clear()
-            self._flushed_seq = self._seq
-        return lines
+            return self._serialize_buffer()
 
     def _drain_buffer_and_capture_state(self) -> tuple[list[str], str]:
         """Empty the buffer. Return its events as JSON lines, and a line with the node's full state just after them."""
         fields = dict(self._get_full_state())
         with self._lock:
             self._buffer_full_node_state_event(fields)
-            *lines, state = [self._serialize_to_ring_buffer(event) for event in self._buffer]
-            self._buffer.clear()
-            self._flushed_seq = self._seq
+            *lines, state = self._serialize_buffer()
         return lines, state
 
     def _rotate_file(self, file: EventFile) -> None:

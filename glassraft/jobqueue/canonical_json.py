@@ -102,7 +102,8 @@ def _check_string_keys(value: Any) -> None:
         for key, inner in value.items():
             if not isinstance(key, str):
                 raise BadArgument(f"not a JSON value: the key {key!r} is not a string")
-            _check_string_keys(inner)
+            if type(inner) not in _SCALAR_TYPES:
+                _check_string_keys(inner)
     elif isinstance(value, list | tuple):
         for inner in value:
             if type(inner) not in _SCALAR_TYPES:
@@ -111,8 +112,6 @@ def _check_string_keys(value: Any) -> None:
 
 def _has_more_opening_brackets_than(text: str, count: int) -> bool:
     """Return True if JSON has over `count` opening brackets. This stops early; `str.count` is as slow as parsing."""
-    if len(text) <= count:
-        return False
     for bracket in "[{":
         position = text.find(bracket)
         while position >= 0:
@@ -129,7 +128,7 @@ _BRACKET_RE = re.compile(r"[][{}]")
 
 def _check_nesting_depth(text: str, max_nesting: int) -> None:
     """Reject JSON that is nested too deeply. Regular expressions keep this fast for commands of several megabytes."""
-    if not _has_more_opening_brackets_than(text, max_nesting):
+    if len(text) <= max_nesting or not _has_more_opening_brackets_than(text, max_nesting):
         return
     depth = 0
     for bracket in _BRACKET_RE.findall(_STRING_LITERAL_RE.sub("", text)):

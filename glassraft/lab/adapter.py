@@ -453,6 +453,11 @@ class StudentServer(Server):
     def _saved_hard_state(self) -> HardState:
         return HardState(self.student.saved_term, self.student.saved_vote)
 
+    @property
+    def may_have_output(self) -> bool:
+        """Always True, because this server keeps its output elsewhere, and some of it waits for the disk."""
+        return True
+
     def ready(self) -> Ready:
         ready, self.next_ready = self.next_ready, Ready()
         # Entries are applied only after the `Ready` that writes them. By then, a deposed leader has failed the

@@ -55,19 +55,12 @@ class ConfigurationHistory:
 
     def __init__(self, rows: Iterable[tuple[int, Configuration]]) -> None:
         self._rows = list(rows)
+        self.newest_index, self.newest = self._rows[-1]
+        """The configuration in effect, and the index of its entry (diss. §4.1)."""
 
     @property
     def indexed_configurations(self) -> Sequence[tuple[int, Configuration]]:
         return self._rows
-
-    @property
-    def newest(self) -> Configuration:
-        """The configuration in effect (diss. §4.1)."""
-        return self._rows[-1][1]
-
-    @property
-    def newest_index(self) -> int:
-        return self._rows[-1][0]
 
     def at(self, index: int) -> tuple[int, Configuration]:
         """Return the configuration in effect at log index `index`, as (index of its entry, configuration)."""
@@ -76,12 +69,14 @@ class ConfigurationHistory:
 
     def append(self, index: int, configuration: Configuration) -> None:
         self._rows.append((index, configuration))
+        self.newest_index, self.newest = index, configuration
 
     def truncate(self, first: int) -> bool:
         """Discard the configurations from index `first` on. Return True if the newest one changed."""
         before = len(self._rows)
         while len(self._rows) > 1 and self._rows[-1][0] >= first:
             self._rows.pop()
+        self.newest_index, self.newest = self._rows[-1]
         return len(self._rows) < before
 
     def compact(self, index: int) -> None:
@@ -91,7 +86,8 @@ class ConfigurationHistory:
 
     def reset(self, index: int, configuration: Configuration) -> None:
         """Replace the history with the configuration of a snapshot that replaced the log (§7)."""
-        self._rows = [(index, configuration)]
+        self._rows.clear()
+        self.append(index, configuration)
 
 
 def encode_configuration(configuration: Configuration, addresses: Mapping[int, Address], stamp_ms: int) -> str:

@@ -123,9 +123,10 @@ def on_request_undelivered(server: "CoreServer", event: RequestUndelivered) -> N
 
 def advance_commit_index(server: "CoreServer") -> None:
     """Commit the highest entry that a majority stores, if it is from the current term (§5.3, §5.4.2)."""
-    durable = {peer: progress.match_index for peer, progress in server.progress.items()}
-    durable[server.id] = server.durable_index
-    match_indexes = {voter: durable[voter] for voter in server.voters}
+    match_indexes = {
+        voter: server.durable_index if voter == server.id else server.progress[voter].match_index
+        for voter in server.voters
+    }
     index = server.rules.commit_index_by_majority(
         server.log, match_indexes.values(), server.commit_index, server.current_term
     )

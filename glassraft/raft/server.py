@@ -154,10 +154,17 @@ class Server(CoreServer):
         ready = super().ready()
         if self.reads.pending:
             ready.reads = reads.take_reads_ready_to_serve(self)
-        ready.compact_to = compaction.discard_oldest_entries_if_due(self)
-        ready.sync_wanted = compaction.needs_state_machine_sync(self)
-        ready.drop_snapshot = snapshots.drop_snapshot_if_unused(self)
+        batch = self.log.scale_entry_count_by_average_size(self.settings.compact_entries)
+        ready.compact_to = compaction.discard_oldest_entries_if_due(self, batch)
+        ready.sync_wanted = compaction.needs_state_machine_sync(self, batch)
+        ready.drop_snapshot = self.snapshots.local is not None and snapshots.drop_snapshot_if_unused(self)
         return ready
+
+    @property
+    def may_have_output(self) -> bool:
+        """True if completing the last `Ready` left something to persist, apply or serve in the next one."""
+        may_apply = self.rules.may_apply_up_to(self.commit_index, self.durable_index) > self.last_applied
+        return may_apply or self._unsaved_from is not None or bool(self.reads.pending)
 
     def _take_next_entries_to_apply(self) -> tuple[Entry, ...]:
         return super()._take_next_entries_to_apply() if self.rules.may_apply_entries(self.needs_snapshot) else ()
@@ -219,7 +226,8 @@ class Server(CoreServer):
         if is_removed:
             self.on_heartbeat_timeout()  # It shows the followers that the removal is committed.
         flow_control.send_to_followers(self)
-        transfer.send_timeout_now(self)
+        if self.transfer is not None:
+            transfer.send_timeout_now(self)
         if is_removed:
             transfer.nominate_successor(self)
             self.become_follower(self.current_term, None, "removed_leader_steps_down")

@@ -77,7 +77,7 @@ def _handle_client_command(replica: Replica, item: CommandRequest, now: float) -
         item.completion.deliver_result(RequestNotServed("no_room", reason))
     else:
         propose(replica, item, now)
-        if item.op == "Submit":
+        if item.op == "Submit" and replica.server.role == "leader":
             replica.long_polls.record_job_submission(item.arguments, replica.server.log.last_index)
 
 

@@ -46,7 +46,8 @@ class PeriodicJobScheduler:
 
     def next_schedule_due_ms(self, machine: StateMachine) -> int | None:
         """Return when a job schedule is next due, or None if none is or earlier runs are not yet applied."""
-        return None if self._last_proposed_index > machine.applied_index else machine.next_schedule_due_ms()
+        due_ms = machine.next_schedule_due_ms()
+        return None if due_ms is None or self._last_proposed_index > machine.applied_index else due_ms
 
     def due_schedule_run_commands(
         self, machine: StateMachine, now: float, now_ms: int, rejection: str = ""

@@ -43,9 +43,7 @@ def encode_command(item: CommandRequest, timestamp_ms: int, machine: StateMachin
 
 
 def propose_waiting_job_claims(replica: Replica, now: float) -> bool:
-    """On a leader, propose a job claim for each waiting worker that can be served. Return True if there were any."""
-    if not replica.server.accepts_proposals or replica.stopping:
-        return False
+    """Propose a job claim for each waiting worker that can be served. Return True if there were any."""
     woken = replica.long_polls.wake_waiting_workers(now)
     for command in woken:
         propose(replica, command, now)

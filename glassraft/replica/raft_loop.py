@@ -44,6 +44,8 @@ ENTRIES_PER_TIME_LIMIT_CHECK = 4
 MAX_RAFT_OUTPUTS_PER_ITERATION = 20
 """Maximum times that one loop iteration collects Raft's output. On a busy single node, each time can cause more."""
 
+_TIMER_TICK = TimerTick()
+
 
 def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
     """Run one iteration of a node's Raft loop: pass all inputs to Raft, then persist, send and apply the results.
@@ -61,8 +63,9 @@ def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
         if type(item) is not CommandRequest:  # consecutive commands share one trace event
             _record_trace_events(replica)
         HANDLER_BY_INPUT_TYPE[type(item)](replica, item, now)
-    replica.server.step(TimerTick(), now)
-    if replica.long_polls.has_new_requests:
+        replica.has_leader_state |= replica.server.role == "leader"
+    replica.server.step(_TIMER_TICK, now)
+    if replica.long_polls.has_new_requests and replica.server.accepts_proposals and not replica.stopping:
         propose_waiting_job_claims(replica, now)
     has_more = True
     for _ in range(MAX_RAFT_OUTPUTS_PER_ITERATION):
@@ -71,11 +74,14 @@ def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
         ready = replica.server.ready()
         _record_trace_events(replica)
         all_applied = ready.is_empty or _process_raft_output(replica, ready, now)
-        if replica.server.role != "leader":  # before another leader's entries are applied at their indexes
+        if replica.server.role == "leader":
+            replica.has_leader_state = True
+        elif replica.has_leader_state:  # before another leader's entries are applied at their indexes
             _clear_leader_state(replica)
         if not all_applied or len(ready.committed) >= APPLY_BATCH_ENTRIES:
             break
-        if not ready.may_produce_more_work and not propose_due_commands(replica, now):
+        has_output = replica.server.may_have_output and ready.may_produce_more_work
+        if not has_output and not propose_due_commands(replica, now):
             has_more = False
             break
     if replica.stopping:
@@ -235,6 +241,7 @@ def _clear_leader_state(replica: Replica) -> None:
         for pending in waiting.values():
             pending.completion.deliver_result(RequestNotServed("deposed"))
         replica.long_polls.reject_all("not_leader")
+        replica.has_leader_state = False
     replica.last_tick_index = 0  # a Tick proposed in the old term may be overwritten
     replica.version_upgrade_index = 0
     replica.scheduler.forget_proposed_runs()
@@ -262,6 +269,8 @@ def transfer_leadership_if_unreachable(replica: Replica, now: float) -> None:
     Followers detect this in service/leader_failure_detector.py and report it in their `PeerStatus`.
     """
     blocked = replica.peer_statuses.followers_unable_to_reach_leader(now)
+    if not blocked:
+        return
     voters = replica.server.configuration.voters
-    if blocked and not replica.server.rules.is_majority([id for id in voters if id not in blocked], voters):
+    if not replica.server.rules.is_majority([id for id in voters if id not in blocked], voters):
         low_disk_handling.try_transfer_leadership(replica, now)

@@ -127,7 +127,7 @@ class RaftLoopDriver:
         self._inbox.append(ShutDown())
         with self._loop_lock:
             while self._inbox and not self._replica.stopping and not self._failed:
-                self._run_iterations(1)
+                self._run_iteration()
         self._try_run_loop()
 
     def stop(self) -> None:
@@ -142,40 +142,35 @@ class RaftLoopDriver:
     def _try_run_loop(self) -> None:
         remaining = MAX_ITERATIONS_ON_REQUEST_THREAD
         # Check the inbox again after releasing the lock, so that an input added just before is not missed.
-        while self._has_work() and not self._stopped and self._loop_lock.acquire(blocking=False):
+        while (self._inbox or self._has_more_work) and not self._stopped:
+            if not remaining:
+                return self._hand_loop_to_timer_thread()
+            if not self._loop_lock.acquire(blocking=False):
+                return
             try:
-                remaining -= self._run_iterations(remaining)
+                self._run_iteration()
             finally:
                 self._loop_lock.release()
-            if remaining <= 0 and self._has_work():
-                self._hand_loop_to_timer_thread()
-                return
+            remaining -= 1
 
-    def _has_work(self) -> bool:
-        return bool(self._inbox) or self._has_more_work
-
-    def _run_iterations(self, max_iterations: int) -> int:
-        """Run up to `max_iterations` iterations, stopping early if no work is left. Return the number run."""
+    def _run_iteration(self) -> None:
+        """Run the node's Raft loop once with the queued inputs. The caller must hold `_loop_lock`."""
         inbox = self._inbox
-        done = 0
-        while self._has_work() and done < max_iterations and not self._failed:
-            inputs: list[Input] = []
-            while inbox and len(inputs) < MAX_INPUTS_PER_ITERATION:
-                inputs.append(inbox.popleft())
-            self._iteration_started_at = self._replica.clock.monotonic()
-            try:
-                self._has_more_work = run_once(self._replica, inputs)
-                self._deadline = self._replica.next_deadline
-            except BaseException as error:
-                self._stop_after_error(error)
-            finally:
-                self._iteration_started_at = math.inf
-            done += 1
-        if self._failed:
-            inbox.clear()
-        elif self._deadline < self._timer_wakes_at:
+        if self._failed or self._stopped:
+            return inbox.clear()
+        inputs: list[Input] = []
+        while inbox and len(inputs) < MAX_INPUTS_PER_ITERATION:
+            inputs.append(inbox.popleft())
+        self._iteration_started_at = self._replica.clock.monotonic()
+        try:
+            self._has_more_work = run_once(self._replica, inputs)
+            self._deadline = self._replica.next_deadline
+        except BaseException as error:
+            self._stop_after_error(error)
+        finally:
+            self._iteration_started_at = math.inf
+        if self._deadline < self._timer_wakes_at:
             self._wake_timer_thread()
-        return done
 
     def _stop_after_error(self, error: BaseException) -> None:
         self._failed = True

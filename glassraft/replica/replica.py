@@ -90,6 +90,8 @@ class Replica:
         self.pending_proposals: dict[int, PendingProposal] = {}
         self.postponed_requests: list[CommandRequest | JobClaimRequest | ReadRequest] = []
         """Client requests postponed during a leadership transfer, so that they can be redirected to the new leader."""
+        self.has_leader_state = False
+        """True from this node's election until the state that only a leader keeps has been cleared."""
         self.last_tick_index = 0
         self.version_upgrade_index = 0
         self.scheduler = PeriodicJobScheduler()

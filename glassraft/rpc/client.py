@@ -164,8 +164,10 @@ class Connection(xmlrpc.client.Transport):
         body = encode_call(method, params)
         try:
             while True:
-                with contextlib.suppress(SecretRejected):
+                try:
                     return self._send_and_receive(self._build_request(body), timeout_s, max_duration_s)
+                except SecretRejected:
+                    continue
         finally:
             self._silence_check = self._deadline_extension = None
 

@@ -62,6 +62,10 @@ def escape_invalid_xml_chars(text: str) -> str:
     return _INVALID_XML_CHARS.sub(lambda found: found[0].encode("unicode_escape").decode("ascii"), text)
 
 
+def _reject_type(_: Any, value: object, write: XmlTextWriter) -> None:
+    raise BadArgument(f"XML-RPC cannot represent the type {type(value).__name__} ({str(value)[:40]!r})")
+
+
 def _write_int(_: Any, value: int, write: XmlTextWriter) -> None:
     if -0x80000000 <= value <= 0x7FFFFFFF:
         write(f"<value><int>{value}</int></value>")
@@ -96,7 +100,7 @@ def _write_array(marshaller: "Marshaller", value: Sequence[Any], write: XmlTextW
     marshaller.enter_container(value)
     write("<value><array><data>")
     for item in value:
-        marshaller.write_value(item, write)
+        marshaller.dispatch.get(type(item), _reject_type)(marshaller, item, write)
     write("</data></array></value>")
     marshaller.depth -= 1
 
@@ -114,7 +118,7 @@ def _write_struct(marshaller: "Marshaller", value: dict[str, Any], write: XmlTex
         if type(name) is not str:
             raise BadArgument(f"struct member names must be strings, not {type(name).__name__} ({name!r})")
         write(_struct_member_opening_tags(name))
-        marshaller.write_value(item, write)
+        marshaller.dispatch.get(type(item), _reject_type)(marshaller, item, write)
         write("</member>")
     write("</struct></value>")
     marshaller.depth -= 1
@@ -135,16 +139,11 @@ class Marshaller(xmlrpc.client.Marshaller):
         dict: _write_struct,
     }
 
-    def __init__(self) -> None:
-        super().__init__(encoding="utf-8", allow_none=False)
-        self.depth = 0
+    depth = 0
 
     def write_value(self, value: Any, write: XmlTextWriter) -> None:
         """Encode one value as XML-RPC. Raises `BadArgument` if XML-RPC or XML cannot represent it."""
-        writer = self.dispatch.get(type(value))
-        if writer is None:
-            raise BadArgument(f"XML-RPC cannot represent the type {type(value).__name__} ({str(value)[:40]!r})")
-        writer(self, value, write)
+        self.dispatch.get(type(value), _reject_type)(self, value, write)
 
     def enter_container(self, value: object) -> None:
         """Increase the nesting depth and raise `BadArgument` at the limit, which also stops circular references."""
@@ -160,7 +159,7 @@ def encode_call(method: str, params: Sequence[Any]) -> bytes:
     marshaller, write = Marshaller(), out.append
     for value in params:
         write("<param>")
-        marshaller.write_value(value, write)
+        marshaller.dispatch.get(type(value), _reject_type)(marshaller, value, write)
         write("</param>")
     write("</params></methodCall>")
     return "".join(out).encode("utf-8")

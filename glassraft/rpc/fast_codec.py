@@ -6,6 +6,7 @@ parser's cost. The parser in codec.py handles all other messages and yields the 
 
 import re
 from collections.abc import Callable, Mapping
+from itertools import compress
 from typing import Any, Final
 
 from glassraft.util.json_encoder import is_printable_ascii
@@ -56,7 +57,7 @@ class MessageTemplate:
         kinds = [*scalars, *struct.values()]
         self._match = re.compile(pattern + re.escape(tail), re.ASCII).fullmatch
         self._readers = [_SCALAR_PATTERNS[kind][1] for kind in kinds]
-        self._string_positions = [position for position, kind in enumerate(kinds) if kind == "string"]
+        self._is_string = [kind == "string" for kind in kinds]
         self._scalar_count = len(scalars)
         self._member_names = tuple(struct)
 
@@ -66,9 +67,9 @@ class MessageTemplate:
         if match is None:
             return None
         groups = match.groups()
-        for position in self._string_positions:
-            if not _is_canonically_escaped(groups[position]):
-                return None
+        # The separator keeps the halves of a broken entity in two strings from passing as a whole one.
+        if not _is_canonically_escaped(" ".join(compress(groups, self._is_string))):
+            return None
         values = [read(group) for read, group in zip(self._readers, groups, strict=True)]
         if self._member_names:
             values[self._scalar_count :] = [dict(zip(self._member_names, values[self._scalar_count :], strict=True))]

@@ -291,6 +291,11 @@ class translate_storage_errors:
     def __enter__(self) -> None: ...
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if error is not None:
+            self._raise_translated(error)
+
+    def _raise_translated(self, error: BaseException) -> None:
+        """Raise the `StorageError` that corresponds to `error`, or return if there is none."""
         if isinstance(error, OSError):
             raise self._make_disk_error(error.strerror or str(error)) from error
         if isinstance(error, DamagedPayload):
@@ -321,7 +326,7 @@ class translate_storage_errors:
         return DiskFailed(f"{self.path}: {text}: check the free disk space and the permissions, then restart the node")
 
 
-def _is_undecodable_text(error: BaseException | None) -> bool:
+def _is_undecodable_text(error: BaseException) -> bool:
     return isinstance(error, sqlite3.OperationalError) and str(error).startswith("Could not decode")
 
 

@@ -194,7 +194,7 @@ class QueueStore:
         """
         with self._rollback_on_error():
             self._begin_transaction()
-            outcomes = self.machine.apply_all((entry.index, entry.term, entry.kind, entry.command) for entry in entries)
+            outcomes = self.machine.apply_all(entries)
             self._has_unverified_jobs = self._has_unverified_jobs or any(map(_may_create_job_from_template, outcomes))
             self._is_checkpoint_due = self._is_checkpoint_due or any(each.kind == "configuration" for each in entries)
             return outcomes

@@ -99,9 +99,9 @@ SCRUB_SLICE_BYTES = 512 * 1024
 class _translate_errors(translate_storage_errors):
     """The same translation, but any damage is raised as `DamagedRaftFile`, which determines the repair."""
 
-    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+    def _raise_translated(self, error: BaseException) -> None:
         try:
-            super().__exit__(kind, error, traceback)
+            super()._raise_translated(error)
         except DamagedFile as damage:
             raise DamagedRaftFile.at(self.path, damage.problem) from error
         if isinstance(error, DamagedFile) and not isinstance(error, DamagedRaftFile):

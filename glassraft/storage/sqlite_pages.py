@@ -48,7 +48,7 @@ class RawFile:
     """
 
     def __init__(self, path: Path) -> None:
-        self._path = path
+        self._path = os.fspath(path)
         self._file = path.open("rb", buffering=0)
         self._opened = os.fstat(self._file.fileno())
         self._lock = threading.Lock()

@@ -45,10 +45,9 @@ def on_state_machine_synced(server: "Server", event: "StateMachineSynced") -> No
     server.compaction.sync_in_progress = False
 
 
-def needs_state_machine_sync(server: "Server") -> bool:
-    """Return True if the state machine must be synced before the next batch of entries can be discarded."""
+def needs_state_machine_sync(server: "Server", batch: int) -> bool:
+    """Return True if the state machine must be synced before the next `batch` entries can be discarded."""
     first_unsynced = max(server.compaction.synced_index, server.log.base.index)
-    batch = server.log.scale_entry_count_by_average_size(server.settings.compact_entries)
     # This runs for every Ready, so the cheap conditions come first.
     if server.compaction.sync_in_progress or server.last_applied - first_unsynced < batch:
         return False
@@ -56,10 +55,9 @@ def needs_state_machine_sync(server: "Server") -> bool:
     return server.compaction.sync_in_progress
 
 
-def discard_oldest_entries_if_due(server: "Server") -> "LogPosition | None":
-    """Discard the oldest batch of entries if that is due, and return the log's new base."""
+def discard_oldest_entries_if_due(server: "Server", batch: int) -> "LogPosition | None":
+    """Discard the oldest `batch` entries if that is due, and return the log's new base."""
     log = server.log
-    batch = log.scale_entry_count_by_average_size(server.settings.compact_entries)
     if server.compaction.synced_index - log.base.index < batch or server.now <= server.compaction.compacted_at:
         return None
     if not _may_discard_entries_up_to(server, log.base.index + batch):

@@ -61,7 +61,11 @@ def send_to_followers(server: "Server") -> None:
     state.entries_due = math.inf
     is_pipelining = False
     for peer, progress in _fastest_followers_first(server):
-        may_pipeline = pipelining.is_worthwhile(server, peer, progress) and _may_receive_entries(server, peer, progress)
+        may_pipeline = (
+            pipelining.has_slow_link(server, progress)
+            and pipelining.is_worthwhile(server, peer, progress)
+            and _may_receive_entries(server, peer, progress)
+        )
         if may_pipeline and server.now >= pipelining.next_batch_due(server, progress):
             _send_pipelined_batch(server, peer, progress)
         with_entries = replication.can_send_entries(server, progress) and _may_receive_entries(server, peer, progress)
@@ -109,14 +113,18 @@ def _replication_deferred_until(server: "Server", progress: Progress) -> float:
     is_due = server.now >= progress.deferred_until
     if is_due or progress.must_send or server.flow_control.proposed_bytes > progress.deferred_until_bytes:
         return 0.0
-    voters = server.voters
-    last = server.log.last_index
-    others = [server.progress[voter] for voter in voters if voter != server.id]
-    receiving = [each for each in others if each.optimistic_match_index >= last]
-    if len(receiving) + (server.id in voters) <= len(voters) // 2:
+    voters, last = server.voters, server.log.last_index
+    holders, oldest_sent_at = 0, math.inf
+    for voter in voters:
+        if voter == server.id:
+            holders += 1
+        elif (other := server.progress[voter]).optimistic_match_index >= last:
+            holders += 1
+            if other.match_index < last:
+                oldest_sent_at = min(oldest_sent_at, other.sent_at)
+    if holders <= len(voters) // 2:
         return 0.0
-    sent_at = [each.sent_at for each in receiving if each.match_index < last]
-    reply_deadline = min(sent_at, default=math.inf) + server.settings.rest_every_s * FOLLOWER_REPLY_TIMEOUT_FRACTION
+    reply_deadline = oldest_sent_at + server.settings.rest_every_s * FOLLOWER_REPLY_TIMEOUT_FRACTION
     return min(progress.deferred_until, reply_deadline)
 
 

@@ -28,15 +28,13 @@ if TYPE_CHECKING:
 
 def wrap_with_peer_and_term_checks(handler: Handler) -> Handler:
     """Wrap a message handler, so that it ignores unknown senders and first adopts a higher term (§5.1)."""
-    check_term_and_handle = dispatch.with_term_check(handler)
 
     def handle(server: "Server", message: Any) -> None:
         if not membership.accepts_message_sender(server, message):
             return
-        if should_keep_current_term(server, message):
-            handler(server, message)
-        else:
-            check_term_and_handle(server, message)
+        if not should_keep_current_term(server, message):
+            dispatch.update_term(server, message)
+        handler(server, message)
 
     return handle
 
@@ -50,7 +48,7 @@ def should_keep_current_term(server: "Server", message: messages.Message) -> boo
 
 def on_tick(server: "Server", event: inputs.TimerTick) -> None:
     """Check the deadlines of leadership transfer and check-quorum, and then the timers of basic Raft."""
-    if server.now >= transfer.leadership_transfer_deadline(server):
+    if server.transfer is not None and server.now >= server.transfer.deadline:
         transfer.abort_leadership_transfer(server, "election_timeout_elapsed")
     if server.role == "leader" and server.now >= check_quorum.step_down_deadline(server):
         server.become_follower(server.current_term, None, "leads_until")

@@ -306,4 +306,4 @@ def expire_removed_peers(server: "Server") -> None:
 def is_removed(server: "Server") -> bool:
     """Return True if this leader's own removal is committed, so that it must step down."""
     is_committed = server.configurations.newest_index <= server.commit_index
-    return server.rules.removed_leader_steps_down(server.id, server.configuration, is_committed)
+    return server.rules.removed_leader_steps_down(server.id, server.configurations.newest, is_committed)

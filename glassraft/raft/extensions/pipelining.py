@@ -48,8 +48,8 @@ def has_slow_link(server: "Server", progress: Progress) -> bool:
 
 
 def is_worthwhile(server: "Server", peer: int, progress: Progress) -> bool:
-    """Return True if commits mostly wait for this follower's slow link, and the fast voters are not a majority."""
-    if not has_slow_link(server, progress) or peer not in server.voters:
+    """For a follower with a slow link, return True if commits mostly wait for it, and fast voters are no majority."""
+    if peer not in server.voters:
         return False
     pipeline = progress.pipeline
     if pipeline.any_round_trip.shortest_s < MIN_LINK_SHARE_OF_ROUND_TRIP * pipeline.average_batch_round_trip_s:

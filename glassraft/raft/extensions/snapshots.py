@@ -115,8 +115,6 @@ def send_chunk_if_due(server: "Server", peer: int, transfer: SnapshotTransfer) -
 
 def drop_snapshot_if_unused(server: "Server") -> bool:
     """Forget the local snapshot if no follower needs it or it is unusable. Return True if it was dropped."""
-    if server.snapshots.local is None:
-        return False
     if _usable_snapshot(server) and any(progress.transfer for _, progress in server.followers()):
         return False
     server.snapshots.local = None

@@ -70,7 +70,7 @@ def create_jobs(
         if rejection is not None:
             return rejection
         _insert_jobs(store, list(enumerate(items, start=first_id)), None, {})
-        return {"jobs": [ids.format_job_id(job) for job in range(first_id, first_id + len(items))]}
+        return {"jobs": list(map(ids.format_job_id, range(first_id, first_id + len(items))))}
     return _create_keyed_or_workflow_jobs(store, items, first_id, check_capacity=check_capacity)
 
 
@@ -188,8 +188,10 @@ def _insert_jobs(
     store.write_rows("job arguments", payloads)
     store.write_rows("job delays", delays)
     store.write_rows("history", history)
-    store.add_job_start_timers(due)
-    store.add_deadline_timers(deadlines)
+    if due:
+        store.add_job_start_timers(due)
+    if deadlines:
+        store.add_deadline_timers(deadlines)
     if links:
         dependencies.insert_dependency_rows(store, links)
     store.write_rows("key", claims)
