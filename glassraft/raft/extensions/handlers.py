@@ -28,13 +28,15 @@ if TYPE_CHECKING:
 
 def wrap_with_peer_and_term_checks(handler: Handler) -> Handler:
     """Wrap a message handler, so that it ignores unknown senders and first adopts a higher term (§5.1)."""
+    check_term_and_handle = dispatch.with_term_check(handler)
 
     def handle(server: "Server", message: Any) -> None:
         if not membership.accepts_message_sender(server, message):
             return
-        if not should_keep_current_term(server, message):
-            dispatch.update_term(server, message)
-        handler(server, message)
+        if should_keep_current_term(server, message):
+            handler(server, message)
+        else:
+            check_term_and_handle(server, message)
 
     return handle
 
