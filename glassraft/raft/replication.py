@@ -131,7 +131,7 @@ def advance_commit_index(server: "CoreServer") -> None:
         server.log, match_indexes.values(), server.commit_index, server.current_term
     )
     if index > server.commit_index:
-        holders = sorted(id for id, match_index in match_indexes.items() if match_index >= index)
+        holders = sorted([id for id, match_index in match_indexes.items() if match_index >= index])
         server.commit(index, "commit_index_by_majority", holders)
 
 

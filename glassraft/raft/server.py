@@ -145,7 +145,9 @@ class Server(CoreServer):
 
     @property
     def next_deadline(self) -> float:
-        deadline = min(super().next_deadline, transfer.leadership_transfer_deadline(self))
+        deadline = super().next_deadline
+        if self.transfer is not None:
+            deadline = min(deadline, transfer.leadership_transfer_deadline(self))
         if self.role == "leader":
             return min(deadline, self.flow_control.entries_due, check_quorum.step_down_deadline(self))
         return deadline

@@ -9,7 +9,6 @@ The control connection does not wait for a response before it sends the next req
 serves its requests in order. A leader pipelines only batches that are small enough for it, so they stay in order.
 """
 
-import contextlib
 import queue
 import threading
 import time
@@ -165,8 +164,10 @@ class Peer:
             if self._control.pending_bytes > MAX_IN_FLIGHT_BYTES:
                 return "buffer full"
             self._in_flight.append((message, metadata.id, now))
-            with contextlib.suppress(ConnectionFailed):  # the reader thread reports all in-flight losses
+            try:
                 self._control.send(*self._encode_call(message, metadata))
+            except ConnectionFailed:
+                return ""  # the reader thread reports all in-flight losses
         return ""
 
     def _oldest_send_time(self, now: float) -> float:
@@ -333,7 +334,7 @@ class Peer:
 def is_large_message(message: Request) -> bool:
     """Return True if a request is too large to share a connection with votes and heartbeats."""
     if isinstance(message, AppendEntries):
-        return sum(len(entry.command) for entry in message.entries) > MAX_SMALL_MESSAGE_BYTES
+        return sum([len(entry.command) for entry in message.entries]) > MAX_SMALL_MESSAGE_BYTES
     return isinstance(message, InstallSnapshot)
 
 

@@ -127,7 +127,8 @@ def _process_raft_output(replica: Replica, ready: Ready, now: float) -> bool:
 
 def _persist_and_send(replica: Replica, ready: Ready, now: float) -> None:
     """Update stable storage before sending the messages that depend on it (Figure 2)."""
-    _send_messages(replica, ready.messages_now)
+    for message in ready.messages_now:
+        _send_message(replica, message)
     if ready.must_persist:
         began = replica.clock.monotonic()
         _persist_raft_state(replica, ready)
@@ -136,7 +137,8 @@ def _persist_and_send(replica: Replica, ready: Ready, now: float) -> None:
         _record_trace_events(replica)
     for chunk in ready.chunks:  # after the installation, since these belong to a later snapshot
         replica.snapshots.write_chunk(chunk)
-    _send_messages(replica, ready.messages_after)
+    for message in ready.messages_after:
+        _send_message(replica, message)
 
 
 def _persist_raft_state(replica: Replica, ready: Ready) -> None:
@@ -185,22 +187,21 @@ def _record_trace_events(replica: Replica) -> None:
         replica.recorder.record_trace_events(replica.server.take_trace_events())
 
 
-def _send_messages(replica: Replica, messages: Sequence[Message]) -> None:
+def _send_message(replica: Replica, message: Message) -> None:
     machine = replica.queue.machine
-    for message in messages:
-        id = replica.recorder.next_message_id()
-        replica.recorder.record_sent_message(message, id)
-        is_heartbeat = isinstance(message, AppendEntries) and not message.entries
-        status = lost_entry = None
-        applied, digest = (machine.applied_index, machine.state_digest) if is_heartbeat else (0, "")
-        if is_heartbeat and (progress := replica.server.progress.get(message.receiver)):
-            lost_entry = progress.lost_entry
-        elif isinstance(message, AppendEntriesReply):
-            status = replica.status_report_if_due(message.receiver, replica.clock.monotonic())
-            if replica.digests.mismatch is not None:
-                _, applied, digest, _ = replica.digests.mismatch
-        clock, wall_ms = replica.recorder.writer.clock, replica.clock.wall_ms()
-        replica.network.send(message, MessageMetadata(id, clock, wall_ms, applied, digest, status, lost_entry))
+    id = replica.recorder.next_message_id()
+    replica.recorder.record_sent_message(message, id)
+    is_heartbeat = isinstance(message, AppendEntries) and not message.entries
+    status = lost_entry = None
+    applied, digest = (machine.applied_index, machine.state_digest) if is_heartbeat else (0, "")
+    if is_heartbeat and (progress := replica.server.progress.get(message.receiver)):
+        lost_entry = progress.lost_entry
+    elif isinstance(message, AppendEntriesReply):
+        status = replica.status_report_if_due(message.receiver, replica.clock.monotonic())
+        if replica.digests.mismatch is not None:
+            _, applied, digest, _ = replica.digests.mismatch
+    clock, wall_ms = replica.recorder.writer.clock, replica.clock.wall_ms()
+    replica.network.send(message, MessageMetadata(id, clock, wall_ms, applied, digest, status, lost_entry))
 
 
 def _apply_entries(replica: Replica, entries: Sequence[Entry], now: float) -> bool:

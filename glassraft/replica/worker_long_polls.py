@@ -105,7 +105,7 @@ class JobLongPolls:
     def record_job_submission(self, arguments: str, index: int) -> None:
         """Record a job submission that was appended at log `index`, since its jobs may satisfy a waiting worker."""
         self._pending_jobs.record_job_submission(arguments, index)
-        self.has_new_requests = True
+        self.has_new_requests |= bool(self._waiting)
 
     def wake_waiting_workers(self, now: float) -> list[CommandRequest]:
         """Return a command to propose for each waiting worker that can get jobs, oldest first. End expired waits."""

@@ -9,7 +9,6 @@ import socket
 import threading
 import time
 from collections.abc import Callable
-from concurrent.futures import Future
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final
@@ -17,6 +16,7 @@ from typing import Any, Final
 from glassraft.rpc import sockets
 from glassraft.rpc.call_context import CURRENT_CALLER, Caller
 from glassraft.rpc.fast_http import MAX_BODY_BYTES, build_error_response, build_response
+from glassraft.rpc.response_future import ResponseFuture
 
 DEADLINE_CHECK_INTERVAL_S: Final = 0.1
 """Seconds between deadline checks, which bounds the delay in aborting a connection or stopping the server."""
@@ -90,7 +90,9 @@ class ServerConnection(Caller):
         """Return False if the client has closed the connection or the server is stopping."""
         return not sockets.is_closed_by_peer(self.socket)
 
-    def respond_when_future_done(self, future: Future[Any], encode: Callable[[Future[Any]], bytes]) -> None:
+    def respond_when_future_done(
+        self, future: ResponseFuture[Any], encode: Callable[[ResponseFuture[Any]], bytes]
+    ) -> None:
         """Make the thread that completes `future` send `encode(future)` as the response to the current call."""
         self._response_pending.acquire()
         future.add_done_callback(partial(self._send_deferred_response, encode))
@@ -114,7 +116,9 @@ class ServerConnection(Caller):
     def has_no_pending_response(self) -> bool:
         return not self._response_pending.locked()
 
-    def _send_deferred_response(self, encode: Callable[[Future[Any]], bytes], future: Future[Any]) -> None:
+    def _send_deferred_response(
+        self, encode: Callable[[ResponseFuture[Any]], bytes], future: ResponseFuture[Any]
+    ) -> None:
         body = encode(future)
         with self._send_lock:
             self._response_pending.release()  # release first: the next request may arrive before the send returns

@@ -7,11 +7,11 @@ that names the parameter.
 import inspect
 import re
 from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import Future
 from dataclasses import dataclass
 from typing import Any, Generic, NamedTuple, TypeVar, get_args, get_origin
 
 from glassraft.errors import BadArgument
+from glassraft.rpc.response_future import ResponseFuture
 from glassraft.rpc.xmlrpc_faults import Fault
 
 T = TypeVar("T")
@@ -27,7 +27,7 @@ class DeferredResponse(NamedTuple, Generic[T]):
     add a tenth to a command's latency.
     """
 
-    future: Future[T]
+    future: ResponseFuture[T]
     start: Callable[[], None]
     """A function that starts the work which completes `future`. Nothing happens until it is called."""
 

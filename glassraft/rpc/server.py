@@ -14,7 +14,6 @@ import sys
 import threading
 import time
 from collections.abc import Collection, Iterable, Iterator
-from concurrent.futures import Future
 from contextlib import AbstractContextManager
 from functools import partial
 from socketserver import BaseRequestHandler, TCPServer, ThreadingMixIn
@@ -32,6 +31,7 @@ from glassraft.rpc.fast_http import build_error_response
 from glassraft.rpc.handler import RpcRequestHandler
 from glassraft.rpc.http_get_response_types import HttpGetHandlersByPath
 from glassraft.rpc.method_argument_checking import DeferredResponse, RpcMethod, exception_to_fault, find_method
+from glassraft.rpc.response_future import ResponseFuture
 from glassraft.rpc.selector_loop import SelectorLoop
 from glassraft.rpc.tls import TlsSocket, is_tls_handshake
 from glassraft.rpc.xmlrpc_faults import Fault
@@ -203,10 +203,9 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
 
     def _dispatch(self, method: str, params: Any) -> Any:
         """Check access and call the method. Failures raise the faults that docs/wire.md specifies."""
-        connection = _current_connection()
         if reason := self.denial_reason(method):
             raise Fault.named("unauthorised", reason)
-        if connection.is_reserved and method not in self._priority_methods:
+        if method not in self._priority_methods and (connection := _current_connection()).is_reserved:
             connection.idle_timeout_s = REJECTED_SOCKET_LINGER_S
             raise Fault.named("busy", self.connection_limit_message())
         return find_method(self.funcs, method)(*params)
@@ -311,7 +310,7 @@ def _current_connection() -> ServerConnection:
     return caller
 
 
-def _encode_future_as_response(method: str, future: Future[Any]) -> bytes:
+def _encode_future_as_response(method: str, future: ResponseFuture[Any]) -> bytes:
     failure = future.exception()
     if isinstance(failure, Exception):  # raising it here would create a reference cycle with this frame
         return _encode_error(method, failure)

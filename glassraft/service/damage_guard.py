@@ -8,12 +8,13 @@ import contextlib
 import threading
 import time
 from collections.abc import Callable
-from concurrent.futures import Future, InvalidStateError
+from concurrent.futures import InvalidStateError
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.payload_checksums import DamagedPayload
 from glassraft.replica.loop_inputs import Completion, RequestNotServed
+from glassraft.rpc.response_future import ResponseFuture
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.storage.node_identity import DamagedFile, DiskFailed
 
@@ -33,7 +34,7 @@ class DamageGuard:
         """Called with an error that shows damage. It must call `fail_all_requests`."""
         self.verify_queue: Callable[[], None] = lambda: None
         """Raises `DamagedFile` if the queue file is damaged."""
-        self.deferred_responses: set[Future[Any]] = set()
+        self.deferred_responses: set[ResponseFuture[Any]] = set()
         self.completions_by_thread: dict[int, Completion] = {}
         self._verification_lock = threading.Lock()
         self._next_verification_at = 0.0

@@ -5,7 +5,6 @@ the Raft loop. The loop replies once the necessary state is on disk. replica/pee
 """
 
 from collections.abc import Sequence
-from concurrent.futures import Future
 from functools import partial
 from typing import Any
 
@@ -14,6 +13,7 @@ from glassraft.replica.loop_inputs import MessageArrived, MessageLost, MessageMe
 from glassraft.replica.peer_connections import to_message_metadata
 from glassraft.rpc.method_argument_checking import DeferredResponse
 from glassraft.rpc.raft_codec import RaftMessageHeader, Reply, decode_request, reply_to_struct
+from glassraft.rpc.response_future import ResponseFuture
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.service.replica_access import ReplicatedQueueBackend
 
@@ -117,7 +117,7 @@ class RaftRpcHandlers:
             raise self._make_peer_disconnected_error(message.sender)
         if message.sender == self._backend.id:
             raise Fault.named("bad_argument", f"n{message.sender} is not a peer of n{self._backend.id}")
-        future: Future[dict[str, Any]] = Future()
+        future: ResponseFuture[dict[str, Any]] = ResponseFuture()
 
         def respond(reply: Message, metadata: MessageMetadata) -> None:
             assert isinstance(reply, Reply)

@@ -4,13 +4,13 @@ The completions in this module are resolved inside the Raft loop, so they must b
 """
 
 from collections.abc import Callable
-from concurrent.futures import Future, InvalidStateError
-from contextlib import suppress
+from concurrent.futures import InvalidStateError
 from typing import Any
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import encode_json_without_validation
 from glassraft.replica.loop_inputs import CommandApplied, Completion, RequestResult
+from glassraft.rpc.response_future import ResponseFuture
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.service.replica_access import QueueBackend
 from glassraft.storage.queue_store import QueueStore
@@ -19,7 +19,7 @@ ResponseBuilder = Callable[[int, dict[str, Any]], dict[str, Any]]
 """A function that builds a response from a command's log index and result. It may raise a `Fault`."""
 
 
-class CommandFuture(Future[dict[str, Any]]):
+class CommandFuture(ResponseFuture[dict[str, Any]]):
     """The future for a client command's RPC response, which the Raft loop completes with a result or a fault."""
 
     def __init__(self, backend: QueueBackend, build_response: ResponseBuilder) -> None:
@@ -31,8 +31,10 @@ class CommandFuture(Future[dict[str, Any]]):
 
     def deliver_result(self, result: RequestResult) -> None:
         """Set the response from the command's result. Exceptions go to the client, so they cannot stop the loop."""
-        with suppress(InvalidStateError):  # the node has found damage, and has already sent a fault
+        try:
             self._set_response(result)
+        except InvalidStateError:
+            return  # the node has found damage, and has already sent a fault
 
     def _set_response(self, result: RequestResult) -> None:
         try:

@@ -9,7 +9,6 @@ import os
 import time
 from bisect import bisect_right
 from collections.abc import Callable, Mapping
-from concurrent.futures import Future
 from functools import partial, wraps
 from itertools import accumulate
 from typing import Any
@@ -26,6 +25,7 @@ from glassraft.rpc.authorization import AccessPolicy
 from glassraft.rpc.client_credentials import NO_CREDENTIALS, ClientCredentials
 from glassraft.rpc.http_get_response_types import HttpGetHandlersByPath
 from glassraft.rpc.method_argument_checking import DeferredResponse, exception_to_fault
+from glassraft.rpc.response_future import ResponseFuture
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.service.administration import AdminRpcHandlers
 from glassraft.service.backups import BackupRpcHandlers
@@ -253,12 +253,12 @@ class NodeService:
             deferred.start()
         deferred.future.add_done_callback(partial(self._log_call, name, started_at))
 
-    def _log_call(self, name: str, started_at: float, result: Future[Any] | Exception | None = None) -> None:
+    def _log_call(self, name: str, started_at: float, result: ResponseFuture[Any] | Exception | None = None) -> None:
         """Log a finished call. `started_at` is a `perf_counter` value; `result` is its future or exception."""
-        if isinstance(result, Future):
+        if isinstance(result, ResponseFuture):
             self.serving.deferred_responses.discard(result)
         ms = round((time.perf_counter() - started_at) * 1000, 3)
-        error = result.exception() if isinstance(result, Future) else result
+        error = result.exception() if isinstance(result, ResponseFuture) else result
         outcome = exception_to_fault(name, error).name if isinstance(error, Exception) else "ok"
         event_fields: dict[str, Any] = result.event_fields if isinstance(result, CommandFuture) else {}
         term = self._backend.replica.server.current_term

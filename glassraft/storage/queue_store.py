@@ -116,7 +116,7 @@ def read_cluster_id(path: Path) -> str:
 
 
 def _may_create_job_from_template(outcome: EntryApplyResult) -> bool:
-    return bool(outcome.schedule_events) or any(after == DEAD for _, _, after in outcome.transitions)
+    return bool(outcome.schedule_events) or DEAD in [after for _, _, after in outcome.transitions]
 
 
 class QueueStore:
@@ -196,7 +196,7 @@ class QueueStore:
             self._begin_transaction()
             outcomes = self.machine.apply_all(entries)
             self._has_unverified_jobs = self._has_unverified_jobs or any(map(_may_create_job_from_template, outcomes))
-            self._is_checkpoint_due = self._is_checkpoint_due or any(each.kind == "configuration" for each in entries)
+            self._is_checkpoint_due = self._is_checkpoint_due or "configuration" in [each.kind for each in entries]
             return outcomes
 
     def _begin_transaction(self) -> None:
@@ -221,10 +221,10 @@ class QueueStore:
                 f"{self.database_path}: an error rolled back the latest changes: check the disk's free space and "
                 "health, then restart the node"
             )
-        with self._watch_for_damage():
-            try:
-                yield
-            except BaseException:
+        try:
+            yield
+        except BaseException:
+            with self._watch_for_damage():
                 self.connection.rollback()
                 raise
 

@@ -4,7 +4,6 @@ import re
 import socket
 import threading
 from collections.abc import Callable, Iterator
-from concurrent.futures import Future
 from typing import Any
 
 import pytest
@@ -13,6 +12,7 @@ from glassraft.errors import BadArgument
 from glassraft.rpc.call_context import CURRENT_CALLER, Caller
 from glassraft.rpc.client import Connection
 from glassraft.rpc.method_argument_checking import DeferredResponse
+from glassraft.rpc.response_future import ResponseFuture
 from glassraft.rpc.server import RpcServer, ServerLimits
 from glassraft.rpc.xmlrpc_faults import Fault
 
@@ -41,13 +41,13 @@ class DeferredMethod:
 
     def __init__(self) -> None:
         self.entered = threading.Semaphore(0)
-        self.responses: list[Future[Any]] = []
+        self.responses: list[ResponseFuture[Any]] = []
         self.callers: list[Caller] = []
         self.threads: list[str] = []
 
     def defer(self) -> DeferredResponse[str]:
         """Return a future for the test to resolve."""
-        future: Future[str] = Future()
+        future: ResponseFuture[str] = ResponseFuture()
         self.responses.append(future)
         self.callers.append(CURRENT_CALLER.get())
         self.threads.append(threading.current_thread().name)

@@ -2,9 +2,9 @@
 
 import threading
 import xmlrpc.client
-from concurrent.futures import Future
 
 from glassraft.rpc.method_argument_checking import DeferredResponse
+from glassraft.rpc.response_future import ResponseFuture
 
 TIMEOUT_S = 20.0
 
@@ -14,7 +14,7 @@ def test_response_is_sent_while_start_is_still_running(served, connect):
     may_return = threading.Event()
 
     def respond_then_block() -> DeferredResponse[str]:
-        future: Future[str] = Future()
+        future: ResponseFuture[str] = ResponseFuture()
 
         def start() -> None:
             future.set_result("early")
@@ -31,7 +31,7 @@ def test_response_is_sent_while_start_is_still_running(served, connect):
 
 def test_deferred_response_is_started_for_a_standard_client(served):
     def respond() -> DeferredResponse[str]:
-        future: Future[str] = Future()
+        future: ResponseFuture[str] = ResponseFuture()
         return DeferredResponse(future, start=lambda: future.set_result("started"))
 
     served.server.register_function(respond, "Respond")

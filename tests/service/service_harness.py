@@ -1,7 +1,6 @@
 """A harness that calls a node's service methods directly on the test's thread, without an RPC server."""
 
 import json
-from concurrent.futures import Future
 from typing import Any
 
 import pytest
@@ -9,6 +8,7 @@ import pytest
 from glassraft.replica.raft_loop_threads import RaftLoopDriver
 from glassraft.rpc.call_context import CURRENT_CALLER, Caller
 from glassraft.rpc.method_argument_checking import DeferredResponse
+from glassraft.rpc.response_future import ResponseFuture
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.service.service import NodeService
 from tests.replica.fakes import ReplicaHarness
@@ -44,7 +44,7 @@ class FakeCaller(Caller):
     def is_connected(self) -> bool:
         return self.alive
 
-    def _send(self, future: Future[Any]) -> None:
+    def _send(self, future: ResponseFuture[Any]) -> None:
         if self.error is not None:
             raise self.error
 

@@ -1,11 +1,11 @@
 """Tests that a node which has found damage answers every request with a fault that clients retry elsewhere."""
 
-from concurrent.futures import Future
 from typing import Any
 
 import pytest
 
 from glassraft.replica.loop_inputs import Completion, RequestNotServed
+from glassraft.rpc.response_future import ResponseFuture
 from glassraft.service.damage_guard import DamageGuard
 from glassraft.service.repair_status import RepairStatus, ScrubStatus
 from glassraft.storage.node_identity import DamagedQueueFile, DiskFailed
@@ -43,7 +43,7 @@ def test_result_is_withheld_if_damage_is_found_during_call() -> None:
 
 
 def test_failure_answers_waiting_requests() -> None:
-    guard, completion, future = DamageGuard(1), Completion(), Future[Any]()
+    guard, completion, future = DamageGuard(1), Completion(), ResponseFuture[Any]()
     guard.completions_by_thread[1] = completion
     guard.deferred_responses.add(future)
     guard.fail_all_requests()

@@ -184,18 +184,23 @@ def _insert_jobs(
         check_transition("submitted", STATE_OF_NONEXISTENT_JOB, state)
         store.counts.record_transition(queue, "submitted", STATE_OF_NONEXISTENT_JOB, state, count)
     store.write_rows("plain job", plain_jobs)
-    store.write_rows("job", jobs)
+    if jobs:
+        store.write_rows("job", jobs)
     store.write_rows("job arguments", payloads)
-    store.write_rows("job delays", delays)
-    store.write_rows("history", history)
+    if delays:
+        store.write_rows("job delays", delays)
+    if history:
+        store.write_rows("history", history)
     if due:
         store.add_job_start_timers(due)
     if deadlines:
         store.add_deadline_timers(deadlines)
     if links:
         dependencies.insert_dependency_rows(store, links)
-    store.write_rows("key", claims)
-    store.write_rows("tag", tags)
+    if claims:
+        store.write_rows("key", claims)
+    if tags:
+        store.write_rows("tag", tags)
 
 
 def _deadline_ms(store: Store, item: SubmittedJobSpec) -> int | None:
