@@ -100,7 +100,7 @@ def _write_array(marshaller: "Marshaller", value: Sequence[Any], write: XmlTextW
     marshaller.enter_container(value)
     write("<value><array><data>")
     for item in value:
-        marshaller.dispatch.get(type(item), _reject_type)(marshaller, item, write)
+        _WRITERS.get(type(item), _reject_type)(marshaller, item, write)
     write("</data></array></value>")
     marshaller.depth -= 1
 
@@ -118,32 +118,33 @@ def _write_struct(marshaller: "Marshaller", value: dict[str, Any], write: XmlTex
         if type(name) is not str:
             raise BadArgument(f"struct member names must be strings, not {type(name).__name__} ({name!r})")
         write(_struct_member_opening_tags(name))
-        marshaller.dispatch.get(type(item), _reject_type)(marshaller, item, write)
+        _WRITERS.get(type(item), _reject_type)(marshaller, item, write)
         write("</member>")
     write("</struct></value>")
     marshaller.depth -= 1
 
 
+_WRITERS: dict[Any, Callable[[Any, Any, XmlTextWriter], None]] = {
+    bool: _write_bool,
+    int: _write_int,
+    float: _write_float,
+    str: _write_str,
+    bytes: _write_bytes,
+    list: _write_array,
+    tuple: _write_array,
+    dict: _write_struct,
+}
+
+
 class Marshaller(xmlrpc.client.Marshaller):
     """An XML-RPC encoder that accepts only the exact built-in types that it supports, not their subclasses."""
 
-    # overrides the base class's table
-    dispatch: dict[Any, Callable[[Any, Any, XmlTextWriter], None]] = {  # noqa: RUF012
-        bool: _write_bool,
-        int: _write_int,
-        float: _write_float,
-        str: _write_str,
-        bytes: _write_bytes,
-        list: _write_array,
-        tuple: _write_array,
-        dict: _write_struct,
-    }
-
+    dispatch = _WRITERS  # overrides the base class's table
     depth = 0
 
     def write_value(self, value: Any, write: XmlTextWriter) -> None:
         """Encode one value as XML-RPC. Raises `BadArgument` if XML-RPC or XML cannot represent it."""
-        self.dispatch.get(type(value), _reject_type)(self, value, write)
+        _WRITERS.get(type(value), _reject_type)(self, value, write)
 
     def enter_container(self, value: object) -> None:
         """Increase the nesting depth and raise `BadArgument` at the limit, which also stops circular references."""
@@ -159,7 +160,7 @@ def encode_call(method: str, params: Sequence[Any]) -> bytes:
     marshaller, write = Marshaller(), out.append
     for value in params:
         write("<param>")
-        marshaller.dispatch.get(type(value), _reject_type)(marshaller, value, write)
+        _WRITERS.get(type(value), _reject_type)(marshaller, value, write)
         write("</param>")
     write("</params></methodCall>")
     return "".join(out).encode("utf-8")

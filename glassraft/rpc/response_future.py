@@ -15,7 +15,7 @@ class ResponseFuture(Generic[T]):
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._callbacks: list[Callable[[Self], object]] = []
+        self._callbacks: list[Callable[[Any], object]] = []
         self._outcome: tuple[Any, BaseException | None] | None = None
 
     def add_done_callback(self, callback: Callable[[Self], object]) -> None:
