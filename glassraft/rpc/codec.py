@@ -62,7 +62,7 @@ def escape_invalid_xml_chars(text: str) -> str:
     return _INVALID_XML_CHARS.sub(lambda found: found[0].encode("unicode_escape").decode("ascii"), text)
 
 
-def _reject_type(_: Any, value: object, write: XmlTextWriter) -> None:
+def _reject_type(_: Any, value: Any, write: XmlTextWriter, /) -> None:
     raise BadArgument(f"XML-RPC cannot represent the type {type(value).__name__} ({str(value)[:40]!r})")
 
 
