@@ -10,7 +10,15 @@ from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.competitors.rounds import SystemResults
 from glassraft.evaluation.competitors.task_queues import cli
 from glassraft.evaluation.competitors.task_queues.measurements import RoundResult
-from glassraft.evaluation.competitors.task_queues.systems import TASK_QUEUES, Celery, Glassraft, Huey, TaskQueue
+from glassraft.evaluation.competitors.task_queues.systems import (
+    TASK_QUEUES,
+    Celery,
+    CeleryWithLargePrefetch,
+    Glassraft,
+    GlassraftJobKind,
+    Huey,
+    TaskQueue,
+)
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the benchmark requires Linux")
 
@@ -99,7 +107,13 @@ def make_results(rates_by_system):
 
 def test_table_shows_median_range_and_ratio_to_celery():
     table, _ = cli.build_report_sections(make_results({Glassraft: (900, 3000, 1500), Celery: (400, 500, 600)}))
-    assert table.rows[1] == ("Glassraft", "1,500", "900 to 3,000", "3.00", "500", "2.0", "100")
+    assert table.rows[1] == ("Glassraft", "1,500", "900 to 3,000", "2.2 to 6.0", "500", "1.0", "2.0", "100")
+
+
+@pytest.mark.parametrize(("large_prefetch", "expected"), [((100, 100, 900), "2.0"), ((100, 1000, 2400), "0.50 to 8.0")])
+def test_ratio_refers_to_the_celery_with_the_higher_median(large_prefetch, expected):
+    rates = {Glassraft: (800, 1000, 1200), Celery: (400, 500, 600), CeleryWithLargePrefetch: large_prefetch}
+    assert cli.format_ratios_to_celery(make_results(rates), Glassraft, "drain_per_s") == expected
 
 
 def test_system_that_failed_in_a_later_round_is_left_out():
@@ -124,3 +138,10 @@ def test_unwritable_csv_is_reported_before_measuring(monkeypatch, tmp_path, caps
 def test_glassraft_is_measured_with_and_without_prefetch(capsys):
     assert main(["task-queues", "--quick", "--only", "glassraft"]) == 0
     assert "| Glassraft, --prefetch 0 |" in capsys.readouterr().out
+
+
+@pytest.mark.lengthy
+def test_every_kind_of_job_is_measured(capsys):
+    assert main(["task-queues", "--quick", "--only", "kinds"]) == 0
+    output = capsys.readouterr().out
+    assert [f"| {each.name} |" in output for each in TASK_QUEUES if issubclass(each, GlassraftJobKind)] == [True] * 6

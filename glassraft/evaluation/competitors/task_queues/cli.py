@@ -2,7 +2,8 @@
 
 Glassraft, Celery, Dramatiq, RQ, Procrastinate and Huey each run with their own submit call, their own worker command
 and durable settings. The benchmark measures how fast the worker drains a backlog of very short jobs, how fast one
-producer submits, and how soon a job starts on an idle queue. Systems that are not installed are skipped. Linux only.
+producer submits, and how soon a job starts on an idle queue. Glassraft also runs other kinds of job, such as jobs with
+a key or with one attempt. Systems that are not installed are skipped. Linux only.
 """
 
 import argparse
@@ -29,6 +30,10 @@ from glassraft.util.progress_bar import Progress, ProgressCallback
 
 DEFAULT_ROUND_COUNT: Final = 5
 LIGHT_GREY: Final = "#B4BCC6"
+TABLE_HEADINGS: Final[Sequence[str]] = (
+    "System", "Drain, jobs/s", "Range", "Drain, times Celery",
+    "Submit, jobs/s", "Submit, times Celery", "Start, ms", "Backlog",
+)  # fmt: skip
 
 Results: TypeAlias = Mapping[type[TaskQueue], SystemResults[RoundResult]]
 
@@ -49,25 +54,44 @@ def select_measured(results: Results) -> Results:
     return {system: each for system, each in results.items() if each.rounds and not each.failure}
 
 
+def format_ratios_to_celery(measured: Results, system: type[TaskQueue], figure: str) -> str:
+    """Format the range over the rounds of a system's rate divided by Celery's, or "-" if Celery was not measured.
+
+    The comparison is with the configuration of Celery that has the higher median of this rate.
+    """
+    celeries = [each for other, each in measured.items() if issubclass(other, Celery)]
+    if not celeries:
+        return "-"
+    celery = max(celeries, key=lambda each: each.median(figure))
+    ratios = [
+        ours / theirs for ours, theirs in zip(measured[system].values(figure), celery.values(figure), strict=True)
+    ]
+    low, high = (f"{ratio:.2f}" if ratio < 1 else f"{ratio:.1f}" for ratio in (min(ratios), max(ratios)))
+    return low if low == high else f"{low} to {high}"
+
+
 def build_report_sections(results: Results) -> Iterator[ReportSection]:
     """Yield the table of medians, and the table of versions and settings."""
     measured = select_measured(results)
-    celery = measured.get(Celery)
-    rows = [("System", "Drain, jobs/s", "Range", "Times Celery", "Submit, jobs/s", "Start, ms", "Backlog")]
+    rows = [TABLE_HEADINGS]
     for system, each in measured.items():
-        drain_per_s = each.median("drain_per_s")
         rows.append(
             (
                 system.name,
-                f"{drain_per_s:,.0f}",
+                f"{each.median('drain_per_s'):,.0f}",
                 f"{min(each.values('drain_per_s')):,.0f} to {max(each.values('drain_per_s')):,.0f}",
-                f"{drain_per_s / celery.median('drain_per_s'):.2f}" if celery else "-",
+                format_ratios_to_celery(measured, system, "drain_per_s"),
                 f"{each.median('submit_per_s'):,.0f}",
+                format_ratios_to_celery(measured, system, "submit_per_s"),
                 f"{each.median('start_ms'):,.1f}",
                 f"{each.median('backlog'):,.0f}",
             )
         )
-    yield ReportSection("Comparison with other task queues", f"Medians of {_describe_rounds(measured)}.", rows)
+    method = (
+        f"Medians of {_describe_rounds(measured)}. A ratio compares results of the same round, and is given as its "
+        "range over the rounds. It refers to the configuration of Celery with the higher median."
+    )
+    yield ReportSection("Comparison with other task queues", method, rows)
     idle = "".join(
         f" While idle, the servers of {system.name} used {each.idle_cpu_share:.1%} of a core."
         for system, each in measured.items()
@@ -81,10 +105,11 @@ def write_csv(results: Results, path: Path) -> None:
     """Write one row per system and round."""
     with path.open("w", newline="", encoding="utf-8") as file:
         writer = csv.writer(file, lineterminator="\n")
-        writer.writerow(("system", "version", "storage", "round", *RoundResult._fields))
+        writer.writerow(("system", "version", "storage", "round", *RoundResult._fields, "settings"))
         for system, each in select_measured(results).items():
             for number, figures in enumerate(each.rounds, 1):
-                writer.writerow((system.name, each.version, system.storage, number, *(round(x, 2) for x in figures)))
+                rounded = (round(figure, 2) for figure in figures)
+                writer.writerow((system.name, each.version, system.storage, number, *rounded, system.settings))
 
 
 def plot_drain_rates(results: Results, path: Path) -> None:
@@ -97,7 +122,7 @@ def plot_drain_rates(results: Results, path: Path) -> None:
             colour = BLUE if issubclass(system, Glassraft) else GREY if system.is_replicated else LIGHT_GREY
             axes.barh(row, median, color=colour, height=0.66)
             axes.hlines(row, min(rates), max(rates), color="black", linewidth=1)
-            axes.annotate(f"{median:,.0f}", (max(rates), row), (5, 0), textcoords="offset points", va="center")
+            axes.text(1, row, f"{median:,.0f}", transform=axes.get_yaxis_transform(), ha="right", va="center")
             label = {"xy": (0, row), "textcoords": "offset points", "ha": "right", "va": "center"}
             axes.annotate(system.name, xytext=(-7, 5), weight="bold", **label)
             axes.annotate(system.storage, xytext=(-7, -6), color=GREY, fontsize=8.5, **label)

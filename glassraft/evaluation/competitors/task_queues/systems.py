@@ -1,8 +1,8 @@
 """The compared task queues: for each, its servers, a small application and its own worker command.
 
 The settings follow one rule. A submission returns only after an fsync, a job is acknowledged only after it has run,
-and the worker runs four jobs at a time without logging each one. Everything else is the default, unless `settings`
-says otherwise.
+and the worker runs four jobs at a time. Only Glassraft's worker logs each job. Everything else is the default, unless
+`settings` says otherwise.
 """
 
 import sys
@@ -53,9 +53,14 @@ class Glassraft(TaskQueue):
     name: ClassVar = "Glassraft"
     family: ClassVar = "Glassraft"
     storage: ClassVar = "3 nodes, replicated"
-    settings: ClassVar = "3 nodes; 4 job processes; claims and results are replicated too; default settings"
+    settings: ClassVar = "3 nodes; 4 job processes; claims and results are replicated too; logs each job"
     is_replicated: ClassVar = True
-    backlog: ClassVar = 10_000
+    backlog: ClassVar = 8_000
+    concurrency: ClassVar[str] = CONCURRENCY
+    job_options: ClassVar[str] = ""
+    """The source of the keyword arguments of `Task.options`. It is evaluated for each job."""
+    queue_settings: ClassVar[str] = ""
+    """The source of the keyword arguments of `JobQueue.set_queue`."""
 
     def start(self, stack: ExitStack) -> None:
         self._config_path = str(stack.enter_context(LocalCluster(3)).config.path)
@@ -65,38 +70,92 @@ class Glassraft(TaskQueue):
         return __version__
 
     def application_source(self) -> str:
+        job = f"job.options({self.job_options})" if self.job_options else "job"
         return f"""
+            import itertools
             from glassraft import JobQueue, task
 
             queue = JobQueue({self._config_path!r})
+            numbers = itertools.count()
 
             @task
             def job(payload: str) -> None:
                 record(payload)
 
+            def connect():
+                if settings := dict({self.queue_settings}):
+                    queue.set_queue("default", **settings)
+
             def submit(payload):
-                queue.submit(job, payload)
+                queue.submit({job}, payload)
 
             def fill(payloads):
-                queue.submit_many(job.spec(payload) for payload in payloads)
+                queue.submit_many({job}.spec(payload) for payload in payloads)
         """
 
     def worker_command(self) -> Sequence[str]:
-        options = ("--tasks", "app.py", "--concurrency", CONCURRENCY, "--log-level", "warning")
+        options = ("--tasks", "app.py", "--concurrency", self.concurrency)
         return _python_module("jobs", "worker", "--cluster", self._config_path, *options)
 
 
 class GlassraftWithoutPrefetch(Glassraft):
     name: ClassVar = "Glassraft, --prefetch 0"
-    settings: ClassVar = "as above, but the worker claims a job only when a slot is free"
+    settings: ClassVar = "the worker claims a job only when a slot is free"
     backlog: ClassVar = 800
 
     def worker_command(self) -> Sequence[str]:
         return *super().worker_command(), "--prefetch", "0"
 
 
+class GlassraftJobKind(Glassraft):
+    """Glassraft with a job option or a queue setting that affects how jobs are claimed."""
+
+    family: ClassVar = "Kinds"
+    backlog: ClassVar = 5_000
+
+
+class GlassraftWithKeys(GlassraftJobKind):
+    name: ClassVar = "Glassraft, keys"
+    settings: ClassVar = "each job has its own key"
+    job_options: ClassVar = "key=f'{os.getpid()}-{next(numbers)}'"
+
+
+class GlassraftWithDeadlines(GlassraftJobKind):
+    name: ClassVar = "Glassraft, deadlines"
+    settings: ClassVar = "each job must start within an hour"
+    job_options: ClassVar = "start_within=3600"
+
+
+class GlassraftWithFairQueue(GlassraftJobKind):
+    name: ClassVar = "Glassraft, fair queue"
+    settings: ClassVar = "a fair queue with 16 partitions"
+    job_options: ClassVar = "partition=str(next(numbers) % 16)"
+    queue_settings: ClassVar = "fair=True"
+
+
+class GlassraftWithRateLimit(GlassraftJobKind):
+    name: ClassVar = "Glassraft, rate limit"
+    settings: ClassVar = "a limit of 100,000 jobs per second, which is not reached"
+    queue_settings: ClassVar = "rate=(100_000, 1)"
+
+
+class GlassraftWithOneAttempt(GlassraftJobKind):
+    name: ClassVar = "Glassraft, one attempt"
+    settings: ClassVar = "max_attempts=1, which is the default of Django tasks"
+    job_options: ClassVar = "max_attempts=1"
+    backlog: ClassVar = 1_500
+
+
+class GlassraftWithOneAttemptAnd16Slots(GlassraftWithOneAttempt):
+    name: ClassVar = "Glassraft, one attempt, 16 slots"
+    settings: ClassVar = "max_attempts=1; 16 job processes"
+    concurrency: ClassVar = "16"
+    backlog: ClassVar = 5_000
+
+
 class Celery(TaskQueue):
     name: ClassVar = "Celery"
+    family: ClassVar = "Celery"
     storage: ClassVar = "3 RabbitMQ nodes, replicated"
     settings: ClassVar = (
         "a quorum queue on 3 RabbitMQ nodes, connected to its leader; confirm_publish and task_acks_late; 4 prefork "
@@ -108,6 +167,7 @@ class Celery(TaskQueue):
     is_replicated: ClassVar = True
     backlog: ClassVar = 4_000
     is_slow_to_start: ClassVar = True
+    prefetch_multiplier: ClassVar[int] = 4
 
     def start(self, stack: ExitStack) -> None:
         self._cluster = RabbitMqCluster(self.directory, stack)
@@ -125,6 +185,7 @@ class Celery(TaskQueue):
                 task_default_queue_type="quorum",
                 task_acks_late=True,
                 task_ignore_result=True,
+                worker_prefetch_multiplier={self.prefetch_multiplier},
                 broker_transport_options={{"confirm_publish": True}},
             )
 
@@ -152,6 +213,12 @@ class Celery(TaskQueue):
         return _python_module(
             "celery", "-A", "app", "worker", "-c", CONCURRENCY, "--without-gossip", "--without-mingle"
         )
+
+
+class CeleryWithLargePrefetch(Celery):
+    name: ClassVar = "Celery, large prefetch"
+    settings: ClassVar = "as above, but with a prefetch multiplier of 128"
+    prefetch_multiplier: ClassVar = 128
 
 
 class Dramatiq(RedisBackedSystem, TaskQueue):
@@ -307,8 +374,15 @@ class Huey(TaskQueue):
 
 TASK_QUEUES: Final[Sequence[type[TaskQueue]]] = (
     Glassraft,
+    GlassraftWithKeys,
+    GlassraftWithDeadlines,
+    GlassraftWithFairQueue,
+    GlassraftWithRateLimit,
+    GlassraftWithOneAttempt,
+    GlassraftWithOneAttemptAnd16Slots,
     GlassraftWithoutPrefetch,
     Celery,
+    CeleryWithLargePrefetch,
     Dramatiq,
     DramatiqWithDefaultThreads,
     Rq,
