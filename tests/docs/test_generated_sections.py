@@ -24,7 +24,7 @@ from glassraft.lab import budgets
 from glassraft.rpc.xmlrpc_faults import FAULT_KIND_BY_NAME
 from glassraft.simulation.scenario.interpreter import format_command_help
 from glassraft.simulation.scenario.transcript import regenerate_transcript
-from tests.docs import api_reference, option_reference, wire_reference
+from tests.docs import api_reference, option_reference, performance_tables, wire_reference
 from tests.lab.mistakes import MISTAKES
 from tests.support.scripts import ROOT
 
@@ -142,6 +142,8 @@ SECTION_GENERATORS: dict[tuple[str, str], Callable[[], Sequence[str]]] = {
         ("reference/api.md", name): partial(api_reference.format_section, name)
         for name in api_reference.NAMES_BY_SECTION
     },
+    ("../README.md", "figures"): performance_tables.readme_table,
+    **{("performance.md", name): generate for name, generate in performance_tables.GENERATORS_BY_SECTION.items()},
     ("lab.md", "budgets"): budgets_table,
     ("lab-mistakes.md", "mistakes"): mistakes_tables,
     ("window.md", "keys"): lambda: keys_table("Action", KEY_BINDINGS),

@@ -46,8 +46,8 @@ class Workload(NamedTuple):
     """The number of jobs in each part of a round."""
 
     backlog: int
-    timed_submissions: int = 300
-    paced_jobs: int = 15
+    timed_submissions: int = 200
+    paced_jobs: int = 11
 
 
 QUICK_WORKLOAD: Final = Workload(100, 10, 2)

@@ -257,7 +257,7 @@ class DramatiqWithDefaultThreads(Dramatiq):
     """Dramatiq prefetches two messages per thread, so a concurrency of four would understate its usual speed."""
 
     name: ClassVar = "Dramatiq, 32 threads"
-    settings: ClassVar = "as above, but with the default of 8 threads per process, which also prefetches more"
+    settings: ClassVar = "1 Redis server with appendfsync always; 4 processes of the default 8 threads; no results"
     backlog: ClassVar = 6_000
     threads_per_process: ClassVar = 8
 

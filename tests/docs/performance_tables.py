@@ -1,0 +1,135 @@
+"""Generators for the figures in docs/performance.md and the README, from the run that performance_run.py stored."""
+
+import csv
+import textwrap
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
+
+from glassraft.evaluation.benchmarks.workers import format_median_and_range
+from glassraft.evaluation.competitors.rounds import SystemResults
+from glassraft.evaluation.competitors.task_queues import cli, systems
+from glassraft.evaluation.competitors.task_queues.measurements import RoundResult
+from tests.docs.performance_run import STORED_RUN_DIR
+
+LINE_LENGTH = 120
+
+
+def read_rows(step: str) -> list[dict[str, str]]:
+    """Return the rows of a step's CSV file, or none if the stored run lacks that step."""
+    path = STORED_RUN_DIR / f"{step}.csv"
+    return list(csv.DictReader(path.read_text(encoding="utf-8").splitlines())) if path.exists() else []
+
+
+def read_cells(step: str) -> dict[tuple[str, str], list[float]]:
+    cells = defaultdict(list)
+    for each in read_rows(step):
+        cells[each["row"], each["column"]].append(float(each["value"]))
+    return cells
+
+
+def read_task_queues() -> cli.Results:
+    by_name = {system.name: system for system in systems.TASK_QUEUES}
+    results = defaultdict(SystemResults)
+    for each in read_rows("task-queues"):
+        results[by_name[each["system"]]].rounds.append(
+            RoundResult(*(float(each[name]) for name in RoundResult._fields))
+        )
+    return dict(results)
+
+
+def format_table(headings: Sequence[str], rows: Iterable[Sequence[str]]) -> Sequence[str]:
+    first, *rest = (f"| {' | '.join(row)} |" for row in (headings, *rows))
+    return [first, "|---" * len(headings) + "|", *rest]
+
+
+def step_table(step: str, heading: str, repetitions: str = "") -> Sequence[str]:
+    """Return a step's table. If `repetitions` names what was repeated, a sentence before the table counts them."""
+    cells = read_cells(step)
+    if not cells:
+        return [f"The stored run has no figures for `{step}`."]
+    rows, columns = (list(dict.fromkeys(labels)) for labels in zip(*cells, strict=True))
+    shown = {labels: format_median_and_range(values) for labels, values in cells.items()}
+    table = format_table(
+        [heading, *columns], ([row, *(shown.get((row, each), "") for each in columns)] for row in rows)
+    )
+    count = max(map(len, cells.values()))
+    return [f"These are medians and ranges of {count} {repetitions}.", "", *table] if repetitions else table
+
+
+def task_queues_table() -> Sequence[str]:
+    section, _ = cli.build_report_sections(read_task_queues())
+    omitted = cli.TABLE_HEADINGS.index("Submit, jobs/s")  # The step `peers` gives the time of a submission.
+    headings, *rows = ([*row[:omitted], *row[omitted + 1 :]] for row in section.rows)
+    return [*textwrap.wrap(section.text, LINE_LENGTH), "", *format_table(headings, rows)]
+
+
+def task_queue_settings_table() -> Sequence[str]:
+    rows = dict.fromkeys((each["system"], each["version"], each["settings"]) for each in read_rows("task-queues"))
+    return format_table(["System", "Version", "Settings"], rows)
+
+
+def format_range(values: Sequence[float], digits: int = 0) -> str:
+    return " to ".join(dict.fromkeys(f"{value:,.{digits}f}" for value in (min(values), max(values))))
+
+
+def readme_rows() -> Iterator[tuple[str, str]]:
+    """Yield the README's cases and results, each favourable one before its unfavourable counterpart."""
+    queues = read_task_queues()
+    for system, case in (
+        (systems.Glassraft, "A worker with four slots drains very short jobs"),
+        (systems.GlassraftWithOneAttempt, "The same with one attempt per job, which is Django's default"),
+    ):
+        if system in queues:
+            rates = format_range(queues[system].values("drain_per_s"))
+            yield (
+                case,
+                f"{rates} jobs/s, {cli.format_ratios_to_celery(queues, system, 'drain_per_s')} times Celery's rate",
+            )
+    peers = read_cells("peers")
+    if peers:
+        rates = peers["16 threads, 100 B: jobs/s", "Glassraft, shared client"]
+        yield "16 threads submit through one shared `JobQueue`", f"{format_range(rates)} jobs/s"
+    ratios = cli.format_ratios_to_celery(queues, systems.Glassraft, "submit_per_s")
+    yield "One producer submits one job per call", f"{ratios} times Celery's rate"
+    if peers:
+        times = {
+            column.split()[0]: values for (row, column), values in peers.items() if row.endswith("a submission, ms")
+        }
+        slowdown = format_range(
+            [ours / theirs for ours, theirs in zip(times["Glassraft"], times["etcd"], strict=True)], 1
+        )
+        yield (
+            "One durable submission",
+            f"{format_range(times['Glassraft'], 1)} ms, {slowdown} times as long as with etcd",
+        )
+    if gaps_ms := {row: values for (row, _), values in read_cells("failover").items()}:
+        killed, silent = gaps_ms["killed with `kill -9`"], gaps_ms["paused"] + gaps_ms["partitioned"]
+        yield "The leader's process dies, and its host survives", f"no response for {format_range(killed)} ms"
+        yield "The leader goes silent, as when its host or network fails", f"no response for {format_range(silent)} ms"
+
+
+def readme_table() -> Sequence[str]:
+    return format_table(["Case", "Range of the results"], readme_rows())
+
+
+GENERATORS_BY_SECTION: dict[str, Callable[[], Sequence[str]]] = {
+    "task-queues": task_queues_table,
+    "task-queue-settings": task_queue_settings_table,
+    **{
+        step: partial(step_table, step, heading, repetitions)
+        for step, heading, repetitions in (
+            ("host", "Median time", ""),
+            ("peers", "Measurement", "alternating rounds"),
+            ("batches", "Workload", "rounds"),
+            ("latency-breakdown", "Step", ""),
+            ("call-counts", "Process", ""),
+            ("settings-overhead", "Setting", ""),
+            ("workers", "Measurement", "alternating rounds"),
+            ("failover", "The leader is", "trials"),
+            ("recovery", "Scenario", ""),
+            ("elections", "Election timeout", ""),
+            ("scaling", "Change", ""),
+        )
+    },
+}
