@@ -20,6 +20,7 @@ from glassraft import __version__
 from glassraft.errors import GlassraftError
 from glassraft.evaluation import __main__ as evaluation
 from glassraft.evaluation.benchmarks import (
+    call_counts,
     catch_up,
     disk_repair,
     end_to_end,
@@ -44,7 +45,8 @@ from glassraft.evaluation.harness.load_test_results import LoadRunSpec
 from glassraft.supervisor.local_cluster import LocalCluster
 from glassraft.util.progress_bar import Progress
 
-STORED_RUN_DIR = Path(__file__).resolve().parents[2] / "docs" / "evaluation"
+ROOT = Path(__file__).resolve().parents[2]
+STORED_RUN_DIR = ROOT / "docs" / "evaluation"
 
 Cells = Iterator[tuple[str, str, Iterable[float]]]
 """The row, the column and the measured values of each cell of a table. Labels state the sizes that were used."""
@@ -103,6 +105,12 @@ def measure_latency_breakdown(quick: bool) -> Cells:
     times = latency_breakdown.measure_latency_breakdown(count)
     for label, seconds in zip(latency_breakdown.SUBMIT_STAGE_LABELS, times, strict=True):
         yield label, f"Share in {count:,} submissions, %", [round(100 * seconds / sum(times))]
+
+
+def measure_call_counts(quick: bool) -> Cells:
+    totals = {role: calls.total() for role, calls in call_counts.measure(ROOT, 1 if quick else 41).items()}
+    for role, calls in {**totals, "total": sum(totals.values())}.items():
+        yield role, "Calls per submission", [round(calls / call_counts.JOBS_PER_ROUND)]
 
 
 def measure_settings_overhead(quick: bool) -> Cells:
@@ -179,6 +187,7 @@ TABLE_STEPS: dict[str, Callable[[bool], Cells]] = {
     "failover": measure_failover,
     "batches": measure_batches,
     "latency-breakdown": measure_latency_breakdown,
+    "call-counts": measure_call_counts,
     "workers": measure_workers,
     "settings-overhead": measure_settings_overhead,
     "scaling": measure_scaling,
