@@ -52,6 +52,8 @@ class AttemptOutcome(NamedTuple):
     """Whether the task was not called, because the job was prefetched and its `start_by` time had passed."""
     is_logged: bool = False
     """Whether the process that ran the task has logged the exception as an error."""
+    is_deliberate: bool = False
+    """Whether the task chose this outcome, so that it holds even if the worker has interrupted the attempt."""
 
 
 TOO_LATE_OUTCOME: Final = AttemptOutcome(False, error="it was prefetched but did not start in time", is_too_late=True)
@@ -224,18 +226,24 @@ def _may_retry(task: Task[..., Any], error: BaseException) -> bool:
 
 
 def _outcome_from_error(task: Task[..., Any], error: BaseException, is_logged: bool) -> AttemptOutcome:
+    # `current_job().cancelled()` is also true after a timeout, so a task that only polls it has not chosen to escape
+    # its retries. A task that is handling the interruption has.
+    is_cleaning_up = not isinstance(error.__context__, Exception | None)
     match error:
         case Snooze():
-            return AttemptOutcome(False, error=str(error)[:MAX_ERROR_BYTES], snooze_s=error.seconds)
+            reason = str(error)[:MAX_ERROR_BYTES]
+            return AttemptOutcome(False, error=reason, snooze_s=error.seconds, is_deliberate=is_cleaning_up)
         case Cancel():
-            return AttemptOutcome(False, error=str(error)[:MAX_ERROR_BYTES], cancel=True)
+            return AttemptOutcome(False, error=str(error)[:MAX_ERROR_BYTES], cancel=True, is_deliberate=is_cleaning_up)
         case _InvalidResultError():
             return AttemptOutcome(False, error=str(error)[:MAX_ERROR_BYTES], retry=False, is_logged=is_logged)
     formatted = _shorten_traceback(
         traceback.format_exception(type(error), error, _skip_own_frames(error.__traceback__))
     )
     message = "".join(traceback.format_exception_only(type(error), error)).strip()[:MAX_ERROR_BYTES]
-    return AttemptOutcome(False, error=message, traceback=formatted, retry=_may_retry(task, error), is_logged=is_logged)
+    gives_up = isinstance(error, Exception) and isinstance(error, (GiveUp, *task.give_up_on))
+    retry = _may_retry(task, error)
+    return AttemptOutcome(False, "", message, formatted, retry=retry, is_logged=is_logged, is_deliberate=gives_up)
 
 
 def _shorten_traceback(parts: Sequence[str]) -> str:

@@ -48,11 +48,12 @@ class GiveUp(Exception):
     """An exception that a task raises or returns to fail permanently. The job is dead without further attempts."""
 
 
-class JobTimedOut(BaseException):
+class JobTimedOut(SystemExit):
     """An exception that the worker raises inside a sync task at the job's timeout, if the task runs in a job process.
 
-    The task has five seconds to clean up before its process is killed, and the attempt fails whatever the task does.
-    Like `KeyboardInterrupt`, this is not an `Exception`, so a task's own error handling does not swallow it.
+    The task has five seconds to clean up before its process is killed. The attempt fails even if the task returns a
+    result, but the task can raise `GiveUp`, `Cancel` or `Snooze` instead. This is a `SystemExit`, so `except Exception`
+    does not swallow it, and psycopg cancels the statement that it is waiting for.
 
     Example:
 

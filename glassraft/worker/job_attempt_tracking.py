@@ -104,6 +104,7 @@ class Attempt:
         self._is_finished = False
         self._stop_requested = False
         self._handle: RunningAttemptControl | None = None
+        self._final_progress: Progress | None = None
         self._lock = threading.Lock()
         self.claimed_at = now
         self.is_prefetched = bool(job.get("prefetched"))
@@ -146,8 +147,9 @@ class Attempt:
         return self._stop_requested or self.abort_reason is not None
 
     def get_latest_progress(self) -> Progress | None:
-        """Return the progress that the task last reported."""
-        return self._handle.get_latest_progress() if self._handle is not None else None
+        """Return the progress that the task last reported, even after the attempt has finished."""
+        progress = self._handle.get_latest_progress() if self._handle is not None else None
+        return self._final_progress if self._is_finished else progress  # the handle may already serve another job
 
     def is_waiting_for_jobs(self) -> bool:
         """Return True if the task is running but waiting for another job."""
@@ -203,7 +205,7 @@ class Attempt:
     def abort(self, reason: AbortReason, now: float) -> None:
         """Abort the attempt, unless it has finished. The first reason is the one that is reported.
 
-        After a timeout the task may clean up. Any other reason ends it without delay, even during that clean-up.
+        After a timeout the task may clean up. Any other reason ends it promptly, even during that clean-up.
         """
         with self._lock:
             is_first = self._set_abort_reason(reason, now)
@@ -232,6 +234,7 @@ class Attempt:
         """Mark the attempt as finished, so that its task is not signalled again. Return False if it already was."""
         with self._lock:
             first = not self._is_finished
+            self._final_progress = self.get_latest_progress()
             self._is_finished = True
             return first
 

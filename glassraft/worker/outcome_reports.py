@@ -6,6 +6,8 @@ from typing import Any, Final
 
 from glassraft.jobqueue.canonical_json import parse
 from glassraft.tasks.invocation import TOO_LATE_OUTCOME, AttemptOutcome
+from glassraft.tasks.outcomes import JobTimedOut
+from glassraft.tasks.registry import TASKS
 from glassraft.worker.job_attempt_tracking import AbortReason, Attempt
 from glassraft.worker.queue_client_interface import LOGGER
 
@@ -41,6 +43,9 @@ class OutcomeReport:
 def build_outcome_report(attempt: Attempt, done: AttemptOutcome, elapsed_s: float) -> OutcomeReport:
     """Convert an attempt's outcome to a report that completes, fails or requeues its job."""
     reason = attempt.abort_reason
+    # A task cannot tell a shutdown from an operator's cancellation, so `Cancel` must not turn the one into the other.
+    if done.is_deliberate and (reason is AbortReason.TIMED_OUT or not done.cancel):
+        reason = None
     if done.ok:
         return OutcomeReport(
             REPORT_KIND_COMPLETE,
@@ -60,7 +65,7 @@ def build_outcome_report(attempt: Attempt, done: AttemptOutcome, elapsed_s: floa
         if attempt.loop_blocker:
             error += f"; its event loop was blocked by {attempt.loop_blocker}"
         log_message = f"failed: {error}\n{done.traceback}".rstrip()
-        arguments = (error, done.traceback, True)
+        arguments = (error, done.traceback, _may_retry_after_timeout(attempt, done))
         return OutcomeReport(REPORT_KIND_FAIL, attempt, arguments, log_message, _estimate_report_size(done))
     if done.snooze_s is not None:
         log_message = f"will run again in {done.snooze_s:g} s: {done.error}"
@@ -87,6 +92,18 @@ def build_release_report(
 ) -> OutcomeReport:
     """Build a report that returns the job to its queue for `delay_s` seconds, or cancels it if `cancels_itself`."""
     return OutcomeReport(REPORT_KIND_RELEASE, attempt, (delay_s, reason, task_is_unknown, cancels_itself), log_message)
+
+
+def _may_retry_after_timeout(attempt: Attempt, done: AttemptOutcome) -> bool:
+    """Apply the task's retry rules to a timeout, which counts as `JobTimedOut` however the task was stopped."""
+    task = TASKS.get(attempt.job["task"])
+    if task is None:
+        return True
+    if issubclass(JobTimedOut, task.give_up_on):
+        return False
+    has_raised_retryable_error = bool(done.traceback) and done.retry
+    # `retry_on=Exception` means every error, although `JobTimedOut` is not an `Exception`.
+    return has_raised_retryable_error or task.may_retry(JobTimedOut()) or Exception in (task.retry_on or ())
 
 
 def _estimate_report_size(done: AttemptOutcome) -> int:

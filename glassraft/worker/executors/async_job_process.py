@@ -24,14 +24,15 @@ from glassraft.worker.executors.child_processes import (
     wait_for_exit,
 )
 from glassraft.worker.executors.event_loop import BlockedLoopReporter
-from glassraft.worker.job_attempt_tracking import AbortReason, Attempt
+from glassraft.worker.executors.job_status_shared_memory import SharedJobState, allocate_job_states
+from glassraft.worker.job_attempt_tracking import MIN_EXTRA_SLOTS_FOR_WAITING_JOBS, AbortReason, Attempt
 from glassraft.worker.queue_client_interface import LOGGER
 
 
 class AsyncJobProcess:
     """The worker's thread-safe handle to the child process that runs async jobs."""
 
-    def __init__(self, setup: JobProcessSetup, listener: OutcomeListener) -> None:
+    def __init__(self, setup: JobProcessSetup, listener: OutcomeListener, slots: int = 1) -> None:
         self._setup = setup
         self._listener = listener
         self._lock = threading.Lock()
@@ -42,6 +43,9 @@ class AsyncJobProcess:
         """The pipe to the child. Only the reader thread closes it, since a closed descriptor may be reused."""
         self._reader: threading.Thread | None = None
         self._runs: dict[int, tuple[Attempt, _AsyncJobHandle]] = {}
+        self._capacity = slots + max(slots, MIN_EXTRA_SLOTS_FOR_WAITING_JOBS)
+        self._job_states: Any = None
+        self._free_state_indexes = list(range(self._capacity))
         self._is_recycling = False
         self._is_exiting = False
         self._blocked_loop_reporter = BlockedLoopReporter()
@@ -57,17 +61,19 @@ class AsyncJobProcess:
         Raise `ProcessStartError` if there is no process and none can be started.
         """
         with self._lock:
+            self._is_recycling |= not self._free_state_indexes
             if self._is_recycling:
                 return False
             self._ensure_started()
             self._last_run_id += 1
-            handle = _AsyncJobHandle(self, self._last_run_id)
+            index = self._free_state_indexes.pop()
+            handle = _AsyncJobHandle(self, self._last_run_id, index, SharedJobState(self._job_states[index]))
             self._runs[handle.run_id] = (attempt, handle)
         if not attempt.start(handle, time.monotonic()):
             self._finish_attempt(handle.run_id, ABORTED_BEFORE_START_OUTCOME)
             return True
         self._listener.started(attempt)
-        self.send(("run", handle.run_id, attempt.job))
+        self.send(("run", handle.run_id, attempt.job, index))
         if attempt.should_stop:  # an earlier cancellation did not find the job in the child
             self.send(("cancel", handle.run_id))
         return True
@@ -112,7 +118,10 @@ class AsyncJobProcess:
 
     def _ensure_started(self) -> None:
         if self._process is None:
-            self._process, self._connection = spawn_process(child_main.serve_async_jobs, PickledSetup(self._setup))
+            self._job_states = self._job_states or allocate_job_states(self._capacity)
+            self._process, self._connection = spawn_process(
+                child_main.serve_async_jobs, self._job_states, PickledSetup(self._setup)
+            )
             reader_args = (self._process, self._connection)
             self._reader = threading.Thread(
                 target=self._read_messages, args=reader_args, name="async jobs", daemon=True
@@ -125,9 +134,7 @@ class AsyncJobProcess:
         try:
             while True:
                 kind, run_id, value = pickle.loads(connection.recv_bytes())
-                if kind == "status":
-                    self._record_job_progress(run_id, *value)
-                elif kind == "blocking":
+                if kind == "blocking":
                     with self._lock:
                         attempts = {number: attempt for number, (attempt, _) in self._runs.items()}
                     self._blocked_loop_reporter.report(attempts, run_id, value)
@@ -152,18 +159,16 @@ class AsyncJobProcess:
         for run_id in remaining:
             self._finish_attempt(run_id, done)
 
-    def _record_job_progress(self, run_id: int, progress: Progress | None, waiting: bool) -> None:
-        with self._lock:
-            run = self._runs.get(run_id)
-        if run is not None:
-            run[1].latest_progress, run[1].waiting = progress, waiting
-
     def _finish_attempt(self, run_id: int, done: AttemptOutcome) -> None:
         with self._lock:
             run = self._runs.pop(run_id, None)
             is_drained = self._is_recycling and not self._runs
-        if run is not None and run[0].mark_finished():
-            self._listener.ended(run[0], done)
+        if run is not None:
+            attempt, handle = run
+            should_report = attempt.mark_finished()  # reads the final progress, before the state is reused
+            self._free_state_indexes.append(handle.state_index)
+            if should_report:
+                self._listener.ended(attempt, done)
         if is_drained:
             threading.Thread(target=self.close, name="recycle", daemon=True).start()
 
@@ -171,13 +176,15 @@ class AsyncJobProcess:
 class _AsyncJobHandle:
     """The handle with which the worker stops and monitors one job in the child process for async jobs."""
 
-    def __init__(self, child: AsyncJobProcess, run_id: int) -> None:
+    def __init__(self, child: AsyncJobProcess, run_id: int, state_index: int, state: SharedJobState) -> None:
         self._child = child
         self.run_id = run_id
-        self.latest_progress: Progress | None = None
-        self.waiting = False
+        self.state_index = state_index
+        self._state = state
+        state.clear()
 
     def request_stop(self) -> None:
+        self._state.request_stop()
         self._child.send(("cancel", self.run_id))
 
     def interrupt(self) -> bool:
@@ -185,13 +192,13 @@ class _AsyncJobHandle:
         return True
 
     def abort(self) -> None:
-        self._child.send(("cancel", self.run_id))
+        self.request_stop()
 
     def force_abort(self) -> None:
         self._child.force_abort(self.run_id)
 
     def is_waiting_for_jobs(self) -> bool:
-        return self.waiting
+        return self._state.is_waiting_for_jobs()
 
     def get_latest_progress(self) -> Progress | None:
-        return self.latest_progress
+        return self._state.get_latest_progress()

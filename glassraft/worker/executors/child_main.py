@@ -24,7 +24,7 @@ from glassraft.tasks.hooks import JobLifecycleHooks
 from glassraft.tasks.invocation import AttemptOutcome
 from glassraft.tasks.outcomes import JobTimedOut
 from glassraft.util.stop_with_parent import redirect_stdin_to_devnull
-from glassraft.worker.executors.base import InProcessJobHandle, JobProcessSetup, PickledSetup
+from glassraft.worker.executors.base import JobProcessSetup, PickledSetup
 from glassraft.worker.executors.event_loop import EventLoopThread
 from glassraft.worker.executors.job_status_shared_memory import SharedJobState
 from glassraft.worker.executors.process_recycling import NO_RECYCLING
@@ -32,9 +32,10 @@ from glassraft.worker.executors.request_pipe import RequestPipe
 from glassraft.worker.queue_client_interface import LOGGER
 from glassraft.worker.signals import install_handler
 
+# These two are unused, and remain because earlier releases offered them.
 PROGRESS_INTERVAL_S: Final = 0.5
-"""Seconds between checks for unsent progress in the process for async jobs."""
 STATUS_BEFORE_FIRST_PROGRESS_REPORT: Final = (None, False)
+
 PYTHONSAFEPATH_ENV_VAR: Final = "PYTHONSAFEPATH"
 PYTHONSAFEPATH_VALUE_SET_BY_WORKER: Final = "glassraft"
 """The value that the worker gives PYTHONSAFEPATH, so that a child process can tell that the user did not set it.
@@ -70,15 +71,14 @@ def serve_sync_jobs(connection: Connection, shared_state: SharedJobState, pickle
     limit_wait_for_leftovers()
 
 
-def serve_async_jobs(connection: Connection, pickled_setup: PickledSetup) -> None:
+def serve_async_jobs(connection: Connection, job_states: Any, pickled_setup: PickledSetup) -> None:
     """Run async jobs concurrently.
 
-    The process receives ("run", run_id, job) and ("cancel", run_id). It sends ("done", run_id, AttemptOutcome),
-    ("recycle", run_id, recycle reason), ("blocking", run_id, source location) and
-    ("status", run_id, (Progress or None, is_waiting)).
+    The process receives ("run", run_id, job, index into `job_states`) and ("cancel", run_id). It sends
+    ("done", run_id, AttemptOutcome), ("recycle", run_id, recycle reason) and ("blocking", run_id, source location).
     """
     detach_from_worker()
-    _AsyncJobChildLoop(connection, _import_tasks(pickled_setup)).serve()
+    _AsyncJobChildLoop(connection, job_states, _import_tasks(pickled_setup)).serve()
     limit_wait_for_leftovers()
 
 
@@ -102,42 +102,34 @@ def _receive_message(connection: Connection) -> Any:
 class _AsyncJobChildLoop:
     """The loop in the child process for async jobs. The main thread reads the pipe while another runs the jobs."""
 
-    def __init__(self, connection: Connection, setup: JobProcessSetup) -> None:
+    def __init__(self, connection: Connection, job_states: Any, setup: JobProcessSetup) -> None:
         self._connection = connection
+        self._job_states = job_states
         self._send_lock = threading.Lock()
         self._event_loop = EventLoopThread(setup.hooks, self._on_job_finished, self._on_loop_blocked)
         self._initializer = setup.initializer
-        self._channels: dict[int, InProcessJobHandle] = {}
-        self._sent_statuses: dict[int, Any] = {}
-        self._next_status_at = 0.0
+        self._channels: dict[int, SharedJobState] = {}
         self._recycle_policy = setup.recycle_policy
         self._finished_count = 0
 
     def serve(self) -> None:
-        """Handle the worker's run and cancel messages, and send progress updates, until asked to exit."""
+        """Handle the worker's run and cancel messages until asked to exit."""
         self._event_loop.start(self._initializer)
         self._connection.send_bytes(b"")
-        while True:
-            if self._connection.poll(PROGRESS_INTERVAL_S):
-                message = _receive_message(self._connection)
-                if message is None:
-                    break
-                self._handle_message(*message)
-            if time.monotonic() >= self._next_status_at:
-                self._next_status_at = time.monotonic() + PROGRESS_INTERVAL_S
-                self._send_job_progress_updates()
+        while (message := _receive_message(self._connection)) is not None:
+            self._handle_message(*message)
         self._event_loop.close()
 
-    def _handle_message(self, kind: str, run_id: int, *job: Any) -> None:
+    def _handle_message(self, kind: str, run_id: int, *arguments: Any) -> None:
         if kind == "run":
-            channel = self._channels[run_id] = InProcessJobHandle()
-            self._event_loop.submit_job(run_id, job[0], channel)
-        elif run_id in self._channels:
-            self._channels[run_id].request_stop()
+            job, state_index = arguments
+            channel = self._channels[run_id] = SharedJobState(self._job_states[state_index])
+            self._event_loop.submit_job(run_id, job, channel)
+        else:
             self._event_loop.cancel_job(run_id)
 
     def _on_job_finished(self, run_id: int, done: AttemptOutcome) -> None:
-        self._channels.pop(run_id, None)
+        self._channels.pop(run_id).detach()
         self._finished_count += 1
         if reason := self._recycle_policy.recycle_reason(self._finished_count):
             self._recycle_policy = NO_RECYCLING  # request recycling only once
@@ -146,15 +138,6 @@ class _AsyncJobChildLoop:
 
     def _on_loop_blocked(self, run_id: int, location: str) -> None:
         self._send_to_worker(("blocking", run_id, location))
-
-    def _send_job_progress_updates(self) -> None:
-        for run_id, channel in tuple(self._channels.items()):
-            status = (channel.get_latest_progress(), channel.is_waiting_for_jobs())
-            if status != self._sent_statuses.get(run_id, STATUS_BEFORE_FIRST_PROGRESS_REPORT):
-                self._sent_statuses[run_id] = status
-                self._send_to_worker(("status", run_id, status))
-        for run_id in self._sent_statuses.keys() - self._channels.keys():
-            del self._sent_statuses[run_id]
 
     def _send_to_worker(self, message: Any) -> None:
         with self._send_lock:
@@ -238,7 +221,9 @@ def limit_wait_for_leftovers() -> None:
 
 
 class InterruptibleTaskRunner:
-    """A runner of sync tasks in a job process's main thread, which raises `JobTimedOut` in a task at most once.
+    """A runner of sync tasks in a job process's main thread, which interrupts a task at most once.
+
+    The exception is `JobTimedOut` at a timeout, and a plain `SystemExit` if the worker aborts the attempt.
 
     The worker sets a flag in shared memory and sends SIGTERM to the job's process group. The flag distinguishes that
     signal from a service manager's. Windows cannot signal another process, so there a thread watches the flag and
@@ -249,29 +234,31 @@ class InterruptibleTaskRunner:
         self._shared_state = shared_state
         self._is_interruptible = False
         if sys.platform == "win32":
-            install_handler(signal.SIGINT, self._interrupt_if_timed_out)
-            threading.Thread(target=self._signal_at_timeout, name="timeout", daemon=True).start()
+            install_handler(signal.SIGINT, self._interrupt_if_requested)
+            threading.Thread(target=self._signal_when_requested, name="timeout", daemon=True).start()
         else:
-            install_handler(signal.SIGTERM, self._interrupt_if_timed_out)
+            install_handler(signal.SIGTERM, self._interrupt_if_requested)
 
     def run(self, job: Mapping[str, Any], hooks: JobLifecycleHooks) -> AttemptOutcome:
-        """Run a job's task. The outcome of an interrupted task is a failure, even if the task returns a result."""
+        """Run a job's task. The result of an interrupted task is discarded, because it may be incomplete."""
         done = AttemptOutcome(False)
         try:
             self._is_interruptible = True
-            self._interrupt_if_timed_out()  # the signal may have come before the job
+            self._interrupt_if_requested()  # the signal may have come before the job
             done = invocation.run_task(job, self._shared_state, hooks, whole_process=True)
             self._is_interruptible = False
-        except JobTimedOut:  # raised just before or after the task
+        except SystemExit:  # raised just before or after the task
             pass
-        return AttemptOutcome(False, traceback=done.traceback) if self._shared_state.has_timed_out() else done
+        return AttemptOutcome(False) if done.ok and self._shared_state.is_interrupted() else done
 
-    def _interrupt_if_timed_out(self, *_: object) -> None:
-        if self._is_interruptible and self._shared_state.has_timed_out():
+    def _interrupt_if_requested(self, *_: object) -> None:
+        if self._is_interruptible and self._shared_state.is_interrupted():
             self._is_interruptible = False
-            raise JobTimedOut("the job's timeout has passed")
+            if self._shared_state.has_timed_out():
+                raise JobTimedOut("the job's timeout has passed")
+            raise SystemExit("the worker has aborted the attempt")
 
-    def _signal_at_timeout(self) -> None:
-        while not self._shared_state.has_timed_out():  # a process runs no further job after a timeout
+    def _signal_when_requested(self) -> None:
+        while not self._shared_state.is_interrupted():  # a process runs no further job after an interruption
             time.sleep(WINDOWS_POLL_INTERVAL_S)
         signal.raise_signal(signal.SIGINT)

@@ -23,8 +23,8 @@ from glassraft.worker.executors import child_main
 from glassraft.worker.orphans import JOB_PROCESS_GROUPS
 
 SPAWN_CONTEXT: Final = multiprocessing.get_context("spawn")
-LIVENESS_CHECK_INTERVAL_S: Final = 1.0
-"""Seconds between checks that the child is alive, needed if one of its descendants holds the pipe open."""
+LIVENESS_CHECK_INTERVAL_S: Final = 0.1
+"""Seconds between checks whether a busy child must be killed, or has died while a descendant holds its pipe open."""
 EXIT_TIMEOUT_S: Final = 1.0
 """Seconds to wait for a child that has been killed or has closed its pipe."""
 ORDERLY_EXIT_TIMEOUT_S: Final = 5.0

@@ -1,7 +1,7 @@
 """Shared memory in which a worker and its child process exchange a job's stop request, progress and waiting status.
 
-A killed process could leave a lock held, so progress is protected by a sequence lock instead: a counter is odd
-during a write and changes with each one, which lets a reader detect a torn read.
+A killed process could leave a lock held, and a task can be interrupted in the middle of a write. Progress therefore
+alternates between two buffers. A counter selects the one that is complete, and lets a reader detect a torn read.
 """
 
 import multiprocessing
@@ -16,15 +16,24 @@ _NO_PROGRESS_FRACTION: Final = -1.0
 _MAX_READ_ATTEMPTS: Final = 5
 
 
+class _ProgressStruct(Structure):
+    _fields_ = (("fraction", c_double), ("note", c_char * (_MAX_PROGRESS_NOTE_BYTES + 1)))
+
+
 class _JobStateStruct(Structure):
     _fields_ = (
         ("should_stop", c_byte),
+        ("is_interrupted", c_byte),
         ("has_timed_out", c_byte),
         ("is_waiting_for_jobs", c_byte),
         ("written", c_uint32),
-        ("fraction", c_double),
-        ("note", c_char * (_MAX_PROGRESS_NOTE_BYTES + 1)),
+        ("progress", _ProgressStruct * 2),
     )
+
+
+def allocate_job_states(count: int) -> Any:
+    """Return shared memory for the states of `count` jobs, to be passed to a child process when it is spawned."""
+    return multiprocessing.get_context("spawn").RawArray(_JobStateStruct, count)
 
 
 class SharedJobState:
@@ -33,8 +42,13 @@ class SharedJobState:
     The worker calls `clear`, `request_stop`, `is_waiting` and `progress`. The child uses it as a `WorkerChannel`.
     """
 
-    def __init__(self) -> None:
-        self._shared: Any = multiprocessing.get_context("spawn").RawValue(_JobStateStruct)
+    def __init__(self, memory: Any = None) -> None:
+        """Use an element of the array from `allocate_job_states`, or else new shared memory."""
+        self._shared: Any = multiprocessing.get_context("spawn").RawValue(_JobStateStruct) if memory is None else memory
+
+    def detach(self) -> None:
+        """Continue with a private copy, so that code that outlives its job cannot write to the next job's state."""
+        self._shared = _JobStateStruct.from_buffer_copy(self._shared)
 
     @property
     def queue_client(self) -> None:
@@ -43,15 +57,19 @@ class SharedJobState:
 
     def clear(self) -> None:
         """Reset the stop request, progress and waiting flag for the next job. Call this only between jobs."""
-        self._shared.should_stop = self._shared.has_timed_out = 0
+        self._shared.should_stop = self._shared.is_interrupted = self._shared.has_timed_out = 0
         self._shared.is_waiting_for_jobs = 0
         self._shared.written = 0
 
     def request_stop(self) -> None:
         self._shared.should_stop = 1
 
-    def mark_timed_out(self) -> None:
-        self._shared.should_stop = self._shared.has_timed_out = 1
+    def mark_interrupted(self, *, has_timed_out: bool) -> None:
+        self._shared.has_timed_out |= has_timed_out
+        self._shared.is_interrupted = self._shared.should_stop = 1
+
+    def is_interrupted(self) -> bool:
+        return bool(self._shared.is_interrupted)
 
     def has_timed_out(self) -> bool:
         return bool(self._shared.has_timed_out)
@@ -64,8 +82,9 @@ class SharedJobState:
         shared = self._shared
         for _ in range(_MAX_READ_ATTEMPTS):
             sequence = shared.written
-            fraction, note = shared.fraction, shared.note
-            if sequence == shared.written and sequence % 2 == 0:
+            buffer = shared.progress[sequence % 2]
+            fraction, note = buffer.fraction, buffer.note
+            if sequence == shared.written:
                 break
         else:
             return None
@@ -81,7 +100,7 @@ class SharedJobState:
 
     def report_progress(self, progress: Progress) -> None:
         shared = self._shared
-        shared.written += 1
-        shared.fraction = _NO_PROGRESS_FRACTION if progress.fraction is None else progress.fraction
-        shared.note = progress.note.replace("\0", " ").encode("utf-8", "replace")[:_MAX_PROGRESS_NOTE_BYTES]
+        buffer = shared.progress[(shared.written + 1) % 2]
+        buffer.fraction = _NO_PROGRESS_FRACTION if progress.fraction is None else progress.fraction
+        buffer.note = progress.note.replace("\0", " ").encode("utf-8", "replace")[:_MAX_PROGRESS_NOTE_BYTES]
         shared.written += 1

@@ -39,7 +39,7 @@ class ProcessRunner:
         self._setup = setup
         self._is_async = is_async
         self._listener = listener
-        self._async_processes = [AsyncJobProcess(setup, listener)]
+        self._async_processes = [AsyncJobProcess(setup, listener, slots)]
         """The processes for async jobs. The last accepts new jobs, and the others exit when their jobs finish."""
         self._threads = JobThreadPool(slots, self._run_process_manager_thread)
         self._closed = threading.Event()
@@ -69,7 +69,7 @@ class ProcessRunner:
         try:
             if not self._async_processes[-1].run(attempt):
                 remaining = [process for process in self._async_processes if not process.has_exited_for_recycling]
-                self._async_processes = [*remaining, AsyncJobProcess(self._setup, self._listener)]
+                self._async_processes = [*remaining, AsyncJobProcess(self._setup, self._listener, self._slots)]
                 self._async_processes[-1].run(attempt)
         except ProcessStartError as error:
             self._release_and_pause(attempt, error)

@@ -4,11 +4,13 @@ A job that crashes or is killed therefore affects no other job. Jobs and outcome
 and stop requests use shared memory. The child's side is in child_main.py.
 """
 
+import math
+import time
 from collections.abc import Mapping
 from contextlib import suppress
 from multiprocessing.connection import Connection
 from multiprocessing.process import BaseProcess
-from typing import Any
+from typing import Any, Final
 
 from glassraft.tasks.invocation import AttemptOutcome
 from glassraft.tasks.job_handle import Progress
@@ -26,6 +28,12 @@ from glassraft.worker.executors.child_processes import (
 from glassraft.worker.executors.job_status_shared_memory import SharedJobState
 from glassraft.worker.executors.request_pipe import RequestPipe
 
+ABORT_GRACE_S: Final = 0.5
+"""Seconds that an aborted task gets to cancel a database statement, which would outlive its killed process.
+
+This must be shorter than the time for which a stopping worker waits before it releases the job.
+"""
+
 
 class SyncJobProcess:
     """A replaceable child process that runs one sync job at a time, with methods to stop and monitor that job.
@@ -39,12 +47,14 @@ class SyncJobProcess:
         self._process: BaseProcess | None = None
         self._connection: Connection | None = None
         self._pipe: RequestPipe | None = None
+        self._kill_at = math.inf
         self.recycle_reason = ""
         """The reason to replace the process before the next job, or "" if there is none."""
 
     def start(self) -> None:
         """Clear the previous job's state and start a process if there is none. May raise `ProcessStartError`."""
         self._shared_state.clear()
+        self._kill_at = math.inf
         if self._process is None:
             self._process, self._connection = spawn_process(
                 child_main.serve_sync_jobs, self._shared_state, PickledSetup(self._setup)
@@ -61,6 +71,8 @@ class SyncJobProcess:
             while not pipe.wait(LIVENESS_CHECK_INTERVAL_S):
                 if has_exited(process):
                     raise EOFError
+                if time.monotonic() >= self._kill_at:
+                    kill_process_group(process)
             outcome_fields, self.recycle_reason = pipe.receive()
             return AttemptOutcome(*outcome_fields)
         except (EOFError, OSError):
@@ -73,10 +85,12 @@ class SyncJobProcess:
         """Let the process exit, or kill it if that takes too long. The next call to `start` creates a new one."""
         process, connection, pipe = self._process, self._connection, self._pipe
         if process is not None and connection is not None and pipe is not None:
+            if self._kill_at < math.inf:  # an aborted job does not wait for the stop hooks
+                kill_process_group(process)
             with suppress(OSError):
                 pipe.send(None)
             stop_process(process, connection)
-            if self._shared_state.has_timed_out():
+            if self._shared_state.is_interrupted():
                 kill_process_group(process)  # the job's subprocesses may have ignored SIGTERM
         self._process = self._connection = self._pipe = None
         self.recycle_reason = ""
@@ -88,20 +102,24 @@ class SyncJobProcess:
 
     def interrupt(self) -> bool:
         """Raise `JobTimedOut` in the task (see child_main.py), and ask its subprocesses to exit."""
-        self._shared_state.mark_timed_out()
-        process = self._process
-        if process is not None:
-            terminate_process_group(process)
+        self._interrupt(has_timed_out=True)
         return True
 
     def abort(self) -> None:
-        """Abort the current job by killing the child process."""
+        """Raise `SystemExit` in the task, and have `run` kill the process shortly afterwards."""
+        self._kill_at = time.monotonic() + ABORT_GRACE_S
+        self._interrupt(has_timed_out=False)
+
+    def _interrupt(self, *, has_timed_out: bool) -> None:
+        self._shared_state.mark_interrupted(has_timed_out=has_timed_out)
+        process = self._process
+        if process is not None:
+            terminate_process_group(process)
+
+    def force_abort(self) -> None:
         process = self._process
         if process is not None:
             kill_process_group(process)
-
-    def force_abort(self) -> None:
-        self.abort()
 
     def is_waiting_for_jobs(self) -> bool:
         return self._shared_state.is_waiting_for_jobs()
