@@ -7,14 +7,17 @@ without this module one closed connection would make every later job fail. A job
 
 import logging
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+import threading
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from contextlib import (
     AbstractAsyncContextManager,
     AbstractContextManager,
     asynccontextmanager,
     contextmanager,
     nullcontext,
+    suppress,
 )
+from contextvars import ContextVar
 from importlib import import_module
 from typing import Any, Final
 
@@ -22,6 +25,8 @@ from glassraft.tasks.django_setup import is_django_set_up
 
 LOGGER: Final = logging.getLogger("glassraft.worker")
 _WITHOUT_DJANGO: Final = nullcontext()
+_job_connections_var: Final[ContextVar[dict[threading.Thread, set[Any]]]] = ContextVar("job connections")
+"""The PostgreSQL connections that the current async job has opened, by thread."""
 
 
 def around_job() -> AbstractContextManager[None]:
@@ -67,11 +72,34 @@ def _like_a_wsgi_request() -> Iterator[None]:
 async def _like_an_asgi_request() -> AsyncIterator[None]:
     """Give the job its own thread for synchronous code. Otherwise all async jobs would share one connection."""
     sync = import_module("asgiref.sync")
-    async with sync.ThreadSensitiveContext():
+    import_module("django.db.backends.signals").connection_created.connect(_record_connection, weak=False)
+    connections: dict[threading.Thread, set[Any]] = {}
+    _job_connections_var.set(connections)
+    async with sync.ThreadSensitiveContext() as context:
         try:
             yield
         finally:
+            asyncio = import_module("asyncio")
+            if connections and asyncio.current_task().cancelling():
+                # A cancellation does not reach the job's thread, which may still be waiting for a statement.
+                await asyncio.to_thread(_cancel_statements, context, connections)
             await sync.sync_to_async(_release_connections)(is_thread_ending=True)
+
+
+def _record_connection(connection: Any, **_: object) -> None:
+    connections = _job_connections_var.get(None)
+    if connections is not None and connection.vendor == "postgresql":
+        connections.setdefault(threading.current_thread(), set()).add(connection)
+
+
+def _cancel_statements(context: object, connections: Mapping[threading.Thread, set[Any]]) -> None:
+    """Cancel the statements of the job's own thread. Any other thread may be serving another job by now."""
+    with suppress(Exception):  # The job may have no thread or no connection in it.
+        [thread] = import_module("asgiref.sync").SyncToAsync.context_to_thread_executor[context]._threads
+        for connection in tuple(connections[thread]):
+            with suppress(Exception):  # The connection may be closed or broken.
+                driver = connection.connection
+                getattr(driver, "cancel_safe", driver.cancel)()  # `cancel_safe` is new in psycopg 3.2.
 
 
 def _release_connections(*, is_thread_ending: bool = False) -> None:

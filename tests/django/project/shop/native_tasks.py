@@ -33,3 +33,14 @@ def abandon_transaction():
     _abandoned_blocks.append(transaction.atomic())
     _abandoned_blocks[-1].__enter__()
     return server_process()
+
+
+@task(max_attempts=1)
+def sleep_in_database():
+    with connection.cursor() as cursor:
+        cursor.execute("select pg_sleep(600)")
+
+
+@task(max_attempts=1)
+async def sleep_in_database_async():
+    await sync_to_async(sleep_in_database.function)()
