@@ -57,7 +57,7 @@ class Settings:
     mixed_workload: bool = False
     """Whether the run uses all queue operations, such as cancellations and dependencies, or only plain jobs."""
     prefetch: bool = False
-    """Whether workers claim extra jobs ahead of their free slots."""
+    """Whether workers claim extra jobs ahead of their free slots, and follow the rules that bound the starts."""
     specialised_workers: bool = False
     """Whether the run has two workers that each support a different task."""
     detects_leader_exit: bool = False

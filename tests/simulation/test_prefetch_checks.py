@@ -8,6 +8,7 @@ import pytest
 
 from glassraft.jobqueue.machine.dispatch import prefetch
 from glassraft.simulation.actors.workers import Worker
+from glassraft.simulation.checks.queue_invariants import REFERENCE_MODEL_INVARIANT_NAME
 from glassraft.simulation.queue_model.model import QueueModel
 from glassraft.simulation.single_run import Result, draw_run_inputs, simulate
 
@@ -40,7 +41,7 @@ def test_workers_prefetch_release_jobs_and_crash_with_a_buffer() -> None:
 
 def test_prefetch_of_any_job_is_detected() -> None:
     with patch.object(prefetch, "may_wait_in_buffer", lambda store, job: True):
-        assert first_violated_property() == "Only jobs that can wait are prefetched"
+        assert first_violated_property() == REFERENCE_MODEL_INVARIANT_NAME
 
 
 def test_job_that_dies_in_a_buffer_is_detected() -> None:
@@ -52,8 +53,3 @@ def test_job_that_dies_in_a_buffer_is_detected() -> None:
     ):
         limit = {"jobqueue.machine.jobs.attempts.MAX_CONSECUTIVE_UNRENEWED_LEASES": 2}
         assert first_violated_property(limit) == "No job dies in a buffer"
-
-
-def test_worker_that_starts_a_last_attempt_without_extending_it_is_detected() -> None:
-    with patch.object(Worker, "_start_claimed_job", Worker._begin_attempt):
-        assert first_violated_property() == "A last attempt runs at most once"

@@ -8,6 +8,8 @@ from collections.abc import Sequence
 from random import Random
 from typing import Any, Final
 
+from glassraft.jobqueue.machine.dispatch.prefetch import DEADLINE_MARGIN_MS
+
 QUEUE_NAMES: Final = ("default", "side")
 UNIQUENESS_KEYS: Final = ("k1", "k2")
 """The keys by which simulated jobs are deduplicated. There are only two, so that conflicts are frequent."""
@@ -36,7 +38,7 @@ def add_random_options(random: Random, job: dict[str, Any]) -> None:
         if random.random() < 0.4:
             job["unique_for_ms"] = random.randrange(100, 2_000)
     if random.random() < 0.15:
-        job["start_within_ms"] = random.randrange(100, 2_500)
+        job["start_within_ms"] = random.randrange(100, 2_500) + random.choice((0, 0, DEADLINE_MARGIN_MS))
     if random.random() < 0.6:
         job["retention_ms"] = JOB_RETENTION_MS
     if random.random() < 0.4:

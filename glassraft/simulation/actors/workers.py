@@ -5,7 +5,8 @@ is completed, failed, released or held past its lease. Outside fault phases work
 can finish.
 
 A worker that prefetches also asks for extra jobs. It starts each one soon or releases it, and never extends the lease
-of a job in its buffer. It extends the lease of a last attempt before starting it.
+of a job in its buffer. It also follows the rules under "Attempts" in docs/guarantees.md, so its starts are counted. The
+simulator cannot import the real worker, so a test compares `must_record_start` and `report_interruption` with it.
 """
 
 from collections.abc import Callable, Sequence
@@ -17,9 +18,10 @@ from typing import TYPE_CHECKING, Any
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine.dispatch.worker_task_matching import SupportedTasks
 from glassraft.jobqueue.machine.jobs.submit import DEFAULT_QUEUE
-from glassraft.replica.loop_inputs import CommandRequest, JobClaimRequest
+from glassraft.replica.loop_inputs import CommandApplied, CommandRequest, Completion, JobClaimRequest
 from glassraft.simulation.actors.clients import Session
 from glassraft.simulation.actors.retrying_client_call import CallOutcome, ClientCall
+from glassraft.simulation.checks.attempt_invariants import PROCESS_LOST_REASON, SHUTDOWN_REASON, Claim
 
 if TYPE_CHECKING:
     from glassraft.simulation.random_world import RandomWorld
@@ -39,12 +41,32 @@ MAX_BUFFER_WAIT_S = 0.1
 CRASH_WITH_BUFFER_PROBABILITY = 0.15
 """Probability that a worker crashes right after filling its buffer, which a randomly timed fault would rarely hit."""
 
+IMMEDIATE_CLAIM_PROBABILITY = 0.3
+"""Probability that a claim does not wait and records starts, although it has no completions to carry."""
+POSTPONE_PROBABILITY = 0.05
+SHUTDOWN_PROBABILITY = 0.03
+POISON_JOB_PROBABILITY = 0.06
+"""Probability that a job kills its worker or a shared process whenever it starts during a fault phase."""
+
 MAX_LEASE_OVERRUN_S = 4.0
 """Maximum seconds for which a stalled worker runs past its job lease, and then reports with a possibly stale token."""
 
 PRUNED_ID_RANGE_LIMIT_DOTTED_NAME = "jobqueue.machine.retention.prunable_job_id_ranges.MAX_ID_RANGE_LENGTH"
 BULK_JOB_COMPLETION_PROBABILITY = 0.7
 """Probability that jobs claimed together are completed in one command, in runs that test storing IDs as ranges."""
+
+
+def must_record_start(claim: Claim) -> bool:
+    """Return whether the lease must be extended before the task is called."""
+    return (claim.job.is_on_last_attempt or claim.job.is_suspect) and not claim.job.is_start_recorded
+
+
+def report_interruption(claim: Claim, *, is_lost: bool) -> tuple[str, list[Any]]:
+    """Return the command for a task that was lost or shut down, and the fields of its item that follow the token."""
+    reason = PROCESS_LOST_REASON if is_lost else SHUTDOWN_REASON
+    if claim.max_attempts == 1 or (is_lost and claim.job.is_suspect):
+        return "Fail", [reason, "", True]
+    return "Release", [0, reason, False, False, False, is_lost]
 
 
 class Worker:
@@ -70,6 +92,11 @@ class Worker:
         self._prefetches = prefetches
         self._buffer: set[tuple[str, int]] = set()
         """The prefetched jobs that have been neither started nor released, as (job ID, token)."""
+        self._claims = world.queue_checks.attempt_checks.claims
+        self._started_tokens: dict[str, int] = {}
+        self._is_claiming = False
+        self._completed: list[tuple[str, int]] = []
+        """The attempts that have succeeded since the last claim returned. The next claim reports them."""
         self._lease_ms = random.choice(JOB_LEASE_CHOICES_MS)
         self._request_jobs()
 
@@ -93,19 +120,31 @@ class Worker:
                 self._random.choice(PREFETCH_BYTES_CHOICES),
             )
             count = 0 if prefetch and self._random.random() < BUFFER_ONLY_CLAIM_PROBABILITY else count
+        completed, self._completed, self._is_claiming = self._completed, [], True
+        start = self._prefetches and (bool(completed) or self._random.random() < IMMEDIATE_CLAIM_PROBABILITY)
+        wait_s = LONG_POLL_TIMEOUT_S if count and not start else 0.0
         arguments = commands.check_claim_jobs_command(
-            self.name, self._queues, count, self._lease_ms, prefetch, prefetch_bytes
+            self.name, self._queues, count, self._lease_ms, prefetch, prefetch_bytes, start=start
         )
         number, command = session.make_numbered_request_factory("Take", arguments)
+        called_at, reported = self._world.time.now, Completion()
+        report = CommandRequest("Complete", self._encode_completions(completed), reported) if completed else None
 
         def make_input(node: "Node", completion: Any) -> JobClaimRequest:
-            until = node.clock.monotonic() + (LONG_POLL_TIMEOUT_S if count else 0.0)
+            take, until = command(node, completion), node.clock.monotonic() + wait_s
             return JobClaimRequest(
-                command(node, completion), tuple(self._queues), count, until, known_tasks=self._supported_tasks
+                take, tuple(self._queues), count, until, known_tasks=self._supported_tasks, report=report
             )
 
-        done = partial(self._on_job_request_done, session, number, count, self._world.time.now)
-        ClientCall(self._world, self._known_nodes, make_input, done, wait_s=LONG_POLL_TIMEOUT_S)
+        def on_done(outcome: CallOutcome) -> None:
+            self._is_claiming = False
+            response = reported.result.outcome.response if isinstance(reported.result, CommandApplied) else None
+            self._world.coverage.record_hit("completions_carried_by_a_claim", response is not None)
+            completion = CallOutcome(response, in_doubt=response is None, was_retried=outcome.was_retried)
+            self._on_command_for_jobs_done("Complete", completed, called_at, completion)
+            self._on_job_request_done(session, number, wait_s, called_at, outcome)
+
+        ClientCall(self._world, self._known_nodes, make_input, on_done, wait_s=LONG_POLL_TIMEOUT_S)
 
     def _supported_tasks(self) -> SupportedTasks | None:
         """Return the tasks that this worker has declared to the leader, or None if it supports every task."""
@@ -113,21 +152,24 @@ class Worker:
         return None if tasks is None else SupportedTasks(tasks, lambda queue: None)
 
     def _on_job_request_done(
-        self, session: Session, number: int, count: int, called_at: float, outcome: CallOutcome
+        self, session: Session, number: int, wait_s: float, called_at: float, outcome: CallOutcome
     ) -> None:
         session.finish_command(number, was_answered=outcome.value is not None)
         if session.is_unusable or outcome.rejection is not None:
             self._session = Session(self._random)
         self._world.history.record_job_claim(self.name, called_at, (session.id, number), self._lease_ms, outcome)
+        jobs = outcome.value["jobs"] if outcome.value else []
         if self.is_dead:
+            for job, token in jobs if wait_s else ():
+                self._claims[job, token].is_abandoned = True
+                self._world.coverage.record_hit("claimed_by_a_dead_worker")
             return
-        if count and outcome.value is None and outcome.rejection is None and not outcome.in_doubt:
+        if wait_s and outcome.value is None and outcome.rejection is None and not outcome.in_doubt:
             world = self._world
             fault_free_since = world.fault_free_since if world.is_fault_free else float("inf")
             world.queue_checks.check_no_ready_job_was_overlooked(
                 self.name, self._queues, world.time.now, fault_free_since
             )
-        jobs = outcome.value["jobs"] if outcome.value else []
         if outcome.value and (extra_count := outcome.value.get("prefetched")):
             self._add_to_buffer([(job, token) for job, token in jobs[-extra_count:]])
             jobs = jobs[:-extra_count]
@@ -166,13 +208,20 @@ class Worker:
         unstarted = [each for each in jobs if each in self._buffer]
         if unstarted and not self.is_dead:
             self._buffer.difference_update(unstarted)
-            items = [[job, token, 0, "not started", False, False, True] for job, token in unstarted]
-            self._send_command_for_jobs("Release", commands.check_release_jobs_command(items), unstarted)
+            self._undo_claims(unstarted)
+
+    def _undo_claims(self, jobs: Sequence[tuple[str, int]], delay_ms: int = 0) -> None:
+        items = [[job, token, delay_ms, "not started", False, False, True] for job, token in jobs]
+        self._send_command_for_jobs("Release", commands.check_release_jobs_command(items), jobs)
 
     # Running jobs
 
     def _start_claimed_job(self, job: str, token: int) -> None:
-        if not self._prefetches or not self._world.queue_checks.prefetch_checks.is_last_attempt(job, token):
+        if not self._prefetches:
+            return self._start_job(job, token)
+        if self._random.random() < POSTPONE_PROBABILITY and not self._world.is_fault_free:
+            return self._undo_claims([(job, token)], self._random.choice((0, 250)))
+        if not must_record_start(self._claims[job, token]):
             return self._begin_attempt(job, token)
 
         def start_if_extended(outcome: CallOutcome) -> None:
@@ -183,27 +232,52 @@ class Worker:
         return self._send_job_command("Extend", arguments, job, token, token, start_if_extended)
 
     def _begin_attempt(self, job: str, token: int) -> None:
-        if self._prefetches:  # The other workers do not protect last attempts.
-            self._world.queue_checks.prefetch_checks.on_attempt_started(job, token)
+        world = self._world
+        world.queue_checks.attempt_checks.on_task_started(job, token)
+        self._started_tokens[job] = token
         self._start_job(job, token)
+        if world.is_fault_free:
+            return
+        if Random(job).random() < POISON_JOB_PROBABILITY:
+            world.coverage.record_hit("poison_jobs_started")
+            world.call_later(0.0, self._random.choice((self._crash, partial(self._interrupt_jobs, is_lost=True))))
+        elif self._random.random() < SHUTDOWN_PROBABILITY:
+            world.call_later(0.0, partial(self._interrupt_jobs, is_lost=False))
+
+    def _interrupt_jobs(self, *, is_lost: bool) -> None:
+        """Report all running jobs as lost with their shared process or as interrupted by a shutdown, and exit."""
+        for job in () if self.is_dead else sorted(self.held_jobs):
+            self._world.coverage.record_hit("attempts_interrupted")
+            token = self._started_tokens[job]
+            op, fields = report_interruption(self._claims[job, token], is_lost=is_lost)
+            encode = commands.check_fail_jobs_command if op == "Fail" else commands.check_release_jobs_command
+            argument = (token, True) if op == "Fail" else token
+            self._send_job_command(op, encode([[job, token, *fields]]), job, token, argument)
+        self.held_jobs.clear()
+        self._release_buffered_jobs(sorted(self._buffer))
+        self._crash()
 
     def _complete_jobs_together(self, jobs: Sequence[tuple[str, int]]) -> None:
         if not self.is_dead:
-            arguments = commands.check_complete_jobs_command([[job, token, self.name] for job, token in jobs])
-            self._send_command_for_jobs("Complete", arguments, jobs)
+            self._send_command_for_jobs("Complete", self._encode_completions(jobs), jobs)
+
+    def _encode_completions(self, jobs: Sequence[tuple[str, int]]) -> str:
+        run_ms = [self._random.randrange(300) for _ in jobs]
+        return commands.check_complete_jobs_command([[job, token, self.name] for job, token in jobs], run_ms=run_ms)
 
     def _send_command_for_jobs(self, op: str, arguments: str, jobs: Sequence[tuple[str, int]]) -> None:
         """Complete or release several jobs with one command, and record the result of each separately."""
-        called_at = self._world.time.now
-
-        def on_done(outcome: CallOutcome) -> None:
-            for position, (job, token) in enumerate(jobs):
-                own = outcome.value and {"jobs": [outcome.value["jobs"][position]]}
-                self._on_job_command_done(op, job, token, token, called_at, replace(outcome, value=own))
-
+        on_done = partial(self._on_command_for_jobs_done, op, jobs, self._world.time.now)
         ClientCall(
             self._world, self._known_nodes, lambda _, completion: CommandRequest(op, arguments, completion), on_done
         )
+
+    def _on_command_for_jobs_done(
+        self, op: str, jobs: Sequence[tuple[str, int]], called_at: float, outcome: CallOutcome
+    ) -> None:
+        for position, (job, token) in enumerate(jobs):
+            own = outcome.value and {"jobs": [outcome.value["jobs"][position]]}
+            self._on_job_command_done(op, job, token, token, called_at, replace(outcome, value=own))
 
     def _start_job(self, job: str, token: int) -> None:
         self.held_jobs.add(job)
@@ -239,9 +313,10 @@ class Worker:
         self.held_jobs.discard(job)
         roll = self._random.random()
         if roll < 0.75 or self._world.is_fault_free:
-            self._send_job_command(
-                "Complete", commands.check_complete_jobs_command([[job, token, self.name]]), job, token, token
-            )
+            if self._prefetches and not self._is_claiming:
+                self._completed.append((job, token))
+            else:
+                self._complete_jobs_together([(job, token)])
         elif roll < 0.9:
             retry = roll < 0.88
             arguments = commands.check_fail_jobs_command([[job, token, "it went wrong", "", retry]])

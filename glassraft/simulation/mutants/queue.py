@@ -135,6 +135,22 @@ class StartsJobsPastTheirDeadline(QueueRules):
         return False
 
 
+@register_mutant(GUARANTEES_DOC_PAGE, "Starts are bounded")
+class ExpiryUsesNoAttempt(QueueRules):
+    """Mutant that never counts an expired lease as a failure, so a job can kill its workers without end."""
+
+    def expiry_counts_as_failure(self, *, is_start_recorded: bool) -> bool:
+        return False
+
+
+@register_mutant(GUARANTEES_DOC_PAGE, "Starts are bounded")
+class LostJobNotSuspect(QueueRules):
+    """Mutant that does not mark a lost job as suspect, so its later starts can remain uncounted too."""
+
+    def loss_makes_job_suspect(self) -> bool:
+        return False
+
+
 # Keys
 
 

@@ -9,7 +9,8 @@ from typing import Any, Final
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.jobqueue.machine import store
-from glassraft.jobqueue.machine.jobs import attempts
+from glassraft.jobqueue.machine.dispatch import prefetch
+from glassraft.jobqueue.machine.jobs import attempts, releases
 from glassraft.jobqueue.machine.workflows import dependencies
 from glassraft.jobqueue.states import (
     CANCELLED,
@@ -52,7 +53,7 @@ class JobExecutionModel(JobSubmissionModel):
     def claim_jobs(self, arguments: Mapping[str, Any], actual_jobs: Sequence[Job]) -> list[Job]:
         """Lease ready jobs to a worker. If the order is unspecified, follow the real queue's `actual_jobs`."""
         count, chosen = arguments["count"], arguments.get("chosen")
-        limit = count if chosen is None else count + arguments.get("prefetch", 0)
+        limit = count + arguments.get("prefetch", 0)
         selected: list[Job] = []
         for queue in arguments["queues"]:
             actual_in_queue = [job for job in actual_jobs if job.queue == queue]
@@ -61,29 +62,21 @@ class JobExecutionModel(JobSubmissionModel):
         while len(jobs) > 1 and sum(job.argument_size_bytes for job in jobs) > attempts.MAX_CLAIM_RESPONSE_BYTES:
             jobs.pop()
         if "prefetch" in arguments and len(jobs) == count:
-            following = self._jobs_after(jobs, arguments["queues"]) if chosen is None else selected[count:]
+            # If the order of tenants is unspecified, so is the first job that must not wait in a buffer.
+            has_tenants = any(map(self.limits.has_tenant_fairness_or_limits, arguments["queues"]))
+            following = selected[count : len(actual_jobs) if has_tenants else limit]
             jobs += self._select_extra_jobs(jobs, following, arguments)
         self.limits.record_job_starts(jobs, self.index, self.now_ms)
         for job in jobs:
-            job.token, job.attempt, job.extended = self.index, job.attempt + 1, False
+            job.token, job.attempt = self.index, job.attempt + 1
+            job.extended = "start" in arguments and job.is_on_last_attempt and not job.is_suspect
+            self.coverage_counts["starts_recorded_by_a_claim"] += job.extended
             job.claimed_ms = self.now_ms
             job.set_state(RUNNING)
             grace_ms = attempts.TIMEOUT_GRACE_MS
             job.lease_cap_ms = self.lease_clock_now_ms + job.timeout_ms + grace_ms if job.timeout_ms else None
             job.lease_until_ms = self._lease_expiry_ms(job, arguments["lease_ms"])
         return jobs
-
-    def _jobs_after(self, granted: Sequence[Job], queues: Sequence[str]) -> list[Job]:
-        """Return the ready jobs that follow `granted`, from the queues whose own limits allow another start."""
-        following = []
-        for queue in () if self.cluster_settings.paused else queues:
-            running = self.count_running_by_tenant(queue).total()
-            if self.limits.count_startable_jobs(queue, running, self.now_ms) > sum(
-                job.queue == queue for job in granted
-            ):
-                ready = [job for job in self.jobs.values() if (job.queue, job.state) == (queue, READY)]
-                following += sorted(set(ready) - set(granted), key=lambda job: (-job.priority, job.number))
-        return following
 
     def _select_extra_jobs(
         self, granted: Sequence[Job], following: Sequence[Job], arguments: Mapping[str, Any]
@@ -92,7 +85,7 @@ class JobExecutionModel(JobSubmissionModel):
         room = attempts.MAX_CLAIM_RESPONSE_BYTES - sum(job.argument_size_bytes for job in granted)
         room = min(room, arguments["prefetch_bytes"])
         extra = []
-        for job in following[: arguments["prefetch"]]:
+        for job in following:
             room -= job.argument_size_bytes
             if room < 0 or self.reason_not_to_prefetch(job):
                 self.coverage_counts["prefetches_cut_by_size" if room < 0 else "prefetches_cut_by_a_job"] += 1
@@ -104,9 +97,9 @@ class JobExecutionModel(JobSubmissionModel):
     def reason_not_to_prefetch(self, job: Job) -> str:
         """Return why a job must not wait in a worker's buffer, or "" if it may."""
         reasons = {
-            "whose queue has limits or fairness": self.limits.has_limits_or_fairness(job.queue),
-            "which has a key": job.uniqueness_key is not None,
-            "which has a deadline": job.deadline_ms is not None,
+            "which is under a concurrency limit": self.limits.has_concurrency_limit(job),
+            "whose deadline is near": self.would_miss_deadline(job, prefetch.DEADLINE_MARGIN_MS),
+            "which is suspect": job.is_suspect,
             "which is on its last attempt": job.is_on_last_attempt,
             "whose previous lease expired before it started": job.unextended_leases > 0,
             "which was released": job.releases > 0,
@@ -220,22 +213,23 @@ class JobExecutionModel(JobSubmissionModel):
         is_unknown: bool = False,
         cancels: bool = False,
         never_started: bool = False,
+        is_lost: bool = False,
     ) -> str:
         """End an attempt without a failure, because the worker lacks the task, cancels the job or cannot continue."""
         job = self.jobs.get(ids.parse_job_id(job_id))
         if job is None or not self.is_fencing_token_valid(job, token):
             return self._repeated_request_result("released", job, token)
-        is_plain = job.deadline_ms is None and job.unknown_task_since_ms is None and not job.cancel_requested
-        if never_started and is_plain and not job.extended and not job.is_superseded:
+        job.is_suspect |= is_lost
+        job.attempt -= never_started
+        if never_started and not (job.cancel_requested or job.is_superseded or self.would_miss_deadline(job)):
             self.coverage_counts["released_from_a_buffer"] += 1
-            job.set_state(READY, "released")
-            return READY
-        if is_unknown:
-            self.limits.refund_job_start(job, self.now_ms)
+            job.ready_at_ms = self.now_ms + delay_ms if delay_ms else job.ready_at_ms
+            job.set_state(SCHEDULED if delay_ms else READY, "released")
+            return job.state
         job.releases += 1
         job.unextended_leases = 0
         since_ms = (job.unknown_task_since_ms or self.now_ms) if is_unknown else None
-        is_given_up = job.releases >= attempts.MAX_RELEASES_BEFORE_JOB_DIES
+        is_given_up = job.releases >= releases.MAX_RELEASES_BEFORE_JOB_DIES
         if since_ms is not None:
             is_given_up = self.now_ms - since_ms >= self.cluster_settings.unknown_task_for_ms
         state = SCHEDULED if delay_ms else READY
@@ -261,6 +255,7 @@ class JobExecutionModel(JobSubmissionModel):
 
     def expire_lease(self, job: Job) -> None:
         self.coverage_counts["leases_expired"] += 1
+        job.is_suspect = True
         is_at_cap = job.lease_until_ms == job.lease_cap_ms
         self.coverage_counts["graces_over" if job.cancel_requested else "timed_out"] += is_at_cap
         if job.cancel_requested:
@@ -373,7 +368,7 @@ class JobExecutionModel(JobSubmissionModel):
             self.key_holders[queue_key] = (job.number, None)
         job.ready_at_ms, job.max_failures = self.now_ms, attempts or job.max_attempts
         job.failures = job.unextended_leases = job.releases = 0
-        job.cancel_requested, job.revives_dependents = False, dependents
+        job.cancel_requested, job.is_suspect, job.revives_dependents = False, False, dependents
         for dependency in job.dependencies:
             job.dependencies[dependency] = self._dependency_status_on_retry(job, dependency)
             self.active_dependencies.add((dependency, job.number))

@@ -41,6 +41,8 @@ class Job:
     lease_until_ms: int = 0
     lease_cap_ms: int | None = None
     extended: bool = False
+    """Whether the start of the latest attempt is on record, by an extension of its lease or by its claim."""
+    is_suspect: bool = False
     cancel_requested: bool = False
     unknown_task_since_ms: int | None = None
     revives_dependents: bool = False

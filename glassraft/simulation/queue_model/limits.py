@@ -35,11 +35,11 @@ class TokenBucket:
         refill = (now_ms - self.at_ms) * self.starts * BUCKET_UNITS_PER_TOKEN // self.per_ms
         return min(self.starts * BUCKET_UNITS_PER_TOKEN, self.tokens + refill)
 
-    def level_after_refund(self, claimed_ms: int) -> int:
-        """Return the level at `at_ms` with one token returned, less what has flowed in since that token was taken."""
+    def level_after_refund(self, claimed_ms: int, jobs: int) -> int:
+        """Return the level at `at_ms` with a token per job returned, less what has flowed in since their claim."""
         capacity = self.starts * BUCKET_UNITS_PER_TOKEN
         refill = math.ceil(Fraction((self.at_ms - claimed_ms) * capacity, self.per_ms))
-        return min(capacity, self.tokens + max(0, BUCKET_UNITS_PER_TOKEN - refill))
+        return min(capacity, self.tokens + max(0, jobs * BUCKET_UNITS_PER_TOKEN - refill))
 
 
 @dataclass
@@ -63,8 +63,10 @@ class QueueLimits:
     last_served: dict[QueueTenantKey, RoundRobinPosition] = field(default_factory=dict)
     unordered_tenants: set[QueueTenantKey] = field(default_factory=set)
     """Tenants that existed before their queue became fair, so their round-robin position is unspecified."""
-    tenant_buckets: dict[QueueTenantKey, tuple[int, int, int]] = field(default_factory=dict)
-    """Each tenant's rate-limit token bucket, as (level, time of that level, log index of the last job start)."""
+    refunded_tenants: dict[QueueTenantKey, None] = field(default_factory=dict)
+    """Tenants whose turn was refunded, in the order in which they go first."""
+    tenant_buckets: dict[QueueTenantKey, tuple[int, int]] = field(default_factory=dict)
+    """Each tenant's rate-limit token bucket, as (level, time of that level)."""
     coverage_counts: Counter[str] = field(default_factory=Counter)
 
     def update_settings(
@@ -125,10 +127,12 @@ class QueueLimits:
             names.discard(queue)
         self.max_running.pop(queue, None)
         self.rates.pop(queue, None)
+        self.rate_set_at_index.pop(queue, None)
         self.tenant_default_limits.pop(queue, None)
         tables: tuple[dict[QueueTenantKey, Any], ...] = (
             self.tenant_limit_overrides,
             self.last_served,
+            self.refunded_tenants,
             self.tenant_buckets,
         )
         for table in tables:
@@ -149,10 +153,10 @@ class QueueLimits:
         is_full = running >= self.max_running.get(queue, UNLIMITED_JOBS)
         return "held_by_max_running" if is_full else "delayed_by_a_rate"
 
-    def has_limits_or_fairness(self, queue: str) -> bool:
-        """Return True if anything other than a pause restricts or reorders the starts of a queue's jobs."""
-        is_limited = self.max_running.get(queue, UNLIMITED_JOBS) < UNLIMITED_JOBS or queue in self.rates
-        return is_limited or self.has_tenant_fairness_or_limits(queue)
+    def has_concurrency_limit(self, job: Job) -> bool:
+        """Return True if the job's queue or its tenant limits the number of running jobs."""
+        tenant_limit = self.get_tenant_limit_by_name((job.queue, job.partition), "max_running")
+        return tenant_limit is not None or self.max_running.get(job.queue, UNLIMITED_JOBS) < UNLIMITED_JOBS
 
     # Partitions
 
@@ -176,17 +180,16 @@ class QueueLimits:
         rate = self.get_tenant_limit_by_name(key, "rate")
         if rate is None:
             return None
-        since = (
-            self.rate_set_at_index[key]
-            if "rate" in self.tenant_limit_overrides.get(key, {})
-            else self.rate_set_at_index[key[0]]
-        )
-        tokens, at_ms, last = self.tenant_buckets.get(key, (0, 0, -1))
+        tokens, at_ms = self.tenant_buckets.get(key, (0, 0))
         starts, per_ms = rate
-        is_full = last < since
+        is_full = key not in self.tenant_buckets or self.last_served[key][0] < self._index_of_tenant_rate(key)
         return TokenBucket(
             starts, per_ms, starts * BUCKET_UNITS_PER_TOKEN if is_full else tokens, now_ms if is_full else at_ms
         )
+
+    def _index_of_tenant_rate(self, key: QueueTenantKey) -> int:
+        """Return the log index at which the rate limit that applies to a tenant last changed, or 0."""
+        return self.rate_set_at_index.get(key if "rate" in self.tenant_limit_overrides.get(key, {}) else key[0], 0)
 
     def count_startable_tenant_jobs(self, key: QueueTenantKey, running: int, now_ms: int) -> int:
         """Return the number of additional jobs that a tenant may start while `running` of its jobs are running."""
@@ -209,11 +212,11 @@ class QueueLimits:
 
         `candidates` are sorted by priority and then by ID. `actual_jobs` are the jobs that the real state machine
         claimed. The model accepts that choice wherever the order is unspecified. If the claim `skips_jobs` that are
-        ready, this includes the order of tenants that have never been served.
+        ready, this includes the order of tenants with the same position, such as those that were never served.
         """
         names = {job.partition for job in candidates}
         capacity = {name: self.count_startable_tenant_jobs((queue, name), running[name], now_ms) for name in names}
-        served = dict(self.last_served)
+        served = self.last_served | {key: (-1, position) for position, key in enumerate(self.refunded_tenants)}
         remaining_actual = iter(actual_jobs)
         taken: list[Job] = []
         while len(taken) < limit:
@@ -229,7 +232,8 @@ class QueueLimits:
             self.coverage_counts["turns"] += queue in self.fair and len(ordered) > 1
             acceptable = [job for job in first.values() if job not in ordered]
             if skips_jobs and queue in self.fair:
-                acceptable += [job for job in ordered if (queue, job.partition) not in served]
+                turn = served.get((queue, best.partition))
+                acceptable += [job for job in ordered if served.get((queue, job.partition)) == turn]
             if next_actual is not None and next_actual in (
                 eligible if _may_small_scans_miss_ready_jobs() else acceptable
             ):
@@ -260,22 +264,32 @@ class QueueLimits:
             key = (job.queue, job.partition)
             self.last_served[key] = (index, position)
             self.unordered_tenants.discard(key)
+            self.refunded_tenants.pop(key, None)
             partition_bucket = (
                 self.tenant_token_bucket(key, now_ms) if self.has_tenant_fairness_or_limits(job.queue) else None
             )
             if partition_bucket is not None:
-                self.tenant_buckets[key] = (partition_bucket.level_at(now_ms) - BUCKET_UNITS_PER_TOKEN, now_ms, index)
-            elif key in self.tenant_buckets:
-                self.tenant_buckets[key] = (*self.tenant_buckets[key][:2], index)
+                self.tenant_buckets[key] = (partition_bucket.level_at(now_ms) - BUCKET_UNITS_PER_TOKEN, now_ms)
 
-    def refund_job_start(self, job: Job, now_ms: int) -> None:
-        """Return the token of a claimed job to the rate limits of its queue and its tenant."""
-        if job.queue in self.rates:
-            self.rates[job.queue].tokens = self.rates[job.queue].level_after_refund(job.claimed_ms)
-        key = (job.queue, job.partition)
-        bucket = self.tenant_token_bucket(key, now_ms)
-        if bucket is not None and (level := bucket.level_after_refund(job.claimed_ms)) > bucket.tokens:
-            self.tenant_buckets[key] = (level, *self.tenant_buckets[key][1:])
+    def refund_job_starts(self, jobs: Sequence[Job], now_ms: int) -> None:
+        """Return the tokens of claimed jobs to the rate limits of their queues and tenants, one claim at a time."""
+        for (queue, _, claimed_ms), count in Counter((job.queue, job.token, job.claimed_ms) for job in jobs).items():
+            if queue in self.rates:
+                self.rates[queue].tokens = self.rates[queue].level_after_refund(claimed_ms, count)
+        tenant_claims = Counter(((job.queue, job.partition), job.token, job.claimed_ms) for job in jobs)
+        for (key, _, claimed_ms), count in tenant_claims.items():
+            bucket = self.tenant_token_bucket(key, now_ms)
+            if bucket is not None and (level := bucket.level_after_refund(claimed_ms, count)) > bucket.tokens:
+                self.tenant_buckets[key] = (level, bucket.at_ms)
+
+    def refund_turns(self, jobs: Sequence[Job], index: int) -> None:
+        """Move the jobs' tenants to the front, behind earlier refunds, unless their rates have changed since."""
+        for position, job in enumerate(jobs):
+            key = (job.queue, job.partition)
+            is_refundable = job.queue in self.fair and key not in self.refunded_tenants
+            if is_refundable and self.last_served[key][0] >= self._index_of_tenant_rate(key):
+                self.last_served[key] = (index, position)
+                self.refunded_tenants[key] = None
 
 
 def _may_small_scans_miss_ready_jobs() -> bool:

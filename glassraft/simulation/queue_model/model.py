@@ -212,6 +212,14 @@ class QueueModel(JobTimerAndCleanupModel):
 
     def apply_release(self, arguments: CommandArguments) -> ExpectedResponse:
         items = arguments["items"]
+        flags_by_job: dict[Job, Sequence[bool]] = {}
+        for job_id, token, _, _, *flags in items:
+            if (job := self.jobs.get(ids.parse_job_id(job_id))) and self.is_fencing_token_valid(job, token):
+                flags_by_job.setdefault(job, flags)
+        unknown = [job for job, flags in flags_by_job.items() if any(flags[:1])]
+        unstarted = [job for job, flags in flags_by_job.items() if any(flags[2:3])]
+        self.limits.refund_job_starts(unknown + unstarted, self.now_ms)
+        self.limits.refund_turns(unstarted, self.index)
         return {
             "jobs": [
                 _job_result_to_response(self.release_job(job, token, ms, *more[1:])) for job, token, ms, *more in items

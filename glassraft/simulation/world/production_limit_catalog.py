@@ -11,6 +11,7 @@ from typing import Any, Final, Literal
 
 from glassraft.jobqueue.machine.dispatch.queue_partition_selection import PARTITIONS_BY_PRIORITY_SQL
 from glassraft.jobqueue.machine.dispatch.queue_partitions import PARTITIONS_TO_UNTHROTTLE_SQL
+from glassraft.jobqueue.machine.jobs.attempts import would_miss_deadline
 from glassraft.jobqueue.machine.sessions import POSSIBLY_EXPIRED_SESSIONS_SQL
 from glassraft.jobqueue.machine.store import Rejection
 from glassraft.jobqueue.states import READY
@@ -300,8 +301,8 @@ OVERRIDABLE_JOB_LIMITS: Final = (
         (1,),
         "claims that skipped the maximum number of expired jobs",
         "jobqueue.machine.store:Store.next_ready_jobs",
-        check_after=lambda bound, jobs, store, queue, count: (
-            len(jobs) < count and store.counts.count_jobs(queue, READY) >= count + bound
+        check_before=lambda bound, store, queue, count: (
+            sum(would_miss_deadline(store, job) for job in store.iter_ready_jobs(queue, count + bound)) > bound
         ),
     ),
     OverridableConstant(
@@ -316,13 +317,13 @@ OVERRIDABLE_JOB_LIMITS: Final = (
         (2, 3),
         "jobs that reached the limit on lease expiries before a start",
         "jobqueue.machine.jobs.attempts:handle_expired_lease",
-        check_before=lambda bound, store, job: not job.started and job.never_started + 1 >= bound,
+        check_before=lambda bound, store, job: not job.is_start_recorded and job.never_started + 1 >= bound,
     ),
     OverridableConstant(
-        "jobqueue.machine.jobs.attempts.MAX_RELEASES_BEFORE_JOB_DIES",
+        "jobqueue.machine.jobs.releases.MAX_RELEASES_BEFORE_JOB_DIES",
         (2, 3),
         "jobs that reached the limit on releases",
-        "jobqueue.machine.jobs.attempts:_release_job",
+        "jobqueue.machine.jobs.releases:_release_job",
         check_before=lambda bound, store, job, *_, **__: job.releases + 1 >= bound,
     ),
     OverridableConstant(
@@ -600,6 +601,7 @@ NEVER_OVERRIDDEN_CONSTANTS: Final[Mapping[str, str]] = {
         jobqueue.machine.timers.TIMER_KIND_LEASE_EXPIRY jobqueue.validators jobqueue.ids jobqueue.machine.cluster_ids
         jobqueue.machine.jobs.counts jobqueue.machine.backup_restore jobqueue.machine.schema
         jobqueue.machine.dispatch.queue_limits jobqueue.machine.state_machine_versions
+        jobqueue.machine.dispatch.queue_partitions.REFUNDED_TURN_OFFSET
         raft.log.CATCH_UP_MAX_ENTRIES_MULTIPLIER raft.log.ENTRY_SIZE_AVERAGING_WINDOW
         raft.rules.MAX_CLOCK_DRIFT_FACTOR raft.extensions.transfer raft.extensions.pipelining
         replica.disk_space_monitor.GIB
@@ -611,6 +613,8 @@ NEVER_OVERRIDDEN_CONSTANTS: Final[Mapping[str, str]] = {
         storage.raft_store.SCRUB_SLICE_BYTES storage.raft_store.SCRUB_SLICE_ENTRIES""",
     "the choice between equivalent SQL statements: runs reach both": """
         jobqueue.machine.sql_write_buffer.MIN_ROWS_PER_GROUPED_UPDATE""",
+    "durations that the workload both exceeds and stays below": """
+        jobqueue.machine.dispatch.prefetch.DEADLINE_MARGIN_MS jobqueue.machine.jobs.attempts.MAX_START_DELAY_MS""",
     "defaults and allowed ranges of user options": """
         jobqueue.commands.commands.DEFAULT_PREFETCH_BYTES
         jobqueue.machine.jobs.backoff jobqueue.commands.cluster_settings

@@ -17,7 +17,7 @@ from glassraft.jobqueue.commands import cluster_settings, commands, schedule_opt
 from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
 from glassraft.jobqueue.commands.job_filters import JOB_STATES_BY_BULK_OPERATION
 from glassraft.jobqueue.machine import schedules, timers
-from glassraft.jobqueue.machine.jobs import attempts, bulk_operations, counts, history
+from glassraft.jobqueue.machine.jobs import attempts, bulk_operations, counts, history, releases
 from glassraft.jobqueue.machine.retention import pruning
 from glassraft.jobqueue.machine.workflows import dependencies, job_batches
 from glassraft.jobqueue.states import RUNNING
@@ -108,7 +108,7 @@ sessions = st.sampled_from(["", "aaaa", "bbbb"])
 REDUCED_LIMITS: list[tuple[Any, str, Any]] = [
     (timers, "MAX_TIMERS_PER_COMMAND", 3),
     (attempts, "MAX_CONSECUTIVE_UNRENEWED_LEASES", 3),
-    (attempts, "MAX_RELEASES_BEFORE_JOB_DIES", 4),
+    (releases, "MAX_RELEASES_BEFORE_JOB_DIES", 4),
     (attempts, "MAX_CLAIM_RESPONSE_BYTES", 50),
     (history, "MAX_JOB_HISTORY", 8),
     (dependencies, "MAX_DEPENDENCY_CHANGES_PER_COMMAND", 4),
@@ -207,7 +207,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
     def submit_debounced(self, items: list[dict[str, Any]], claims: bool) -> None:
         self.queue.command("Submit", commands.check_submit_jobs_command(items))
         if claims:
-            self.take(QUEUES, 4, 5_000, "", False, 0)
+            self.take(QUEUES, 4, 5_000, "", False, 0, False)
 
     @rule(name=st.sampled_from(BATCHES), count=st.integers(1, 4), delay_ms=st.sampled_from([0, 40_000]))
     def run_map(self, name: str, count: int, delay_ms: int) -> None:
@@ -226,17 +226,21 @@ class QueueAgainstModel(RuleBasedStateMachine):
         session=sessions,
         again=st.booleans(),
         prefetch=st.sampled_from([0, 0, 1, 5]),
+        start=st.booleans(),
     )
-    def take(self, queues: list[str], count: int, lease_ms: int, session: str, again: bool, prefetch: int) -> None:
-        arguments = commands.check_claim_jobs_command("w", queues, count, lease_ms, prefetch)
+    def take(
+        self, queues: list[str], count: int, lease_ms: int, session: str, again: bool, prefetch: int, start: bool
+    ) -> None:
+        arguments = commands.check_claim_jobs_command("w", queues, count, lease_ms, prefetch, start=start)
         outcome = self.run_in_session("Take", arguments, session, again, 0)
         self.leased += [(id, token) for id, token in (outcome.response or {}).get("jobs", ())]
 
     @precondition(lambda self: self.leased)
-    @rule(data=st.data())
-    def release_from_buffer(self, data: st.DataObject) -> None:
+    @rule(data=st.data(), delay_ms=st.sampled_from([0, 0, 1_000]))
+    def release_as_unstarted_or_lost(self, data: st.DataObject, delay_ms: int) -> None:
         picked = data.draw(st.lists(st.sampled_from(self.leased), min_size=1, max_size=3))
-        items = [[*each, 0, "", False, False, True] for each in picked]
+        flags = st.sampled_from([[True], [True], [False, True]])
+        items = [[*each, delay_ms, "", False, False, *data.draw(flags)] for each in picked]
         self.queue.command("Release", commands.check_release_jobs_command(items))
 
     @precondition(lambda self: self.leased)
@@ -427,6 +431,12 @@ class QueueAgainstModel(RuleBasedStateMachine):
         assert counted == {state: states.count(state) for state in counted}
         tagged = {(tag, number) for number, job in self.model.jobs.items() for tag in job.tags}
         assert set(self.rows("SELECT tag, id FROM tags")) == tagged
+
+    @invariant()
+    def marks_agree(self) -> None:
+        for number, row in self.queue.machine.find_jobs_by_ids(list(self.model.jobs)).items():
+            job = self.model.jobs[number]
+            assert (row.is_suspect, row.is_start_recorded) == (job.is_suspect, job.extended)
 
     @invariant()
     def histories_agree(self) -> None:

@@ -142,6 +142,14 @@ class PartitionsAgainstModel(RuleBasedStateMachine):
         self.leased.remove((id, token))
         self.queue.release(id, token, task_is_unknown=True)
 
+    @rule(count=st.integers(0, 2), started=st.integers(0, 3), ms=elapsed_times)
+    def prefetch_and_release(self, count: int, started: int, ms: int) -> None:
+        claimed = self.queue.execute_items("Take", commands.check_claim_jobs_command("w", QUEUES, count, 30_000, 4))
+        self.leased += [(id, token) for id, token in claimed[:started]]
+        if items := [[*each, 0, "", False, False, True] for each in claimed[started:]]:
+            self.queue.pass_time(ms)
+            self.queue.command("Release", commands.check_release_jobs_command(items))
+
     @precondition(lambda self: self.model.jobs)
     @rule(data=st.data(), changes=st.sampled_from([{"priority": 2}, {"priority": -2}, {"queue": "r"}]))
     def update(self, data: st.DataObject, changes: dict[str, Any]) -> None:

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import closing
+from random import Random
 from typing import Any
 
 import pytest
@@ -10,8 +11,8 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import canonical, parse
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.machine.jobs import attempts
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
+from glassraft.jobqueue.machine.jobs import attempts, releases
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V4
 from tests.jobqueue.machine.model_driver import ModelDriver
 from tests.support.queue_driver import SESSION, QueueDriver, new_queue
 
@@ -38,8 +39,8 @@ def submit(queue: QueueDriver, count: int, /, **options: Any) -> list[str]:
     return queue.submit_many([{"task": "task", **options}] * count)
 
 
-def release_unstarted(queue: QueueDriver, *jobs: str) -> list[str]:
-    items = [[job, queue.get(job)["token"], 0, "no free slot", False, False, True] for job in jobs]
+def release_unstarted(queue: QueueDriver, *jobs: str, delay_ms: int = 0) -> list[str]:
+    items = [[job, queue.get(job)["token"], delay_ms, "no free slot", False, False, True] for job in jobs]
     return [each["state"] for each in queue.execute_items("Release", commands.check_release_jobs_command(items))]
 
 
@@ -52,7 +53,7 @@ def test_extra_jobs_continue_the_order_of_priorities_and_queues(queue: QueueDriv
     assert take(queue, 0, 3, ["a", "b"]) == ([], later[2:])
 
 
-@pytest.mark.parametrize("options", [{"key": "k"}, {"start_within_ms": 60_000}, {"max_attempts": 1}], ids=str)
+@pytest.mark.parametrize("options", [{"start_within_ms": 5_000}, {"max_attempts": 1}], ids=str)
 def test_extra_jobs_end_at_job_that_must_not_wait(queue: QueueDriver, options: dict[str, Any]) -> None:
     first, second = submit(queue, 2)
     special, last = queue.submit(**options), queue.submit()
@@ -84,18 +85,9 @@ def test_job_is_not_prefetched_after_an_ordinary_release(queue: QueueDriver) -> 
 
 
 @pytest.mark.parametrize(
-    "settings",
-    [
-        {"max_running": 10},
-        {"rate": [10, 1_000]},
-        {"fair": True},
-        {"partition_max_running": 10},
-        {"partition_rate": [10, 1_000]},
-        {"partitions": {"ada": {"max_running": 1}}},
-    ],
-    ids=str,
+    "settings", [{"max_running": 10}, {"partition_max_running": 10}, {"partitions": {"": {"max_running": 10}}}], ids=str
 )
-def test_restricted_queue_is_neither_prefetched_nor_overtaken(queue: QueueDriver, settings: dict[str, Any]) -> None:
+def test_limited_queue_is_neither_prefetched_nor_overtaken(queue: QueueDriver, settings: dict[str, Any]) -> None:
     queue.set_queue("a", **settings)
     restricted, plain = submit(queue, 2, queue="a"), submit(queue, 2, queue="b")
     assert take(queue, 1, 5, ["a", "b"]) == (restricted[:1], [])
@@ -124,7 +116,7 @@ def test_take_stops_reading_at_first_job_that_must_not_wait(queue: QueueDriver) 
 
 
 def test_jobs_chosen_by_leader_follow_the_same_rules(queue: QueueDriver) -> None:
-    _, first, second, *rest = [*submit(queue, 3), queue.submit(key="k"), queue.submit()]
+    _, first, second, *rest = [*submit(queue, 3), queue.submit(max_attempts=1), queue.submit()]
     chosen = [ids.parse_job_id(job) for job in (first, second, *rest)]
     response = queue.execute("Take", commands.add_chosen_jobs_to_claim_command(encode_take(1, 3), chosen))
     assert ([job for job, _ in response["jobs"]], response["prefetched"]) == ([first, second], 1)
@@ -151,13 +143,38 @@ def test_version_3_ignores_prefetch_and_never_started() -> None:
         assert queue.get(job)["releases"] == 1
 
 
+@pytest.mark.parametrize(
+    ("settings", "options"),
+    [
+        ({"paused": False}, {"key": "k"}),
+        ({"paused": False}, {"start_within_ms": 5_001}),
+        ({"rate": [10, 1_000]}, {}),
+        ({"fair": True}, {}),
+        ({"partition_rate": [10, 1_000]}, {}),
+        ({"partitions": {"ada": {"max_running": 1}}}, {"partition": "bob"}),
+    ],
+    ids=str,
+)
+def test_job_is_prefetched_only_from_version_5(
+    queue: QueueDriver, settings: dict[str, Any], options: dict[str, Any]
+) -> None:
+    with new_queue() as older:
+        older.connection.execute("UPDATE applied SET machine_version = ?", (STATE_MACHINE_V4,))
+        older.restart()
+        for each in (older, queue):
+            each.set_queue(**settings)
+            job = each.submit(**options)
+            assert each.machine.may_prefetch_next_job(["default"]) == (each is queue)
+            assert take(each, 0, 1) == ([], [job] if each is queue else [])
+
+
 # Releasing
 
 
 def test_job_released_from_buffers_is_unchanged_and_never_dies(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(attempts, "MAX_RELEASES_BEFORE_JOB_DIES", 2)
+    monkeypatch.setattr(releases, "MAX_RELEASES_BEFORE_JOB_DIES", 2)
     jobs = submit(queue, 2)
     before = queue.get(jobs[0])
     for _ in range(3):
@@ -165,17 +182,156 @@ def test_job_released_from_buffers_is_unchanged_and_never_dies(
         queue.pass_time(100)
         assert release_unstarted(queue, *jobs) == ["ready", "ready"]
     after = queue.get(jobs[0])
-    assert all(after.get(key) == before.get(key) for key in ("releases", "failures", "error", "at_ms"))
+    assert all(after.get(key) == before.get(key) for key in ("attempt", "releases", "failures", "error", "at_ms"))
     assert after["history"][-1]["error"] == "no free slot"
 
 
-def test_release_from_buffer_honours_cancellation_and_start(queue: QueueDriver) -> None:
+def test_release_from_buffer_honours_cancellation_and_undoes_recorded_start(queue: QueueDriver) -> None:
     cancelled, started, waiting = submit(queue, 3)
     take(queue, 0, 3)
     queue.cancel(cancelled)
     queue.extend(started, queue.get(started)["token"])
     assert release_unstarted(queue, cancelled, started, waiting, waiting) == ["cancelled", "ready", "ready", "ready"]
-    assert [queue.get(job)["releases"] for job in (started, waiting)] == [1, 0]
+    assert [queue.get(job)["releases"] for job in (started, waiting)] == [0, 0]
+    assert [queue.get(job)["attempt"] for job in (cancelled, started, waiting)] == [0, 0, 0]
+
+
+def test_claim_undone_with_delay_schedules_job_and_keeps_attempt_number(queue: QueueDriver) -> None:
+    job = queue.submit(backoff={"delays_ms": [0]})
+    queue.fail(*queue.take_one())
+    queue.take_one()
+    assert release_unstarted(queue, job, delay_ms=250) == ["scheduled"]
+    queue.pass_time(249)
+    assert queue.take() == []
+    queue.pass_time(1)
+    queue.take_one()
+    assert (queue.get(job)["attempt"], queue.get(job)["releases"]) == (2, 0)
+
+
+# Keys and deadlines
+
+
+@pytest.mark.parametrize("on_conflict", ["replace", "debounce"])
+def test_job_released_from_buffer_can_be_replaced(queue: QueueDriver, on_conflict: str) -> None:
+    job = queue.submit(key="k", args=["old"])
+    assert take(queue, 0, 1) == ([], [job])
+    release_unstarted(queue, job)
+    assert queue.submit(key="k", args=["new"], on_conflict=on_conflict) == job
+    assert queue.get(job)["args"] == ["new"]
+
+
+@pytest.mark.parametrize("starts", [True, False])
+def test_debounced_job_waits_for_buffered_job_and_runs_last(queue: QueueDriver, starts: bool) -> None:
+    old = queue.submit(key="k", on_conflict="debounce")
+    take(queue, 0, 1)
+    new = queue.submit(key="k", on_conflict="debounce")
+    assert queue.take() == []
+    if starts:
+        queue.complete(old, queue.get(old)["token"])
+    else:
+        release_unstarted(queue, old)
+    queue.run_due_timers()
+    assert take(queue, 2, 0) == ([new], [])
+    assert queue.state(old) == ("succeeded" if starts else "cancelled")
+
+
+@pytest.mark.parametrize(("held_ms", "delay_ms"), [(100, 0), (100, 9_000), (6_000, 0)])
+def test_deadline_applies_to_job_released_from_buffer(queue: QueueDriver, held_ms: int, delay_ms: int) -> None:
+    job = queue.submit(start_within_ms=6_000)
+    assert take(queue, 0, 1) == ([], [job])
+    queue.tick(held_ms)
+    release_unstarted(queue, job, delay_ms=delay_ms)
+    queue.tick(6_000 - held_ms)
+    expected = {"state": "cancelled", "attempt": 0, "error": attempts.MISSED_DEADLINE_MESSAGE}
+    assert queue.get(job).items() >= expected.items()
+
+
+# Rates and turns
+
+
+@pytest.mark.parametrize("limit", ["rate", "partition_rate"])
+@pytest.mark.parametrize("fair", [True, False])
+def test_extra_jobs_are_charged_to_rate_and_refunded_once(queue: QueueDriver, limit: str, fair: bool) -> None:
+    queue.set_queue(fair=fair, **{limit: [4, 60_000]})
+    jobs = submit(queue, 9, partition="ada")
+    assert take(queue, 1, 9) == (jobs[:1], jobs[1:4])
+    queue.pass_time(100)
+    release_unstarted(queue, *jobs[2:4], jobs[3])
+    assert take(queue, 9, 0) == (jobs[2:4], [])
+
+
+@pytest.mark.parametrize("limit", ["rate", "partition_rate"])
+@pytest.mark.parametrize("seed", range(3))
+def test_refunds_never_let_starts_exceed_rate(queue: QueueDriver, limit: str, seed: int) -> None:
+    random, claimed_ms = Random(seed), {}
+    queue.set_queue(fair=True, **{limit: [5, 1_000]})
+    submit(queue, 100, partition="ada")
+    for _ in range(80):
+        queue.pass_time(random.choice((0, 0, 50, 200, 900)))
+        claimed_ms |= dict.fromkeys(take(queue, 0, random.randint(1, 6))[1], queue.now_ms)
+        if unstarted := [job for job in list(claimed_ms)[-8:] if random.random() < 0.08]:
+            release_unstarted(queue, *unstarted)
+            claimed_ms = {job: ms for job, ms in claimed_ms.items() if job not in unstarted}
+    times = sorted(claimed_ms.values())
+    assert len(times) > 20
+    for first, first_ms in enumerate(times):
+        assert all(starts <= 5 + (ms - first_ms) / 200 for starts, ms in enumerate(times[first:], 1))
+
+
+@pytest.mark.parametrize("started", range(1, 6))
+@pytest.mark.parametrize("rate", [None, [100, 1_000]])
+def test_release_from_buffer_restores_round_robin_order(queue: QueueDriver, started: int, rate: Any) -> None:
+    queue.set_queue(fair=True, partition_rate=rate)
+    tenants = [submit(queue, 3, partition=name) for name in ("ada", "bob", "eve")]
+    order = [job for turn in zip(*tenants, strict=True) for job in turn]
+    assert take(queue, 1, 5) == (order[:1], order[1:6])
+    release_unstarted(queue, *order[started:6])
+    assert take(queue, 9, 0) == (order[started:], [])
+
+
+@pytest.mark.parametrize("names", ["ab", "abcde"])
+def test_no_partition_starves_if_buffer_is_released_in_several_commands(queue: QueueDriver, names: str) -> None:
+    queue.set_queue(fair=True)
+    for name in names:
+        submit(queue, 5, partition=name)
+    for name in names * 2:
+        [started], buffered = take(queue, 1, 3)
+        assert queue.get(started)["partition"] == name
+        for job in buffered:
+            release_unstarted(queue, job)
+
+
+def test_turns_keep_their_order_if_command_also_has_ordinary_release(queue: QueueDriver) -> None:
+    queue.set_queue(fair=True)
+    _, bobs = (submit(queue, 2, partition=name) for name in ("ada", "bob"))
+    snoozed, *buffered = queue.execute_items("Take", encode_take(1, 3))
+    items = [[*snoozed, 9_000], *([*each, 0, "", False, False, True] for each in buffered)]
+    queue.execute("Release", commands.check_release_jobs_command(items))
+    assert take(queue, 1, 0) == (bobs[:1], [])
+
+
+# Displayed counts
+
+
+@pytest.mark.parametrize(("busy_slots", "running"), [({}, 2), ({"w2": 9}, 2), ({"w1": 3}, 3), ({"w1": 9}, 5)], ids=str)
+def test_buffered_jobs_are_displayed_as_ready(queue: QueueDriver, busy_slots: dict[str, int], running: int) -> None:
+    queue.execute("OpenBatch", commands.check_open_job_batch_command("b"))
+    jobs = submit(queue, 5, batch="b")
+    take(queue, 1, 4)
+    queue.extend(jobs[1], queue.get(jobs[1])["token"])
+    stats = queue.reader.stats(busy_slots=busy_slots)
+    [batch] = queue.reader.list_batches(busy_slots=busy_slots)["batches"]
+    assert queue.reader.get_batch("b", busy_slots)["counts"] == batch["counts"]
+    for counts in (stats["states"], stats["queues"]["default"], batch["counts"]):
+        assert (counts["running"], counts.get("ready", 0)) == (running, 5 - running)
+
+
+def test_job_claimed_for_a_slot_after_a_buffer_is_displayed_as_running(queue: QueueDriver) -> None:
+    job = queue.submit()
+    take(queue, 0, 1)
+    release_unstarted(queue, job)
+    queue.take_one()
+    assert queue.reader.stats()["states"]["running"] == 1
 
 
 # Validation
@@ -201,10 +357,10 @@ def test_prefetch_is_reduced_to_fit_into_one_command(count: int, allowed: int) -
     assert commands.parse_prefetch_of_claim_command(encode_take(count, 1_000)) == allowed
 
 
-@pytest.mark.parametrize("rest", [[5, "", False, False], [0, "", True, False], [0, "", False, True]])
-def test_never_started_is_rejected_with_other_release_options(rest: list[Any]) -> None:
-    with pytest.raises(BadArgument, match="never_started cannot be combined"):
-        commands.check_release_jobs_command([["c16j00", 1, *rest, True]])
+@pytest.mark.parametrize("positions", [(0, 2), (1, 2), (0, 3), (1, 3), (2, 3)])
+def test_never_started_and_lost_are_rejected_with_other_flags(positions: tuple[int, int]) -> None:
+    with pytest.raises(BadArgument, match="cannot be combined"):
+        commands.check_release_jobs_command([["c16j00", 1, 0, "", *(n in positions for n in range(4))]])
 
 
 # The response

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
 from tests.jobqueue.machine.model_driver import ModelDriver
 from tests.support.queue_driver import QueueDriver, new_queue
@@ -77,6 +78,16 @@ def test_overlapping_claims_are_both_refunded(queue: QueueDriver, limit: str) ->
     for claimed in (first, queue.take_one()):
         queue.release(*claimed, task_is_unknown=True)
     assert len(queue.take(10)) == 2
+
+
+@for_each_limit
+def test_reported_run_time_does_not_increase_refund(queue: QueueDriver, limit: str) -> None:
+    queue.set_queue(**{limit: [10, 1_000]})
+    queue.submit_many([{"task": "t"}] * 20)
+    unknown, *_ = queue.take(10)
+    queue.pass_time(300)
+    queue.execute("Release", commands.check_release_jobs_command([[*unknown, 0, "", True]], run_ms=[0]))
+    assert len(queue.take(10)) == 3 + 1
 
 
 @for_each_limit

@@ -4,7 +4,7 @@ import pytest
 
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import cluster_settings
-from glassraft.jobqueue.machine.jobs import attempts
+from glassraft.jobqueue.machine.jobs import releases
 from glassraft.jobqueue.machine.state_machine import TICK_INTERVAL_WHILE_JOBS_RUN_MS
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V2, STATE_MACHINE_V3
 from glassraft.jobqueue.machine.workflows import job_batches
@@ -26,7 +26,7 @@ def test_follow_up_job_is_accepted_by_full_queue(queue: QueueDriver) -> None:
 def test_unknown_task_releases_do_not_count_towards_release_limit(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(attempts, "MAX_RELEASES_BEFORE_JOB_DIES", 3)
+    monkeypatch.setattr(releases, "MAX_RELEASES_BEFORE_JOB_DIES", 3)
     queue.set_cluster(unknown_task_for_ms=7 * DAY_MS)
     job = queue.submit()
     for _ in range(5):
