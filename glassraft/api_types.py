@@ -641,6 +641,10 @@ class ClaimedJob(_JobBase):
     """OpenTelemetry trace context in which the task runs."""
     prefetched: NotRequired[bool]
     """True if this is one of the extra jobs requested with `prefetch`. Otherwise the key is absent."""
+    started: NotRequired[bool]
+    """True if the start of this attempt is already recorded, so that losing the job uses up the attempt."""
+    suspect: NotRequired[bool]
+    """True if the job was lost with a process or a worker before. Extend its lease before you start it."""
 
 
 class LeaseRenewal(_PerJobResultBase):

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from glassraft.client.session import Session
 from glassraft.client.transport import Transport
-from glassraft.errors import NoQuorum
+from glassraft.errors import NoQuorum, OutcomeUnknown
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.util.at_fork import init_now_and_after_fork
 from glassraft.util.thread_local import ThreadLocalValue
@@ -45,11 +45,14 @@ class SessionClient:
         *params: Any,
         wait_s: float = 0.0,
         fall_back: Callable[[Fault], Sequence[Any] | None] = lambda _: None,
+        keeps_number: bool = False,
     ) -> dict[str, Any]:
         """Send a command with the next sequence number, and start a new session if the current one has expired.
 
         After a fault, `fall_back` may return other parameters that an older node accepts. They are sent with the same
         number, because a newer node may have applied the command before its response was lost.
+
+        With `keeps_number`, a Take that gets no response leaves its number to the thread's next Take.
         """
         deadline = time.monotonic() + self._transport.timeout_s
         while True:
@@ -74,9 +77,11 @@ class SessionClient:
                         if older_params is None:
                             raise
                         response = send(*older_params, timeout_s=max(0.0, until - time.monotonic()))
-                except NoQuorum:
-                    # The call had no effect, so it is safe to retry.
-                    if until <= time.monotonic() < deadline:
+                except (NoQuorum, OutcomeUnknown) as error:
+                    if keeps_number and number:
+                        session.reuse_last_number()
+                    # After `NoQuorum`, the call had no effect, so it is safe to retry.
+                    if isinstance(error, NoQuorum) and until <= time.monotonic() < deadline:
                         continue
                     raise
                 except Fault as fault:

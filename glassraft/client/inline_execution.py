@@ -111,8 +111,8 @@ class InlineJobQueue(JobQueue):
         self._plain_client = JobQueue(transport)
         self._clock = clock
 
-    def _call_in_session(self, method: str, *params: Any, wait_s: float = 0.0) -> dict[str, Any]:
-        response = super()._call_in_session(method, *params, wait_s=wait_s)
+    def _call_in_session(self, method: str, *params: Any, **options: Any) -> dict[str, Any]:
+        response = super()._call_in_session(method, *params, **options)
         self._run_until_idle()
         return response
 

@@ -60,6 +60,9 @@ class WorkerApiMixin:
         about: Mapping[str, Any] | None = None,
         prefetch: int = 0,
         prefetch_bytes: int = DEFAULT_PREFETCH_BYTES,
+        start: bool = False,
+        complete: Sequence[Sequence[Any]] = (),
+        run_times: Sequence[float | None] = (),
     ) -> ClaimedJobs:
         """Claim ready jobs for a worker. Most applications use `Worker` instead of calling this method.
 
@@ -76,9 +79,14 @@ class WorkerApiMixin:
             about: Worker details for `Workers.list`: any of `host`, `pid`, `slots`, `running`, `executor`,
                 `quiet` and `life`, a string that identifies the worker's incarnation.
             prefetch: Maximum number of extra jobs to claim for a buffer, up to 1,000 together with `count`. They
-                end at the first job that must not wait in a buffer, such as one with a key or from a queue with
-                limits. None are granted while another worker waits for them, or if the nodes are too old.
+                end at the first job that must not wait in a buffer, such as one on its last
+                attempt. None are granted while another worker waits for them, or if the nodes are too old.
             prefetch_bytes: Maximum total size of the extra jobs' arguments.
+            start: Whether the claim records the starts of last attempts, which then have `started` set to True.
+                `wait` must be 0. If such a call gets no response, the thread's next call returns its jobs. This and
+                the next two parameters require that an earlier result had `supports_start`.
+            complete: Items for `complete_many`, which share the claim's commit. Their results are in `completed`.
+            run_times: The run times of those items, as for `complete_many`.
 
         Returns:
             The claimed jobs, possibly none. Each is a dictionary that includes the job's `id`, `task`, `args` and
@@ -86,14 +94,19 @@ class WorkerApiMixin:
         """
         wire_queues = canonical(worker_queue_names_to_wire(queues))
         lease_ms, wait_ms = duration_to_ms(lease), duration_to_ms(wait)
+        params = worker, wire_queues, count, lease_ms, wait_ms
+        if start or complete:
+            items = encode_in_order([encode_job_success_report(item) for item in complete])
+            more = canonical(about or {}), prefetch, prefetch_bytes, start, items, _encode_run_times(run_times)
+            response = self._call_in_session("Take", *params, *more, wait_s=wait_ms / 1000, keeps_number=start)
+            return parse_claimed_jobs(response)
         if prefetch != 0:
             check_prefetch(prefetch, prefetch_bytes)
-            params = worker, wire_queues, count, lease_ms, wait_ms
             return self._take_with_prefetch(params, about, prefetch, prefetch_bytes)
         # A caller that passes `about` is a `Worker`, which already claims jobs for all its slots at once.
         if self._get_take_coalescer is not None and count == 1 and not about:
             return self._get_take_coalescer(worker, wire_queues, lease_ms).send(time.monotonic() + wait_ms / 1000, 0)
-        return self._take_without_prefetch((worker, wire_queues, count, lease_ms, wait_ms), about)
+        return self._take_without_prefetch(params, about)
 
     def _take_without_prefetch(self, params: _TakeParams, about: Mapping[str, Any] | None) -> ClaimedJobs:
         details = _encode_worker_details(about)
@@ -171,23 +184,30 @@ class WorkerApiMixin:
             return str(self._transport.call("Complete", str(job), token, encoded)["state"])
         return self._complete_coalescer.send(JobCompletionRequest(str(job), token, encoded), len(encoded))
 
-    def complete_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
+    def complete_many(
+        self, items: Iterable[Sequence[Any]], *, run_times: Sequence[float | None] = ()
+    ) -> Sequence[JobActionResult]:
         """Report that several attempts succeeded, as `complete` does.
 
         Args:
             items: `(job, token, result)` or `(job, token, result, submit)` for each attempt. They are split into
                 commands of at most 1,000 items and 4 MiB. The tokens make it safe to repeat the call.
+            run_times: Seconds for which each item's task ran, or None if unknown. The recorded duration then excludes
+                up to a second of waiting. Pass it only if the result of `take` had `supports_start`.
 
         Returns:
             One dictionary per item, as for `cancel_many`.
         """
-        return self._call_in_chunks("CompleteMany", (encode_job_success_report(item) for item in items))
+        return self._call_in_chunks("CompleteMany", map(encode_job_success_report, items), run_times=run_times)
 
-    def fail_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
+    def fail_many(
+        self, items: Iterable[Sequence[Any]], *, run_times: Sequence[float | None] = ()
+    ) -> Sequence[JobActionResult]:
         """Report that several attempts failed, as `fail` does.
 
         Args:
             items: `(job, token, error, traceback, retry)` for each attempt.
+            run_times: As for `complete_many`.
 
         Returns:
             One dictionary per item, as for `cancel_many`.
@@ -196,16 +216,19 @@ class WorkerApiMixin:
             (job, token, _encode_error(error), _encode_traceback(traceback), retry)
             for job, token, error, traceback, retry in items
         )
-        return self._call_in_chunks("FailMany", wire)
+        return self._call_in_chunks("FailMany", wire, run_times=run_times)
 
-    def release_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
+    def release_many(
+        self, items: Iterable[Sequence[Any]], *, run_times: Sequence[float | None] = ()
+    ) -> Sequence[JobActionResult]:
         """Release several claimed jobs, as `release` does.
 
         Args:
-            items: `(job, token, delay, reason, task_is_unknown, cancels_itself, never_started)` for each attempt.
-                The last three are optional. `cancels_itself` cancels the job, as `cancel_attempt` does.
-                `never_started` returns a prefetched job without a delay and without counting the release, so that
-                it can be prefetched again. Nodes that cannot grant extra jobs may reject that flag.
+            items: `(job, token, delay, reason, task_is_unknown, cancels_itself, never_started, lost)` for each
+                attempt. The last four are optional. `cancels_itself` cancels the job, as `cancel_attempt` does.
+                `never_started` undoes the claim of a job whose task was not called. `lost` makes the job suspect,
+                because its process died. Older nodes may reject these two flags.
+            run_times: As for `complete_many`.
 
         Returns:
             One dictionary per item, as for `cancel_many`.
@@ -214,14 +237,20 @@ class WorkerApiMixin:
             (job, token, duration_to_ms(delay), _encode_error(reason), *flags)
             for job, token, delay, reason, *flags in items
         )
-        return self._call_in_chunks("ReleaseMany", wire)
+        return self._call_in_chunks("ReleaseMany", wire, run_times=run_times)
 
     def _call_in_chunks(
-        self, method: str, items: Iterable[Sequence[Any]], *params: Any, about: Sequence[str] = ()
+        self,
+        method: str,
+        items: Iterable[Sequence[Any]],
+        *params: Any,
+        about: Sequence[str] = (),
+        run_times: Sequence[float | None] = (),
     ) -> Sequence[Any]:
         responses: list[Any] = []
         for chunk in split_by_request_size_limit(encode_in_order(tuple(item)) for item in items):
-            response = self._transport.call(method, *params, f"[{','.join(chunk)}]", *about)
+            times = [_encode_run_times(run_times[len(responses) :][: len(chunk)])] if run_times else []
+            response = self._transport.call(method, *params, f"[{','.join(chunk)}]", *about, *times)
             responses += json.loads(response["jobs"])
         return responses
 
@@ -320,6 +349,10 @@ class WorkerApiMixin:
         """
         params = (str(job), token, 0, _encode_error(reason), False, True)
         return str(self._transport.call("Release", *params)["state"])
+
+
+def _encode_run_times(run_times: Sequence[float | None]) -> str:
+    return canonical([None if seconds is None else round(1_000 * seconds) for seconds in run_times] or None)
 
 
 def _encode_error(text: str) -> str:

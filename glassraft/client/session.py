@@ -54,6 +54,12 @@ class Session:
                     self.has_ended = self.has_ended or not self.is_established
                     self._changed.notify_all()
 
+    def reuse_last_number(self) -> None:
+        """Make the next command a retry of the current one. No other thread may use the session."""
+        with self._lock:
+            self._last_number -= 1
+            self.is_established = True  # The session must outlast this command, even if it was the first.
+
     def end(self) -> None:
         """Mark the session as ended, and wake the threads that are waiting for a sequence number."""
         with self._lock:

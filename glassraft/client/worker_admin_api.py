@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from glassraft.api_types import ClaimedJob, WorkerDetails
+from glassraft.api_types import ClaimedJob, JobActionResult, WorkerDetails
 from glassraft.client.transport import Transport
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.job_specs import job_to_wire, normalise_job_spec
@@ -17,7 +17,12 @@ class ClaimedJobs(list[ClaimedJob]):
         is_quiet: Whether the worker has been asked to stop claiming jobs (see `Workers.quiet`).
         supports_prefetch: Whether the cluster can grant extra jobs. It is False while any node runs an older
             release, and for a call with neither `prefetch` nor `about`.
+        supports_start: Whether the cluster accepts `start`, `complete` and `run_times`, under the same conditions.
+        completed: The result of each item of `complete`. If it is empty, report them with `complete_many`.
     """
+
+    supports_start = False
+    completed: Sequence[JobActionResult] = ()
 
     def __init__(self, jobs: Iterable[ClaimedJob], *, is_quiet: bool = False, supports_prefetch: bool = False) -> None:
         super().__init__(jobs)
@@ -68,7 +73,12 @@ class Workers:
 
 def parse_claimed_jobs(response: Mapping[str, Any]) -> ClaimedJobs:
     jobs = json.loads(response["jobs"])
-    return ClaimedJobs(jobs, is_quiet=response.get("quiet", False), supports_prefetch=response.get("prefetch", False))
+    claimed = ClaimedJobs(
+        jobs, is_quiet=response.get("quiet", False), supports_prefetch=response.get("prefetch", False)
+    )
+    claimed.supports_start = response.get("start", False)
+    claimed.completed = json.loads(response.get("completed", "[]"))
+    return claimed
 
 
 def error_for_rejected_job(response: Mapping[str, Any]) -> Fault:

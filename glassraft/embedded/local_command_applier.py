@@ -109,6 +109,8 @@ class EmbeddedQueueEngine:
             elif isinstance(item, JobClaimRequest):
                 if self._is_closed:
                     return item.command.completion.deliver_result(RequestNotServed("shutting_down"))
+                if item.report is not None:
+                    self._apply_client_command(item.report)
                 self.long_polls.add(item, self._queue.machine.applied_index)
             elif isinstance(item, ReadRequest):
                 return item.completion.deliver_result(ReadConfirmed(self._queue.machine.applied_index))

@@ -1,7 +1,7 @@
 """The wording of jobs, queue settings and stored messages that the command line, the dashboard and workers share.
 
 The attempt numbers that users see exclude attempts that were released or never started. A job's `attempt` field
-includes those attempts, because each of them had its own fencing token.
+includes them, unless the worker has reported that it did not call the task.
 """
 
 import re

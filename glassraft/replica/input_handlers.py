@@ -92,6 +92,8 @@ def _disk_full_rejection_reason(replica: Replica, item: CommandRequest, now: flo
 
 def _handle_job_claim_request(replica: Replica, item: JobClaimRequest, now: float) -> None:
     if replica.server.role == "leader":
+        if item.report is not None:
+            _handle_client_command(replica, item.report, now)
         replica.long_polls.add(item, replica.server.log.last_index)
     elif replica.server.transfer is not None:
         replica.postponed_requests.append(item)

@@ -172,6 +172,8 @@ class JobClaimRequest:
     is_alive: Callable[[], bool] = field(default=lambda: True)
     known_tasks: Callable[[], SupportedTasks | None] = field(default=lambda: None)
     """A function that returns the tasks that the worker can run, or None if it accepts any task."""
+    report: CommandRequest | None = None
+    """A command that completes the worker's previous jobs. It is proposed first so that both commit together."""
 
 
 class ReadRequest(NamedTuple):

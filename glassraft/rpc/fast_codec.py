@@ -120,9 +120,23 @@ CALL_TEMPLATES: Final[Mapping[str, tuple[MessageTemplate, ...]]] = {
         build_call_template("Take", *_SESSION_PARAM_TYPES, *_JOB_CLAIM_PARAM_TYPES),
         build_call_template("Take", *_SESSION_PARAM_TYPES, *_JOB_CLAIM_PARAM_TYPES, "string"),
         build_call_template("Take", *_SESSION_PARAM_TYPES, *_JOB_CLAIM_PARAM_TYPES, "string", "int", "int"),
+        build_call_template(
+            "Take",
+            *_SESSION_PARAM_TYPES,
+            *_JOB_CLAIM_PARAM_TYPES,
+            "string",
+            "int",
+            "int",
+            "boolean",
+            "string",
+            "string",
+        ),
     ),
     "Complete": (build_call_template("Complete", "string", "int", "string"),),
-    "CompleteMany": (build_call_template("CompleteMany", "string"),),
+    "CompleteMany": (
+        build_call_template("CompleteMany", "string"),
+        build_call_template("CompleteMany", "string", "string"),
+    ),
     "Wait": (build_call_template("Wait", "string", "int"),),
 }
 """Regular expressions that decode the XML-RPC calls which make up nearly all traffic, by method name."""
@@ -137,7 +151,8 @@ REPLY_TEMPLATES: Final[Mapping[str, tuple[MessageTemplate, ...]]] = {
     "jobs": (
         build_reply_template(jobs="string"),
         build_reply_template(jobs="string", index="int"),
-        build_reply_template(jobs="string", prefetch="boolean"),
+        build_reply_template(jobs="string", prefetch="boolean", start="boolean"),
+        build_reply_template(jobs="string", completed="string", prefetch="boolean", start="boolean"),
     ),
     "state": (build_reply_template(state="string"),),
 }

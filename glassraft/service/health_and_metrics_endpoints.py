@@ -11,7 +11,7 @@ from glassraft.rpc.http_get_response_types import HttpGetHandlersByPath, Page
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.service.metrics import access_metric, node_metrics, queue_metrics
 from glassraft.service.prometheus import MEDIA_TYPE, format_metrics
-from glassraft.service.replica_access import ReplicatedQueueBackend
+from glassraft.service.replica_access import ReplicatedQueueBackend, get_busy_slots
 from glassraft.util.suggested_commands import format_command
 
 RAFT_LOOP_STALL_TIMEOUT_S = 2.0
@@ -89,7 +89,7 @@ class MonitoringPages:
 
     def _render_queue_metrics(self) -> str:
         with self._backend.queue.open_reader() as reader:
-            stats = reader.stats(self._backend.now_ms())
+            stats = reader.stats(self._backend.now_ms(), get_busy_slots(self._backend))
         return format_metrics(queue_metrics(stats))
 
     def healthz(self) -> Page:

@@ -30,6 +30,7 @@ from glassraft.service.replica_access import (
     MAX_LONG_POLL_S,
     MAX_RESULT_PAGE_BYTES,
     QueueBackend,
+    get_busy_slots,
     parse_json_param,
     require_leader,
 )
@@ -128,7 +129,7 @@ class QueueReadRpcHandlers:
         - `queues`: per queue, job counts by state and the totals `submitted`, `completed` and `failed`; zeros are
           omitted
         - `rates`: per active queue, those totals in jobs per second over the last minute
-        - `states`: job counts by state over all queues
+        - `states`: job counts by state over all queues; here and per queue, jobs in workers' buffers count as ready
         - `oldest_ready_ms`: per queue, the longest time that a job has been ready
         - `settings`: the settings of the queues that have any, as in `SetQueue`
         - `troubles`: health warnings, as in `GetCluster`
@@ -136,7 +137,8 @@ class QueueReadRpcHandlers:
         """
         self._await_read_index_unless_stale_ok(stale)
         with self._backend.queue.open_reader() as reader:
-            stats = {**reader.stats(self._backend.now_ms()), "troubles": self._backend.health_report()["troubles"]}
+            stats = reader.stats(self._backend.now_ms(), get_busy_slots(self._backend))
+        stats["troubles"] = self._backend.health_report()["troubles"]
         return {"stats": encode_json_without_validation(stats), **self._staleness_field(stale)}
 
     def get_cluster_info(self, stale: bool = False) -> dict[str, Any]:
@@ -221,7 +223,10 @@ class QueueReadRpcHandlers:
         """
         name = self._names.resolve("batch", name)
         return self._read_one_record(
-            "batch", lambda reader: reader.get_batch(name), stale, f"there is no batch {name!r}"
+            "batch",
+            lambda reader: reader.get_batch(name, get_busy_slots(self._backend)),
+            stale,
+            f"there is no batch {name!r}",
         )
 
     def list_job_batches(self, after: str = "", stale: bool = False) -> dict[str, Any]:
@@ -232,7 +237,7 @@ class QueueReadRpcHandlers:
         """
         self._await_read_index_unless_stale_ok(stale)
         with self._backend.queue.open_reader() as reader:
-            page = reader.list_batches(after)
+            page = reader.list_batches(after, get_busy_slots(self._backend))
         return {
             "batches": encode_json_without_validation(page["batches"]),
             "next": page["next"],

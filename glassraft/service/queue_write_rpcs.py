@@ -9,16 +9,24 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
+from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_json_without_validation
 from glassraft.jobqueue.commands import cluster_settings, commands, schedule_options
 from glassraft.jobqueue.commands.job_options import is_debounced
 from glassraft.jobqueue.commands.key_order import prepare_for_retries
 from glassraft.jobqueue.commands.queue_options import weighted_shuffle
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V4
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V4, STATE_MACHINE_V5
 from glassraft.jobqueue.validators import LOOSEST_COMMAND_SIZE_LIMITS, SizeLimits, TooLarge
-from glassraft.replica.loop_inputs import CommandRequest, JobClaimRequest, NoJobsReady, RequestNotServed
+from glassraft.replica.loop_inputs import (
+    CommandApplied,
+    CommandRequest,
+    Completion,
+    JobClaimRequest,
+    NoJobsReady,
+    RequestNotServed,
+)
 from glassraft.replica.periodic_job_scheduler import time_zone
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S
 from glassraft.rpc.call_context import CURRENT_CALLER
@@ -36,6 +44,9 @@ from glassraft.service.rpc_response_builders import (
     unwrap_command_result,
 )
 from glassraft.service.worker_registry import check_worker_info
+
+CLAIM_FEATURES: Final = {"prefetch": STATE_MACHINE_V4, "start": STATE_MACHINE_V5}
+"""The features that the response to a Take announces, and the state machine version that each of them needs."""
 
 
 class QueueWriteRpcHandlers:
@@ -78,10 +89,12 @@ class QueueWriteRpcHandlers:
         self._require_support_for(jobs)
         return arguments
 
-    def _validate_completions(self, items: Any) -> str:
+    def _validate_completions(self, items: Any, run_ms: str = "null") -> str:
         """Validate a list of [id, token, result, jobs?], and return the encoded arguments of the command."""
         items = self._names.resolve_completions(items)
-        arguments = self._validate_with_payload_limit(commands.check_complete_jobs_command, items)
+        arguments = self._validate_with_payload_limit(
+            commands.check_complete_jobs_command, items, run_ms=parse_json_param(run_ms, "run_ms")
+        )
         self._require_support_for(job for item in items if len(item) > 3 for job in item[3] or ())
         return arguments
 
@@ -131,6 +144,9 @@ class QueueWriteRpcHandlers:
         about: str = "{}",
         prefetch: int = 0,
         prefetch_bytes: int = commands.DEFAULT_PREFETCH_BYTES,
+        start: bool = False,
+        complete: str = "[]",
+        run_ms: str = "null",
     ) -> dict[str, Any]:
         """Claim up to `count` ready jobs (at most 1,000) for the named `worker`.
 
@@ -153,17 +169,21 @@ class QueueWriteRpcHandlers:
         returns the same jobs, except those whose token is no longer valid. If none is left, the fault is
         `stale_number`.
 
+        A job has `"suspect": true` if it was lost with a process or a worker. Before you start a suspect job or a last
+        attempt, record the start with `Extend`, unless the job has `"started": true`. With `start`, which requires a
+        `wait_ms` of 0, the claim itself records the starts of last attempts that are not suspect. `complete` and
+        `run_ms` are the parameters of a `CompleteMany` that shares the claim's commit. Its list of responses is
+        returned as `"completed"`; if that is missing, send the completions again.
+
         A worker can claim ahead, so that a slot need not wait for a commit between two short jobs. If all `count` jobs
         are granted, up to `prefetch` extra jobs follow in the same order, each with `"prefetched": true`. Their
         arguments total at most `prefetch_bytes` (1 MiB by default), and a response has at most 1,000 jobs. With
         `prefetch`, `count` may be 0, and the call then does not wait. The extra jobs end at the first job that must not
         wait in a buffer, which is one:
 
-        - from a queue with a concurrency limit, a rate limit, partition limits or fairness: it would use the limit or
-          its turn without running
-        - with a key: a running job cannot be replaced
-        - with a deadline: it could start after the deadline
-        - on its last attempt, which includes `max_attempts=1`: it must be extended before it starts
+        - under a concurrency limit of its queue or partition: it would use the limit without running
+        - whose deadline is at most 5 s away: it could start after the deadline
+        - that is suspect or on its last attempt: its start must be recorded first
         - whose previous lease expired unextended, or that was released without `never_started`: it could reach the
           limit on either in buffers
 
@@ -172,12 +192,21 @@ class QueueWriteRpcHandlers:
         has not started after about 100 ms, return it with `ReleaseMany` and `never_started`.
 
         If the cluster can grant extra jobs, the response to a call with `about` or `prefetch` has `"prefetch": true`.
+        It also has `"start": true` if the cluster supports `start`, `complete`, `run_ms` and the flag `lost`.
         """
+        if start and wait_ms > 0:
+            raise BadArgument("start requires a wait of 0, because a worker can die unnoticed during a long poll")
         worker = self._names.resolve("worker", worker)
         requested = self._names.resolve_all("queue", parse_json_param(queues, "queues"))
         names = weighted_shuffle(requested, random.random) if isinstance(requested, dict) else requested
-        arguments = commands.check_claim_jobs_command(worker, names, count, lease_ms, prefetch, prefetch_bytes)
+        arguments = commands.check_claim_jobs_command(
+            worker, names, count, lease_ms, prefetch, prefetch_bytes, start=start
+        )
         session = commands.validate_session_fields(session, number, low)
+        report, reported = None, Completion()
+        if complete != "[]":
+            completions = self._validate_completions(parse_json_param(complete, "complete"), run_ms)
+            report = CommandRequest("Complete", completions, reported)
         self._record_worker_contact(worker, about, names)
         completion = ClaimedJobsFuture(self._backend.queue)
         caller, workers = CURRENT_CALLER.get(), self._backend.workers
@@ -190,6 +219,7 @@ class QueueWriteRpcHandlers:
                 time.monotonic() + wait_s,
                 lambda: caller.is_connected() and not workers.is_paused(worker),
                 partial(workers.known_tasks, worker),
+                report,
             )
         )
         result = completion.wait(wait_s + 2 * COMMIT_OR_READ_TIMEOUT_S)
@@ -198,8 +228,11 @@ class QueueWriteRpcHandlers:
         else:
             unwrap_command_result(self._backend, result)
             response = {"jobs": completion.jobs_json}
-        if (prefetch or about != "{}") and self._backend.queue.machine.active_machine_version >= STATE_MACHINE_V4:
-            response["prefetch"] = True
+        if isinstance(reported.result, CommandApplied) and reported.result.outcome.response:
+            response["completed"] = encode_json_without_validation(reported.result.outcome.response["jobs"])
+        if prefetch or about != "{}":
+            version = self._backend.queue.machine.active_machine_version
+            response |= {feature: True for feature, since in CLAIM_FEATURES.items() if version >= since}
         return response
 
     def extend_job_leases(
@@ -244,12 +277,13 @@ class QueueWriteRpcHandlers:
         arguments = self._validate_completions([item])
         return self._propose_command("Complete", arguments, build_single_job_response)
 
-    def complete_jobs(self, items: str) -> DeferredResponse[dict[str, Any]]:
+    def complete_jobs(self, items: str, run_ms: str = "null") -> DeferredResponse[dict[str, Any]]:
         """Complete a JSON list of `[id, token, result]` or `[id, token, result, jobs]`.
 
-        Responds like `Extend`, with each job's `state`.
+        Responds like `Extend`, with each job's `state`. `run_ms` is a JSON list with the run time of each task, or
+        null if it is unknown. The attempt's recorded start is moved forward by up to a second to match it.
         """
-        arguments = self._validate_completions(parse_json_param(items, "items"))
+        arguments = self._validate_completions(parse_json_param(items, "items"), run_ms)
         return self._propose_command("Complete", arguments, build_default_response)
 
     def fail_attempt(
@@ -264,14 +298,15 @@ class QueueWriteRpcHandlers:
         arguments = commands.check_fail_jobs_command([[job, token, error, traceback, retry]])
         return self._propose_command("Fail", arguments, build_single_job_response)
 
-    def fail_attempts(self, items: str) -> DeferredResponse[dict[str, Any]]:
+    def fail_attempts(self, items: str, run_ms: str = "null") -> DeferredResponse[dict[str, Any]]:
         """Fail a JSON list of `[id, token, error, traceback, retry]`.
 
-        Responds like `CompleteMany`.
+        `run_ms` and the response are as in `CompleteMany`.
         """
-        return self._propose_command(
-            "Fail", commands.check_fail_jobs_command(parse_json_param(items, "items")), build_default_response
+        arguments = commands.check_fail_jobs_command(
+            parse_json_param(items, "items"), parse_json_param(run_ms, "run_ms")
         )
+        return self._propose_command("Fail", arguments, build_default_response)
 
     def release_job(
         self,
@@ -296,20 +331,23 @@ class QueueWriteRpcHandlers:
         )
         return self._propose_command("Release", arguments, build_single_job_response)
 
-    def release_jobs(self, items: str) -> DeferredResponse[dict[str, Any]]:
+    def release_jobs(self, items: str, run_ms: str = "null") -> DeferredResponse[dict[str, Any]]:
         """Release a JSON list of `[id, token, delay_ms]`.
 
-        Each item may continue with `reason`, `task_is_unknown`, `cancels_itself` and `never_started`.
-        Responds like `CompleteMany`.
+        Each item may continue with `reason`, `task_is_unknown`, `cancels_itself`, `never_started` and `lost`.
+        `run_ms` and the response are as in `CompleteMany`.
 
-        Set `never_started` for a prefetched job that the worker did not start, as in
-        `[id, token, 0, "", false, false, true]`. The release then does not count towards the limit of 1,000, `reason`
-        appears only in the history, and the job can be prefetched again. The flag has no effect on a job whose lease
-        was extended.
+        Set `never_started` for a job whose task was not called, as in `[id, token, 0, "", false, false, true]`.
+        The claim is then undone: it counts neither as an attempt nor towards the limit of 1,000, its rate and turn are
+        refunded, and `reason` appears only in the history.
+
+        Set `lost` for a job that was running in a process that died with several jobs. The job becomes suspect. If it
+        is suspect already or has only one attempt, fail it instead.
         """
-        return self._propose_command(
-            "Release", commands.check_release_jobs_command(parse_json_param(items, "items")), build_default_response
+        arguments = commands.check_release_jobs_command(
+            parse_json_param(items, "items"), parse_json_param(run_ms, "run_ms")
         )
+        return self._propose_command("Release", arguments, build_default_response)
 
     # Manual operations on jobs
 

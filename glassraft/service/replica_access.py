@@ -220,6 +220,11 @@ class ReplicatedQueueBackend:
         return self.replica.long_polls
 
 
+def get_busy_slots(backend: QueueBackend) -> Mapping[str, int]:
+    """Return the number of jobs that each worker is running. Only the leader knows any workers."""
+    return backend.workers.busy_slots(backend.term_if_leader())
+
+
 def require_leader(backend: QueueBackend) -> int:
     """Return the current term if this node is the leader, otherwise raise a `not_leader` fault."""
     term = backend.term_if_leader()

@@ -201,6 +201,12 @@ class WorkerRegistry:
                 record.is_quiet = is_quiet
             return record is not None
 
+    def busy_slots(self, term: int | None) -> dict[str, int]:
+        """Return the number of running jobs that each worker last reported. `term` is None except on the leader."""
+        with self._lock:
+            workers = self._workers if term == self._term else {}
+            return {name: max(0, record.info.get("running", 0)) for name, record in workers.items()}
+
     def list_workers(self, term: int, now: float) -> Sequence[Mapping[str, Any]]:
         """Return the workers sorted by name, each with its description, queues, quiet flag and `seen_ms` age."""
         with self._lock:

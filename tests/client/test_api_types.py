@@ -123,6 +123,11 @@ def exercise_jobs(check, queue):
     queue.submit_many([{"task": "short", "queue": "ahead"}] * 2)
     check(queue.take, "w3", ["ahead"], prefetch=1)
 
+    queue.submit("short", queue="lost", max_attempts=1)
+    [job] = check(queue.take, "w3", ["lost"], start=True)
+    queue.release_many([(job["id"], job["token"], 0, "", False, False, False, True)])
+    check(queue.take, "w3", ["lost"])
+
 
 def exercise_bulk_operations(check, queue):
     bulk = queue.cancel_where(task="later")

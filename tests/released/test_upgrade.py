@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
+from uuid import uuid4
 
 import pytest
 
@@ -16,7 +17,7 @@ from glassraft import JobQueue
 from glassraft.cli import main
 from glassraft.config import Config
 from glassraft.events.reader import read_node
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V4
+from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION, STATE_MACHINE_V4
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import Supervisor
 from glassraft.supervisor.admin_client import transfer_leadership
@@ -93,7 +94,8 @@ def submit(queue: JobQueue, number: int) -> str:
     time.sleep(0.01)
     if number % 5 == 0:
         queue.submit("large", 'say "x" ' * 10_000, queue="large")
-    return queue.submit("primes", 1, 10)
+    options = [{}, {"max_attempts": 1}, {"key": uuid4().hex}, {"start_within": 3_600}][number % 4]
+    return queue.submit("primes", 1, 10, **options)
 
 
 def run_admin_commands(queue: JobQueue, id: int) -> None:
@@ -131,8 +133,10 @@ def test_rolling_upgrade_loses_no_jobs_and_keeps_digests_equal(
                     done = queue.stats()["states"]["succeeded"]
                     cluster.restart(id)
                     eventually(lambda done=done: queue.stats()["states"]["succeeded"] > done + 20)
-            with running_worker(CURRENT_CHECKOUT, config):
-                eventually(lambda: queue.get_cluster()["machine_version"] > 2)
+            with running_worker(release, config):
+                eventually(lambda: queue.get_cluster()["machine_version"] == LATEST_STATE_MACHINE_VERSION)
+                done = queue.stats()["states"]["succeeded"]
+                eventually(lambda: queue.stats()["states"]["succeeded"] > done + 20)
         with JobQueue(config.path) as queue, running_worker(CURRENT_CHECKOUT, config):
             assert {each["state"] for each in queue.wait(jobs, 120).values()} == {"succeeded"}
             assert queue.stats()["states"]["succeeded"] == len(jobs)
@@ -193,13 +197,13 @@ def test_prefetch_starts_after_upgrade_and_old_worker_continues(
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("commit", ["2968de2a"])
-def test_release_with_the_same_formats_continues_from_an_upgraded_node(
-    release: Path, tmp_path: Path, ports: PortAllocator
-) -> None:
-    config = write_config(tmp_path / "cluster", ports.take(1))
+def test_node_can_roll_back_while_another_runs_the_release(release: Path, tmp_path: Path, ports: PortAllocator) -> None:
+    config = write_config(tmp_path / "cluster", ports.take(2))
     with closing(MixedCluster(config, release)) as cluster, JobQueue(config.path, timeout_s=60) as queue:
-        cluster.upgrade_at_next_start(1)
         cluster.start()
+        cluster.leader()
+        cluster.upgrade_at_next_start(1)
+        cluster.restart(1)
         job = queue.submit("primes", 1, 100)
         cluster.roll_back_at_next_start(1)
         cluster.restart(1)

@@ -122,7 +122,7 @@ def test_fast_path_decodes_common_calls(method: str, params: list[Any]) -> None:
         {"job": "a1", "index": 2},
         {"jobs": "[]"},
         {"jobs": "[]", "index": 2},
-        {"jobs": "[]", "prefetch": True},
+        {"jobs": "[]", "prefetch": True, "start": True},
         {"state": "succeeded"},
     ],
 )

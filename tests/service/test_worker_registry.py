@@ -96,12 +96,12 @@ def take(harness: ServiceHarness, number: int) -> dict[str, Any]:
 def test_quiet_worker_gets_no_jobs_until_resumed(single_node: ServiceHarness) -> None:
     with raises_fault("not_found"):
         single_node.call("QuietWorker", "w1", True)
-    assert take(single_node, 1) == {"jobs": "[]", "prefetch": True}
+    assert take(single_node, 1) == {"jobs": "[]", "prefetch": True, "start": True}
     before = single_node.bench.server.log.last_index
     single_node.call("QuietWorker", "w1", True)
     assert single_node.bench.server.log.last_index == before, "it is in the leader's memory alone"
     single_node.call("Submit", SESSION, 1, 1, JOB)
-    assert take(single_node, 2) == {"jobs": "[]", "quiet": True, "prefetch": True}
+    assert take(single_node, 2) == {"jobs": "[]", "quiet": True, "prefetch": True, "start": True}
     [listed] = json.loads(single_node.call("ListWorkers")["workers"])
     assert (listed["worker"], listed["quiet"], listed["queues"]) == ("w1", True, ["default"])
     single_node.call("QuietWorker", "w1", False)

@@ -58,8 +58,8 @@ class _CompletionCountingQueue(JobQueue):
         super().__init__(cluster)
         self.completed = threading.Semaphore(0)
 
-    def complete_many(self, items: Iterable[Sequence[Any]]) -> Any:
-        results = super().complete_many(items)
+    def complete_many(self, items: Iterable[Sequence[Any]], **options: Any) -> Any:
+        results = super().complete_many(items, **options)
         self.completed.release(len(results))
         return results
 

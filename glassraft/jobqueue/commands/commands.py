@@ -173,11 +173,19 @@ def _check_each_job_spec(items: Sequence[Any], check: Callable[[Any, SizeLimits]
 
 
 def check_claim_jobs_command(
-    worker: Any, queues: Any, count: Any, lease_ms: Any, prefetch: Any = 0, prefetch_bytes: Any = DEFAULT_PREFETCH_BYTES
+    worker: Any,
+    queues: Any,
+    count: Any,
+    lease_ms: Any,
+    prefetch: Any = 0,
+    prefetch_bytes: Any = DEFAULT_PREFETCH_BYTES,
+    *,
+    start: bool = False,
 ) -> str:
     """Validate and encode a Take command, with which a worker claims up to `count` jobs from `queues`, in order.
 
-    Up to `prefetch` extra jobs may follow, as far as one command has room for them. `count` may then be 0.
+    Up to `prefetch` extra jobs may follow, as far as one command has room for them. `count` may then be 0. With
+    `start`, the command records the starts of last attempts.
     """
     check_name(worker, "worker")
     if not isinstance(queues, list | tuple) or not 1 <= len(queues) <= MAX_QUEUES_PER_CLAIM:
@@ -197,6 +205,8 @@ def check_claim_jobs_command(
     }
     if prefetch := min(prefetch, max_jobs - count):
         arguments |= {"prefetch": prefetch, "prefetch_bytes": prefetch_bytes}
+    if start:
+        arguments["start"] = True
     return canonical(arguments)
 
 
@@ -231,25 +241,36 @@ def check_extend_leases_command(worker: Any, items: Any, lease_ms: Any) -> str:
     return _encode_arguments({"items": checked, "lease_ms": check_lease_duration(lease_ms), "worker": worker})
 
 
-def check_complete_jobs_command(items: Any, limits: SizeLimits = DEFAULT_COMMAND_SIZE_LIMITS) -> str:
+def check_complete_jobs_command(
+    items: Any, limits: SizeLimits = DEFAULT_COMMAND_SIZE_LIMITS, run_ms: Any = None
+) -> str:
     """Validate and encode a command that completes jobs. Each item is [id, token, result, jobs to submit?]."""
     check = partial(_check_job_completion, limits=limits)
     checked = _check_per_job_argument_lists(items, 3, 4, check, "[id, token, result, jobs?]")
     if sum(len(item[3]) for item in checked if len(item) > 3) > DEFAULT_COMMAND_SIZE_LIMITS.max_items:
         raise BadArgument(f"a command may submit at most {DEFAULT_COMMAND_SIZE_LIMITS.max_items} jobs")
-    return _encode_arguments({"items": checked})
+    return _encode_outcomes(checked, run_ms)
 
 
-def check_fail_jobs_command(items: Any) -> str:
+def check_fail_jobs_command(items: Any, run_ms: Any = None) -> str:
     """Validate and encode a command that reports failed jobs, truncating long errors and tracebacks."""
     shape = "[id, token, error, traceback, retry]"
-    return _encode_arguments({"items": _check_per_job_argument_lists(items, 5, 5, _check_job_failure, shape)})
+    return _encode_outcomes(_check_per_job_argument_lists(items, 5, 5, _check_job_failure, shape), run_ms)
 
 
-def check_release_jobs_command(items: Any) -> str:
+def check_release_jobs_command(items: Any, run_ms: Any = None) -> str:
     """Validate and encode a command that returns claimed jobs to the queue."""
-    shape = "[id, token, delay_ms, reason?, task_is_unknown?, cancels_itself?, never_started?]"
-    return _encode_arguments({"items": _check_per_job_argument_lists(items, 3, 7, _check_job_release, shape)})
+    shape = "[id, token, delay_ms, reason?, task_is_unknown?, cancels_itself?, never_started?, lost?]"
+    return _encode_outcomes(_check_per_job_argument_lists(items, 3, 8, _check_job_release, shape), run_ms)
+
+
+def _encode_outcomes(items: Sequence[Any], run_ms: Any) -> str:
+    """Encode the validated outcomes of attempts. `run_ms` is None, or has a run time or None per item."""
+    if run_ms is None:
+        return _encode_arguments({"items": items})
+    if not isinstance(run_ms, list) or len(run_ms) != len(items):
+        raise BadArgument(f"run_ms must be a list with one value per item, not {short_repr(run_ms)}")
+    return _encode_arguments({"items": items, "run_ms": [None if ms is None else _check_run_time(ms) for ms in run_ms]})
 
 
 def check_cancel_jobs_command(jobs: Any) -> str:
@@ -308,9 +329,8 @@ def encode_time_tick_command(slept_ms: int = 0) -> str:
 _check_fencing_token = int_validator("token", 1, MAX_FENCING_TOKEN)
 _check_release_delay = int_validator("delay_ms", 0, MAX_DURATION_MS)
 _check_should_retry_job_flag = bool_validator("retry")
-_check_task_is_unknown_flag = bool_validator("task_is_unknown")
-_check_job_cancels_itself_flag = bool_validator("cancels_itself")
-_check_job_never_started_flag = bool_validator("never_started")
+_check_run_time = int_validator("run_ms", 0, MAX_DURATION_MS)
+_RELEASE_FLAG_CHECKS: Final = tuple(map(bool_validator, ("task_is_unknown", "cancels_itself", "never_started", "lost")))
 _check_prefetch_count = int_validator("prefetch", 0, DEFAULT_COMMAND_SIZE_LIMITS.max_items)
 _check_prefetch_bytes = int_validator("prefetch_bytes", 0, 2**31 - 1)
 
@@ -358,18 +378,16 @@ def _check_job_release(item: Sequence[Any]) -> list[Any]:
     reason = item[3] if len(item) > 3 else ""
     if not isinstance(reason, str):
         raise BadArgument(f"reason must be a string, not {short_repr(reason)}")
-    task_is_unknown, cancels_itself, never_started = [*item[4:], False, False, False][:3]
-    flags = [_check_task_is_unknown_flag(task_is_unknown), _check_job_cancels_itself_flag(cancels_itself)]
-    extra = flags if flags[1] else [True] if flags[0] else []
-    if _check_job_never_started_flag(never_started):
-        if extra or item[2]:
-            raise BadArgument("never_started cannot be combined with a delay, task_is_unknown or cancels_itself")
-        extra = [*flags, True]
+    flags = [check(flag) for check, flag in zip(_RELEASE_FLAG_CHECKS, item[4:], strict=False)]
+    while flags and not flags[-1]:
+        flags.pop()
+    if any(flags[2:]) and sum(flags) > 1:
+        raise BadArgument("never_started and lost cannot be combined with another flag")
     return [
         *_check_job_id_and_fencing_token(item),
         _check_release_delay(item[2]),
         keep_first_utf8_bytes(reason, MAX_ERROR_BYTES),
-        *extra,
+        *flags,
     ]
 
 

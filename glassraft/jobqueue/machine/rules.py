@@ -28,6 +28,14 @@ class QueueRules:
         """
         return cancel_requested_ms is not None
 
+    def expiry_counts_as_failure(self, *, is_start_recorded: bool) -> bool:
+        """Return whether an expired lease uses up an attempt. Without a recorded start, the job may not have run."""
+        return is_start_recorded
+
+    def loss_makes_job_suspect(self) -> bool:
+        """Return whether a job that was lost with a process or a worker must have its later starts recorded."""
+        return True
+
     def deadline_has_passed(self, deadline_ms: int | None, now_ms: int) -> bool:
         """Return whether a job's deadline has been reached. No attempt starts at or after the deadline."""
         return deadline_ms is not None and now_ms >= deadline_ms

@@ -24,6 +24,11 @@ TIMER_KIND_UPDATE_DEPENDENTS: Final = 3
 TIMER_KIND_UNIQUE_KEY_EXPIRY: Final = 4
 """These four are the values of `kind` in the `due` table of timers. Lease expiries (0) are in the jobs table."""
 
+START_RECORDED: Final = 1
+PREFETCHED: Final = 2
+SUSPECT: Final = 4
+"""These three are the bits of `jobs.started`. The first two describe the latest claim, and the third outlasts it."""
+
 CREATE_TABLES_SQL: Final = """
 CREATE TABLE applied (
     one INTEGER PRIMARY KEY CHECK (one = 1),
@@ -55,7 +60,7 @@ CREATE TABLE jobs (
     backoff_factor INTEGER,             -- thousandths
     backoff_cap_ms INTEGER,
     backoff_delays TEXT,                -- a JSON list of delays in ms, which replaces the three columns above
-    attempt INTEGER NOT NULL DEFAULT 0,         -- number of times that the job was claimed
+    attempt INTEGER NOT NULL DEFAULT 0,         -- claims that may have started the task
     failures INTEGER NOT NULL DEFAULT 0,        -- failed attempts since the last manual retry
     never_started INTEGER NOT NULL DEFAULT 0,   -- consecutive leases that expired without renewal
     releases INTEGER NOT NULL DEFAULT 0,        -- consecutive releases
@@ -64,7 +69,7 @@ CREATE TABLE jobs (
     taken_ms INTEGER,
     lease_until_ms INTEGER,                     -- lease time
     lease_cap_ms INTEGER,                       -- lease time: the latest possible lease expiry
-    started INTEGER NOT NULL DEFAULT 0,         -- 1 once this attempt's lease has been renewed
+    started INTEGER NOT NULL DEFAULT 0,         -- bits: START_RECORDED, PREFETCHED, SUSPECT
     fraction INTEGER,                           -- progress, in thousandths
     note TEXT,
     cancel_requested_ms INTEGER,
@@ -350,10 +355,14 @@ WRITE_STATEMENTS: Final[Mapping[str, str]] = {
     "job arguments": "INSERT INTO arguments (checksum, job, args, kwargs) VALUES (?,?,?,?)",
     "job ready": "UPDATE jobs SET state = 'ready', history_n = ? WHERE id = ?",
     "job taken": "UPDATE jobs SET state = 'running', token = ?, worker = ?, attempt = ?, taken_ms = ?,"
-    " lease_until_ms = ?, lease_cap_ms = ?, started = 0, fraction = NULL, note = NULL, history_n = ?"
-    " WHERE id = ?",
-    "job extended": "UPDATE jobs SET lease_until_ms = ?, started = 1, never_started = 0,"
-    " fraction = coalesce(?, fraction), note = coalesce(?, note) WHERE id = ?",
+    f" lease_until_ms = ?, lease_cap_ms = ?, started = started & {SUSPECT}, fraction = NULL, note = NULL,"
+    " history_n = ? WHERE id = ?",
+    "job extended": f"UPDATE jobs SET lease_until_ms = ?, started = (started & {SUSPECT}) | {START_RECORDED},"
+    " never_started = 0, fraction = coalesce(?, fraction), note = coalesce(?, note) WHERE id = ?",
+    "job marked": "UPDATE jobs SET started = started | ? WHERE id = ?",
+    "job attempt number": "UPDATE jobs SET attempt = ? WHERE id = ?",
+    "job start time": "UPDATE jobs SET taken_ms = max(taken_ms, min(?, taken_ms + ?))"
+    " WHERE id = ? AND token = ? AND state = 'running'",
     "job ended": "UPDATE jobs SET state = ?, at_ms = ?, failures = ?, never_started = ?, releases = ?,"
     " error = coalesce(?, error), finished_ms = ?, prune_ms = ?, lease_until_ms = NULL,"
     " lease_cap_ms = NULL, history_n = ? WHERE id = ?",
@@ -366,7 +375,8 @@ WRITE_STATEMENTS: Final[Mapping[str, str]] = {
     " history_n = ? WHERE id = ?",
     "job retried": "UPDATE jobs SET state = ?, at_ms = ?, attempts_allowed = ?, waits_for = ?, brings_back = ?,"
     " failures = 0, never_started = 0, releases = 0, cancel_requested_ms = NULL, deadline_ms = ?,"
-    " finished_ms = NULL, prune_ms = NULL, unknown_since_ms = NULL, history_n = ? WHERE id = ?",
+    f" started = started & ~{SUSPECT}, finished_ms = NULL, prune_ms = NULL, unknown_since_ms = NULL,"
+    " history_n = ? WHERE id = ?",
     "job changed": "UPDATE jobs SET state = ?, queue = ?, priority = coalesce(?, priority), at_ms = ?, size = ?,"
     " history_n = ? WHERE id = ?",
     "arguments changed": "UPDATE arguments SET checksum = ?, args = coalesce(?, args), kwargs = coalesce(?, kwargs)"

@@ -21,14 +21,19 @@ from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
 from glassraft.jobqueue.machine import cluster_settings, schedules, sessions, timers
 from glassraft.jobqueue.machine.dispatch import job_wait_reasons, prefetch, queue_partitions
-from glassraft.jobqueue.machine.dispatch.queues import change_queue_settings, count_startable_jobs, drop_queue
+from glassraft.jobqueue.machine.dispatch.queues import (
+    change_queue_settings,
+    count_startable_jobs,
+    drop_queue,
+    next_jobs_to_claim,
+)
 from glassraft.jobqueue.machine.dispatch.worker_task_matching import ClaimableJobFinder
-from glassraft.jobqueue.machine.jobs import admin_commands, attempts, bulk_operations, submit
+from glassraft.jobqueue.machine.jobs import admin_commands, attempts, bulk_operations, releases, submit
 from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS
 from glassraft.jobqueue.machine.retention import pruning
 from glassraft.jobqueue.machine.schedules import Schedule
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION, STATE_MACHINE_V4
-from glassraft.jobqueue.machine.store import PeriodicScheduleEvent, Rejection, Store
+from glassraft.jobqueue.machine.store import Job, PeriodicScheduleEvent, Rejection, Store
 from glassraft.jobqueue.machine.workflows import job_batches
 
 TICK_INTERVAL_WHILE_JOBS_RUN_MS: Final = 1_000
@@ -93,7 +98,7 @@ COMMAND_HANDLERS: Final[Mapping[str, _CommandHandler]] = {
     "Extend": attempts.extend_job_leases,
     "Complete": attempts.complete_jobs,
     "Fail": attempts.fail_jobs,
-    "Release": attempts.release_jobs,
+    "Release": releases.release_jobs,
     "Cancel": bulk_operations.cancel,
     "Retry": bulk_operations.retry,
     "Purge": bulk_operations.purge,
@@ -255,12 +260,15 @@ class StateMachine:
 
     def may_prefetch_next_job(self, queues: Sequence[str]) -> bool:
         """Return whether a Take that asks only for extra jobs would get one from these queues at present."""
-        job = next(prefetch.iter_following_jobs(self._store, queues, (), 1), None)
+        job = next(next_jobs_to_claim(self._store, queues, 1, read_only=True), None)
         return job is not None and prefetch.may_wait_in_buffer(self._store, job)
 
     def may_prefetch_job(self, job_id: int) -> bool:
         job = self._store.job(job_id)
         return job is not None and prefetch.may_wait_in_buffer(self._store, job)
+
+    def find_jobs_by_ids(self, job_ids: Sequence[int]) -> dict[int, Job]:
+        return self._store.find_jobs_by_ids(job_ids)
 
     def is_queue_unpaused_and_unlimited(self, queue: str) -> bool:
         """Return whether ready jobs of a queue can always start: nothing is paused and the queue has no settings."""

@@ -41,5 +41,15 @@ STATE_MACHINE_V4: Final = 4
 - A batch's succeeded jobs are kept while an unfinished job depends on the batch (retention/pruning.py).
 """
 
-LATEST_STATE_MACHINE_VERSION: Final = STATE_MACHINE_V4
+STATE_MACHINE_V5: Final = 5
+"""State machine version 5, which differs from version 4 as follows:
+
+- A job whose lease expires, or that is released as lost, is suspect until it is retried manually (jobs/attempts.py).
+- A Take can record the starts of last attempts, and marks its extra jobs as prefetched.
+- Jobs with a key, a distant deadline, a rate limit or a fair queue can be prefetched (dispatch/prefetch.py).
+- Releasing a job that never started restores its attempt number, and refunds its rate and turn (jobs/releases.py).
+- A Complete, Fail or Release can carry the run times of its attempts.
+"""
+
+LATEST_STATE_MACHINE_VERSION: Final = STATE_MACHINE_V5
 """The highest state machine version that this release supports. A leader uses only what all members support."""

@@ -10,7 +10,7 @@ import hashlib
 import sqlite3
 from collections.abc import Iterator, Sequence
 from dataclasses import astuple, replace
-from itertools import groupby
+from itertools import groupby, islice
 from operator import attrgetter
 from typing import Any, Final, NamedTuple, TypeAlias
 
@@ -26,6 +26,8 @@ from glassraft.jobqueue.machine.jobs.counts import JobCounts
 from glassraft.jobqueue.machine.rules import QueueRules
 from glassraft.jobqueue.machine.schema import (
     DELETE_JOBS_STATEMENTS,
+    START_RECORDED,
+    SUSPECT,
     TIMER_KIND_JOB_DEADLINE,
     TIMER_KIND_JOB_START,
     TIMER_KIND_UPDATE_DEPENDENTS,
@@ -114,6 +116,20 @@ class Job(NamedTuple):
     def is_superseded(self) -> bool:
         """Whether a debounced job has taken over this job's key (jobs/debounce.py)."""
         return self.attempts_allowed == 0
+
+    @property
+    def is_start_recorded(self) -> bool:
+        """Whether the latest claim, or an extension of its lease, has recorded that the task starts."""
+        return bool(self.started & START_RECORDED)
+
+    @property
+    def is_suspect(self) -> bool:
+        """Whether the job was lost with a process or a worker, which it may have killed."""
+        return bool(self.started & SUSPECT)
+
+    @property
+    def is_on_last_attempt(self) -> bool:
+        return self.failures + 1 >= (self.attempts_allowed or self.max_attempts)
 
 
 JOB_COLUMNS: Final = ", ".join(Job._fields)
@@ -489,19 +505,14 @@ class Store:
         """Return the existing jobs among these IDs, keyed by ID."""
         return {row[0]: Job._make(row) for row in fetch_job_rows(self.read, _JOBS_BY_IDS_SQL, job_ids)}
 
-    def next_ready_jobs(self, queue: str, count: int) -> list[Job]:
-        """Return up to `count` ready jobs of a queue, ordered by priority and then by ID.
+    def next_ready_jobs(self, queue: str, count: int) -> Iterator[Job]:
+        """Yield up to `count` ready jobs of a queue, ordered by priority and then by ID.
 
         Up to `MAX_JOBS_SKIPPED_PER_CLAIM` jobs whose deadline has passed are skipped. Their timers end them in
         later commands.
         """
-        jobs: list[Job] = []
-        for job in self.iter_ready_jobs(queue, count + MAX_JOBS_SKIPPED_PER_CLAIM):
-            if not self.rules.deadline_has_passed(job.deadline_ms, self.now_ms):
-                jobs.append(job)
-                if len(jobs) == count:
-                    break
-        return jobs
+        jobs = self.iter_ready_jobs(queue, count + MAX_JOBS_SKIPPED_PER_CLAIM)
+        return islice((job for job in jobs if not self.rules.deadline_has_passed(job.deadline_ms, self.now_ms)), count)
 
     def iter_ready_jobs(self, queue: str, limit: int) -> Iterator[Job]:
         """Yield up to `limit` ready jobs of a queue by priority and then by ID, reading each row on demand."""

@@ -18,9 +18,15 @@ from glassraft.jobqueue.canonical_json import encode_json_without_validation, pa
 from glassraft.jobqueue.job_row_lookup import JOB_STATES_SQL, fetch_job_rows, rows_as_dicts
 from glassraft.jobqueue.machine.jobs import history
 from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS, JobRateCounter
-from glassraft.jobqueue.machine.schema import SELECT_LATER_JOBS_PRUNE_TIME_SQL, USES_LATER_JOBS_PRUNE_TIME_SQL
-from glassraft.jobqueue.queries import job_batches, job_search, schedules
+from glassraft.jobqueue.machine.schema import (
+    SELECT_LATER_JOBS_PRUNE_TIME_SQL,
+    START_RECORDED,
+    SUSPECT,
+    USES_LATER_JOBS_PRUNE_TIME_SQL,
+)
+from glassraft.jobqueue.queries import buffered_jobs, job_batches, job_search, schedules
 from glassraft.jobqueue.queries import queues as queue_reader
+from glassraft.jobqueue.queries.buffered_jobs import NO_BUSY_SLOTS, BusySlots
 from glassraft.jobqueue.states import FINISHED_STATES, READY, RUNNING, STATES, SUCCEEDED
 from glassraft.jobqueue.validators import MAX_TIMESTAMP_MS, check_name, int_validator
 
@@ -78,7 +84,7 @@ _QUERIES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {
 CLAIMED_JOBS_SQL: Final = (
     "SELECT id, token, lease_until_ms, task, args, kwargs, checksum, linked, trace, queue, attempt, failures,"
     " coalesce(nullif(attempts_allowed, 0), max_attempts), releases, priority, submitted_ms, timeout_ms, lease_ms,"
-    " deadline_ms, at_ms"
+    " deadline_ms, at_ms, started"
     " FROM jobs LEFT JOIN arguments ON arguments.job = jobs.id WHERE id IN ({}) ORDER BY id"
 )
 
@@ -239,30 +245,34 @@ class QueueReader:
         with self.read_transaction():
             return queue_reader.get_queue(self._connection, name, start)
 
-    def get_batch(self, name: str) -> dict[str, Any] | None:
+    def get_batch(self, name: str, busy_slots: BusySlots = NO_BUSY_SLOTS) -> dict[str, Any] | None:
         """Return a batch (a named group of jobs) with its job counts, or None. `name` may also be the batch's ID."""
         with self.read_transaction():
-            return job_batches.get_batch(self._connection, name)
+            batch = job_batches.get_batch(self._connection, name)
+            buffered_jobs.correct_batches(self._connection, [batch] if batch else [], busy_slots)
+            return batch
 
     def is_name_stored(self, kind: str, name: str, queue: str) -> bool:
         """Return whether an object of this kind, such as "queue" or "tag", has a name with exactly this spelling."""
         with self.read_transaction():
             return is_name_stored(self._connection, kind, name, queue)
 
-    def list_batches(self, after: str = "") -> dict[str, Any]:
+    def list_batches(self, after: str = "", busy_slots: BusySlots = NO_BUSY_SLOTS) -> dict[str, Any]:
         with self.read_transaction():
-            return job_batches.list_batches(self._connection, after)
+            page = job_batches.list_batches(self._connection, after)
+            buffered_jobs.correct_batches(self._connection, page["batches"], busy_slots)
+            return page
 
     def get_bulk_progress(self, id: str) -> dict[str, Any] | None:
         with self.read_transaction():
             return job_batches.get_bulk_operation_progress(self._connection, id)
 
-    def stats(self, now_ms: int = 0) -> dict[str, Any]:
+    def stats(self, now_ms: int = 0, busy_slots: BusySlots = NO_BUSY_SLOTS) -> dict[str, Any]:
         """Return job counts by queue and by state, with each queue's rates, settings and oldest ready job's age.
 
         A queue's counts include the lifetime totals "submitted", "failed" (counted attempts) and "completed".
         "rates" gives these per second over the last minute, for queues with recent activity. `now_ms` is the
-        current cluster time, which advances even when no command is applied.
+        current cluster time, which advances even when no command is applied. Jobs in workers' buffers count as ready.
         """
         with self.read_transaction():
             index, applied_ms, _ = self._connection.execute(APPLIED_INDEX_AND_TIME_SQL).fetchone()
@@ -281,6 +291,11 @@ class QueueReader:
                 if counter == READY:
                     (since_ms,) = self._connection.execute(OLDEST_READY_JOB_TIME_SQL, (queue,)).fetchone()
                     oldest[queue] = max(0, now_ms - since_ms)
+            for queue, buffered in buffered_jobs.count_by("queue", self._connection, busy_slots).items():
+                buffered_jobs.show_as_ready(states, buffered)
+                buffered_jobs.show_as_ready(queues[queue], buffered)
+                queues[queue] = {counter: n for counter, n in queues[queue].items() if n}
+                oldest.setdefault(queue, 0)
             return {
                 "queues": queues,
                 "states": states,
@@ -298,7 +313,7 @@ class QueueReader:
         omitted. Each job has id, token, queue, task, args, kwargs, attempt, failures, max_attempts, releases,
         priority, submitted_ms, lease_until_ms (cluster time) and after (job IDs). Its own timeout_ms, lease_ms and
         deadline_ms are null if unset, and trace is omitted if unset. The `prefetched` jobs are marked as such.
-        A job that became due after its submission has at_ms.
+        A job that became due after its submission has at_ms. The flags started and suspect are omitted if false.
         """
         with self.read_transaction():
             _, _, gap_ms = self._connection.execute(APPLIED_INDEX_AND_TIME_SQL).fetchone()
@@ -346,7 +361,7 @@ def encode_claimed_jobs(
     for number, expected_token in tokens.items():
         if number not in rows:
             continue
-        _, token, until_ms, task, args, kwargs, checksum, linked, trace, queue, *numbers, at_ms = rows[number]
+        _, token, until_ms, task, args, kwargs, checksum, linked, trace, queue, *numbers, at_ms, marks = rows[number]
         if until_ms is None or expected_token not in (token, None):
             continue
         attempt, failures, max_attempts, releases, priority, submitted_ms, timeout_ms, lease_ms, deadline_ms = numbers
@@ -355,6 +370,8 @@ def encode_claimed_jobs(
             parse(args), parse(kwargs)
         after = encode_json_without_validation(read_dependency_ids(number)) if linked else "[]"
         prefetched_member = '"prefetched":true,' if number in prefetched else ""
+        started_member = '"started":true,' if marks & START_RECORDED else ""
+        suspect_member = '"suspect":true,' if marks & SUSPECT else ""
         at_member = f'"at_ms":{at_ms},' if at_ms > submitted_ms else ""
         trace_member = "" if trace is None else f',"trace":{encode_json_without_validation(parse(trace))}'
         encoded.append(
@@ -362,7 +379,7 @@ def encode_claimed_jobs(
             f'"failures":{failures},"id":"{ids.format_job_id(number)}","kwargs":{kwargs},'
             f'"lease_ms":{_or_null(lease_ms)},"lease_until_ms":{until_ms + lease_gap_ms},'
             f'"max_attempts":{max_attempts},{prefetched_member}"priority":{priority},"queue":{quote(queue)},'
-            f'"releases":{releases},"submitted_ms":{submitted_ms},"task":{quote(task)},'
+            f'"releases":{releases},{started_member}"submitted_ms":{submitted_ms},{suspect_member}"task":{quote(task)},'
             f'"timeout_ms":{_or_null(timeout_ms)},"token":{token}{trace_member}}}'
         )
     return f"[{','.join(encoded)}]"

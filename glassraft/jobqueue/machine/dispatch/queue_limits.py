@@ -52,14 +52,14 @@ class TokenBucket:
         """Return the cluster time at which the bucket is full, if no job starts before then."""
         return self.time_tokens_available_ms(self.capacity)
 
-    def refund_for_claim(self, claimed_ms: int) -> int:
-        """Return the thousandths of a token to add to `tokens` for a job that was claimed but did not start.
+    def refund_for_claim(self, claimed_ms: int, jobs: int = 1) -> int:
+        """Return the thousandths of a token to add to `tokens` for jobs of one claim that did not start.
 
         Without that claim, the bucket might have been full until its latest charge, and so not have been refilled.
         That refill is deducted, or else a late refund would allow more starts in a row than the limit.
         """
         refilled = -((claimed_ms - self.tokens_ms) * self.capacity // self.per_ms)  # rounded up
-        return max(0, min(MILLITOKENS_PER_TOKEN - refilled, self.capacity - self.tokens))
+        return max(0, min(jobs * MILLITOKENS_PER_TOKEN - refilled, self.capacity - self.tokens))
 
 
 def count_free_job_slots(max_running: int | None, running: int) -> int:

@@ -30,7 +30,7 @@ NEXT_TOKEN_BUCKET_REFILL_SQL: Final = (
 class PartitionJobCountChange:
     """The changes to the job counts of one queue partition (tenant) since its row was last written."""
 
-    __slots__ = ("ready", "refunded", "running", "served", "started")
+    __slots__ = ("ready", "refunded", "refunded_turn", "running", "served", "started")
 
     def __init__(self) -> None:
         self.ready = 0
@@ -38,6 +38,8 @@ class PartitionJobCountChange:
         self.started = 0
         self.refunded = 0
         """The thousandths of a token that return to the partition's rate limit."""
+        self.refunded_turn = 0
+        """The partition's position, from 1, among those that return to the front of the round-robin, or 0."""
         self.served = 0
         """The round-robin timestamp of the partition's most recently started job, or 0 if no job started."""
 

@@ -76,14 +76,20 @@ def next_jobs_to_claim(
     store: Store, queue: str, count: int, already_taken: int, budget: JobSearchBudget | None = None
 ) -> list[Job]:
     """Return the next `count` jobs of a queue with tenants, for a worker that has `already_taken` jobs so far."""
+    return list(iter_jobs_to_claim(store, queue, count, already_taken, budget))
+
+
+def iter_jobs_to_claim(
+    store: Store, queue: str, count: int, already_taken: int, budget: JobSearchBudget | None = None
+) -> Iterator[Job]:
+    """Yield the jobs that `next_jobs_to_claim` returns, reading their rows on demand."""
     is_fair = store.settings[queue].fair
     budget = budget or JobSearchBudget()
     rows = _iter_startable_partitions(store, queue, is_fair=is_fair)
     # Sort keys contain a job ID and so are unique. The heap never compares cursors.
     heap: list[tuple[tuple[int, int], _PartitionJobCursor]] = []
-    jobs: list[Job] = []
     row = next(rows, None)
-    while len(jobs) < count:
+    for position in range(already_taken, already_taken + count):
         while (
             row is not None
             and budget.remaining > 0
@@ -101,11 +107,10 @@ def next_jobs_to_claim(
             break
         first = heapq.heappop(heap)[1]
         assert first.next_job is not None
-        jobs.append(first.next_job)
-        first.advance(ids.make_job_id(store.index, already_taken + len(jobs) - 1))
+        yield first.next_job
+        first.advance(ids.make_job_id(store.index, position))
         if first.next_job is not None:
             heapq.heappush(heap, (first.sort_key(is_fair=is_fair), first))
-    return jobs
 
 
 def _partition_sort_key(row: QueuePartition, *, is_fair: bool) -> tuple[int, int]:
@@ -164,6 +169,15 @@ def record_job_starts(store: Store, jobs: Sequence[Job]) -> None:
         if change is not None:
             change.started += 1
             change.served = ids.make_job_id(store.index, position)
+
+
+def refund_turns(store: Store, jobs: Sequence[Job]) -> None:
+    """Move the tenants of jobs that were claimed but did not start to the front of the round-robin, in that order."""
+    for position, job in enumerate(jobs, 1):
+        if is_round_robin_queue(store, job.queue):
+            change = store.partitions.mark_changed(job.queue, job.partition)
+            assert change is not None
+            change.refunded_turn = change.refunded_turn or position
 
 
 def count_startable_jobs(store: Store, queue: str) -> int:

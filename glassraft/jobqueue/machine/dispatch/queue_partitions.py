@@ -10,6 +10,7 @@ that ordinary queues pay nothing for this feature.
 from dataclasses import replace
 from typing import Final, NamedTuple
 
+from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.dispatch.queue_limits import (
     MILLITOKENS_PER_TOKEN,
     QueuePartitionLimits,
@@ -27,12 +28,15 @@ LIMIT_UPDATE_BATCH_SIZE: Final = 256
 """Maximum number of queue partition (tenant) rows that one command updates after a queue's limits change."""
 MAX_IDLE_ROUND_ROBIN_PARTITIONS: Final = 10_000
 """Maximum number of tenants without jobs whose place in a queue's round-robin order is remembered."""
+REFUNDED_TURN_OFFSET: Final = 2**63
+"""The amount subtracted from the start number of a refunded turn, so that such turns come first, oldest first."""
 
 
 class QueuePartition(NamedTuple):
     """One tenant of a queue, with its job counts, next job and rate limiter, as stored in the `partitions` table.
 
     `served` is the start number of its latest claimed job: the Take's log index and a position, encoded like an ID.
+    After a refund of its turn, it is the same number for the Release, less `REFUNDED_TURN_OFFSET`.
     `full_ms` is set only if the partition is idle (nothing ready or running).
     """
 
@@ -110,19 +114,19 @@ def token_bucket(store: Store, row: QueuePartition, limits: QueuePartitionLimits
     """Return a queue partition's rate limiter, or None. It is full if no job has started since the rate was set."""
     if limits.starts is None:
         return None
-    if row.tokens_ms == 0 or row.served < limits.since:
+    if row.tokens_ms == 0 or row.served % REFUNDED_TURN_OFFSET < limits.since:
         return TokenBucket(limits.starts, limits.per_ms, limits.starts * MILLITOKENS_PER_TOKEN, store.now_ms)
     return TokenBucket(limits.starts, limits.per_ms, row.tokens, row.tokens_ms)
 
 
-def refund_job_start(store: Store, queue: str, partition: str, claimed_ms: int) -> None:
-    """Return to a queue partition's rate limit, if it has one, the token of a job that was claimed in vain."""
+def refund_job_starts(store: Store, queue: str, partition: str, claimed_ms: int, jobs: int) -> None:
+    """Return to a queue partition's rate limit, if it has one, the tokens of jobs that were claimed in vain."""
     row = find_partition(store, queue, partition)
     bucket = None if row is None else token_bucket(store, row, store.partitions.effective_limits(queue, partition))
     if bucket is not None:
         change = store.partitions.mark_changed(queue, partition)
         assert change is not None
-        change.refunded += bucket.refund_for_claim(claimed_ms)
+        change.refunded += bucket.refund_for_claim(claimed_ms, jobs)
 
 
 # Writing a command's changes
@@ -155,6 +159,9 @@ def _write_partition_change(store: Store, queue: str, partition: str, change: Pa
         return
     limits = cache.effective_limits(queue, partition)
     row = _charge_partition_for_started_jobs(store, row, limits, change)
+    # An earlier refund keeps its place, and a token bucket that is unused since its rate was set stays full.
+    if change.refunded_turn and row.served >= limits.since:
+        row = row._replace(served=ids.make_job_id(store.index, change.refunded_turn - 1) - REFUNDED_TURN_OFFSET)
     _replace_partition_row(store, old, _recompute_partition_row(store, row, limits))
 
 

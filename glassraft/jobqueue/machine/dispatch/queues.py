@@ -5,7 +5,7 @@ They count valid fencing tokens, so a disconnected worker may still run a job th
 """
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
@@ -96,14 +96,24 @@ def count_startable_jobs(store: Store, queue: str) -> int:
     return allowed
 
 
-def next_jobs_to_claim(store: Store, queue: str, wanted: int, already_taken: int) -> list[Job]:
-    """Return the next `wanted` jobs of a queue, or fewer, for a worker that has claimed `already_taken` jobs so far."""
-    count = min(wanted, count_jobs_within_queue_limits(store, queue))
-    if count <= 0:
-        return []
-    if queue in store.partitions.partitioned_queues:
-        return queue_partition_selection.next_jobs_to_claim(store, queue, count, already_taken)
-    return store.next_ready_jobs(queue, count)
+def next_jobs_to_claim(store: Store, queues: Sequence[str], wanted: int, *, read_only: bool = False) -> Iterator[Job]:
+    """Yield up to `wanted` jobs that may start together, in dispatch order, reading their rows on demand.
+
+    A caller that is not applying a command must pass `read_only`.
+    """
+    taken = 0
+    for queue in queues:
+        count = min(wanted - taken, count_jobs_within_queue_limits(store, queue))
+        if count <= 0:
+            continue
+        if queue in store.partitions.partitioned_queues:
+            budget = queue_partition_selection.JobSearchBudget(read_only=read_only)
+            jobs = queue_partition_selection.iter_jobs_to_claim(store, queue, count, taken, budget)
+        else:
+            jobs = store.next_ready_jobs(queue, count)
+        for job in jobs:
+            taken += 1
+            yield job
 
 
 def revalidate_jobs_chosen_by_leader(store: Store, queues: Sequence[str], id_strings: Sequence[str]) -> list[Job]:
@@ -173,14 +183,17 @@ def record_job_starts(store: Store, jobs: Sequence[Job]) -> None:
         queue_partition_selection.record_job_starts(store, jobs)
 
 
-def refund_job_start(store: Store, job: Job) -> None:
-    """Return a running job's token to the rate limits of its queue and its tenant, because its task was not called."""
-    settings = store.settings.get(job.queue)
-    if settings is None:
-        return
-    [claimed_ms] = store.read(CLAIM_TIME_SQL, (job.id,)).fetchone()
-    if (bucket := settings.token_bucket) is not None:
-        store.set_queue_settings(
-            job.queue, replace(settings, tokens=bucket.tokens + bucket.refund_for_claim(claimed_ms))
-        )
-    queue_partitions.refund_job_start(store, job.queue, job.partition or NO_PARTITION, claimed_ms)
+def refund_job_starts(store: Store, jobs: Sequence[Job]) -> None:
+    """Return the tokens of running jobs to the rate limits of their queues and tenants, because no task was called."""
+    claims: dict[tuple[str, int], list[Job]] = {}
+    for job in jobs:
+        if job.queue in store.settings:
+            claims.setdefault((job.queue, job.token), []).append(job)
+    for (queue, _), claimed in claims.items():
+        [claimed_ms] = store.read(CLAIM_TIME_SQL, (claimed[0].id,)).fetchone()
+        settings = store.settings[queue]
+        if (bucket := settings.token_bucket) is not None:
+            tokens = bucket.tokens + bucket.refund_for_claim(claimed_ms, len(claimed))
+            store.set_queue_settings(queue, replace(settings, tokens=tokens))
+        for partition, count in Counter(job.partition or NO_PARTITION for job in claimed).items():
+            queue_partitions.refund_job_starts(store, queue, partition, claimed_ms, count)

@@ -1,5 +1,7 @@
 """The attempts of a job: claiming it under a lease, extending the lease, and every way an attempt can end.
 
+The table under "Attempts" in docs/guarantees.md states what each ending counts as. Releases are in releases.py.
+
 A fencing token is the log index of the Take that granted the lease. It is valid until the end of the attempt has
 been applied, regardless of the clock. Extend, Complete, Fail and Release respond to each item separately, with
 {"jobs": [{"job", "ok": true, ...} or {"job", "ok": false, "why", "message", "state"}, ...]}, in which "why" is a
@@ -12,6 +14,7 @@ reason. The new job gets the entry's last free ID, because the command itself us
 
 import json
 from collections.abc import Iterable, Sequence
+from itertools import islice
 from typing import Any, Final
 
 from glassraft.jobqueue import ids
@@ -28,7 +31,8 @@ from glassraft.jobqueue.machine.jobs.submit import SubmittedJobSpec, create_jobs
 from glassraft.jobqueue.machine.rejections import job_error_response
 from glassraft.jobqueue.machine.retention import prunable_job_id_ranges
 from glassraft.jobqueue.machine.retention.pruning import job_deletion_time_ms
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V4
+from glassraft.jobqueue.machine.schema import PREFETCHED, START_RECORDED, SUSPECT
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V4, STATE_MACHINE_V5
 from glassraft.jobqueue.machine.store import Job, Rejection, Store
 from glassraft.jobqueue.payload_checksums import result_checksum
 from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED_STATES, READY, RUNNING, SCHEDULED, SUCCEEDED
@@ -41,7 +45,8 @@ MANUAL_CANCEL_MESSAGE: Final = "cancelled by hand"
 MAX_CLAIM_RESPONSE_BYTES: Final = 8 * 1024 * 1024
 """Maximum total size of the job arguments sent to a worker at once. 1,000 of the largest jobs would be 500 MB."""
 MAX_CONSECUTIVE_UNRENEWED_LEASES: Final = 20
-MAX_RELEASES_BEFORE_JOB_DIES: Final = 1_000
+MAX_START_DELAY_MS: Final = 1_000
+"""Maximum time by which a reported run time moves an attempt's start. A report can be delayed by a long outage."""
 
 ATTEMPT_OUTCOME_SQL: Final = "SELECT after FROM history WHERE job = ? AND token = ? AND event = ? ORDER BY n LIMIT 1"
 
@@ -55,7 +60,8 @@ def claim_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     Pauses and limits apply. If the leader has chosen jobs that the worker supports, the Take gets those that may
     start. The arguments total at most `MAX_CLAIM_RESPONSE_BYTES`, but the first job is always included.
 
-    Up to `prefetch` extra jobs may follow. If there are any, the response has their number as "prefetched".
+    Up to `prefetch` extra jobs may follow. If there are any, the response has their number as "prefetched". With
+    `start`, the command records the start of each last attempt. A suspect job is left out, because it may have to wait.
     """
     token = store.index
     if store.partitions.changes:
@@ -72,23 +78,32 @@ def claim_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
         store.record_timer_due_time(until_ms + store.lease_gap_ms)
         rows.append((token, worker, job.attempt + 1, store.now_ms, until_ms, cap_ms, n, job.id))
     store.write_rows("job taken", rows)
+    _mark(store, extra_jobs, PREFETCHED)
+    if arguments.get("start"):
+        _mark(store, [job for job in jobs if job.is_on_last_attempt and not job.is_suspect], START_RECORDED)
     queues.record_job_starts(store, jobs)
     response = {"jobs": [[ids.format_job_id(job.id), token] for job in jobs]}
     return {**response, "prefetched": len(extra_jobs)} if extra_jobs else response
+
+
+def _mark(store: Store, jobs: Sequence[Job], bit: int) -> None:
+    if store.is_version_at_least(STATE_MACHINE_V5):
+        store.write_rows("job marked", [(bit, job.id) for job in jobs])
 
 
 def _select_jobs_to_claim(store: Store, arguments: dict[str, Any]) -> tuple[list[Job], list[Job]]:
     """Return the jobs for a worker's free slots, and the extra jobs for its buffer."""
     wanted: int = arguments["count"]
     extra: int = arguments.get("prefetch", 0) if store.is_version_at_least(STATE_MACHINE_V4) else 0
-    jobs: list[Job] = []
     following: Iterable[Job]
     if "chosen" in arguments and store.is_version_at_least(STATE_MACHINE_V3):
         chosen = queues.revalidate_jobs_chosen_by_leader(store, arguments["queues"], arguments["chosen"])
         jobs, following = (chosen[:wanted], chosen[wanted:]) if extra else (chosen, ())
+    elif store.is_version_at_least(STATE_MACHINE_V5):
+        following = queues.next_jobs_to_claim(store, arguments["queues"], wanted + extra)
+        jobs = list(islice(following, wanted))
     else:
-        for queue in arguments["queues"]:
-            jobs += queues.next_jobs_to_claim(store, queue, wanted - len(jobs), len(jobs))
+        jobs = list(queues.next_jobs_to_claim(store, arguments["queues"], wanted))
         following = prefetch.iter_following_jobs(store, arguments["queues"], jobs, extra)
     jobs = _trim_jobs_to_response_size(jobs)
     if not extra or len(jobs) < wanted:
@@ -122,7 +137,7 @@ def extend_job_leases(store: Store, arguments: dict[str, Any]) -> dict[str, Any]
     jobs = store.find_jobs_by_ids(job_ids)
     for job_id, (id_string, token, fraction, note) in zip(job_ids, arguments["items"], strict=True):
         job = jobs.get(job_id)
-        if job is None or not _is_fencing_token_valid(store, job, token):
+        if job is None or not is_fencing_token_valid(store, job, token):
             responses.append(_reject_fencing_token(id_string, job, token))
             continue
         until_ms = _lease_expiry_ms(store, job, arguments["lease_ms"], job.lease_cap_ms)
@@ -190,11 +205,23 @@ def handle_missed_deadline(store: Store, job: Job) -> None:
 # Outcomes that workers report
 
 
+def record_run_times(store: Store, arguments: dict[str, Any]) -> None:
+    """Move the start of each reported attempt forward, so that its duration excludes the waits inside the worker."""
+    if "run_ms" in arguments and store.is_version_at_least(STATE_MACHINE_V5):
+        rows = [
+            (store.now_ms - run_ms, MAX_START_DELAY_MS, ids.parse_job_id(item[0]), item[1])
+            for item, run_ms in zip(arguments["items"], arguments["run_ms"], strict=True)
+            if run_ms is not None
+        ]
+        store.write_rows("job start time", rows)
+
+
 def complete_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     """Mark running jobs as succeeded, and return the new state of each.
 
     An item may submit follow-up jobs. The submission and the completion are atomic.
     """
+    record_run_times(store, arguments)
     job_ids = [ids.parse_job_id(item[0]) for item in arguments["items"]]
     submits = any(len(item) > 3 for item in arguments["items"])
     if store.is_version_at_least(STATE_MACHINE_V3) and not submits and 1 < len(set(job_ids)) == len(job_ids):
@@ -203,8 +230,8 @@ def complete_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     position = 0
     for job_id, (id_string, token, result, *submit) in zip(job_ids, arguments["items"], strict=True):
         job = store.job(job_id)
-        if job is None or not _is_fencing_token_valid(store, job, token):
-            responses.append(_respond_to_stale_token(store, "completed", id_string, job, token))
+        if job is None or not is_fencing_token_valid(store, job, token):
+            responses.append(respond_to_stale_token(store, "completed", id_string, job, token))
             continue
         if submit:
             released_key = any("key" in item for item in submit[0]) and unique_keys.release_key_of_completing_job(
@@ -234,8 +261,8 @@ def _complete_in_bulk(store: Store, items: Sequence[Sequence[Any]], job_ids: Seq
     jobs = store.find_jobs_by_ids(job_ids)
     for job_id, (id_string, token, result) in zip(job_ids, items, strict=True):
         job = jobs.get(job_id)
-        if job is None or not _is_fencing_token_valid(store, job, token):
-            responses.append(_respond_to_stale_token(store, "completed", id_string, job, token))
+        if job is None or not is_fencing_token_valid(store, job, token):
+            responses.append(respond_to_stale_token(store, "completed", id_string, job, token))
             continue
         ended.append(job)
         results.append(result)
@@ -266,104 +293,16 @@ def _mark_succeeded(store: Store, jobs: Sequence[Job], results: Sequence[str]) -
 
 def fail_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     """Record failed attempts of running jobs, and return the new state of each job."""
+    record_run_times(store, arguments)
     responses = []
     for id_string, token, error, traceback, retry in arguments["items"]:
         job = store.job(ids.parse_job_id(id_string))
-        if job is None or not _is_fencing_token_valid(store, job, token):
-            responses.append(_respond_to_stale_token(store, "failed", id_string, job, token))
+        if job is None or not is_fencing_token_valid(store, job, token):
+            responses.append(respond_to_stale_token(store, "failed", id_string, job, token))
             continue
         state = fail_attempt(store, job, "failed", error, retry=retry, traceback=traceback)
         responses.append({"job": id_string, "ok": True, "state": state})
     return {"jobs": responses}
-
-
-def release_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Return claimed jobs to their queues without using up an attempt.
-
-    Each item's response has the job's new state. A job that cancels itself is cancelled with its own reason.
-    """
-    items = arguments["items"]
-    job_ids = [ids.parse_job_id(item[0]) for item in items]
-    is_buffer_release = [item[6:] == [True] and store.is_version_at_least(STATE_MACHINE_V4) for item in items]
-    if all(is_buffer_release) and len(set(job_ids)) == len(job_ids):
-        return {"jobs": _release_from_buffer(store, items, job_ids)}
-    responses = []
-    for item, job_id, is_from_buffer in zip(items, job_ids, is_buffer_release, strict=True):
-        if is_from_buffer:
-            responses += _release_from_buffer(store, [item], [job_id])
-        else:
-            responses.append(_release_item(store, store.job(job_id), item))
-    return {"jobs": responses}
-
-
-def _release_item(store: Store, job: Job | None, item: Sequence[Any]) -> dict[str, Any]:
-    id_string, token, delay_ms, reason, *flags = item
-    task_is_unknown, cancels = (*flags, False, False)[:2]
-    if job is None or not _is_fencing_token_valid(store, job, token):
-        return _respond_to_stale_token(store, "released", id_string, job, token)
-    state = _release_job(store, job, delay_ms, reason, task_is_unknown=task_is_unknown, cancels_itself=cancels)
-    return {"job": id_string, "ok": True, "state": state}
-
-
-def _release_from_buffer(store: Store, items: Sequence[Sequence[Any]], job_ids: Sequence[int]) -> list[dict[str, Any]]:
-    """Make distinct jobs that never started ready again. They keep their counters, last error and ready time."""
-    responses = []
-    jobs_by_reason: dict[str, list[Job]] = {}
-    jobs = store.find_jobs_by_ids(job_ids)
-    for job_id, item in zip(job_ids, items, strict=True):
-        id_string, token, _, reason, *_ = item
-        job = jobs.get(job_id)
-        if job is not None and _is_fencing_token_valid(store, job, token) and _has_only_waited_in_buffer(job):
-            jobs_by_reason.setdefault(reason, []).append(job)
-            responses.append({"job": id_string, "ok": True, "state": READY})
-        else:
-            responses.append(_release_item(store, job, item))
-    for reason, group in jobs_by_reason.items():
-        numbers = store.record_job_state_transition(group, "released", READY, error=reason or None)
-        rows = [
-            (READY, job.at_ms, job.failures, job.never_started, job.releases, None, None, None, n, job.id)
-            for job, n in zip(group, numbers, strict=True)
-        ]
-        store.write_rows("job ended", rows)
-    store.invalidate_next_timer_cache()
-    return responses
-
-
-def _has_only_waited_in_buffer(job: Job) -> bool:
-    """Return whether a prefetched job can be returned to its queue without further checks.
-
-    The job must not have started. It must also have no deadline, no cancellation request, no newer job that supersedes
-    it, and no report that its task is unknown.
-    """
-    is_plain = (job.cancel_requested_ms, job.deadline_ms, job.unknown_since_ms) == (None, None, None)
-    return is_plain and not job.started and not job.is_superseded
-
-
-def _release_job(
-    store: Store, job: Job, delay_ms: int, reason: str, *, task_is_unknown: bool, cancels_itself: bool
-) -> str:
-    unknown_since_ms = job.unknown_since_ms or store.now_ms if task_is_unknown else None
-    releases = job.releases + 1
-    after = SCHEDULED if delay_ms else READY
-    error = reason or None
-    if cancels_itself or store.rules.attempt_ends_cancelled(job.cancel_requested_ms, "released"):
-        after = CANCELLED
-    elif would_miss_deadline(store, job, delay_ms):
-        after, error = missed_deadline_outcome(job)
-    elif releases >= MAX_RELEASES_BEFORE_JOB_DIES and not task_is_unknown:
-        after = DEAD
-        error = f"released too often: {releases} times in a row" + (f" ({reason})" if reason else "")
-    elif unknown_since_ms is not None and store.now_ms - unknown_since_ms >= store.cluster.unknown_task_for_ms:
-        after, error = DEAD, f"no worker knows task {job.task}"
-    if task_is_unknown and store.is_version_at_least(STATE_MACHINE_V4):
-        queues.refund_job_start(store, job)
-    counters: dict[str, Any] = {"failures": job.failures, "releases": releases}
-    _end_attempt(
-        store, job, "released", after, delay_ms=delay_ms, error=error, cancels_itself=cancels_itself, **counters
-    )
-    if unknown_since_ms is not None and after in (READY, SCHEDULED):
-        store.write_rows("task unknown since", [(unknown_since_ms, job.id)])
-    return after
 
 
 # Outcomes that timers cause
@@ -372,14 +311,15 @@ def _release_job(
 def handle_expired_lease(store: Store, job: Job) -> None:
     """End the attempt of a running job whose lease has expired.
 
-    A job whose lease was never extended never started, so the attempt does not count. Otherwise, a worker that
-    claims more jobs than it can start would use up the attempts of jobs that it never ran.
+    The attempt counts only if its start was recorded, because the job may have been waiting in a buffer, or the worker
+    may have died during a long poll. The job becomes suspect, so at most one of its runs remains uncounted.
     """
+    mark_as_suspect(store, job)
     worker = f"(worker {job.worker})"
     if store.rules.attempt_ends_cancelled(job.cancel_requested_ms, "lease_expired"):
         error = f"lease expired {worker}"
-        _end_attempt(store, job, "cancelled", CANCELLED, failures=job.failures, error=error)
-    elif not job.started:
+        end_attempt(store, job, "cancelled", CANCELLED, failures=job.failures, error=error)
+    elif not store.rules.expiry_counts_as_failure(is_start_recorded=job.is_start_recorded):
         consecutive = job.never_started + 1
         after, error = READY, None
         if would_miss_deadline(store, job):
@@ -387,12 +327,18 @@ def handle_expired_lease(store: Store, job: Job) -> None:
         elif consecutive >= MAX_CONSECUTIVE_UNRENEWED_LEASES:
             after, error = DEAD, f"never started: {consecutive} leases in a row ran out first {worker}"
         counters: dict[str, Any] = {"failures": job.failures, "never_started": consecutive, "releases": job.releases}
-        _end_attempt(store, job, "never_started", after, error=error, **counters)
+        end_attempt(store, job, "never_started", after, error=error, **counters)
     elif job.timeout_ms is not None and job.lease_until_ms == job.lease_cap_ms:
         seconds = f"{job.timeout_ms / 1000:g}"
         fail_attempt(store, job, "timed_out", f"timed out: it ran longer than {seconds} s {worker}")
     else:
         fail_attempt(store, job, "lease_expired", f"lease expired {worker}")
+
+
+def mark_as_suspect(store: Store, job: Job) -> None:
+    """Make workers record each further start of a job before it happens, and run it apart from other suspect jobs."""
+    if store.rules.loss_makes_job_suspect():
+        _mark(store, [job], SUSPECT)
 
 
 def fail_attempt(store: Store, job: Job, event: str, error: str, *, retry: bool = True, traceback: str = "") -> str:
@@ -405,7 +351,7 @@ def fail_attempt(store: Store, job: Job, event: str, error: str, *, retry: bool 
         delay_ms = _retry_delay_ms(job, failures)
         if not would_miss_deadline(store, job, delay_ms):
             after = SCHEDULED if delay_ms else READY
-    n = _end_attempt(store, job, event, after, failures=failures, delay_ms=delay_ms, error=error)
+    n = end_attempt(store, job, event, after, failures=failures, delay_ms=delay_ms, error=error)
     if traceback:
         store.add_traceback(job.id, n, traceback)
     return after
@@ -424,7 +370,7 @@ def _retry_delay_ms(job: Job, failures: int) -> int:
     )
 
 
-def _end_attempt(
+def end_attempt(
     store: Store,
     job: Job,
     event: str,
@@ -437,6 +383,7 @@ def _end_attempt(
     error: str | None = None,
     cancels_itself: bool = False,
 ) -> int:
+    """Move a running job to the state `after` with the given counters, and return the number of the history event."""
     [n] = store.record_job_state_transition([job], event, after, error=error)
     at_ms = store.now_ms + delay_ms if after in (READY, SCHEDULED) else job.at_ms
     finished_ms = prune_ms = None
@@ -486,11 +433,11 @@ def _try_submit_dead_job_handler(store: Store, job: Job, n: int, error: str | No
 # Fencing tokens
 
 
-def _is_fencing_token_valid(store: Store, job: Job, token: int) -> bool:
+def is_fencing_token_valid(store: Store, job: Job, token: int) -> bool:
     return store.rules.token_is_valid(job.state, job.token, token)
 
 
-def _respond_to_stale_token(store: Store, event: str, id_string: str, job: Job | None, token: int) -> dict[str, Any]:
+def respond_to_stale_token(store: Store, event: str, id_string: str, job: Job | None, token: int) -> dict[str, Any]:
     """Handle a stale fencing token: repeat the original response if the request is a duplicate, or else reject it."""
     if job is not None:
         if (event, job.state, job.token) == ("completed", SUCCEEDED, token):

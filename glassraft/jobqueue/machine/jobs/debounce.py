@@ -1,6 +1,6 @@
 """Debounced submissions (`on_conflict="debounce"`, state machine version 4), of which the latest always runs last.
 
-A debounced submission replaces the job that holds its key, as long as no worker has ever claimed that job. Otherwise
+A debounced submission replaces the job that holds its key, as long as that job has not had any attempt yet. Otherwise
 it *supersedes* the holder: a new job takes over the key and depends on the old one, so the two never run at the same
 time. Further submissions replace the new job. A key thus has at most one running job and one that waits behind it.
 

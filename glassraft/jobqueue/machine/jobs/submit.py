@@ -313,7 +313,7 @@ def _resolve_duplicate_jobs(
 def _find_replaceable_job(store: Store, holder: int, item: SubmittedJobSpec) -> Job | None:
     """Return the job `holder` if it holds an item's key and may be overwritten with the item's options.
 
-    Only a job that was never claimed is replaced. A consumer that skips known job IDs would miss the change.
+    Only a job that has had no attempt is replaced. A consumer that skips known job IDs would miss the change.
     """
     job = store.job(holder)
     held = unique_keys.find_job_holding_key(store, item.get("queue", DEFAULT_QUEUE), item["key"])
