@@ -72,7 +72,7 @@ class CurrentJob:
         id: ID of the job.
         task: Name of the task.
         queue: Name of the job's queue.
-        attempt: Number of this attempt, starting at 1. Snoozed and released attempts are counted too.
+        attempt: Number of this attempt, starting at 1. Snoozed, interrupted and lost attempts are counted too.
         token: Fencing token, which increases with each attempt of the job. An external store can use it to reject
             writes from an older attempt.
         deadline: Time from which no further attempt starts, in seconds since the epoch, or None.

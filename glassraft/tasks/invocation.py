@@ -54,6 +54,8 @@ class AttemptOutcome(NamedTuple):
     """Whether the process that ran the task has logged the exception as an error."""
     is_deliberate: bool = False
     """Whether the task chose this outcome, so that it holds even if the worker has interrupted the attempt."""
+    is_lost: bool = False
+    """Whether the task's process died while it also ran other jobs, any of which may have been the cause."""
 
 
 TOO_LATE_OUTCOME: Final = AttemptOutcome(False, error="it was prefetched but did not start in time", is_too_late=True)

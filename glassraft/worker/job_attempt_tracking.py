@@ -78,14 +78,24 @@ class RunningAttemptControl(Protocol):
 class Attempt:
     """One attempt at a job that this worker has claimed and not yet reported."""
 
-    def __init__(self, job: Mapping[str, Any], now: float, lease_s: float, round_trip_s: float = 0.0) -> None:
+    def __init__(
+        self,
+        job: Mapping[str, Any],
+        now: float,
+        lease_s: float,
+        round_trip_s: float = 0.0,
+        *,
+        supports_start: bool = False,
+    ) -> None:
         """Track a claimed job. Times are monotonic seconds.
 
         `lease_s` applies if the job specifies no lease. `round_trip_s` is the duration of the claim.
+        `supports_start` is the attribute of `ClaimedJobs`: the cluster accepts run times and reports of lost jobs.
         """
         self._timeout_s = math.inf if job["timeout_ms"] is None else job["timeout_ms"] / 1_000
         job_lease_ms = job.get("lease_ms")  # the queue prefers this to the lease that the worker requests
         self.job = job
+        self.supports_start = supports_start
         self.started_at = now
         job_lease_s = lease_s if job_lease_ms is None else job_lease_ms / 1_000
         self.renewal_interval_s = min(job_lease_s / 3, MAX_LEASE_RENEWAL_INTERVAL_S)
@@ -108,6 +118,7 @@ class Attempt:
         self._lock = threading.Lock()
         self.claimed_at = now
         self.is_prefetched = bool(job.get("prefetched"))
+        self.is_suspect = bool(job.get("suspect"))
         self.start_by = math.inf
         """The time after which a prefetched job must not start."""
         self.cancel_queued_start: Callable[[], object] | None = None
@@ -121,6 +132,11 @@ class Attempt:
     @property
     def is_final_attempt(self) -> bool:
         return bool(self.job["failures"] + 1 >= self.job["max_attempts"])
+
+    @property
+    def must_record_start(self) -> bool:
+        """Whether the lease must be extended before the task is called, because the job may not run uncounted."""
+        return (self.is_final_attempt or self.is_suspect) and not self.job.get("started")
 
     @property
     def is_finished(self) -> bool:
@@ -256,6 +272,9 @@ class ClaimedAttempts:
     """The thread-safe set of job attempts that a worker has claimed and not yet reported.
 
     An attempt waits in the buffer if it was prefetched, then occupies a slot, and then waits to be reported.
+
+    Jobs start in the order of their claims. If one is released because it is late, so are all that follow it: those in
+    the buffer, and those of a claim that is in flight. The next claim waits until they are back in the queue.
     """
 
     def __init__(self, slots: int, *, lends_slots: bool = False, policy: PrefetchPolicy | None = None) -> None:
@@ -267,6 +286,7 @@ class ClaimedAttempts:
         self.slots = slots
         self._max_lent_slots = max(slots, MIN_EXTRA_SLOTS_FOR_WAITING_JOBS) if lends_slots else 0
         self._policy = policy
+        self.frees_slots_before_reports = policy is not None
         self._attempts: set[Attempt] = set()
         self._buffer: deque[Attempt] = deque()
         self._in_slots: dict[Attempt, float] = {}
@@ -276,6 +296,9 @@ class ClaimedAttempts:
         self._unreported_bytes = 0
         self._stalled_since: float | None = None
         """The time since which unreported outcomes have kept buffered jobs from starting."""
+        self._late: set[Attempt] = set()
+        """The attempts that must not start any more, until their release has been reported."""
+        self._is_claim_late = False
         self._refill_level = 0
         self._last_refill_size = 0
         self._lock = threading.Lock()
@@ -294,17 +317,35 @@ class ClaimedAttempts:
                 now, free = time.monotonic(), self._count_free_slots()
                 is_allowed = may_prefetch and (free or may_refill)
                 demand = Demand(free, self._count_jobs_to_prefetch(now) if is_allowed else 0)
+                if self._late or (self._buffer and now > self._buffer[0].start_by):
+                    demand = Demand(0, 0)
                 if any(demand) or now >= deadline:
+                    self._is_claim_late = False
                     return demand
                 self._changed.wait(deadline - now)
+
+    def wait_until_finished(self, attempts: Sequence[Attempt], deadline: float) -> None:
+        """Wait until these attempts have left their slots, but at most until the monotonic time `deadline`."""
+        with self._lock:
+            self._changed.wait_for(lambda: self._in_slots.keys().isdisjoint(attempts), deadline - time.monotonic())
+
+    def wait_until_reported(self, attempts: Sequence[Attempt], deadline: float) -> bool:
+        """Wait until the outcomes of these attempts are committed. Return False if `deadline` comes first."""
+        with self._lock:
+            return self._changed.wait_for(lambda: self._attempts.isdisjoint(attempts), deadline - time.monotonic())
 
     def are_all_waiting_for_jobs(self) -> bool:
         """Return True if the worker can start no more jobs and all its jobs are waiting for other jobs."""
         with self._lock:
             return not self._count_free_slots() and all(attempt.is_waiting_for_jobs() for attempt in self._attempts)
 
-    def add_claimed(self, attempts: Sequence[Attempt], round_trip_s: float | None = None) -> None:
-        """Give each new attempt a slot or a place in the buffer. `round_trip_s` is None after a long poll."""
+    def add_claimed(
+        self, attempts: Sequence[Attempt], round_trip_s: float | None = None, *, is_late: bool = False
+    ) -> None:
+        """Give each new attempt a slot or a place in the buffer.
+
+        `round_trip_s` is None after a long poll. With `is_late`, the attempts are released instead of being started.
+        """
         with self._lock:
             self._attempts.update(attempts)
             buffered = len(self._buffer)
@@ -313,6 +354,8 @@ class ClaimedAttempts:
                     self._buffer.append(attempt)
                 else:
                     self._in_slots[attempt] = attempt.claimed_at
+            if is_late or self._is_claim_late:
+                self._mark_late(attempts)
             self._last_refill_size = len(self._buffer) - buffered or self._last_refill_size
             if self._policy is not None:
                 self._policy.record_claimed_tasks(attempt.job["task"] for attempt in attempts)
@@ -374,9 +417,18 @@ class ClaimedAttempts:
         """Return the prefetched attempts that should have started by `now`, and remove them from the buffer."""
         with self._lock:
             overdue = [attempt for attempt in self._in_slots if attempt.is_prefetched and now > attempt.start_by]
-            while self._buffer and now > self._buffer[0].start_by:
-                overdue.append(self._buffer.popleft())
+            if self._buffer and now > self._buffer[0].start_by:
+                self._mark_late(())
+                overdue += self._buffer
+                self._buffer.clear()
             return overdue
+
+    def _mark_late(self, attempts: Iterable[Attempt]) -> None:
+        """Keep these attempts from starting, together with the buffer and any claim that is in flight."""
+        self._is_claim_late = True
+        for attempt in self._attempts.intersection((*attempts, *self._buffer)):
+            attempt.start_by = -math.inf
+            self._late.add(attempt)
 
     def may_become_overdue(self, now: float) -> bool:
         """Return True if a prefetched job is in the buffer, or may be waiting in the executor with time left."""
@@ -398,6 +450,7 @@ class ClaimedAttempts:
             self._unreported[attempt] = size
             if is_too_late:
                 self._policy.record_release()
+                self._mark_late([attempt])
             elif since is not None and attempt.has_started:
                 seconds = time.monotonic() - since
                 self._policy.record_run_time(attempt.job["task"], seconds, was_prefetched=attempt.is_prefetched)
@@ -409,6 +462,7 @@ class ClaimedAttempts:
         with self._lock:
             for attempt in attempts:
                 self._attempts.discard(attempt)
+                self._late.discard(attempt)
                 self._in_slots.pop(attempt, None)
                 self._unreported_bytes -= self._unreported.pop(attempt, 0)
             self._changed.notify()
@@ -421,6 +475,9 @@ class ClaimedAttempts:
         """Return the attempts that occupy a slot."""
         with self._lock:
             return tuple(self._in_slots)
+
+    def __contains__(self, attempt: Attempt) -> bool:
+        return attempt in self._attempts
 
     def __len__(self) -> int:
         return len(self._attempts)

@@ -2,7 +2,8 @@
 
 Each request carries the reports that are ready, so batches grow with the load and a single report is not delayed.
 Only a worker that is draining a backlog waits briefly for more, because every request costs the cluster a commit.
-Reports are idempotent, so a request is retried until it succeeds.
+Reports are idempotent, so a request is retried until it succeeds. The thread that claims jobs can have completions held
+back, to send them with its next claim (job_fetcher.py).
 """
 
 import logging
@@ -11,7 +12,7 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 from queue import Empty, SimpleQueue
-from typing import Final
+from typing import Any, Final
 
 from glassraft.api_types import JobActionResult
 from glassraft.client.job_claim_api import NON_RETRYABLE_COMPLETION_ERRORS
@@ -29,6 +30,7 @@ MAX_REPORT_BYTES_PER_REQUEST: Final = 1024 * 1024
 BACKLOG_REPORT_INTERVAL_S: Final = 0.025
 """Minimum seconds between requests that report small outcomes while the worker has prefetched jobs."""
 MAX_SMALL_OUTCOME_BYTES: Final = 4_096
+MAX_HELD_REPORTS: Final = MAX_REPORT_BYTES_PER_REQUEST // MAX_SMALL_OUTCOME_BYTES
 
 _LEASE_LOST_REASONS: Final = ("stale_token", "wrong_state", "not_found")
 """Rejection reasons which mean that the job does not belong to this worker any more."""
@@ -57,12 +59,40 @@ class OutcomeReporter:
         self._stopping_now = stopping_now
         self._stopped = stopped
         self._pending: SimpleQueue[OutcomeReport | None] = SimpleQueue()
+        self._held: list[OutcomeReport] | None = None
+        self._held_lock = threading.Lock()
 
     def report(self, report: OutcomeReport) -> None:
         """Enqueue a job's outcome, from any thread."""
-        self._claimed_attempts.record_outcome(report.attempt, report.size, is_too_late=report.is_too_late)
-        self._pending.put(report)
+        with self._held_lock:  # The claim that the free slot causes must find the report.
+            self._claimed_attempts.record_outcome(report.attempt, report.size, is_too_late=report.is_too_late)
+            if self._held is not None and len(self._held) < MAX_HELD_REPORTS and _is_small_completion(report):
+                self._held.append(report)
+            else:
+                self._pending.put(report)
         self._fill_slots()
+
+    def collect_held(self, *, keep_holding: bool) -> Sequence[OutcomeReport]:
+        """Return the completions that were held back, and decide whether further ones are. Pass them to `settle`."""
+        with self._held_lock:
+            held, self._held = self._held or [], [] if keep_holding else None
+        return held
+
+    def start_holding(self) -> None:
+        """Hold back small completions until `collect_held` is called."""
+        with self._held_lock:
+            self._held = self._held or []
+
+    def settle(self, reports: Sequence[OutcomeReport], responses: Sequence[JobActionResult] = ()) -> None:
+        """Handle the queue's responses to reports. If there are no responses, enqueue the reports to be sent."""
+        if not responses:
+            for report in reports:
+                self._pending.put(report)
+            return
+        answered = list(zip(reports, responses, strict=True))
+        self._forget([report.attempt for report, response in answered if not _is_rejected(response)])
+        for report, response in answered:
+            self._handle_response(report, response)
 
     def close(self) -> None:
         """Make `run` return after it has sent the pending job outcomes."""
@@ -85,6 +115,7 @@ class OutcomeReporter:
         return (
             self._claimed_attempts.has_buffered_jobs
             and first.kind != REPORT_KIND_RELEASE
+            and not (first.attempt.is_final_attempt or first.attempt.is_suspect)  # Losing it would cost an attempt.
             and first.size <= MAX_SMALL_OUTCOME_BYTES
             and self._pending.qsize() < MAX_REPORTS_PER_REQUEST // 2
         )
@@ -117,11 +148,7 @@ class OutcomeReporter:
                 retry.wait(error)
             else:
                 retry.reset()
-                answered = list(zip(reports, responses, strict=True))
-                self._forget([report.attempt for report, response in answered if not _is_rejected(response)])
-                for report, response in answered:
-                    self._handle_response(report, response)
-                return None
+                return self.settle(reports, responses)
 
     def _forget(self, attempts: Sequence[Attempt]) -> None:
         self._claimed_attempts.remove(attempts)
@@ -129,11 +156,13 @@ class OutcomeReporter:
 
     def _send_once(self, kind: str, reports: Sequence[OutcomeReport]) -> Sequence[JobActionResult]:
         items = [report.rpc_arguments for report in reports]
+        run_times = [report.run_s for report in reports]
+        extra: dict[str, Any] = {"run_times": run_times} if any(run_times) else {}
         if kind == REPORT_KIND_COMPLETE:
-            return self._queue.complete_many(items)
+            return self._queue.complete_many(items, **extra)
         if kind == REPORT_KIND_FAIL:
-            return self._queue.fail_many(items)
-        return self._queue.release_many(items)
+            return self._queue.fail_many(items, **extra)
+        return self._queue.release_many(items, **extra)
 
     def _handle_rejected_request(self, kind: str, reports: Sequence[OutcomeReport], error: GlassraftError) -> None:
         """Handle a rejected request. One invalid outcome fails the whole request, so resend each one separately."""
@@ -178,6 +207,10 @@ class OutcomeReporter:
         error = f"completion was rejected: {message}"
         retry = reason not in NON_RETRYABLE_COMPLETION_ERRORS
         self.report(OutcomeReport(REPORT_KIND_FAIL, report.attempt, (error, "", retry), f"failed: {error}"))
+
+
+def _is_small_completion(report: OutcomeReport) -> bool:
+    return report.kind == REPORT_KIND_COMPLETE and report.size <= MAX_SMALL_OUTCOME_BYTES
 
 
 def _log_failure(report: OutcomeReport, *, is_dead: bool) -> None:

@@ -1,7 +1,7 @@
 """The report that a worker sends for each way in which an attempt can end ("Attempts" in docs/guarantees.md)."""
 
 import logging
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from glassraft.jobqueue.canonical_json import parse
@@ -14,6 +14,10 @@ from glassraft.worker.queue_client_interface import LOGGER
 REPORT_KIND_COMPLETE: Final = "complete"
 REPORT_KIND_FAIL: Final = "fail"
 REPORT_KIND_RELEASE: Final = "release"
+
+_NEVER_STARTED_FLAGS: Final = (True,)
+_LOST_FLAGS: Final = (False, True)
+"""These two are values of the optional fields `never_started` and `lost`, with which a release can end."""
 
 
 @dataclass(slots=True)
@@ -32,6 +36,8 @@ class OutcomeReport:
     """Whether the job is released because it was prefetched and did not start in time."""
     is_logged: bool = False
     """Whether the job's process has logged the failure as an error, with its exception."""
+    run_s: float | None = None
+    """Seconds for which the task ran, or None if it did not start or the cluster does not accept run times."""
 
     @property
     def rpc_arguments(self) -> tuple[Any, ...]:
@@ -42,6 +48,13 @@ class OutcomeReport:
 
 def build_outcome_report(attempt: Attempt, done: AttemptOutcome, elapsed_s: float) -> OutcomeReport:
     """Convert an attempt's outcome to a report that completes, fails or requeues its job."""
+    report = _classify_ending(attempt, done, elapsed_s)
+    if attempt.supports_start and attempt.has_started and not report.is_too_late:
+        report.run_s = elapsed_s
+    return report
+
+
+def _classify_ending(attempt: Attempt, done: AttemptOutcome, elapsed_s: float) -> OutcomeReport:
     reason = attempt.abort_reason
     # A task cannot tell a shutdown from an operator's cancellation, so `Cancel` must not turn the one into the other.
     if done.is_deliberate and (reason is AbortReason.TIMED_OUT or not done.cancel):
@@ -55,11 +68,13 @@ def build_outcome_report(attempt: Attempt, done: AttemptOutcome, elapsed_s: floa
             _estimate_report_size(done),
         )
     if done.is_too_late or reason is AbortReason.NOT_STARTED_IN_TIME:
-        # The last flag reports that the job never started, so that the release does not count against it.
-        arguments: tuple[Any, ...] = (0.0, TOO_LATE_OUTCOME.error, False, False, True)
-        return OutcomeReport(REPORT_KIND_RELEASE, attempt, arguments, "", is_too_late=True)
-    if reason in (AbortReason.WORKER_STOPPING, AbortReason.SHARED_PROCESS_KILLED, AbortReason.START_NOT_REPORTED):
-        return build_release_report(attempt, reason.value, f"was released: {reason.value}")
+        return replace(build_unstarted_report(attempt, TOO_LATE_OUTCOME.error), is_too_late=True)
+    if reason is not None and not attempt.has_started:
+        return build_unstarted_report(attempt, reason.value, f"was released: {reason.value}")
+    if reason is AbortReason.WORKER_STOPPING:
+        return _build_interruption_report(attempt, reason.value, is_lost=False)
+    if reason is AbortReason.SHARED_PROCESS_KILLED:  # An older cluster cannot record the loss, and the job is innocent.
+        return _build_interruption_report(attempt, reason.value, is_lost=attempt.supports_start)
     if reason is AbortReason.TIMED_OUT:
         error = f"timed out: it ran longer than {attempt.job['timeout_ms'] / 1_000:g} s"
         if attempt.loop_blocker:
@@ -67,6 +82,8 @@ def build_outcome_report(attempt: Attempt, done: AttemptOutcome, elapsed_s: floa
         log_message = f"failed: {error}\n{done.traceback}".rstrip()
         arguments = (error, done.traceback, _may_retry_after_timeout(attempt, done))
         return OutcomeReport(REPORT_KIND_FAIL, attempt, arguments, log_message, _estimate_report_size(done))
+    if done.is_lost:
+        return _build_interruption_report(attempt, done.error, is_lost=True)
     if done.snooze_s is not None:
         log_message = f"will run again in {done.snooze_s:g} s: {done.error}"
         return build_release_report(attempt, done.error, log_message, delay_s=done.snooze_s)
@@ -79,6 +96,30 @@ def build_outcome_report(attempt: Attempt, done: AttemptOutcome, elapsed_s: floa
     return OutcomeReport(
         REPORT_KIND_FAIL, attempt, arguments, log_message, _estimate_report_size(done), is_logged=done.is_logged
     )
+
+
+def _build_interruption_report(attempt: Attempt, reason: str, *, is_lost: bool) -> OutcomeReport:
+    """Build the report of a task that a shutdown has interrupted, or that was lost with a shared process.
+
+    The job is released, because it may not be at fault. A job with one attempt must not start twice, however, and a
+    job is forgiven only one loss.
+    """
+    may_forgive_loss = attempt.supports_start and not attempt.is_suspect
+    if attempt.job["max_attempts"] == 1 or (is_lost and not may_forgive_loss):
+        error = reason if is_lost else f"interrupted: {reason}"
+        return OutcomeReport(REPORT_KIND_FAIL, attempt, (error, "", True), f"failed: {error}")
+    report = build_release_report(attempt, reason, f"was released: {reason}")
+    if is_lost:
+        report.arguments += _LOST_FLAGS
+    return report
+
+
+def build_unstarted_report(attempt: Attempt, reason: str, log_message: str = "", delay_s: float = 0.0) -> OutcomeReport:
+    """Build a report that undoes the claim of a job whose task was not called."""
+    report = build_release_report(attempt, reason, log_message, delay_s=delay_s)
+    if attempt.supports_start or attempt.is_prefetched or attempt.is_suspect:  # Other clusters may reject the flag.
+        report.arguments += _NEVER_STARTED_FLAGS
+    return report
 
 
 def build_release_report(

@@ -40,6 +40,7 @@ class WorkerQueueClient(Protocol):
         The result has an attribute `is_quiet`, which is true if the worker should stop claiming jobs for now.
 
         If the method also accepts `prefetch` and `prefetch_bytes`, as `JobQueue.take` does, the worker prefetches.
+        The worker uses `start`, `complete` and `run_times` only if all methods accept them as those of `JobQueue` do.
         """
 
     def extend(

@@ -44,7 +44,7 @@ from glassraft.worker.lease_renewal_process import LeaseRenewalProcess
 from glassraft.worker.leases import JobTimeoutMonitor, LeaseRenewer
 from glassraft.worker.orphans import JOB_PROCESS_GROUPS
 from glassraft.worker.outcome_reporter import OutcomeReporter
-from glassraft.worker.outcome_reports import build_outcome_report, build_release_report
+from glassraft.worker.outcome_reports import build_outcome_report, build_release_report, build_unstarted_report
 from glassraft.worker.prefetch_dispatcher import PrefetchDispatcher
 from glassraft.worker.prefetch_policy import MAX_PREFETCH, PrefetchPolicy
 from glassraft.worker.queue_client_interface import LOGGER, QueueNamesOrWeights, WorkerQueueClient
@@ -60,6 +60,7 @@ from glassraft.worker.startup_checks import (
     find_unimportable_tasks,
     is_called_by_child_process_import,
 )
+from glassraft.worker.suspect_jobs import SuspectJobs
 
 if TYPE_CHECKING:
     from glassraft import AsyncJobQueue
@@ -226,9 +227,6 @@ class Worker:
             self._lease_process,
         )
         self._timeout_monitor = JobTimeoutMonitor(self._claimed_attempts, self._stopped)
-        self._fetcher = JobFetcher(
-            queue, self._claimed_attempts, self.name, weighted, lease_s, self._describe_for_worker_list, self._stopping
-        )
         hooks = JobLifecycleHooks(before, after, on_failure, around)
         recycle_policy = ProcessRecyclePolicy(max_jobs_per_process, max_memory)
         recycle_policy.validate_limits(has_processes=executor == PROCESS_EXECUTOR)
@@ -240,6 +238,17 @@ class Worker:
         self._reporter = OutcomeReporter(
             queue, self._claimed_attempts, self._stopping_now, self._stopped, self._dispatcher.fill_slots
         )
+        self._fetcher = JobFetcher(
+            queue,
+            self._claimed_attempts,
+            self.name,
+            weighted,
+            lease_s,
+            self._describe_for_worker_list,
+            self._stopping,
+            self._reporter,
+        )
+        self._suspect_jobs = SuspectJobs(self._claimed_attempts)
 
     def _exclude_unimportable_tasks(self, unimportable: Collection[str]) -> None:
         """Drop the tasks that other processes cannot import, leaving their jobs to other workers."""
@@ -291,8 +300,9 @@ class Worker:
     def stop_now(self) -> None:
         """Stop claiming jobs, abort the running ones and release them to the queue.
 
-        The aborted attempts do not count towards `max_attempts`. A sync job in a thread cannot be killed: it is
-        released, but its function keeps running. This method does not block and may be called from any thread.
+        The aborted attempts do not count towards `max_attempts`, except that a job with only one attempt fails. A sync
+        job in a thread cannot be killed: it is released, but its function keeps running. This method does not block and
+        may be called from any thread.
         """
         self._stopping_now.set()
         self._stopping.set()
@@ -312,7 +322,7 @@ class Worker:
 
         Args:
             grace_s: Seconds that running jobs may take to finish after `stop`. Jobs that are still running then
-                are aborted and released to the queue.
+                are aborted, as by `stop_now`.
 
         Raises:
             BadArgument: Jobs run in processes, and the main module calls `run` outside an
@@ -433,24 +443,37 @@ class Worker:
     def _start_attempts(self, attempts: Sequence[Attempt]) -> None:
         """Start the newly claimed attempts that have a slot.
 
-        A job's last attempt starts only after the queue has recorded its start, so that it cannot run twice if
-        this worker dies.
+        A last attempt or a suspect job starts only after the queue has recorded its start, so that the run counts
+        even if this worker dies.
         """
         if self._fetcher.is_quiet:
             self._dispatcher.release_all()
         if attempts and self._lease_process is not None:
             self._lease_process.send_heartbeat(force=True)
         in_slots = [attempt for attempt in attempts if not attempt.is_prefetched]
-        last = [attempt for attempt in in_slots if attempt.is_final_attempt]
         for attempt in in_slots:
-            if not attempt.is_final_attempt:
+            if not attempt.must_record_start:
                 self._start_attempt(attempt)
         if len(in_slots) < len(attempts):
             self._dispatcher.on_refill()
-        if last:
-            self._lease_renewer.report_attempt_starts_to_leader(last)
-        for attempt in last:
+        self._record_and_start([each for each in in_slots if each.must_record_start and not each.is_suspect])
+        for attempt in in_slots:
+            if attempt.must_record_start and attempt.is_suspect:
+                self._start_or_postpone_suspect(attempt)
+
+    def _record_and_start(self, attempts: Sequence[Attempt]) -> None:
+        if attempts:
+            self._lease_renewer.report_attempt_starts_to_leader(attempts)
+        for attempt in attempts:
             self._start_attempt(attempt)
+
+    def _start_or_postpone_suspect(self, attempt: Attempt) -> None:
+        delay_s = self._suspect_jobs.admit_or_postpone(attempt)
+        if not delay_s:
+            self._record_and_start([attempt])
+        elif attempt.mark_finished():
+            reason = "postponed, because jobs that were lost with a process or a worker run one at a time"
+            self._reporter.report(build_unstarted_report(attempt, reason, delay_s=delay_s))
 
     def _start_attempt(self, attempt: Attempt) -> None:
         job = attempt.job
@@ -460,7 +483,7 @@ class Worker:
             return  # another thread has released it
         elif self._stopping.is_set():
             stop_reason = AbortReason.WORKER_STOPPING.value
-            self._reporter.report(build_release_report(attempt, "", f"was released: {stop_reason}"))
+            self._reporter.report(build_unstarted_report(attempt, "", f"was released: {stop_reason}"))
         elif attempt.abort_reason is not None:
             self.ended(attempt, AttemptOutcome(False))
         else:

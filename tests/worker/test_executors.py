@@ -279,4 +279,4 @@ def test_jobs_run_on_dask_cluster(tmp_path: Path) -> None:
     doubled, error, calls = out.splitlines()
     assert doubled == "doubled 8"
     assert error.startswith("the job's process died")
-    assert calls == "2 calls"
+    assert calls == "3 calls"  # two attempts, and the extra start after the loss of a shared process

@@ -158,10 +158,11 @@ def test_crashing_job_does_not_use_up_the_attempts_of_its_neighbours(queue: JobQ
 
 
 @pytest.mark.usefixtures("no_expiry")
-@pytest.mark.parametrize("option", [{"max_attempts": 1}, {"key": "k"}, {"deadline": 4e9}], ids=str)
+@pytest.mark.parametrize("option", [{"max_attempts": 1}, {"partition": "limited"}], ids=str)
 def test_job_that_must_not_wait_is_not_prefetched(queue: JobQueue, gate: Path, option: dict[str, Any]) -> None:
+    queue.set_queue("default", partitions={"limited": {"max_running": 5}}, rate=(1_000, 1))
     queue.submit("waits_for", str(gate))
-    buffered, special = queue.submit("double", 1), queue.submit("double", 2, **option)
+    buffered, special = queue.submit("double", 1, key="k", deadline=4e9), queue.submit("double", 2, **option)
     with running_workers(make_worker(queue)):
         eventually(Path(f"{gate}.begun").exists)
         assert (buffered.refresh()["state"], special.refresh()["state"]) == ("running", "ready")
@@ -179,7 +180,7 @@ def test_tasks_that_wait_for_other_jobs_do_not_deadlock(queue: JobQueue) -> None
 def test_buffered_jobs_do_not_get_lent_slots() -> None:
     claimed = ClaimedAttempts(1, lends_slots=True, policy=PrefetchPolicy(time.monotonic, 10))
     waiting, handle = make_attempt(prefetched=False), InProcessJobHandle()
-    claimed.add_claimed([waiting, make_attempt()])
+    claimed.add_claimed([waiting, make_attempt(time.monotonic() + 1_000)])
     waiting.start(handle, 0.0)
     handle.set_blocked_on_other_jobs(True)
     assert not claimed.assign_free_slots(0.0)
@@ -235,8 +236,8 @@ def test_task_is_not_called_if_the_job_reaches_its_process_too_late() -> None:
 def test_buffer_holds_at_most_two_claims() -> None:
     """Each claim is limited in bytes."""
     claimed = ClaimedAttempts(1, policy=PrefetchPolicy(time.monotonic, 100))
-    for now, wanted in ((1.0, 99), (2.0, 0)):
-        claimed.add_claimed([make_attempt(now)])
+    for wanted in (99, 0):
+        claimed.add_claimed([make_attempt(time.monotonic() + 1_000)])
         assert claimed.wait_for_demand(0, may_prefetch=True, may_refill=True).prefetch == wanted
 
 

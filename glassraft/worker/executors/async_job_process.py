@@ -1,7 +1,7 @@
-"""The child process that runs all of a worker's async jobs in one event loop (see also child_main.py).
+"""The child process that runs a worker's async jobs in one event loop (see also child_main.py).
 
-The process starts with the first async job and is replaced if it dies. A crash fails every job in it. If it is
-killed because one job ignores an abort, the other jobs are released and their attempts do not count.
+The process starts with the first async job and is replaced if it dies. If it dies with several jobs, or is killed
+because another job ignores an abort, those jobs are reported as lost (outcome_reports.py).
 """
 
 import pickle
@@ -107,7 +107,7 @@ class AsyncJobProcess:
             return
 
     def force_abort(self, run_id: int) -> None:
-        """Kill the process to abort one job. The other jobs in it are released without using up an attempt."""
+        """Kill the process to abort one job. The other jobs in it are lost."""
         with self._lock:
             process = self._process
             others = [attempt for number, (attempt, _) in self._runs.items() if number != run_id]
@@ -157,7 +157,7 @@ class AsyncJobProcess:
         with self._send_lock:
             connection.close()
         for run_id in remaining:
-            self._finish_attempt(run_id, done)
+            self._finish_attempt(run_id, done._replace(is_lost=len(remaining) > 1))
 
     def _finish_attempt(self, run_id: int, done: AttemptOutcome) -> None:
         with self._lock:

@@ -9,7 +9,7 @@ import os
 import threading
 import time
 from collections.abc import Callable, Mapping
-from concurrent.futures import Executor, Future, ThreadPoolExecutor
+from concurrent.futures import BrokenExecutor, Executor, Future, ThreadPoolExecutor
 from functools import partial
 from multiprocessing.util import Finalize
 from typing import TYPE_CHECKING, Any, Final
@@ -71,7 +71,7 @@ def _run_job_at_most_once(
 ) -> AttemptOutcome:
     """Run a job on a Dask worker at most once. Dask would run a crashing job four times in one attempt."""
     if not set_started_flag_if_first_run(run_id):
-        return AttemptOutcome(False, error=PROCESS_DIED_MESSAGE)
+        return AttemptOutcome(False, error=PROCESS_DIED_MESSAGE, is_lost=True)
     with _initialisation_lock:
         problem = "" if main is None else main.import_once()
     done = _run_job(runner_id, run_id, setup, job)
@@ -134,7 +134,8 @@ class ConcurrentFuturesRunner:
         elif future.cancelled():
             done = AttemptOutcome(False, error="the executor cancelled the job")
         elif (error := future.exception()) is not None:
-            done = AttemptOutcome(False, error=f"the executor could not run the job: {type(error).__name__}: {error}")
+            message = f"the executor could not run the job: {type(error).__name__}: {error}"
+            done = AttemptOutcome(False, error=message, is_lost=isinstance(error, BrokenExecutor))
         else:
             done = future.result()
         self._listener.ended(attempt, done)

@@ -41,6 +41,8 @@ class ProcessRunner:
         self._listener = listener
         self._async_processes = [AsyncJobProcess(setup, listener, slots)]
         """The processes for async jobs. The last accepts new jobs, and the others exit when their jobs finish."""
+        self._suspect_async_processes = [AsyncJobProcess(setup, listener, slots)]
+        """The same for suspect jobs, which must not crash the process of the others again."""
         self._threads = JobThreadPool(slots, self._run_process_manager_thread)
         self._closed = threading.Event()
 
@@ -61,16 +63,17 @@ class ProcessRunner:
         deadline = time.monotonic() + ORDERLY_EXIT_TIMEOUT_S + EXIT_TIMEOUT_S
         self._closed.set()
         self._threads.close()  # each thread stops its own process, so they all exit at the same time
-        for process in self._async_processes:
+        for process in (*self._async_processes, *self._suspect_async_processes):
             process.close()
         self._threads.join(deadline)
 
     def _run_async_job(self, attempt: Attempt) -> None:
+        processes = self._suspect_async_processes if attempt.is_suspect else self._async_processes
         try:
-            if not self._async_processes[-1].run(attempt):
-                remaining = [process for process in self._async_processes if not process.has_exited_for_recycling]
-                self._async_processes = [*remaining, AsyncJobProcess(self._setup, self._listener, self._slots)]
-                self._async_processes[-1].run(attempt)
+            if not processes[-1].run(attempt):
+                remaining = [process for process in processes if not process.has_exited_for_recycling]
+                processes[:] = [*remaining, AsyncJobProcess(self._setup, self._listener, self._slots)]
+                processes[-1].run(attempt)
         except ProcessStartError as error:
             self._release_and_pause(attempt, error)
 

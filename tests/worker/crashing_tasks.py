@@ -1,0 +1,36 @@
+"""Tasks that record each of their starts, and can kill the process in which they run."""
+
+import asyncio
+import os
+import time
+from pathlib import Path
+
+from glassraft import current_job, task
+
+
+def record_start(log: str) -> None:
+    with open(log, "a") as file:
+        print(current_job().id, file=file)
+
+
+def read_starts(log: str | Path) -> list[str]:
+    return Path(log).read_text().split() if Path(log).exists() else []
+
+
+@task
+def logs_start(log: str, gate: str = "") -> int:
+    """Return the attempt's number, once the file `gate` exists."""
+    record_start(log)
+    while gate and not Path(gate).exists():
+        time.sleep(0.005)
+    return current_job().attempt
+
+
+@task
+async def shares_process(log: str, jobs: int, is_poison: bool) -> None:
+    """Crash the process once all `jobs` have started, or else wait for that crash in the first run."""
+    record_start(log)
+    while len(read_starts(log)) < jobs or (not is_poison and current_job().attempt == 1):
+        await asyncio.sleep(0.01)
+    if is_poison:
+        os._exit(3)

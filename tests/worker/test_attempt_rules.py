@@ -1,0 +1,194 @@
+"""Tests of the worker's part in the table of attempts in docs/guarantees.md."""
+
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from glassraft import Fault, JobQueue, Worker
+from glassraft.errors import OutcomeUnknown
+from glassraft.worker import job_attempt_tracking, job_fetcher, suspect_jobs
+from glassraft.worker.executors.base import InProcessJobHandle
+from glassraft.worker.job_attempt_tracking import Attempt, ClaimedAttempts
+from glassraft.worker.prefetch_policy import PrefetchPolicy
+from tests.support.live_cluster import eventually
+from tests.support.workers import running_workers, tasks_in_modules
+from tests.worker import crashing_tasks
+from tests.worker.crashing_tasks import read_starts
+
+NO_BACKOFF = {"delays": [0]}
+
+
+@pytest.fixture
+def queue(monkeypatch: pytest.MonkeyPatch) -> Iterator[JobQueue]:
+    monkeypatch.setattr(job_fetcher, "CLAIM_LONG_POLL_S", 0.05)
+    with JobQueue.embedded() as queue:
+        yield queue
+
+
+@pytest.fixture
+def log(tmp_path: Path) -> str:
+    return str(tmp_path / "starts")
+
+
+@pytest.fixture
+def gate(tmp_path: Path) -> Iterator[Path]:
+    yield tmp_path / "gate"
+    (tmp_path / "gate").touch()
+
+
+def make_worker(queue: JobQueue, concurrency: int = 1, **options: Any) -> Worker:
+    return Worker(queue, tasks_in_modules(crashing_tasks), concurrency=concurrency, **options)
+
+
+def make_attempt(**fields: Any) -> Attempt:
+    job = {"id": "c1", "token": 1, "task": "t", "timeout_ms": None, "failures": 0, "max_attempts": 2, **fields}
+    return Attempt(job, 0.0, 30.0)
+
+
+def lose_all_jobs(queue: JobQueue) -> None:
+    queue.release_many((job["id"], job["token"], 0, "", False, False, False, True) for job in queue.take("w", count=99))
+
+
+@pytest.mark.thorough
+def test_job_that_kills_its_worker_is_bounded_and_spares_its_neighbour(tmp_path: Path, log: str) -> None:
+    path = str(tmp_path / "queue.db")
+    with JobQueue.embedded(path) as queue:
+        options = {"max_attempts": 2, "lease": 1, "backoff": NO_BACKOFF}
+        poison, neighbour = (queue.submit("shares_process", log, 2, each, **options) for each in (True, False))
+    program = f"""
+import threading
+from glassraft import JobQueue, Worker
+from tests.worker import crashing_tasks
+queue = JobQueue.embedded({path!r})
+threading.Thread(target=Worker(queue, concurrency=2).run, daemon=True).start()
+queue.wait([{poison.id!r}, {neighbour.id!r}], 60)
+"""
+    statuses = [
+        subprocess.run([sys.executable, "-c", program], cwd=Path(__file__).parents[2]).returncode for _ in range(4)
+    ]
+    assert statuses[-1] == 0
+    assert read_starts(log).count(poison.id) == statuses.count(3) >= 2
+    with JobQueue.embedded(path) as queue:
+        assert [queue.get(job.id)["state"] for job in (poison, neighbour)] == ["dead", "succeeded"]
+
+
+@pytest.mark.thorough
+def test_crash_of_async_process_costs_only_its_cause_and_jobs_with_one_attempt(queue: JobQueue, log: str) -> None:
+    kinds = [(True, 2), (False, 2), (False, 2), (False, 1)]
+    jobs = [queue.submit("shares_process", log, 4, each, max_attempts=n, backoff=NO_BACKOFF) for each, n in kinds]
+    with running_workers(make_worker(queue, 4, executor="processes")):
+        queue.wait(jobs, 60)
+    endings = [(job.refresh()["state"], job.refresh()["failures"], read_starts(log).count(job.id)) for job in jobs]
+    assert endings == [("dead", 2, 3), ("succeeded", 0, 2), ("succeeded", 0, 2), ("dead", 1, 1)]
+
+
+def test_suspect_job_is_postponed_while_another_runs_but_other_jobs_start(
+    queue: JobQueue, log: str, gate: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(suspect_jobs, "SEPARATION_S", 1_000.0)
+    first, second = queue.submit("logs_start", log, str(gate)), queue.submit("logs_start", log)
+    lose_all_jobs(queue)
+    ordinary = queue.submit("logs_start", log)
+    with running_workers(make_worker(queue, 2)):
+        ordinary.result(30)
+        eventually(lambda: "postponed" in str(second.refresh()["history"]))
+        assert second.id not in read_starts(log)
+        gate.touch()
+        assert (first.result(30), second.result(30)) == (2, 2)
+
+
+@pytest.mark.parametrize(
+    ("running_s", "failures", "is_waiting", "expected"),
+    [
+        (9, (0, 0), False, True),
+        (11, (0, 0), False, False),
+        (11, (1, 0), False, True),
+        (11, (0, 1), False, True),
+        (0, (1, 1), True, False),
+    ],
+)
+def test_suspect_jobs_overlap_only_with_attempts_to_spare_or_to_avoid_a_deadlock(
+    running_s, failures, is_waiting, expected
+) -> None:
+    new, running = (make_attempt(failures=each) for each in failures)
+    running.start(handle := InProcessJobHandle(), 0.0)
+    handle.set_blocked_on_other_jobs(is_waiting)
+    assert suspect_jobs.must_run_apart(new, running, running_s) is expected
+
+
+def test_shutdown_fails_a_job_with_one_attempt_and_releases_others(queue: JobQueue, log: str, gate: Path) -> None:
+    once, twice = (queue.submit("logs_start", log, str(gate), max_attempts=n) for n in (1, 2))
+    with running_workers(make_worker(queue, 2)):
+        eventually(lambda: len(read_starts(log)) == 2)
+    assert (once.refresh()["state"], once.refresh()["error"]) == ("dead", "interrupted: the worker is shutting down")
+    assert (twice.refresh()["state"], twice.refresh()["failures"]) == ("ready", 0)
+
+
+def test_release_from_buffer_changes_neither_order_nor_attempt_numbers(queue: JobQueue, log: str, gate: Path) -> None:
+    jobs = [queue.submit("logs_start", log, str(gate) if n == 1 else "") for n in range(40)]
+    with running_workers(make_worker(queue, prefetch=10)):
+        eventually(lambda: "released" in str(jobs[2].refresh()["history"]))
+        gate.touch()
+        assert [job.result(30) for job in jobs] == [1] * 40
+    assert read_starts(log) == [job.id for job in jobs]
+
+
+def test_late_job_holds_back_the_buffer_the_claim_in_flight_and_further_claims() -> None:
+    claimed = ClaimedAttempts(9, policy=PrefetchPolicy(lambda: 0.0, 10))
+    late, behind, in_flight = make_attempt(prefetched=True), make_attempt(prefetched=True), make_attempt()
+    behind.start_by = 9.0
+    claimed.add_claimed([late, behind])
+    assert claimed.pop_overdue(1.0) == [late, behind]
+    claimed.add_claimed([in_flight])
+    assert not in_flight.start(InProcessJobHandle(), 1.0)
+    assert claimed.wait_for_demand(0, may_prefetch=True, may_refill=True) == (0, 0)
+    claimed.remove([late, behind, in_flight])
+    assert claimed.wait_for_demand(0, may_prefetch=True, may_refill=True) == (9, 10)
+
+
+def test_counts_exclude_buffered_jobs(queue: JobQueue) -> None:
+    queue.submit_many([{"task": "t"}] * 10)
+    assert len(queue.take("w", count=0, prefetch=8, about={"running": 3})) == 8
+    assert queue.stats()["queues"]["default"] == {"submitted": 10, "running": 3, "ready": 7}
+
+
+def test_backlog_of_single_attempts_needs_one_request_per_round(
+    queue: JobQueue, log: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(job_fetcher, "ROUND_S", 60.0)
+    monkeypatch.setattr(job_attempt_tracking, "FIRST_LEASE_RENEWAL_DELAY_S", 60.0)
+    jobs = [queue.submit("logs_start", log, max_attempts=1) for _ in range(20)]
+    methods, call = [], queue._transport.call
+    monkeypatch.setattr(queue._transport, "call", lambda name, *a, **k: methods.append(name) or call(name, *a, **k))
+    with running_workers(make_worker(queue)):
+        assert [job.result(30) for job in jobs] == [1] * 20
+    assert (methods.count("Extend"), methods.count("CompleteMany")) == (1, 1)  # The first claim is a long poll.
+
+
+def test_job_with_one_attempt_runs_once_if_the_response_to_its_claim_is_lost(
+    queue: JobQueue, log: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    jobs = [queue.submit("logs_start", log, max_attempts=1) for _ in range(5)]
+    claims, call = [], queue._transport.call
+
+    def lose_responses(method: str, *params: Any, **options: Any) -> Any:
+        response = call(method, *params, **options)
+        if method == "Take":
+            claims.append(response)
+            if len(claims) in (3, 4):
+                raise OutcomeUnknown("the leader did not respond")
+        return response
+
+    monkeypatch.setattr(queue._transport, "call", lose_responses)
+    with running_workers(make_worker(queue)):
+        assert [job.result(20) for job in jobs] == [1] * 5
+    assert read_starts(log) == [job.id for job in jobs]
+
+
+def test_long_poll_cannot_record_starts(queue: JobQueue) -> None:
+    with pytest.raises(Fault, match="start requires a wait of 0"):
+        queue.take("w", wait=1, start=True)
