@@ -123,6 +123,8 @@ class Attempt:
         """The time after which a prefetched job must not start."""
         self.cancel_queued_start: Callable[[], object] | None = None
         """A function that removes the job from an external executor's queue, unless it is already running."""
+        self.record_start: Callable[[], None] | None = None
+        """A function that records the start in the queue, or else aborts the attempt. `start` calls it."""
         if self.is_prefetched:
             max_age_s = min(MAX_PREFETCH_CLAIM_AGE_S, self.renewal_interval_s)
             wait_s = min(MAX_BUFFER_WAIT_S, max_age_s - round_trip_s)
@@ -173,6 +175,10 @@ class Attempt:
 
     def start(self, handle: RunningAttemptControl, now: float) -> bool:
         """Mark the attempt as running and start its timeout. Return False if it must not start any more."""
+        record_start, self.record_start = self.record_start, None
+        if record_start is not None:
+            record_start()
+            now = time.monotonic()
         with self._lock:
             if now > self.start_by:
                 self._set_abort_reason(AbortReason.NOT_STARTED_IN_TIME, now)

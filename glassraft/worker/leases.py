@@ -37,8 +37,24 @@ class LeaseRenewer:
         self._stopped = stopped
         self._lease_process = lease_process
 
-    def report_attempt_starts_to_leader(self, attempts: Sequence[Attempt]) -> None:
-        """Tell the queue that attempts are starting, by renewing their leases. Abort them if the request fails."""
+    def record_starts_when_ready(self, attempts: Sequence[Attempt]) -> None:
+        """Make the first of these attempts that is about to call its task record the starts of all, in one request.
+
+        Spawning a job process can take seconds. If the worker dies during that time, no attempt is used.
+        """
+        lock, unrecorded = threading.Lock(), list(attempts)
+
+        def record_once() -> None:
+            with lock:
+                if unrecorded:
+                    self._record_starts(unrecorded)
+                    unrecorded.clear()
+
+        for attempt in attempts:
+            attempt.record_start = record_once
+
+    def _record_starts(self, attempts: Sequence[Attempt]) -> None:
+        """Record that attempts are starting, by renewing their leases. Abort them if the request fails."""
         now = time.monotonic()
         try:
             self._renew(attempts, now)

@@ -462,8 +462,7 @@ class Worker:
                 self._start_or_postpone_suspect(attempt)
 
     def _record_and_start(self, attempts: Sequence[Attempt]) -> None:
-        if attempts:
-            self._lease_renewer.report_attempt_starts_to_leader(attempts)
+        self._lease_renewer.record_starts_when_ready(attempts)
         for attempt in attempts:
             self._start_attempt(attempt)
 

@@ -189,6 +189,21 @@ def test_job_with_one_attempt_runs_once_if_the_response_to_its_claim_is_lost(
     assert read_starts(log) == [job.id for job in jobs]
 
 
+def test_start_is_recorded_only_when_the_executor_is_ready(
+    queue: JobQueue, log: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    queue.submit_many([{"task": "logs_start", "args": [log], "max_attempts": 1}] * 2)
+    worker, waiting, requests, extend = make_worker(queue, 2), [], [], queue.extend
+    monkeypatch.setattr(worker._runner, "run", waiting.append)
+    monkeypatch.setattr(
+        queue, "extend", lambda name, items, **k: requests.append(len(items)) or extend(name, items, **k)
+    )
+    worker._start_attempts([Attempt(job, 0.0, 30.0) for job in queue.take("w", count=2)])
+    assert requests == []
+    assert [attempt.start(InProcessJobHandle(), 0.0) for attempt in waiting] == [True, True]
+    assert requests == [2]
+
+
 def test_long_poll_cannot_record_starts(queue: JobQueue) -> None:
     with pytest.raises(Fault, match="start requires a wait of 0"):
         queue.take("w", wait=1, start=True)
