@@ -25,6 +25,7 @@ import glassraft.startup_guard  # noqa: F401  # first, to check that this platfo
 # isort: split
 import argparse
 import contextlib
+import json
 import sys
 import threading
 import time
@@ -146,7 +147,8 @@ def parse_arguments() -> argparse.Namespace:
     commands = parser.add_subparsers(dest="command", metavar="members | lead | add | remove | logs")
     # SUPPRESS keeps a subcommand's default from overwriting a --config given before the subcommand.
     shared = [make_config_parser(argument_default=argparse.SUPPRESS)]
-    commands.add_parser("members", parents=shared, help="list the members of the running cluster")
+    members = commands.add_parser("members", parents=shared, help="list the members of the running cluster")
+    members.add_argument("--json", action="store_true", help="print the output as JSON")
     lead = commands.add_parser(
         "lead", parents=shared, help="transfer leadership to another node, for example before maintenance"
     )
@@ -190,10 +192,7 @@ def run_admin_command(arguments: argparse.Namespace) -> None:
     addresses, access = resolve_cluster(arguments.config or None)
     with contextlib.closing(LeaderClient(addresses, access=access)) as client:
         if arguments.command == "members":
-            leader, members = fetch_members(client)
-            for id, (node_address, is_voter) in members.items():
-                role = "voter" if is_voter else "learner"
-                print_status(f"n{id}  {node_address}  {role}{', leader' if id == leader else ''}")
+            print_members(client, as_json=getattr(arguments, "json", False))
         elif arguments.command == "lead":
             leader = transfer_leadership(client, arguments.id)
             mismatch = "" if arguments.id in (0, leader) else f", not n{arguments.id}; run the command again to retry"
@@ -206,6 +205,20 @@ def run_admin_command(arguments: argparse.Namespace) -> None:
             print_status(
                 f"n{arguments.id} was removed from the cluster. You can stop its process and delete its files."
             )
+
+
+def print_members(client: LeaderClient, *, as_json: bool) -> None:
+    leader, members = fetch_members(client)
+    if as_json:
+        rows = [
+            {"id": id, "address": address, "voter": is_voter, "leader": id == leader}
+            for id, (address, is_voter) in members.items()
+        ]
+        print(json.dumps(rows, indent=2))
+        return
+    for id, (address, is_voter) in members.items():
+        role = "voter" if is_voter else "learner"
+        print_status(f"n{id}  {address}  {role}{', leader' if id == leader else ''}")
 
 
 def run_live_lesson(lesson: int, theme: Theme) -> int:

@@ -8,6 +8,7 @@ import ipaddress
 import json
 import re
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -72,6 +73,11 @@ def load(path: Path | str | None = None) -> Config:
         ConfigError: The file is unreadable or invalid. The one-line message describes the first problem.
     """
     file = Path(path) if path is not None else DEFAULT_PATH
+    if _is_database(file):
+        raise ConfigError(
+            f"{file} is a database, not a configuration file; name the cluster's config.json instead. "
+            "An embedded queue has no node to connect to: open it in Python with JobQueue.embedded(PATH)"
+        )
     try:
         text = text_file_decoding.read_text(file)
     except BadArgument as error:
@@ -79,6 +85,14 @@ def load(path: Path | str | None = None) -> Config:
             raise ConfigError(f"{file}: no such file{_missing_file_hint(path)}") from None
         raise ConfigError(str(error)) from None
     return parse(text, file.resolve())
+
+
+def _is_database(path: Path) -> bool:
+    with suppress(OSError):
+        if path.is_file():  # A pipe can be read only once.
+            with path.open("rb") as file:
+                return file.read(16) == b"SQLite format 3\0"
+    return False
 
 
 def load_with_student_raft(path: Path | str | None, student_raft: Path | None) -> Config:

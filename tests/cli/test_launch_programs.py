@@ -35,6 +35,7 @@ def launched_command(command: str) -> str:
         ("--cluster c.json cluster lead", "cluster.py --config c.json lead"),
         ("cluster lead --cluster c.json", "cluster.py --config c.json lead"),
         ("cluster --config=c.json remove 3", "cluster.py --config c.json remove 3"),
+        ("--json cluster members", "cluster.py members --json"),
         ("cluster members --cluster n1:7401,n2:7401", "cluster.py --config n1:7401,n2:7401 members"),
         ("cluster add 6 n6:7401", "cluster.py add 6 n6:7401"),
         ("--cluster c.json cluster run --nodes 3", "cluster.py --config c.json --nodes 3"),
@@ -62,7 +63,7 @@ def test_script_is_named_after_the_command_that_was_run(command: str, program: s
 @pytest.mark.parametrize(
     ("command", "complaint"),
     [
-        ("--json cluster members", "cluster members does not accept --json"),
+        ("--json cluster lead", "cluster lead does not accept --json"),
         ("node --id 1 --patience 5", "node does not accept --patience"),
         ("node --cluster n1:7401", "node needs the cluster's config.json: node --config FILE"),
         ("--conf c.json node", "options must follow the command: glassraft node --config FILE"),

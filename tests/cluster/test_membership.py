@@ -169,6 +169,11 @@ def test_cli_lists_and_removes_members_and_removal_survives_restart(
     assert shown.lines == [
         f"n{node.id}  {node}  voter{', leader' if node.id == leader else ''}" for node in config.nodes
     ]
+    as_json = run_cluster(config, "members", "--json")
+    assert as_json.wait_for_exit() == 0
+    rows = json.loads("".join(as_json.lines))
+    assert sum(row.pop("leader") for row in rows) == 1
+    assert rows == [{"id": node.id, "address": str(node), "voter": True} for node in config.nodes]
     removed = run_cluster(config, "remove", str(leader))
     removed.wait_for_line(f"n{leader} was removed from the cluster")
     unknown = run_cluster(config, "remove", "9")

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from glassraft import JobQueue
 from glassraft.config import DEFAULT_PATH, Config, load, parse, reader
 from glassraft.config.reader import apply_node_count_override
 from glassraft.errors import ConfigError
@@ -307,3 +308,9 @@ def test_node_count_override_applies_while_the_data_matches_it(
     for node in range(1, with_files + 1):
         config.raft_file(node).touch()
     assert len(apply_node_count_override(config).nodes) == expected
+
+
+def test_embedded_queue_is_not_mistaken_for_badly_encoded_text(tmp_path: Path) -> None:
+    JobQueue.embedded(tmp_path / "queue.db").close()
+    with pytest.raises(ConfigError, match=r"queue\.db is a database.*JobQueue\.embedded"):
+        load(tmp_path / "queue.db")

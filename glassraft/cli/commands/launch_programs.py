@@ -62,6 +62,9 @@ def dispatch_to_node_or_gui_script(arguments: Sequence[str]) -> None:
     for subcommand, script in SCRIPT_FILE_BY_SUBCOMMAND.items():
         if tuple(remaining[: len(subcommand)]) == subcommand:
             script_command = SCRIPT_COMMAND_BY_SUBCOMMAND[subcommand][1:]
+            if options.json and subcommand == ("cluster", "members"):  # The script has this option itself.
+                options.json = False
+                remaining.append("--json")
             config_arguments = _build_config_arguments(subcommand, options)
             # The script's usage and error messages start with argv[0], and add the script's own subcommand.
             program = " ".join([Path(sys.argv[0]).name, *subcommand[: len(subcommand) - len(script_command)]])
