@@ -95,7 +95,7 @@ def _parse_and_run_subcommand(arguments: Sequence[str] | None) -> int:
     except KeyboardInterrupt:
         return exit_codes.INTERRUPTED
     except GlassraftError as error:
-        message = reword_stored_message(str(error))
+        message = reword_stored_message(console.shorten_message(str(error)))
         print(console.escape_to_single_line(f"{Path(sys.argv[0]).name}: {message}"), file=sys.stderr)
         return exit_codes.exit_status_for_error(error)
 

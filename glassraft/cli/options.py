@@ -18,7 +18,8 @@ from glassraft.client.addresses import (
 from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import time_parsing
-from glassraft.util.console import quote_command
+from glassraft.jobqueue.validators import short_repr
+from glassraft.util.console import quote_command, shorten_message
 
 SESSION_TTL_S: Final = 600
 DEFAULT_TIMEOUT_S: Final = 15.0
@@ -112,7 +113,7 @@ class OneLineErrorParser(argparse.ArgumentParser):
 
     def error(self, message: str) -> NoReturn:
         """Print a one-line error and exit with the status for a rejected request."""
-        print(f"{self.prog}: {message}; see {self.prog} --help", file=sys.stderr)
+        print(f"{self.prog}: {shorten_message(message)}; see {self.prog} --help", file=sys.stderr)
         sys.exit(exit_codes.REQUEST_REJECTED)
 
 
@@ -257,7 +258,7 @@ def allows_stale_reads(options: argparse.Namespace) -> bool:
 
 
 _SIZE_UNITS: Final = {"": 1, "b": 1, "kib": 1024, "mib": 1024**2, "gib": 1024**3, "tib": 1024**4}
-_SIZE_PATTERN: Final = re.compile(r"(\d+(?:\.\d+)?)\s*([a-z]*)")
+_SIZE_PATTERN: Final = re.compile(r"(\d{1,100}(?:\.\d+)?)\s*([a-z]*)")
 
 
 def parse_integer(name: str, text: str, *, is_size: bool) -> int:
@@ -266,7 +267,7 @@ def parse_integer(name: str, text: str, *, is_size: bool) -> int:
     units = _SIZE_UNITS if is_size else {"": 1}
     if match is None or match[2] not in units:
         units_hint = ", optionally followed by KiB, MiB, GiB or TiB" if is_size else ""
-        raise BadArgument(f"{name} must be an integer{units_hint}, not {text!r}")
+        raise BadArgument(f"{name} must be an integer{units_hint}, not {short_repr(text)}")
     return round(float(match[1]) * units[match[2]])
 
 

@@ -14,6 +14,7 @@ from itertools import chain, repeat
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
+from glassraft.jobqueue.validators import short_repr
 from glassraft.tasks.callables import get_signature
 from glassraft.util import text_file_decoding
 
@@ -68,7 +69,7 @@ def parse_argument(text: str, name: str, annotation: Any, json_types: JsonTypes)
     """Convert a string to the value of one parameter, or raise `BadArgument`."""
     looks_like_json = text.lstrip()[:1] in ("[", "{", '"')
     try:
-        value = text_file_decoding.parse_json(text, f"{name} {text!r}")
+        value = text_file_decoding.parse_json(text, f"{name} {short_repr(text)}")
         is_json = True
     except BadArgument:
         if looks_like_json and _JSON_ARRAY_OR_OBJECT_TYPE in json_types:
@@ -82,7 +83,7 @@ def parse_argument(text: str, name: str, annotation: Any, json_types: JsonTypes)
             return value
     if str in json_types or (_JSON_ARRAY_OR_OBJECT_TYPE in json_types and not looks_like_json):
         return text
-    raise BadArgument(f"{name} must be {inspect.formatannotation(annotation)}, not {text!r}")
+    raise BadArgument(f"{name} must be {inspect.formatannotation(annotation)}, not {short_repr(text)}")
 
 
 def _matches_json_types(value: Any, json_types: JsonTypes) -> bool:

@@ -122,7 +122,8 @@ def _has_more_opening_brackets_than(text: str, count: int) -> bool:
     return False
 
 
-_STRING_LITERAL_RE = re.compile(r'"(?:[^"\\]++|\\.)*+"')
+_STRING_LITERAL_RE = re.compile(r'"(?:[^"\\]++|\\.)*+"?')
+"""The closing quote is optional, or an unterminated string would be scanned again from each quote within it."""
 _BRACKET_RE = re.compile(r"[][{}]")
 
 

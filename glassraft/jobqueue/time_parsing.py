@@ -6,6 +6,7 @@ from datetime import datetime
 from typing import Final
 
 from glassraft.errors import BadArgument
+from glassraft.jobqueue.validators import short_repr
 
 _SECONDS_PER_UNIT: Final = {"w": 604_800.0, "d": 86_400.0, "h": 3_600.0, "m": 60.0, "s": 1.0, "ms": 0.001}
 _UNIT_ALIASES: Final = {
@@ -17,7 +18,7 @@ _UNIT_ALIASES: Final = {
     "ms": ("millisecond", "milliseconds"),
 }
 _UNIT_BY_NAME: Final = {name: unit for unit, names in _UNIT_ALIASES.items() for name in (unit, *names)}
-_NUMBER_WITH_UNIT_RE: Final = re.compile(r"(\d+(?:\.\d+)?)\s*([a-z]+)\s*")
+_NUMBER_WITH_UNIT_RE: Final = re.compile(r"(?<!\d)(\d+(?:\.\d+)?)\s*([a-z]+)\s*")
 _NUMBER_RE: Final = re.compile(r"\d+(?:\.\d+)?")
 _DATE_RE: Final = re.compile(r"(\d{4})-(\d{1,2})-(\d{1,2})(?:(?:\s*T\s*|\s+)(\d{1,2}):(\d\d.*))?")
 
@@ -39,7 +40,9 @@ def parse_duration(text: str) -> float:
         or not parts
         or units != [unit for unit in _SECONDS_PER_UNIT if unit in units]
     ):
-        raise BadArgument(f"a duration must be a number of seconds or a value such as 10m, 1h30m or 7d, not {text!r}")
+        raise BadArgument(
+            f"a duration must be a number of seconds or a value such as 10m, 1h30m or 7d, not {short_repr(text)}"
+        )
     return sum(float(number) * _SECONDS_PER_UNIT[_UNIT_BY_NAME[unit]] for number, unit in parts)
 
 
@@ -58,7 +61,7 @@ def parse_timestamp(text: str) -> float:
     except (ValueError, OverflowError, OSError):
         now = time.strftime("%Y-%m-%dT%H:%M")
         raise BadArgument(
-            f"a timestamp must be a date and time such as {now}, or seconds since 1970, not {text!r}"
+            f"a timestamp must be a date and time such as {now}, or seconds since 1970, not {short_repr(text)}"
         ) from None
 
 

@@ -77,7 +77,10 @@ def normalise_name(text: str) -> str:
 
     File names on macOS have decomposed accents, whereas Python function names never do.
     """
-    return unicodedata.normalize("NFC", text.strip())
+    name = text.strip()
+    if len(name) > 10 * MAX_NAME_LENGTH:  # It is too long in any form, and a run of accents takes quadratic time.
+        return name
+    return unicodedata.normalize("NFC", name)
 
 
 def check_name(value: Any, label: str = "name") -> str:

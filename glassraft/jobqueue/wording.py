@@ -23,7 +23,7 @@ _REWORDINGS: Final = (
     # Job errors
     (r"(^|: )cancelled by hand$", r"\1cancelled on request"),
     (r"(job \w+), which it comes after, is ", r"its dependency, \1, is "),
-    (r"a job of (batch .+?), which it comes after, is ", r"it depends on \1, in which a job is "),
+    (r"a job of (batch .{1,400}?), which it comes after, is ", r"it depends on \1, in which a job is "),
     (r"(never started: \d+ leases in a row) ran out first", r"\1 expired without being renewed"),
     # Schedule histories
     (r"^it stands for what was due before, too$", "it also replaces earlier missed runs"),
@@ -53,9 +53,9 @@ _REWORDINGS: Final = (
         r"there are ([\d,]+) queues, and ([\d,]+) may be: use one of them",
         r"the cluster has \1 queues, and max_queues is \2: use an existing queue",
     ),
-    (r"([\d,]+) queues have settings, and no more may", r"at most \1 queues can have settings"),
+    (r"(?<![\d,])([\d,]+) queues have settings, and no more may", r"at most \1 queues can have settings"),
     (
-        r"([\d,]+) partitions of a queue may have limits of their own: change the default",
+        r"(?<![\d,])([\d,]+) partitions of a queue may have limits of their own: change the default",
         r"at most \1 partitions of a queue can have their own limits: change the default limits instead",
     ),
     (

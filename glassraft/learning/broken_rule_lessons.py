@@ -15,8 +15,8 @@ from glassraft.learning.lesson import LessonError, LessonPart
 
 BROKEN_RULE_LESSONS_DIR: Final = "rules"
 
-LESSON_TITLE_PATTERN: Final = re.compile(r"If (.+?), (?!and not |not |too, )(.+)\.")
-LESSON_HEADER_PATTERN: Final = re.compile(r"(.+?): (.+) Breaks: (.+)\. Shortest: (\d+ \w+), (.+)\.")
+LESSON_TITLE_PATTERN: Final = re.compile(r"If (?>(.+?), (?!and not |not |too, ))(.+)\.")
+LESSON_HEADER_PATTERN: Final = re.compile(r"(?>(.+?): )(?>(.+?) Breaks: )(?>(.+?)\. Shortest: )(\d+ \w+), (.+)\.")
 """Pattern for a lesson's header: paper section, Raft rule, violated property and counterexample length."""
 
 

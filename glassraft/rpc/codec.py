@@ -202,7 +202,7 @@ def _read_bool(text: str) -> bool:
     return text == "1"
 
 
-_DOUBLE_PATTERN = re.compile(r"[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?", re.ASCII)
+_DOUBLE_PATTERN = re.compile(r"[+-]?(\d++\.?\d*+|\.\d+)([eE][+-]?\d+)?", re.ASCII)
 
 
 def _read_double(text: str) -> float:

@@ -65,6 +65,13 @@ def truncate_to_width(text: str, columns: int) -> str:
     return kept + _ELLIPSIS
 
 
+def shorten_message(message: str) -> str:
+    """Omit the middle of an error message that quotes oversized input. Its subject and its remedy are at the ends."""
+    if len(message) <= 4_000:
+        return message
+    return f"{message[:200]}{_ELLIPSIS}{message[-400:]}"
+
+
 def format_duration_ms(ms: int) -> str:
     """Format a duration in its largest whole unit, such as "850 ms", "7 min" or "2 d"."""
     for unit, size in (("d", 86_400_000), ("h", 3_600_000), ("min", 60_000), ("s", 1_000)):

@@ -7,6 +7,9 @@ wording, so every change to the wording of a transcript line needs a rule here.
 import re
 from typing import Final
 
+_MAX_LINE_LENGTH: Final = 2_000
+"""Longer lines are not translated, because rules with several wildcards take more than linear time."""
+
 _NODE: Final = r"^(n\d+) "
 _MESSAGE: Final = r"^(n\d+ -> n\d+) "
 _LOG_POSITION: Final = r"LogPosition\(term=(\d+), index=(\d+)\)"
@@ -161,6 +164,8 @@ _RULES: Final = (
 
 def to_current_wording(line: str) -> str:
     """Return a transcript line in the current wording. A line that already has that wording is returned unchanged."""
+    if len(line) > _MAX_LINE_LENGTH:
+        return line
     for pattern, replacement in _RULES:
         line = re.sub(pattern, replacement, line)
     return line
