@@ -5,11 +5,13 @@ rows of a CSV file to the former.
 """
 
 import json
+import re
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, Final, NamedTuple
 
+from glassraft.cli.csv_file.dates import normalise_date
 from glassraft.cli.task_call_parsing import check_task_call
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
@@ -23,6 +25,9 @@ from glassraft.util import text_file_decoding
 
 _BACKOFF_FIELDS: Final = ("base_ms", "factor", "cap_ms", "delays")
 _STRING_JOB_FIELDS: Final = job_option_names("name")
+_TIMESTAMP_JOB_FIELDS: Final = job_option_names("timestamp")
+_OVERSIZED_VALUE_RE: Final = re.compile(rb'"[^"]{%d}' % (4 * LOOSEST_COMMAND_SIZE_LIMITS.max_command_bytes))
+"""More bytes without a quote than a whole command can have, even in UTF-32."""
 
 
 class JobLine(NamedTuple):
@@ -49,6 +54,15 @@ def prefix_errors_with_line(name: str, line: int) -> Iterator[None]:
         yield
     except BadArgument as error:
         raise BadArgument(f"{name}:{line}: {error}") from None
+
+
+def reject_oversized_values(data: bytes, name: str) -> None:
+    """Raise `BadArgument` for a huge value in a JSON file, before parsing makes several copies of it."""
+    if match := _OVERSIZED_VALUE_RE.search(data):
+        line = data.count(b"\n", 0, match.start()) + 1
+        raise BadArgument(
+            f"{name}:{line}: a value is too large for a job; store it in a file or database, and pass a reference to it"
+        )
 
 
 def parse_jobs(
@@ -130,12 +144,14 @@ def _parse_job(value: Any, defaults: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def _normalise_field(name: str, value: Any) -> Any:
-    """Normalise a name, and convert a float such as 5.0 to an int.
+    """Normalise a name or a date, and convert a float such as 5.0 to an int.
 
     Data tools often write integers as floats.
     """
     if name in _STRING_JOB_FIELDS and isinstance(value, str):
         return normalise_name(value)
+    if name in _TIMESTAMP_JOB_FIELDS and isinstance(value, str):
+        return normalise_date(value)
     return int(value) if isinstance(value, float) and value.is_integer() else value
 
 

@@ -18,12 +18,15 @@ from glassraft.util.file_ownership import explain_os_error
 
 _GZIP_MAGIC: Final = b"\x1f\x8b"
 _WHITESPACE_RE: Final = re.compile(r"\s*")
+_JSON_LINE_SEPARATOR_RE: Final = re.compile(r"[\s\ufeff\x1a]*")
+"""Files that were joined on Windows may have byte-order marks between them, and Ctrl-Z at the end."""
 _JSON_ITEM_SEPARATOR_RE: Final = re.compile(r"[\s,]*")
 _STRING_OR_BRACKET_RE: Final = re.compile(r'("(?:[^"\\]|\\.)*+")(\s*:)?|[][{}]')
 _STRING_OR_NUMBER_RE: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|(NaN|-?Infinity|-?[0-9][0-9.eE+-]*)')
 
 _JSON_SYNTAX_ERROR_HINTS: Final = ((r"//|/\*|#", "JSON does not allow comments"), (r"$", "unexpected end of input"))
 _INVALID_JSON_VALUE_HINTS: Final = (
+    (r"```", "remove the Markdown code fence"),
     (r"['\u2018-\u201f«»]", 'strings must be in double quotes, "..."'),
     (r"(True|False|None)\b", "the JSON literals are true, false and null"),
     (r"[A-Za-z_]", 'keys and strings must be in double quotes, "..."'),
@@ -56,13 +59,13 @@ def read_lines(source: Path | BinaryStream, name: object = None) -> Iterator[str
 
 def read_bytes(source: Path | BinaryStream, name: object = None) -> bytes:
     """Return the contents of a file, decompressed but not decoded, or raise `BadArgument`."""
-    lines: list[bytes] = []
+    data = io.BytesIO()  # Joining a list of chunks would need twice the memory.
     try:
         with source.open("rb") if isinstance(source, Path) else source as file:
-            lines.extend(_open_decompressed(file))
+            data.writelines(iter(_open_decompressed(file).read1, b""))
     except (EOFError, zlib.error, OSError) as error:
-        raise _explain_read_error(error, source, name or source, len(lines)) from error
-    return b"".join(lines)
+        raise _explain_read_error(error, source, name or source, data.getvalue().count(b"\n")) from error
+    return data.getvalue()
 
 
 def _explain_read_error(error: Exception, source: Path | BinaryStream, name: object, lines_read: int) -> BadArgument:
@@ -94,7 +97,7 @@ def iter_json_values(text: str, name: object) -> Iterator[tuple[int, Any]]:
 
     A top-level array is yielded item by item. Raise `BadArgument` for invalid JSON or a duplicate key.
     """
-    position, stop, separator = 0, len(text), _WHITESPACE_RE
+    position, stop, separator = 0, len(text), _JSON_LINE_SEPARATOR_RE
     if text.startswith("[", _skip_json_whitespace_or_commas(text, 0)):
         parse_json(text, name)  # validate the whole array before its items are read one by one
         position, stop, separator = text.index("[") + 1, text.rindex("]"), _JSON_ITEM_SEPARATOR_RE

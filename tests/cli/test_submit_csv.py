@@ -2,7 +2,9 @@
 
 import gzip
 import re
+import tracemalloc
 from collections.abc import Callable, Iterator
+from datetime import date, datetime
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
@@ -10,6 +12,7 @@ from typing import Any
 import pytest
 
 from glassraft import JobQueue, task
+from glassraft.cli.csv_file import table
 from glassraft.cli.csv_file.cells import OPTION_COLUMNS
 from glassraft.cli.csv_file.encoding import decode_csv
 from glassraft.errors import BadArgument, OutcomeUnknown
@@ -67,7 +70,7 @@ def arguments(queue: JobQueue) -> list[Any]:
 
 
 COMMAS = 'customer,amount,postcode,urgent\n"Müller, ""M""\nGmbH",1234.5,01067,TRUE\nJosé,7,,\n'
-SEMICOLONS = 'Customer;Amount;Postcode;Urgent\r\n"Müller, ""M""\r\nGmbH";1.234,50;01067;true\r\nJosé;7;;\r\n'
+SEMICOLONS = 'Customer;Amount;Postcode;Urgent\r\n"Müller, ""M""\nGmbH";1.234,50;01067;true\r\nJosé;7;;\r\n'
 SAME_JOBS = {
     "commas": COMMAS,
     "byte-order mark": COMMAS.encode("utf-8-sig"),
@@ -75,7 +78,7 @@ SAME_JOBS = {
     "tabs in UTF-16": SEMICOLONS.replace(";", "\t").encode("utf-16"),
     "UTF-16 without a mark": COMMAS.encode("utf-16-le"),
     "sep line": ("sep=~\r\n" + SEMICOLONS.replace(";", "~")).encode("utf-8-sig"),
-    "carriage returns": COMMAS.replace("\n", "\r"),
+    "carriage returns": SEMICOLONS.replace("\r\n", "\r"),
     "gzip": gzip.compress(COMMAS.encode()),
     "blank rows": "\n;;;\n" + SEMICOLONS.replace("José", ";;;\r\n \r\nJosé") + ";;;\r\n\r\n",
     "title": "Invoices, March;;;\n\n" + SEMICOLONS,
@@ -197,7 +200,12 @@ def test_empty_cell_is_the_default_or_none_or_empty_text(submit: Submit, queue: 
         ("customer;amount\nA;1.5\nB;2,5", "a.csv:3: '2,5' has a different decimal mark from '1.5' in line 2"),
         ("customer;amount;copies\nA;1;1,23E+11", "copies must be int"),
         ("customer;amount;urgent\nA;1;WAHR", "urgent must be bool"),
-        ("customer,amount,at\nA,1,01/02/2030", "a.csv:2: at: a timestamp must be"),
+        ("customer,amount,at\nA,1,01/02/2030", "it is 2030-02-01 with the day first, and 2030-01-02 with the month"),
+        ("customer,amount,at\nA,1,13/1/2090\nA,1,1/13/2090\nA,1,1/2/2090", "a.csv:4: column 'at': '1/2/2090' is ambig"),
+        ("customer,amount,at\nA,1,13 Jan 2090\nA,1,13.1.2090\nA,1,1/2/2090", "'1/2/2090' is ambiguous"),
+        ("customer,amount,at\nA,1,24/12/30", "its year has two digits"),
+        ("customer,amount,at\nA,1,47841.75", "serial number"),
+        ("customer,amount,at\nA,1,31.02.2090", "a.csv:2: at: a timestamp must be"),
         ("task,customer\nnone,A", "a.csv:2: unknown task 'none'"),
         ("customer;amount\nA;1,5\nB;2\nTotal;3,5", "a.csv:4: the last row looks like a total"),
         (b"PK\x03\x04\x14\x00", "save the sheet as CSV"),
@@ -269,3 +277,97 @@ def test_example_in_the_manual(submit: Submit, queue: JobQueue) -> None:
     (example,) = re.findall(r"```text\n(customer.*?)```", page, re.DOTALL)
     assert submit(example, "csv_invoice")[0] == 0
     assert arguments(queue)[0] == {"customer": "Müller", "amount": 1234.5, "postcode": "01067"}
+
+
+@pytest.mark.parametrize(
+    ("cells", "last"),
+    [
+        ("01.02.2090 18:00", "2090-02-01 18:00"),
+        ("1. 2. 2090 8:00:05", "2090-02-01 08:00:05"),
+        ("12/24/2090 6:00\u202fPM", "2090-12-24 18:00"),
+        ("12/24/2090, 12:05:00 am", "2090-12-24 00:05"),
+        ("2090-12-24 12:05 PM +01:00", "2090-12-24 12:05+01:00"),
+        ("2090/2/1", "2090-02-01"),
+        ("3/3/2090", "2090-03-03"),
+        ("1-Feb-2090", "2090-02-01"),
+        ("June 1, 2090", "2090-06-01"),
+        ("24/12/2090\n01/02/2090", "2090-02-01"),
+        ("12/24/2090\n01/02/2090", "2090-01-02"),
+    ],
+)
+def test_date_with_one_reading_is_accepted(cells: str, last: str, submit: Submit, queue: JobQueue) -> None:
+    assert submit(f"at\n{cells}", "elsewhere", "--unchecked")[0] == 0
+    assert submitted(queue)[-1]["at_ms"] == datetime.fromisoformat(last).timestamp() * 1_000
+
+
+@pytest.mark.parametrize(("typed", "due"), [(True, "2030-12-24"), (False, "24.12.2030")])
+def test_date_argument_is_converted_only_for_a_typed_task(
+    typed: bool, due: str, submit: Submit, queue: JobQueue
+) -> None:
+    pytest.importorskip("pydantic")
+
+    @task(name="csv_remind", typed=typed)
+    def remind(due: date | None, note: str) -> None: ...
+
+    assert submit("due,note\n24.12.2030,1/2/2030", "csv_remind")[0] == 0
+    assert arguments(queue) == [{"due": due, "note": "1/2/2030"}]
+
+
+def test_json_lines_that_were_joined_on_windows_are_read(submit: Submit, queue: JobQueue) -> None:
+    assert submit('\ufeff{"task": "csv_untyped", "args": [1], "at": "24.12.2090"}\r\n' * 2 + "\x1a")[0] == 0
+    assert len(submitted(queue)) == 2
+
+
+def test_line_breaks_in_a_quoted_cell_are_kept(submit: Submit, queue: JobQueue) -> None:
+    assert submit('value\r\n"a\r\nb\nc\rd"\r\n', "csv_untyped")[0] == 0
+    assert arguments(queue) == [{"value": "a\r\nb\nc\rd"}]
+
+
+@pytest.mark.parametrize(
+    ("options", "warnings", "jobs"),
+    [
+        ("elsewhere --unchecked", 1, 2),
+        ("csv_any", 1, 2),
+        ("csv_any --csv-column key=job.key", 0, 2),
+        ("csv_any --csv-column key=arg.key", 0, 3),
+        ("csv_untyped", 0, 2),
+    ],
+)
+def test_option_column_that_could_be_data_causes_a_warning(
+    options: str, warnings: int, jobs: int, submit: Submit, queue: JobQueue
+) -> None:
+    @task(name="csv_any")
+    def accept_any(**fields: Any) -> None: ...
+
+    status, output = submit("key,value\nred,1\nred,2\nblue,3", *options.split())
+    assert (status, output.count("key=arg.key"), len(submitted(queue))) == (0, warnings, jobs)
+
+
+@pytest.mark.parametrize("column", ["copies", "at", "delay", "task", "tags", "kwargs", "{0}"])
+def test_long_cell_or_heading_is_quoted_briefly(column: str, submit: Submit) -> None:
+    status, output = submit(f"customer,amount,{column}\nA,1,{{0}}".format("1" * 50_000 + "!"), "csv_invoice")
+    assert status == 2
+    assert len(output) < 1_000
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+@pytest.mark.parametrize("cell", ["x" * 99, '"a;\n' + '""b""\n' * 20 + '"'], ids=["one line", "many lines"])
+def test_size_limit_applies_to_each_row(
+    cell: str, encoding: str, submit: Submit, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(table, "MAX_ROW_LENGTH", 50)
+    rows = "note;value\n" + '5" disk;1\n' + '"a\nb";"c;"\n' * 20 + f"d;{cell}"
+    assert "a.csv:43: the row has more than 50 characters" in submit(rows.encode(encoding), "csv_untyped")[1]
+
+
+@pytest.mark.parametrize("form", [b"task,value\ncsv_untyped,%s", b'\n{"task": "csv_untyped", "args": ["%s"]}'])
+def test_huge_value_is_rejected_without_being_copied(form: bytes, submit: Submit) -> None:
+    contents = form % (b"x" * 20_000_000)
+    tracemalloc.start()
+    try:
+        output = submit(contents)[1]
+        _, peak = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert re.search(r"a\.csv:2: .* pass a reference", output)
+    assert peak < 2 * len(contents)

@@ -7,6 +7,7 @@ allows two readings, it is rejected with the option that settles the question. R
 - encoding.py: from bytes to text
 - table.py: from text to column names and rows
 - numbers.py: decimal marks and thousands separators
+- dates.py: the order of day, month and year
 - cells.py: from a cell to an argument or a job option
 - jobs.py: from rows to jobs
 """

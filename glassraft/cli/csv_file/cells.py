@@ -6,6 +6,7 @@ An argument is converted as on the command line, after the spreadsheet's formatt
 import inspect
 import re
 import typing
+from datetime import date, datetime
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
@@ -46,6 +47,7 @@ class OptionCell:
         self.name = name
         self._kind = JOB_OPTIONS_BY_NAME[name].kind
         self.is_numeric = self._kind in ("integer", "duration")
+        self.is_date = self._kind == "timestamp"
 
     def parse(self, text: str, numbers: NumberFormat) -> Any:
         """Return the option's value as a JSON file of jobs would give it, or raise `BadArgument`."""
@@ -65,12 +67,15 @@ class OptionCell:
 class ArgumentCell:
     """The converter for a column that holds an argument of a task."""
 
-    def __init__(self, parameter: inspect.Parameter) -> None:
+    def __init__(self, parameter: inspect.Parameter, *, is_typed: bool = False) -> None:
         self.parameter = parameter
         self.name = parameter.name
         self._types = parameter_json_types(parameter)
-        self._accepts_fraction = float in self._types or _mentions_decimal(parameter.annotation)
+        self._accepts_fraction = float in self._types or _mentions(parameter.annotation, Decimal)
         self.is_numeric = str not in self._types and (self._accepts_fraction or int in self._types)
+        # A task that is not typed receives the text, and may rely on its format.
+        accepts_date = is_typed and _mentions(parameter.annotation, date, datetime)
+        self.is_date = accepts_date and str not in self._types and not self.is_numeric
 
     def parse(self, text: str, numbers: NumberFormat) -> Any:
         """Return the argument's value, or raise `BadArgument`."""
@@ -117,5 +122,5 @@ def _is_boolean(text: str, *, is_text_allowed: bool) -> bool:
     return text in ("TRUE", "FALSE") or (not is_text_allowed and text.strip().lower() in ("true", "false"))
 
 
-def _mentions_decimal(annotation: Any) -> bool:
-    return annotation is Decimal or any(map(_mentions_decimal, typing.get_args(annotation)))
+def _mentions(annotation: Any, *types: type) -> bool:
+    return annotation in types or any(_mentions(each, *types) for each in typing.get_args(annotation))

@@ -1,11 +1,13 @@
 """Conversion of a CSV file's rows to jobs. Each column is a parameter of the row's task or a job option."""
 
 import inspect
+import sys
 from collections.abc import Callable, Iterator
 from functools import cache
 from typing import Any, Final
 
 from glassraft.cli.csv_file.cells import OPTION_COLUMNS, ArgumentCell, NumberFormat, OptionCell
+from glassraft.cli.csv_file.dates import infer_date_order, normalise_date
 from glassraft.cli.csv_file.numbers import infer_decimal_mark
 from glassraft.cli.csv_file.settings import CsvSettings
 from glassraft.cli.csv_file.table import Column, Row, normalise_heading, read_table
@@ -16,7 +18,7 @@ from glassraft.jobqueue.validators import normalise_name
 from glassraft.tasks.annotations import AnnotationScope
 from glassraft.tasks.callables import get_signature
 from glassraft.tasks.registry import TASKS
-from glassraft.util.console import quote_command
+from glassraft.util.console import escape_to_single_line, quote_command
 
 OPTION_PREFIX: Final = "job."
 ARGUMENT_PREFIX: Final = "arg."
@@ -47,6 +49,8 @@ class _CsvJobReader:
         self._is_checked = is_checked
         self._parameters = cache(self._find_parameters)
         self._cell = cache(self._choose_cell)
+        self._date_orders = cache(self._infer_date_orders)
+        self._warn_once = cache(self._warn_about_option_column)
         known = {*OPTION_COLUMNS, *(label for label, _ in settings.column)}
         known = {normalise_heading(each) for each in (*known, *(self._parameters(task) if task else ()))}
         self._table = read_table(text, name, settings, lambda heading: normalise_heading(heading) in known)
@@ -72,6 +76,10 @@ class _CsvJobReader:
         with prefix_errors_with_line(self._name, row.line):
             return [text for _, cell, text in self._filled_cells(row, self._task(row)) if cell.is_numeric]
 
+    def _infer_date_orders(self, column: Column) -> set[str | None]:
+        cells = {row.cells[column.position] for row in self._table.rows if column.position < len(row.cells)}
+        return set(map(infer_date_order, cells))
+
     def _task(self, row: Row) -> str:
         column = self._task_column
         named = row.cells[column.position].strip() if column and column.position < len(row.cells) else ""
@@ -95,7 +103,8 @@ class _CsvJobReader:
         arguments: dict[str, Any] = {}
         for column, cell, text in self._filled_cells(row, task):
             try:
-                (job if isinstance(cell, OptionCell) else arguments)[cell.name] = cell.parse(text, numbers)
+                normalised = normalise_date(text, self._date_orders(column)) if cell.is_date else text
+                (job if isinstance(cell, OptionCell) else arguments)[cell.name] = cell.parse(normalised, numbers)
             except BadArgument as error:
                 raise BadArgument(f"column {column.label!r}: {error}") from None
         if "args" not in job and "kwargs" not in job:
@@ -154,9 +163,11 @@ class _CsvJobReader:
                 f"{_format_renaming(column, OPTION_PREFIX + option)}"
             )
         if option in OPTION_COLUMNS:
+            if "**" in self._parameters(task) and option == normalise_heading(column.name):
+                self._warn_once(column, option)
             return OptionCell(option)
         if parameter:
-            return ArgumentCell(parameter)
+            return ArgumentCell(parameter, is_typed=TASKS[task].is_typed)
         parameters, name = self._parameters(task), column.name.removeprefix(ARGUMENT_PREFIX)
         if "**" in parameters and name.isidentifier():
             cell = ArgumentCell(parameters["**"])
@@ -168,6 +179,15 @@ class _CsvJobReader:
             f"rename it with {_format_renaming(column, 'NAME')}, or ignore it with {_format_renaming(column, '')}. "
             "If the file has no header row, name its columns with --csv-header"
         )
+
+    def _warn_about_option_column(self, column: Column, option: str) -> None:
+        effect = ", so rows with the same value become one job" if option == "key" else ""
+        message = (
+            f"{self._name}: column {column.label!r} is read as a job option{effect}. To pass it to the task instead, "
+            f"add {_format_renaming(column, ARGUMENT_PREFIX + option)}; to silence this warning, add "
+            f"{_format_renaming(column, OPTION_PREFIX + option)}"
+        )
+        print(escape_to_single_line(message), file=sys.stderr)
 
 
 def _evaluate_parameters(function: Callable[..., Any]) -> Iterator[Parameter]:

@@ -2,6 +2,7 @@
 
 import csv
 import io
+import json
 import math
 import re
 from collections.abc import Callable, Iterator, Sequence
@@ -11,12 +12,14 @@ from typing import Final, NamedTuple
 from glassraft.cli.csv_file.numbers import read_number
 from glassraft.cli.csv_file.settings import DELIMITERS_BY_NAME, CsvSettings
 from glassraft.errors import BadArgument
+from glassraft.jobqueue.validators import DEFAULT_COMMAND_SIZE_LIMITS
 from glassraft.util.plurals import format_count
 
 MAX_TITLE_ROWS: Final = 20
+MAX_ROW_LENGTH: Final = DEFAULT_COMMAND_SIZE_LIMITS.max_command_bytes
 _NO_DELIMITER: Final = "\x1f"
 """The delimiter for a file with one column, whose cells may contain any of the usual ones."""
-_SEP_LINE_RE: Final = re.compile(r'"?sep=([^"\n])[",;\t]*$', re.IGNORECASE | re.MULTILINE)
+_SEP_LINE_RE: Final = re.compile(r'"?sep=([^"\r\n])[",;\t]*(?=[\r\n]|$)', re.IGNORECASE)
 """Excel's way to state the delimiter in the first line."""
 _TEXT_FORMULA_RE: Final = re.compile(r'="([^"]*)"')
 """The formula by which exports keep a spreadsheet from dropping leading zeros."""
@@ -58,9 +61,34 @@ def normalise_heading(heading: str) -> str:
     return re.sub(r"[\s-]+", "_", heading.strip()).casefold()
 
 
+def reject_oversized_rows(data: bytes, name: str) -> None:
+    """Raise `BadArgument` if a row is too long for any job, without decoding the whole file at once.
+
+    The delimiter is not known yet, so a quoted cell may start after any of the usual ones.
+    """
+    file = io.TextIOWrapper(io.BytesIO(data), json.detect_encoding(data), "replace")
+    first_line, length = 1, 0
+
+    def read_lines() -> Iterator[str]:
+        nonlocal length
+        while line := file.readline(MAX_ROW_LENGTH + 1):
+            length += len(line)
+            if length > MAX_ROW_LENGTH:
+                raise BadArgument(
+                    f"{name}:{first_line}: the row has more than {MAX_ROW_LENGTH:,} characters; look for a missing "
+                    "closing quote, or store large data in a file or database and pass a reference to it"
+                )
+            yield re.sub(r'[;\t|](?= *")', ",", line)
+
+    csv.field_size_limit(max(csv.field_size_limit(), MAX_ROW_LENGTH))
+    reader = csv.reader(read_lines(), skipinitialspace=True)
+    for _ in reader:
+        first_line, length = reader.line_num + 1, 0
+
+
 def read_table(text: str, name: str, settings: CsvSettings, is_known: Callable[[str], bool]) -> Table:
     """Split a file into columns and rows, or raise `BadArgument`. `is_known` recognises a column's heading."""
-    text = text.replace("\r\r\n", "\n").replace("\r\n", "\n").replace("\r", "\n").removesuffix("\x1a")
+    text = text.replace("\r\r\n", "\r\n").removesuffix("\x1a")
     delimiter = settings.delimiter
     if stated := _SEP_LINE_RE.match(text):
         text, delimiter = text[stated.end() :], delimiter or stated[1]
@@ -139,7 +167,8 @@ class _RowReader:
     def _rows(self, delimiter: str, *, is_strict: bool = False, is_padded: bool = False) -> Iterator[Row]:
         """Yield the rows that are not blank."""
         csv.field_size_limit(max(csv.field_size_limit(), len(self._text)))
-        reader = csv.reader(io.StringIO(self._text), delimiter=delimiter, strict=is_strict, skipinitialspace=is_padded)
+        lines = io.StringIO(self._text, newline="")
+        reader = csv.reader(lines, delimiter=delimiter, strict=is_strict, skipinitialspace=is_padded)
         line = 1
         try:
             for cells in reader:
