@@ -641,6 +641,8 @@ class ClaimedJob(_JobBase):
     """OpenTelemetry trace context in which the task runs."""
     prefetched: NotRequired[bool]
     """True if this is one of the extra jobs requested with `prefetch`. Otherwise the key is absent."""
+    start_within_ms: NotRequired[int]
+    """Time from the response until the deadline, if the job has one."""
     started: NotRequired[bool]
     """True if the start of this attempt is already recorded, so that losing the job uses up the attempt."""
     suspect: NotRequired[bool]

@@ -163,7 +163,8 @@ class QueueWriteRpcHandlers:
         `token`, `queue`, `task`, `args`, `kwargs`, `attempt`, `failures`, `max_attempts` (or the number that a manual
         retry allowed), `releases`, `priority`, `submitted_ms`, `lease_until_ms` and `after` (IDs). `timeout_ms`,
         `deadline_ms` and `lease_ms` are null unless the job sets them, and `trace` is present only if it does.
-        `at_ms` is present only if the job became due after its submission.
+        `at_ms` is present only if the job became due after its submission. A job with a deadline has `start_within_ms`,
+        the time that is left. Release it with `never_started` if you cannot start it by then.
 
         A quiet worker gets no jobs and `"quiet": true`, and should call again later. A retry with the same number
         returns the same jobs, except those whose token is no longer valid. If none is left, the fault is

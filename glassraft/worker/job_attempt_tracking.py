@@ -119,8 +119,8 @@ class Attempt:
         self.claimed_at = now
         self.is_prefetched = bool(job.get("prefetched"))
         self.is_suspect = bool(job.get("suspect"))
-        self.start_by = math.inf
-        """The time after which a prefetched job must not start."""
+        self.start_by = now + job.get("start_within_ms", math.inf) / 1_000
+        """The time after which the job must not start, because of its deadline or because it was prefetched."""
         self.cancel_queued_start: Callable[[], object] | None = None
         """A function that removes the job from an external executor's queue, unless it is already running."""
         self.record_start: Callable[[], None] | None = None

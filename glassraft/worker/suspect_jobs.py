@@ -29,9 +29,7 @@ class SuspectJobs:
         self._admitted = [each for each in self._admitted if each in self._claimed_attempts]
         others = [each for each in self._admitted if must_run_apart(attempt, each, now)]
         running_s = max((now - each.started_at for each in others if not each.is_finished), default=0.0)
-        deadline_ms = attempt.job["deadline_ms"]
-        is_urgent = deadline_ms is not None and deadline_ms <= attempt.job["lease_until_ms"]
-        wait_s = 0.0 if is_urgent or running_s > MAX_BUFFER_WAIT_S else MAX_BUFFER_WAIT_S
+        wait_s = 0.0 if running_s > MAX_BUFFER_WAIT_S else MAX_BUFFER_WAIT_S
         if not self._claimed_attempts.wait_until_reported(others, attempt.claimed_at + wait_s):
             return min(max(MIN_POSTPONEMENT_S, running_s / 2), SEPARATION_S)
         self._admitted.append(attempt)

@@ -204,6 +204,14 @@ def test_start_is_recorded_only_when_the_executor_is_ready(
     assert requests == [2]
 
 
+def test_job_does_not_start_if_its_deadline_passes_while_its_process_is_spawned(queue: JobQueue) -> None:
+    submitted = queue.submit("t", start_within=100)
+    [job] = queue.take("w", lease=30)
+    left_s = (job["deadline_ms"] - submitted.refresh()["taken_ms"]) / 1_000
+    assert Attempt(job, 0.0, 30.0).start(InProcessJobHandle(), left_s - 1)
+    assert not Attempt(job, 0.0, 30.0).start(InProcessJobHandle(), left_s + 0.01)
+
+
 def test_long_poll_cannot_record_starts(queue: JobQueue) -> None:
     with pytest.raises(Fault, match="start requires a wait of 0"):
         queue.take("w", wait=1, start=True)

@@ -84,8 +84,8 @@ _QUERIES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {
 CLAIMED_JOBS_SQL: Final = (
     "SELECT id, token, lease_until_ms, task, args, kwargs, checksum, linked, trace, queue, attempt, failures,"
     " coalesce(nullif(attempts_allowed, 0), max_attempts), releases, priority, submitted_ms, timeout_ms, lease_ms,"
-    " deadline_ms, at_ms, started"
-    " FROM jobs LEFT JOIN arguments ON arguments.job = jobs.id WHERE id IN ({}) ORDER BY id"
+    " deadline_ms, at_ms, started, deadline_ms - max(taken_ms, now_ms)"
+    " FROM jobs LEFT JOIN arguments ON arguments.job = jobs.id JOIN applied ON one = 1 WHERE id IN ({}) ORDER BY id"
 )
 
 
@@ -313,7 +313,8 @@ class QueueReader:
         omitted. Each job has id, token, queue, task, args, kwargs, attempt, failures, max_attempts, releases,
         priority, submitted_ms, lease_until_ms (cluster time) and after (job IDs). Its own timeout_ms, lease_ms and
         deadline_ms are null if unset, and trace is omitted if unset. The `prefetched` jobs are marked as such.
-        A job that became due after its submission has at_ms. The flags started and suspect are omitted if false.
+        A job that became due after its submission has at_ms, and one with a deadline has start_within_ms.
+        The flags started and suspect are omitted if false.
         """
         with self.read_transaction():
             _, _, gap_ms = self._connection.execute(APPLIED_INDEX_AND_TIME_SQL).fetchone()
@@ -361,7 +362,8 @@ def encode_claimed_jobs(
     for number, expected_token in tokens.items():
         if number not in rows:
             continue
-        _, token, until_ms, task, args, kwargs, checksum, linked, trace, queue, *numbers, at_ms, marks = rows[number]
+        _, token, until_ms, task, args, kwargs, checksum, linked, trace, queue, *rest = rows[number]
+        *numbers, at_ms, marks, within_ms = rest
         if until_ms is None or expected_token not in (token, None):
             continue
         attempt, failures, max_attempts, releases, priority, submitted_ms, timeout_ms, lease_ms, deadline_ms = numbers
@@ -370,6 +372,7 @@ def encode_claimed_jobs(
             parse(args), parse(kwargs)
         after = encode_json_without_validation(read_dependency_ids(number)) if linked else "[]"
         prefetched_member = '"prefetched":true,' if number in prefetched else ""
+        within_member = "" if within_ms is None else f'"start_within_ms":{within_ms},'
         started_member = '"started":true,' if marks & START_RECORDED else ""
         suspect_member = '"suspect":true,' if marks & SUSPECT else ""
         at_member = f'"at_ms":{at_ms},' if at_ms > submitted_ms else ""
@@ -379,7 +382,8 @@ def encode_claimed_jobs(
             f'"failures":{failures},"id":"{ids.format_job_id(number)}","kwargs":{kwargs},'
             f'"lease_ms":{_or_null(lease_ms)},"lease_until_ms":{until_ms + lease_gap_ms},'
             f'"max_attempts":{max_attempts},{prefetched_member}"priority":{priority},"queue":{quote(queue)},'
-            f'"releases":{releases},{started_member}"submitted_ms":{submitted_ms},{suspect_member}"task":{quote(task)},'
+            f'"releases":{releases},{within_member}{started_member}"submitted_ms":{submitted_ms},'
+            f'{suspect_member}"task":{quote(task)},'
             f'"timeout_ms":{_or_null(timeout_ms)},"token":{token}{trace_member}}}'
         )
     return f"[{','.join(encoded)}]"
