@@ -35,12 +35,13 @@ def create_app(
     authorize: Authorize | None = None,
     allowed_hosts: Iterable[str] = (),
     public_url: str | None = None,
+    trust_loopback: bool = False,
 ) -> Flask:
     """Create the dashboard as a WSGI application, which can be mounted under any path.
 
     This opens no connection and starts no thread, so it is safe to call before a server forks. Without `login` or
     `authorize`, visitors log in with an account of the cluster. If the cluster has no accounts either, only a
-    browser on the same host is served.
+    browser on the same host is served, and under waitress only with `trust_loopback`.
 
     Args:
         queue_or_addresses: A `JobQueue`, or anything that its constructor accepts. None uses the default cluster.
@@ -52,6 +53,8 @@ def create_app(
         allowed_hosts: Names that the Host header may have in addition to localhost and IP addresses.
             `.example.org` includes subdomains, and `*` allows every name.
         public_url: The URL at which a reverse proxy publishes the dashboard, such as `https://example.org/jobs`.
+        trust_loopback: Serve a browser on the same host without authentication even under waitress, which removes
+            the headers that reveal a proxy. Set it only if no proxy forwards requests to the server.
 
     Raises:
         BadArgument: No cluster is given or configured.
@@ -60,7 +63,7 @@ def create_app(
     from glassraft.web.pages import blueprint
 
     queue = queue_or_addresses if isinstance(queue_or_addresses, JobQueue) else JobQueue(queue_or_addresses)
-    settings, hosts = Settings(read_only, hide_arguments), HostPolicy(allowed_hosts, public_url)
+    settings, hosts = Settings(read_only, hide_arguments), HostPolicy(allowed_hosts, public_url, trust_loopback)
     dashboard = Dashboard(settings, hosts, Authenticator(queue, login, authorize))
     app = Flask("glassraft.web")
     app.extensions["glassraft"] = dashboard
@@ -118,7 +121,7 @@ class Dashboard:
         if (request.content_length or 0) > security.MAX_REQUEST_BYTES:
             raise RequestEntityTooLarge(f"a request may have at most {security.MAX_REQUEST_BYTES:,} bytes")
         try:
-            return self.authenticator.admit(request, is_local=self._hosts.is_local(request))
+            return self.authenticator.admit(request, self._hosts)
         except GlassraftError as error:
             raise ServiceUnavailable(str(error)) from error
 

@@ -21,6 +21,7 @@ from glassraft.client.client import JobQueue
 from glassraft.errors import ConfigError
 from glassraft.rpc.client_credentials import encode_basic_auth_token
 from glassraft.web.cluster_accounts import ClusterAccounts
+from glassraft.web.hosts import HostPolicy
 from glassraft.web.models import ALL_PERMISSIONS, Permissions
 from glassraft.web.sources import InProcessSource, Source
 
@@ -52,7 +53,7 @@ class Authenticator:
         """Return whether visitors must prove who they are. This may ask a node."""
         return self._authorize is not None or self._login_digest is not None or self._uses_cluster_accounts()
 
-    def admit(self, request: Request, *, is_local: bool) -> Visitor | Response:
+    def admit(self, request: Request, hosts: HostPolicy) -> Visitor | Response:
         """Return the visitor, or a response from `authorize`. Raise `Unauthorized` or `Forbidden` to reject them."""
         if self._authorize is not None:
             return self._admit_by_application(self._authorize, request)
@@ -67,11 +68,7 @@ class Authenticator:
             if account is None:
                 raise _ask_for_login("log in with the name and secret of one of the cluster's accounts")
             return Visitor(name, account.permissions, account.source)
-        if not is_local:
-            raise Forbidden(
-                "this dashboard has no authentication, so it serves only a browser on its own host, without a proxy: "
-                "open it as localhost, or enable authentication (see docs/how-to/dashboard.md)"
-            )
+        hosts.check_is_local(request)
         return self._use_own_account("")
 
     def close(self) -> None:

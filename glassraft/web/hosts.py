@@ -12,21 +12,25 @@ from urllib.parse import unquote_to_bytes
 from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
 from flask import Request
-from werkzeug.exceptions import BadRequest
+from werkzeug.exceptions import BadRequest, Forbidden
 
 from glassraft.errors import ConfigError
 
 _HOST_HEADER: Final = re.compile(r"(?:\[(?P<ipv6>[0-9a-f:.]+)\]|(?P<name>[a-z0-9._-]+?)\.?)(?::\d{1,5})?")
 _PROXY_HEADERS: Final = ("Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP")
 
+_WAITRESS_ENVIRON_KEY: Final = "waitress.client_disconnected"
+"""Identifies waitress, whose SERVER_SOFTWARE is configurable. By default it removes a proxy's headers without trace."""
+
 
 class HostPolicy:
     """The host names and the public URL of one dashboard."""
 
-    def __init__(self, allowed_hosts: Iterable[str], public_url: str | None) -> None:
+    def __init__(self, allowed_hosts: Iterable[str], public_url: str | None, trust_loopback: bool) -> None:
         """Raise `ConfigError` if a name or the URL is malformed."""
         names = [allowed_hosts] if isinstance(allowed_hosts, str) else allowed_hosts
         self._names = [_parse_allowed_host(name) for name in names]
+        self._trust_loopback = trust_loopback is True  # A setting such as "false" must not admit anyone.
         self._scheme = self._prefix = ""
         self.public_origin = ""
         if public_url is not None:
@@ -53,8 +57,22 @@ class HostPolicy:
                 "in create_app"
             )
 
-    def is_local(self, request: Request) -> bool:
-        """Return whether a request came straight from this host. A proxy on this host may relay anyone's requests."""
+    def check_is_local(self, request: Request) -> None:
+        """Raise `Forbidden` if a request came from another host or a proxy, or if the server would conceal a proxy."""
+        if not self._appears_local(request):
+            raise Forbidden(
+                "this dashboard has no authentication, so it serves only a browser on its own host, without a proxy: "
+                "open it as localhost, or enable authentication (see docs/how-to/dashboard.md)"
+            )
+        if _WAITRESS_ENVIRON_KEY in request.environ and not self._trust_loopback:
+            raise Forbidden(
+                "this dashboard has no authentication, and under waitress it cannot distinguish a local browser from "
+                "a proxy's visitors: pass login or authorize to create_app, or trust_loopback=True if no proxy "
+                "forwards requests to this server (see docs/how-to/dashboard.md)"
+            )
+
+    def _appears_local(self, request: Request) -> bool:
+        """Return whether a request came from this host with no sign of a proxy, which may relay anyone's requests."""
         peer = request.remote_addr or ""
         return (
             _parse_ip_address(peer) is not None

@@ -63,6 +63,7 @@ def _serve_dashboard_command(options: argparse.Namespace) -> None:
             login=os.environ.get(LOGIN_ENV_VAR),
             allowed_hosts=[*options.allow_host, *([] if ":" in host else [host])],
             public_url=options.public_url,
+            trust_loopback=True,  # `serve` makes waitress keep a proxy's headers.
         )
     if (is_exposed or options.public_url) and not app.extensions["glassraft"].authenticator.has_authentication():
         raise ConfigError(
