@@ -106,6 +106,9 @@ class BootstrapHandshake:
         missing = [node.name + self._rejections.get(node, "") for node, seed in seeds.items() if not seed]
         if not missing:
             self._seeds = {self._id: self._seed, **{str(node.id): seed for node, seed in seeds.items()}}
+        for node, seed in seeds.items():
+            if not seed:  # Resolve its name again, because an outdated address may have led to another node.
+                self._connections[node].close()
         return missing
 
     def _fetch_peer_random_seed(self, node: NodeAddress, connection: Connection) -> str:

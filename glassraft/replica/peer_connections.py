@@ -59,6 +59,12 @@ CONNECT_TIMEOUT_S = 1.0
 AUTH_RETRY_INTERVAL_S = 5.0
 """Seconds between test calls to a peer that rejected this node's secret. A follower makes no other calls."""
 
+WRONG_NODE_FAULTS = ("wrong_cluster", "unauthorised", "bad_argument")
+"""The faults that result if a peer's address leads to another cluster's node or, for the last, to this node itself.
+
+That happens while DNS still has an old address that has been reused. Only a new connection resolves the name again.
+"""
+
 EnqueueRaftLoopInput = Callable[[Input], None]
 REPLY_TYPE_BY_REQUEST_TYPE: dict[type, type] = {
     RequestVote: RequestVoteReply,
@@ -227,7 +233,7 @@ class Peer:
             try:
                 struct = self._control.receive()
             except Fault as fault:
-                reason = self._handle_rpc_error(fault)
+                reason = self._handle_rpc_error(self._control, fault)
                 struct = None
             except ConnectionFailed:
                 break
@@ -238,7 +244,7 @@ class Peer:
             if struct is None:
                 self._report_lost_message(message, id, reason)
             else:
-                self._handle_reply(message, id, struct)
+                self._handle_reply(self._control, message, id, struct)
         return replies
 
     def _close_small_message_connection(self) -> None:
@@ -269,7 +275,7 @@ class Peer:
             if struct is None:
                 self._report_lost_message(message, metadata.id, reason)
             else:
-                self._handle_reply(message, metadata.id, struct)
+                self._handle_reply(self._bulk, message, metadata.id, struct)
 
     def _retry_authentication(self) -> None:
         """If the peer has rejected this node's secret, check whether it still does."""
@@ -293,25 +299,28 @@ class Peer:
         except ConnectionFailed as error:
             return None, "connection broke" if error.sent else "connection refused"
         except Fault as fault:
-            return None, self._handle_rpc_error(fault)
+            return None, self._handle_rpc_error(self._bulk, fault)
 
     # Shared by both threads
 
-    def _handle_rpc_error(self, fault: Fault) -> str:
+    def _handle_rpc_error(self, connection: Connection, fault: Fault) -> str:
         """Log a warning if a peer's RPC error needs an operator's attention, and return the error's name."""
         if fault.name in self._rejection_warnings:
             message = f"n{self.id} at {self._control.address} rejects this node's requests: {fault.message}"
             self._rejection_warnings[fault.name].warn(message)
             self._is_rejected = True
+        if fault.name in WRONG_NODE_FAULTS:
+            connection.close()
         return fault.name
 
-    def _handle_reply(self, request: Request, id: str, struct: Mapping[str, object]) -> None:
+    def _handle_reply(self, connection: Connection, request: Request, id: str, struct: Mapping[str, object]) -> None:
         try:
             reply, context = reply_from_struct(type(request).__name__, struct, self._own_id)
         except BadArgument as error:
             self._report_lost_message(request, id, f"unreadable reply: {error}")
             return
         if reply.sender != self.id:  # the configured address belongs to a different node
+            connection.close()  # The next connection resolves the peer's name again.
             self._report_lost_message(request, id, f"answered by n{reply.sender}")
             return
         if self._is_rejected:

@@ -111,6 +111,8 @@ class LeaderClient:
                     node, now, str(failure), sent=sent, timed_out=timed_out, is_refused=failure.is_refused
                 )
             except Fault as fault:
+                if self._may_be_wrong_node(node, fault):
+                    self.connection(node).close()  # The next connection resolves the name again.
                 search.on_fault(node, time.monotonic(), _add_node_upgrade_hint(fault, method))
             else:
                 search.on_success(node)
@@ -118,6 +120,11 @@ class LeaderClient:
                     self.refresh_members(node)
                 return value
         raise search.diagnose_failure(self._is_node_responding)
+
+    def _may_be_wrong_node(self, node: int, fault: Fault) -> bool:
+        """Return True if a fault suggests that a node's name resolved to an old address, which another node now has."""
+        redirects_to_itself = fault.name == "not_leader" and self.known_nodes.find_hinted_leader(fault) == node
+        return redirects_to_itself or fault.name == "unauthorised"
 
     def _is_still_leader(self, silent_node: int) -> bool:
         """Ping the other nodes, and return False if one of them is the leader of the highest term that they report."""

@@ -423,6 +423,35 @@ def test_reply_from_wrong_node_is_reported_as_lost_message(connect: Connect, inp
         other.stop()
 
 
+@pytest.mark.parametrize("command", ["x", "x" * (MAX_SMALL_MESSAGE_BYTES + 1)], ids=["small", "large"])
+@pytest.mark.parametrize("fault", [None, "bad_argument", "unauthorised", "wrong_cluster"])
+def test_peer_is_reached_after_its_name_resolved_to_another_node(
+    connect: Connect,
+    inputs: RecordedInputs,
+    node: FakeNode,
+    monkeypatch: pytest.MonkeyPatch,
+    fault: str | None,
+    command: str,
+) -> None:
+    resolved = other = FakeNode(id=3)
+    other.fault = Fault.named(fault, "rejected") if fault else None
+    create_connection = socket.create_connection
+    monkeypatch.setattr(socket, "create_connection", lambda _, timeout: create_connection(("127.0.0.1", resolved.port)))
+
+    def is_answered() -> bool:
+        send(peer, 2, command)
+        return bool(inputs.rounds)
+
+    try:
+        peer = wait_connected(connect(node.port))
+        send(peer, 1, command)
+        eventually(lambda: inputs.lost)
+        resolved = node
+        eventually(is_answered)
+    finally:
+        other.stop()
+
+
 def test_reconnects_to_full_server_back_off(
     connect: Connect, inputs: RecordedInputs, monkeypatch: pytest.MonkeyPatch
 ) -> None:

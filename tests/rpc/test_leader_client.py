@@ -502,3 +502,20 @@ def test_invalid_addresses_in_fault_are_ignored(nodes: FakeCluster) -> None:
         client.call("Act")
     assert client.known_nodes.nodes == nodes.addresses[:1]
     client.close()
+
+
+@pytest.mark.parametrize("is_other_cluster", [False, True])
+def test_leader_is_reached_after_its_name_resolved_to_another_node(
+    nodes: FakeCluster, monkeypatch: pytest.MonkeyPatch, is_other_cluster: bool
+) -> None:
+    nodes.set_leader(0)
+    create_connection = socket.create_connection
+    with contextlib.closing(LeaderClient(nodes.addresses[:1])) as client:
+        with monkeypatch.context() as stale_dns:
+            stale_dns.setattr(socket, "create_connection", lambda _, timeout: create_connection(nodes.addresses[1]))
+            client.connection(0).connect()
+        if is_other_cluster:
+            nodes.behaviours[1] = raises_fault("unauthorised")
+            with pytest.raises(Fault):
+                client.call("Act")
+        assert client.call("Act") == "from 0"
