@@ -190,10 +190,13 @@ class Host:
         if action not in ("enable --now", "start") and service in self.services:
             self.services.pop(service).stop()
         if action not in ("disable --now", "stop") and service not in self.services:
-            template, instance = service.split("@")
+            name, at, instance = service.partition("@")
             unit = configparser.ConfigParser(interpolation=None)
-            unit.read_string(self.path(f"/etc/systemd/system/{template}@.service").read_text(encoding="utf-8"))
+            unit.read_string(self.path(f"/etc/systemd/system/{name}{at}.service").read_text(encoding="utf-8"))
             settings = unit["Service"]
             self.path(f"/var/lib/{settings['StateDirectory']}").mkdir(exist_ok=True)
             environment = self._login_environment | {"PWD": str(self.path(settings["WorkingDirectory"]))}
+            if "EnvironmentFile" in settings:
+                lines = self.path(settings["EnvironmentFile"]).read_text(encoding="utf-8").splitlines()
+                environment |= dict(line.split("=", 1) for line in lines)
             self.services[service] = self._spawn(settings["ExecStart"].replace("%i", instance), environment, service)

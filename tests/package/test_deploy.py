@@ -1,4 +1,4 @@
-"""Static checks of the systemd unit and the container configuration in deploy/."""
+"""Static checks of the systemd units and the container configuration in deploy/."""
 
 import json
 import re
@@ -15,14 +15,23 @@ DEPLOY = Path(__file__).resolve().parents[2] / "deploy"
 
 
 @pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="systemd is not installed")
-def test_systemd_unit_passes_verification(tmp_path: Path) -> None:
-    text = (DEPLOY / "glassraft@.service").read_text(encoding="utf-8")
+@pytest.mark.parametrize("name", ["glassraft@.service", "glassraft-worker.service"])
+def test_systemd_unit_passes_verification(tmp_path: Path, name: str) -> None:
+    text = (DEPLOY / name).read_text(encoding="utf-8")
     command = "/opt/glassraft/bin/glassraft"
     assert command in text
-    unit = tmp_path / "glassraft@1.service"
-    unit.write_text(text.replace(command, shutil.which("true") or "/bin/true").replace("User=glassraft", "User=root"))
+    unit = tmp_path / name.replace("@", "@1")
+    unit.write_text(text.replace(command, shutil.which("true") or "/bin/true"))
     process = subprocess.run(["systemd-analyze", "verify", str(unit)], capture_output=True, text=True, timeout=60)
     assert [line for line in process.stderr.splitlines() if unit.name in line] == []
+
+
+def test_worker_unit_keeps_grace_period_and_survives_killed_job_process() -> None:
+    text = (DEPLOY / "glassraft-worker.service").read_text(encoding="utf-8")
+    settings = dict(re.findall(r"^(\w+)=(.*)", text, re.MULTILINE))
+    assert (settings["KillMode"], settings["OOMPolicy"]) == ("mixed", "continue")
+    [grace_s] = re.findall(r"--grace (\d+)", settings["ExecStart"])
+    assert int(settings["TimeoutStopSec"]) > int(grace_s)
 
 
 def test_container_config_loads_and_matches_compose_file() -> None:

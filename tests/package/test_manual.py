@@ -5,16 +5,18 @@ Each test follows one page, does in Python what the page's prose asks for, and f
 
 import io
 import json
+import os
 import shutil
 import subprocess
 import sys
 import tarfile
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
-from glassraft import JobQueue, __version__
+from glassraft import JobFailed, JobQueue, __version__
 from tests.package.hosts import Host
 from tests.package.manual_page import HOW_TO, ManualPage
 from tests.support.examples import find_examples
@@ -30,7 +32,18 @@ pytestmark = [
 LAST_RELEASE = "56c858f"
 CONFIG = "/etc/glassraft/config.json"
 JOINED = "joined the cluster as a voting member"
-TASKS = "from glassraft import task\n\n@task\ndef double(number: int) -> int:\n    return 2 * number\n"
+TASKS = """
+import os, signal, subprocess
+from glassraft import task
+
+@task
+def crash():
+    os.kill(os.getpid(), signal.SIGKILL)
+
+@task
+def read_pipe():
+    return subprocess.check_output(["cat", "pipe"], text=True)
+"""
 
 
 class Site:
@@ -49,7 +62,7 @@ class Site:
         """Add a host and install Glassraft on it, by default as deployment.md describes."""
         host = self.hosts[number] = Host(number, self._directory / f"host{number}", self._port)
         host.enter_checkout(installed or self.installed)
-        host.run(*(page or self.page).block("useradd"), "cd /etc/glassraft")
+        host.run(*(page or self.page).block("python3 -m venv"), "cd /etc/glassraft")
         return host
 
     def deploy(self, *, secure: bool = True, installed: Path | None = None) -> list[Host]:
@@ -62,7 +75,7 @@ class Site:
                 create = [f"{line} --config {CONFIG}" if "certs" in line else line for line in create]
             hosts[0].run(*create)
             self.distribute_credentials()
-        enable = self.page.block("systemctl enable")[0]
+        enable = self.page.block("--now glassraft@1")[0]
         for host in hosts:
             host.run(for_node(enable, host.number))
         self.wait_until_ready()
@@ -151,16 +164,36 @@ def released_command(tmp_path: Path) -> Path:
     return command
 
 
+def check_running_job_survives_crash_and_shutdown(host: Host) -> None:
+    """Kill another job's process as the kernel would, and then signal only the worker, as `KillMode=mixed` does."""
+    worker, pipe = host.services["glassraft-worker"], host.path("/opt/tasks/pipe")
+    os.mkfifo(pipe)
+    with JobQueue(host.path(CONFIG), timeout_s=30) as queue, ThreadPoolExecutor() as threads:
+        running = queue.submit("read_pipe", max_attempts=1)
+        with pipe.open("w") as writer:  # This waits for the task's subprocess.
+            with pytest.raises(JobFailed):
+                queue.submit("crash", max_attempts=1).result(60)
+            stopped = threads.submit(worker.stop)
+            worker.wait_for("shutting down")
+            writer.write("finished")
+        stopped.result()
+        assert running.result(60) == "finished"
+
+
 def test_deployment(site: Site) -> None:
     page, host = site.page, site.deploy()[0]
-    _, show_log, doctor = page.block("systemctl enable")
+    _, show_log, doctor = page.block("--now glassraft@1")
     assert "n1 serves" in host.run(show_log)
     host.repeat(doctor)
 
-    host.write("/etc/glassraft/reports.py", TASKS)
-    worker = host.start(*page.block("glassraft worker"))
-    assert site[2].run(f"glassraft wait {submit_job(host)} --within 60")
-    worker.stop()
+    host.enter_checkout(site.installed)
+    host.run(*page.block("mkdir /opt/tasks"), "cp /etc/glassraft/tls/authority.pem /opt/tasks")
+    host.write("/opt/tasks/reports.py", TASKS)
+    secret = json.loads(host.path("/etc/glassraft/secrets.json").read_text())["apps"]["secret"]
+    [variables] = find_examples(page.path, "ini")
+    host.write("/etc/glassraft/worker.env", variables.replace("THE-SECRET", secret))
+    host.run(*page.block("--now glassraft-worker"))
+    check_running_job_survives_crash_and_shutdown(host)
     page.check_all_blocks_were_run({"docker compose": "it needs Docker; test_deploy.py checks the Compose file"})
 
 
