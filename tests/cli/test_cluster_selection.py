@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 import cluster
+from glassraft.cli import main
 from glassraft.client.addresses import CLUSTER_ENV_VAR, default_config_path
 from glassraft.config import DEFAULT_PATH
 from glassraft.errors import GlassraftError, NoQuorum, OutcomeUnknown
@@ -57,3 +58,15 @@ def test_membership_command_has_the_documented_exit_status(
     monkeypatch.setattr(cluster, "fetch_members", fail)
     monkeypatch.setattr(sys, "argv", ["cluster.py", "members", "--cluster", "127.0.0.1:1"])
     assert cluster.main() == status
+
+
+def test_worker_needs_no_config_file_if_variable_holds_addresses(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    missing = tmp_path / "config.json"
+    monkeypatch.setattr("glassraft.client.addresses.DEFAULT_PATH", missing)
+    monkeypatch.setattr("glassraft.cli.commands.run_worker.run_worker", lambda options, queue: None)
+    monkeypatch.setenv(CLUSTER_ENV_VAR, "127.0.0.1:7401")
+    command = ["worker", "--tasks", "tests.support.sample_tasks"]
+    assert main(command) == 0
+    assert main([*command, "--config", str(missing)]) == 2

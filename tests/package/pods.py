@@ -1,7 +1,7 @@
 """Imitations of Kubernetes pods: Linux namespaces on a private bridge, with no route to any other network.
 
 A pod resolves names only through its own hosts file. That file always has the pod's own name, as the kubelet's does,
-and also the records that the test has published, which stand in for DNS. The namespaces end with their processes.
+and also the records that the test has published, which replace DNS. The namespaces end with their processes.
 """
 
 import shlex
