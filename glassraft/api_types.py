@@ -83,6 +83,8 @@ class _JobStatusFields(_JobBase):
     """Name of the batch (named set of jobs) that contains the job."""
     partition: NotRequired[str]
     """Name of the job's partition (such as a tenant) within its queue."""
+    prefetched: NotRequired[bool]
+    """True if a worker has claimed the job for its buffer, and has not reported its start yet."""
 
 
 class JobSummary(_JobStatusFields):
@@ -90,6 +92,8 @@ class JobSummary(_JobStatusFields):
 
     arguments: str
     """The first 200 characters of the job's arguments as JSON, for display."""
+    taken_ms: NotRequired[int]
+    """Timestamp of the latest claim."""
 
 
 class JobDetails(_JobStatusFields, _StaleReadAgeField):
@@ -160,6 +164,10 @@ class JobPage(_StaleReadAgeField):
     """The jobs, newest first."""
     next: str
     """Cursor to pass as `after` to get the next page, or "" on the last page."""
+    done: NotRequired[int]
+    """Estimated progress in thousandths, if the search stopped before the page was full."""
+    counts: NotRequired[dict[str, int]]
+    """With `count=True`, the matching jobs of this page by state."""
 
 
 class FullJobPage(_StaleReadAgeField):
@@ -167,6 +175,8 @@ class FullJobPage(_StaleReadAgeField):
 
     jobs: list[JobDetails]
     """The jobs, newest first."""
+    done: NotRequired[int]
+    """Estimated progress in thousandths, if the search stopped before the page was full."""
     next: str
     """Cursor to pass as `after` to get the next page, or "" on the last page."""
 
@@ -365,6 +375,10 @@ class Stats(_StaleReadAgeField):
     """Timestamp of these statistics."""
     applied_index: int
     """Index of the last Raft log entry that these statistics include."""
+    obstacles: NotRequired[dict[str, str]]
+    """Per queue, what keeps its jobs from starting, such as "paused" or "no active worker"."""
+    last_dead: NotRequired[list[str]]
+    """IDs of the three jobs that died last, the latest first."""
 
 
 class ClusterSettings(TypedDict):
@@ -461,6 +475,50 @@ class BatchPage(TypedDict):
     """Cursor to pass as `after` to get the next page, or "" on the last page."""
 
 
+class TaskError(TypedDict):
+    """A group of similar errors in a sample of the dead and retrying jobs of a task."""
+
+    text: str
+    """The start that the errors share, for the `error` filter."""
+    example: str
+    """The first line of one error."""
+    jobs: int
+    """Number of sampled jobs whose error contains `text`."""
+    dead: int
+    """Number of those jobs that are dead."""
+
+
+class TaskSummary(TypedDict):
+    """The statistics of one task. The optional keys are present if only this task was requested."""
+
+    task: str
+    """Name of the task."""
+    counts: dict[str, int]
+    """Number of stored jobs in each state."""
+    recent: dict[str, int]
+    """Number of "completed" and "failed" attempts since the start of the previous hour."""
+    total: dict[str, int]
+    """The same for as long as the task has had stored jobs."""
+    queues: NotRequired[list[str]]
+    """The queues of the sampled jobs."""
+    timings: NotRequired[list[dict[str, int]]]
+    """Sampled succeeded jobs by period, newest first: "until_ms", "jobs", "run_median_ms", "run_p95_ms",
+    "wait_median_ms" and "wait_p95_ms"."""
+    errors: NotRequired[list[TaskError]]
+    """The ten most common errors."""
+
+
+class TaskStats(_StaleReadAgeField):
+    """Statistics by task, as `JobQueue.task_stats` returns them."""
+
+    tasks: list[TaskSummary]
+    """The tasks, those with the highest number of recent failures first."""
+    recent_ms: int
+    """Length of the period that `recent` covers."""
+    warning: str
+    """Why the counts are incomplete, or ""."""
+
+
 class JobFilter(TypedDict, total=False):
     """The filter that selects the jobs to cancel, retry or purge. A job must match every key that is present."""
 
@@ -476,6 +534,14 @@ class JobFilter(TypedDict, total=False):
     """Name of the batch that a job must belong to."""
     partition: str
     """Name of the queue partition (tenant) that a job must belong to."""
+    worker: str
+    """Name of the worker that must have claimed a job last."""
+    arguments: str
+    """Text that a job's arguments must contain."""
+    error: str
+    """Text that a job's latest error must contain."""
+    since_ms: int
+    """Timestamp at or after which a job must have been submitted."""
     before_ms: int
     """Timestamp before which a job must have been submitted."""
 
@@ -541,6 +607,8 @@ class ScheduleEvent(TypedDict):
     """Timestamp at which the run was due. Absent for a manual run."""
     job: NotRequired[str]
     """ID of the submitted job."""
+    job_state: NotRequired[str]
+    """Current state of that job, unless it has been deleted."""
     reason: NotRequired[str]
     """Why no job was submitted."""
 
@@ -564,6 +632,8 @@ class _ScheduleBase(TypedDict):
     """Timestamp of the next run, if there is one."""
     last_job: NotRequired[str]
     """ID of the job that the schedule submitted last."""
+    last_job_state: NotRequired[str]
+    """Current state of that job, unless it has been deleted."""
     held: NotRequired[str]
     """A warning that the schedule cannot run because the leader lacks its time zone."""
 

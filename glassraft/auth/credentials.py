@@ -127,7 +127,7 @@ _RPC_METHODS_BY_ACCESS_RIGHTS: Final[Mapping[tuple[AccessRight, ...], str]] = {
     "OpenBatch CloseBatch",
     _WORKER_RIGHTS: "Take Extend Complete CompleteMany Fail FailMany Release ReleaseMany TellTasks TellEnd",
     _READ_RIGHTS: "Get List Why Stats Wait GetQueue GetSchedule ListSchedules GetBatch ListBatches GetBulk GetCluster "
-    "ListWorkers",
+    "TaskStats ListWorkers",
     ("watch", "admin"): "State Events Scrub /metrics /",
     _ADMIN_RIGHTS: "AddServer RemoveServer TransferLeadership SetCluster QuietWorker MakeBackup ReadBackup",
     ("faults",): "SetLinks",

@@ -35,6 +35,9 @@ _NEVER_ABBREVIATED_OPTIONS: Final = (
     ("--timeout", "patience"),
     ("--concurrency", "concurrency"),
     ("--max-wait", "max_wait"),
+    ("--arguments", "arguments"),
+    ("--older", "older_than"),
+    ("--newer", "newer_than"),
 )
 """Options that must be typed in full, as (name, destination). They were added after a release in which
 abbreviations such as `--t` and `--con` already stood for other options.

@@ -26,6 +26,7 @@ from glassraft.api_types import (
     ScheduleSummary,
     ScheduleVersion,
     Stats,
+    TaskStats,
     WorkerDetails,
 )
 from glassraft.client.addresses import ClusterLocation
@@ -234,6 +235,10 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
     async def stats(self, *, stale: bool = False) -> Stats:
         """Return job counts by queue and state, with totals and recent rates. See `JobQueue.stats`."""
         return await self.call(lambda: self.sync.stats(stale=stale))
+
+    async def task_stats(self, task: str = "", *, stale: bool = False) -> TaskStats:
+        """Return job counts and failures by task. See `JobQueue.task_stats`."""
+        return await self.call(lambda: self.sync.task_stats(task, stale=stale))
 
     @resolve_aliases
     async def wait(

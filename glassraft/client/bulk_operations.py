@@ -60,9 +60,9 @@ class BulkOperationsMixin:
         """Start cancelling all existing jobs that match a filter.
 
         Args:
-            **wanted: At least one of the filters `state`, `queue`, `task`, `tag`, `batch` (a name), `partition`
-                and `before` (submitted before this time, such as seconds since the epoch). A job must match all
-                that are given.
+            **wanted: At least one filter; a job must match all. `state`, `queue`, `task`, `tag`, `batch` (a name or
+                ID), `partition` and `worker` each match one value. `arguments` and `error` match a part of that text.
+                `since` and `before` bound the submission time, for example in seconds since the epoch.
 
         Returns:
             A handle for the operation, which continues in the background.

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache, partial
 from itertools import islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, Literal, ParamSpec, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Final, Literal, ParamSpec, TypeVar, cast, overload
 
 from glassraft.api_types import (
     ClusterDetails,
@@ -24,6 +24,7 @@ from glassraft.api_types import (
     QueueDetails,
     QueueSettings,
     Stats,
+    TaskStats,
 )
 from glassraft.client.addresses import ClusterLocation, resolve_cluster
 from glassraft.client.batches import encode_job_filter
@@ -93,7 +94,7 @@ CLAIM_COALESCER_CACHE_SIZE: Final = 64
 
 P = ParamSpec("P")
 R = TypeVar("R")
-ReadResultT = TypeVar("ReadResultT", JobDetails, JobPage, Stats)
+ReadResultT = TypeVar("ReadResultT", JobDetails, Stats, TaskStats)
 
 
 class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
@@ -425,9 +426,9 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
             stale: Allow a possibly outdated response from any node, as in `get`.
             full: Return each job as `get` does, instead of a summary.
             whole: Alias of `full`.
-            **wanted: Filters and paging options. `state`, `queue`, `task`, `tag`, `batch` (a name) and
-                `partition` each match one value. `since` and `before` bound the submission time. `limit` is the
-                page size (default 100, at most 1,000), and `after` is the cursor from the previous page.
+            **wanted: The filters of `cancel_where`, and paging options. `limit` is the page size (default 100, at
+                most 1,000), and `after` is the cursor from the previous page. With `count=True`, each page has
+                `counts` by state instead of jobs.
 
         Returns:
             A dictionary with `jobs` and the cursor `next`, which is empty on the last page. Any page may be
@@ -436,8 +437,7 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
         if full:  # Older nodes reject this key, even if it is false.
             wanted["whole"] = full
         response = self._call_read_only_rpc("List", canonical(encode_job_filter(wanted)), stale)
-        page: JobPage = {"jobs": json.loads(response["jobs"]), "next": response["next"]}
-        return _add_read_staleness_to_result(page, response)
+        return cast(JobPage, {**response, "jobs": json.loads(response["jobs"])})
 
     def stats(self, *, stale: bool = False) -> Stats:
         """Return job counts by queue and state, with totals and recent rates.
@@ -447,6 +447,20 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
         """
         response = self._call_read_only_rpc("Stats", stale)
         stats: Stats = json.loads(response["stats"])
+        return _add_read_staleness_to_result(stats, response)
+
+    def task_stats(self, task: str = "", *, stale: bool = False) -> TaskStats:
+        """Return job counts and failures by task.
+
+        Args:
+            task: Name of the only task to return, with its timings and most common errors, or `""` for all tasks.
+            stale: Allow a possibly outdated response from any node, as in `get`.
+
+        Raises:
+            Fault: `unknown_method` if the node runs a release without statistics by task.
+        """
+        response = self._call_read_only_rpc("TaskStats", task, stale)
+        stats: TaskStats = json.loads(response["stats"])
         return _add_read_staleness_to_result(stats, response)
 
     # Managing jobs, queues and the cluster

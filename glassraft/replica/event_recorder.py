@@ -4,7 +4,6 @@ This is the only module that translates Raft messages and trace events into the 
 need no I/O or clock reading, so they are cheap enough to update for every message. Only the Raft loop does so.
 """
 
-from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
@@ -30,6 +29,7 @@ from glassraft.raft.messages import (
 )
 from glassraft.raft.ready import TraceEvent
 from glassraft.replica.loop_inputs import MessageMetadata
+from glassraft.util.histogram import Histogram as Histogram
 
 
 def _request_vote_fields(message: RequestVote) -> dict[str, Any]:
@@ -234,20 +234,6 @@ def _log_entry_command_name(entry: Entry) -> str:
 
 DISK_WRITE_TIME_BUCKETS_S = (0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0)
 """Bucket bounds for disk write times in seconds, from a fast sync to one slow enough to cause elections."""
-
-
-class Histogram:
-    """A histogram with inclusive upper bucket bounds, which also keeps the sum of its values."""
-
-    def __init__(self, bounds: tuple[float, ...]) -> None:
-        self.bounds = bounds
-        self.counts = [0] * (len(bounds) + 1)
-        """The number of values in each bucket. The last bucket holds the values above all bounds."""
-        self.sum = 0.0
-
-    def add(self, value: float) -> None:
-        self.counts[bisect_left(self.bounds, value)] += 1
-        self.sum += value
 
 
 @dataclass(slots=True)

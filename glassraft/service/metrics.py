@@ -5,10 +5,18 @@ from typing import Any
 
 from glassraft import __version__
 from glassraft.events.types import RAFT_ROLES
+from glassraft.jobqueue.machine.jobs.task_counts import ATTEMPT_OUTCOMES
+from glassraft.jobqueue.machine.jobs.task_metrics import TaskMetrics
 from glassraft.jobqueue.states import FINISHED_STATES, STATES
 from glassraft.replica.event_recorder import RAFT_MESSAGE_TYPE_NAMES
 from glassraft.replica.replica import Replica
-from glassraft.service.prometheus import Metric, make_histogram_metric, make_labelled_metric, make_single_sample_metric
+from glassraft.service.prometheus import (
+    Metric,
+    make_histogram_metric,
+    make_labelled_histogram_metric,
+    make_labelled_metric,
+    make_single_sample_metric,
+)
 
 JOB_COUNTER_HELP_TEXTS = {
     "submitted": "Jobs submitted.",
@@ -109,23 +117,44 @@ def fill_missing_counts_with_zero(counts: Mapping[str, int], kinds: Iterable[str
 
 def queue_metrics(stats: Mapping[str, Any]) -> Iterator[Metric]:
     """Yield the metrics of this node's copy of the queue, given the result of `QueueReader.stats`."""
-    queues: Mapping[str, Mapping[str, int]] = stats["queues"]
+    queues: Mapping[str, Mapping[str, int]] = {queue: {} for queue in stats["settings"]} | stats["queues"]
     yield Metric(
         "glassraft_jobs",
         "gauge",
         "Jobs by queue and state.",
         [
-            ("", {"queue": queue, "state": state}, counts[state])
+            ("", {"queue": queue, "state": state}, counts.get(state, 0))
             for queue, counts in queues.items()
             for state in STATES
-            if state in counts
         ],
     )
     for total, help in JOB_COUNTER_HELP_TEXTS.items():
         values = {queue: float(counts.get(total, 0)) for queue, counts in queues.items()}
         yield make_labelled_metric(f"glassraft_jobs_{total}_total", help, "queue", values)
-    ages = {queue: ms / 1_000 for queue, ms in stats["oldest_ready_ms"].items()}
+    ages = {queue: stats["oldest_ready_ms"].get(queue, 0) / 1_000 for queue in queues}
     oldest = "Seconds that the oldest ready job has been waiting."
     yield make_labelled_metric("glassraft_oldest_ready_age_seconds", oldest, "queue", ages)
-    paused = {queue: 1.0 for queue, settings in stats["settings"].items() if settings.get("paused")}
-    yield make_labelled_metric("glassraft_queue_paused", "1 for each paused queue.", "queue", paused)
+    paused = {queue: float(stats["settings"].get(queue, {}).get("paused", False)) for queue in queues}
+    yield make_labelled_metric("glassraft_queue_paused", "1 if the queue is paused, otherwise 0.", "queue", paused)
+
+
+def task_metrics(tasks: Mapping[str, TaskMetrics]) -> Iterator[Metric]:
+    """Yield the outcomes and timings of each task, as applied on this node."""
+    attempts = [
+        ("", {"task": task, "outcome": outcome}, each.attempts[outcome])
+        for task, each in tasks.items()
+        for outcome in ATTEMPT_OUTCOMES
+    ]
+    yield Metric("glassraft_task_attempts_total", "counter", "Attempts that completed or failed.", attempts)
+    ended = [
+        ("", {"task": task, "state": state}, each.entered_states[state])
+        for task, each in tasks.items()
+        for state in FINISHED_STATES
+    ]
+    yield Metric("glassraft_task_jobs_ended_total", "counter", "Jobs that reached a final state.", ended)
+    run_times = {task: each.run_times for task, each in tasks.items()}
+    help = "Run time of the attempts that completed or failed, by task."
+    yield make_labelled_histogram_metric("glassraft_task_run_seconds", help, "task", run_times)
+    waiting_times = {task: each.waiting_times for task, each in tasks.items()}
+    help = "Time from becoming due to starting, for the attempts that completed or failed, by task."
+    yield make_labelled_histogram_metric("glassraft_task_wait_seconds", help, "task", waiting_times)

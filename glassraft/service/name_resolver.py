@@ -47,8 +47,9 @@ class NameResolver:
 
     def resolve_filter(self, criteria: Any) -> Any:
         """Resolve the names in a job filter, and return it."""
-        if isinstance(criteria, dict) and "task" in criteria:
-            criteria["task"] = self.resolve("task", criteria["task"])
+        for kind in ("task", "worker"):
+            if isinstance(criteria, dict) and kind in criteria:
+                criteria[kind] = self.resolve(kind, criteria[kind])
         return self.resolve_fields(criteria)
 
     def resolve_fields(self, item: Any) -> Any:

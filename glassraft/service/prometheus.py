@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from itertools import accumulate
 from typing import Literal
 
-from glassraft.replica.event_recorder import Histogram
+from glassraft.util.histogram import Histogram
 
 MEDIA_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 
@@ -40,6 +40,16 @@ def make_histogram_metric(name: str, help: str, values: Histogram) -> Metric:
     bounds = [*(_format_number(bound) for bound in values.bounds), "+Inf"]
     buckets = [("_bucket", {"le": bound}, float(total)) for bound, total in zip(bounds, totals, strict=True)]
     return Metric(name, "histogram", help, [*buckets, ("_sum", {}, values.sum), ("_count", {}, float(totals[-1]))])
+
+
+def make_labelled_histogram_metric(name: str, help: str, label: str, values: Mapping[str, Histogram]) -> Metric:
+    """Return a metric with one histogram for each value of a label."""
+    samples = [
+        (suffix, {label: key, **labels}, value)
+        for key, histogram in values.items()
+        for suffix, labels, value in make_histogram_metric(name, help, histogram).samples
+    ]
+    return Metric(name, "histogram", help, samples)
 
 
 def format_metrics(metrics: Iterable[Metric]) -> str:

@@ -14,6 +14,7 @@ from glassraft.errors import BadArgument
 from glassraft.explanation_types import Answer
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import encode_json_without_validation, encode_record
+from glassraft.jobqueue.commands.job_filters import FILTER_VALIDATORS
 from glassraft.jobqueue.machine.dispatch.job_wait_reasons import QueueWorkerAvailability, WaitExplanationContext
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.jobqueue.states import FINISHED_STATES
@@ -26,6 +27,7 @@ from glassraft.rpc.call_context import CURRENT_CALLER
 from glassraft.rpc.codec import escape_invalid_xml_chars
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.service.name_resolver import NameResolver
+from glassraft.service.queue_obstacles import find_obstacles
 from glassraft.service.replica_access import (
     MAX_LONG_POLL_S,
     MAX_RESULT_PAGE_BYTES,
@@ -35,10 +37,8 @@ from glassraft.service.replica_access import (
     require_leader,
 )
 
-JOB_LIST_FILTER_KEYS: Final = (
-    "state", "queue", "task", "tag", "batch", "partition",
-    "since_ms", "before_ms", "limit", "after", "whole",
-)  # fmt: skip
+JOB_LIST_FILTER_KEYS: Final = (*FILTER_VALIDATORS, "limit", "after", "whole", "count")
+DEAD_JOBS_IN_STATS: Final = 3
 
 
 def _encode_page_of_job_details(reader: QueueReader, listed: Sequence[dict[str, Any]]) -> tuple[str, str]:
@@ -97,15 +97,19 @@ class QueueReadRpcHandlers:
         Returns `{"jobs": JSON list, "next": id or ""}`, newest first. A page examines at most 5,000 rows, so it can be
         short and still have a `next`. An empty `next` ends the list. `filter` is a JSON object with any of these keys:
 
-        - `state`, `queue`, `task`, `tag`, `batch`, `partition`: match this value; `batch` is a name
+        - `state`, `queue`, `task`, `tag`, `batch`, `partition`, `worker`: match this value; `batch` is a name or an ID
+        - `arguments`, `error`: contain this text, with ASCII letters in any case
         - `since_ms`, `before_ms`: submitted at or after this time; submitted before it
         - `limit`: page size: 100 by default, at most 1,000
         - `after`: the previous page's `next`
         - `whole`: if true, return each job as `Get` does, up to 1 MiB per page
+        - `count`: if true, return no jobs, but the struct `counts` with the page's matches by state
 
         Without `whole`, each job has `id`, `state`, `queue`, `task`, `arguments` (the start of their JSON), `priority`,
         `submitted_ms`, `at_ms`, `attempt`, `failures` and `max_attempts`. If applicable, it also has `attempts_allowed`
         (set by a manual retry), `worker`, `fraction`, `note`, `error`, `finished_ms`, `tags`, `batch` and `partition`.
+        A claimed job has `taken_ms`, and `prefetched` while it is in a worker's buffer. A short page with a `next` also
+        has `done`, the estimated progress of the search in thousandths.
         """
         criteria = self._names.resolve_filter(parse_json_param(filter, "filter"))
         if not isinstance(criteria, dict) or not set(criteria) <= set(JOB_LIST_FILTER_KEYS):
@@ -113,6 +117,7 @@ class QueueReadRpcHandlers:
                 f"filter must be an object with any of the keys {', '.join(JOB_LIST_FILTER_KEYS)}, not {filter[:80]}"
             )
         full = bool_validator("whole")(criteria.pop("whole", None) or False)
+        criteria["count"] = bool_validator("count")(criteria.get("count") or False)
         self._await_read_index_unless_stale_ok(stale)
         with self._backend.queue.open_reader() as reader, reader.read_transaction():
             page = reader.list_jobs(**{key: value for key, value in criteria.items() if value is not None})
@@ -121,7 +126,7 @@ class QueueReadRpcHandlers:
                 if full
                 else (encode_json_without_validation(page["jobs"]), "")
             )
-        return {"jobs": jobs, "next": last_id or page["next"], **self._staleness_field(stale)}
+        return {**page, "jobs": jobs, "next": last_id or page["next"], **self._staleness_field(stale)}
 
     def stats(self, stale: bool = False) -> dict[str, Any]:
         """Return job counts, rates and health warnings as `{"stats": JSON object}`, with these fields:
@@ -133,12 +138,27 @@ class QueueReadRpcHandlers:
         - `oldest_ready_ms`: per queue, the longest time that a job has been ready
         - `settings`: the settings of the queues that have any, as in `SetQueue`
         - `troubles`: health warnings, as in `GetCluster`
+        - `obstacles`: per queue, what keeps its jobs from starting, in a few words
+        - `last_dead`: the IDs of the three jobs that died last
         - `now_ms`, `applied_index`: cluster time; the last applied index
         """
         self._await_read_index_unless_stale_ok(stale)
         with self._backend.queue.open_reader() as reader:
             stats = reader.stats(self._backend.now_ms(), get_busy_slots(self._backend))
+            stats["last_dead"] = reader.find_last_dead_jobs(DEAD_JOBS_IN_STATS)
+        stats["obstacles"] = find_obstacles(self._backend, stats)
         stats["troubles"] = self._backend.health_report()["troubles"]
+        return {"stats": encode_json_without_validation(stats), **self._staleness_field(stale)}
+
+    def task_stats(self, task: str = "", stale: bool = False) -> dict[str, Any]:
+        """Return the job counts and failures of up to 1,000 tasks, or of one `task` with its timings and errors.
+
+        Returns `{"stats": JSON object}` with the fields of `TaskStats` in docs/reference/api.md.
+        """
+        self._await_read_index_unless_stale_ok(stale)
+        task = self._names.resolve("task", task) or task
+        with self._backend.queue.open_reader() as reader:
+            stats = reader.task_stats(task, self._backend.now_ms(), get_busy_slots(self._backend))
         return {"stats": encode_json_without_validation(stats), **self._staleness_field(stale)}
 
     def get_cluster_info(self, stale: bool = False) -> dict[str, Any]:
@@ -175,7 +195,12 @@ class QueueReadRpcHandlers:
         """
         queue = self._names.resolve("queue", queue)
         not_found_message = f"there is no queue {queue!r}"
-        return self._read_one_record("queue", lambda reader: reader.get_queue(queue, start), stale, not_found_message)
+        return self._read_one_record(
+            "queue",
+            lambda reader: reader.get_queue(queue, start, get_busy_slots(self._backend)),
+            stale,
+            not_found_message,
+        )
 
     def wait_for_jobs(self, jobs: str, timeout_ms: int) -> dict[str, Any]:
         """Wait until one of `jobs` has finished, or for `timeout_ms` (at most 60,000).
@@ -205,7 +230,7 @@ class QueueReadRpcHandlers:
         Returns `{"schedules": JSON list, "next": name or ""}` with up to 1,000 schedules, by name. Pass the previous
         page's `next` as `after`. Each has `name`, `version`, `every_ms` or `cron` and `zone`, `overlap`, `catch_up`,
         `due_ms`, `task`, `queue` and, once it has fired, `last_job`. If the leader lacks the time zone, `held` gives
-        the problem and the remedy.
+        the problem and the remedy. `last_job_state` is present until that job is deleted.
         """
         self._await_read_index_unless_stale_ok(stale)
         with self._backend.queue.open_reader() as reader:
@@ -248,7 +273,7 @@ class QueueReadRpcHandlers:
         """Return the progress of a bulk operation.
 
         To start one, pass a filter instead of IDs to `Cancel`, `Retry` or `Purge`. The filter is a JSON object with at
-        least one of `state`, `queue`, `task`, `tag`, `batch` (a name), `partition` and `before_ms`. The call returns
+        least one of the keys of `List` from `state` to `before_ms`. The call returns
         `{"bulk": id}` immediately, and then processes the jobs that existed at that time in steps. It fails with `full`
         if the cluster already holds 1,000 operations.
 
@@ -263,8 +288,9 @@ class QueueReadRpcHandlers:
         """Return a schedule with its job and recent history.
 
         Returns `{"schedule": JSON object}` with the fields of `ListSchedules`, the whole `job`, and the `history` of
-        the last 50 runs. Each run is `{"n", "ms", "event"}`, with `due_ms` (absent for a manual run), `job` and
-        `reason` if applicable. The events are `fired`, `skipped` and `refused`. Fault: `not_found`.
+        the last 50 runs. Each run is `{"n", "ms", "event"}`, with `due_ms` (absent for a manual run), `job`,
+        `job_state` and `reason` if applicable. The events are `fired`, `skipped` and `refused`.
+        Fault: `not_found`.
         """
         name = self._names.resolve("schedule", name)
 

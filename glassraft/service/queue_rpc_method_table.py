@@ -50,6 +50,7 @@ def queue_rpc_handlers(backend: QueueBackend) -> dict[str, Callable[..., Any]]:
         "Get": reads.get_job,
         "List": reads.list_jobs,
         "Stats": reads.stats,
+        "TaskStats": reads.task_stats,
         "Wait": reads.wait_for_jobs,
         "GetQueue": reads.get_queue,
         "GetSchedule": reads.get_schedule,

@@ -14,6 +14,7 @@ from typing import Any, Final
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_json_without_validation
 from glassraft.jobqueue.commands import cluster_settings, commands, schedule_options
+from glassraft.jobqueue.commands.job_filters import BULK_FILTERS_SINCE_V5
 from glassraft.jobqueue.commands.job_options import is_debounced
 from glassraft.jobqueue.commands.key_order import prepare_for_retries
 from glassraft.jobqueue.commands.queue_options import weighted_shuffle
@@ -390,6 +391,8 @@ class QueueWriteRpcHandlers:
         selection = self._names.resolve_filter(parse_json_param(jobs, "jobs"))
         if isinstance(selection, dict) and "batch" in selection:
             self._require_state_machine_version(STATE_MACHINE_V3)
+        if isinstance(selection, dict) and BULK_FILTERS_SINCE_V5.intersection(selection):
+            self._require_state_machine_version(STATE_MACHINE_V5)
         return selection
 
     def update_jobs(self, session: str, number: int, low: int, changes: str) -> DeferredResponse[dict[str, Any]]:

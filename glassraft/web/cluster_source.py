@@ -29,7 +29,7 @@ MAX_OUTAGE_AGE_S: Final = 10.0
 """Seconds after which a survey that found no leader is too old to be shown while the next one runs."""
 
 _METHODS_WITH_STALE_PARAMETER: Final = frozenset(
-    {"Get", "List", "Stats", "GetQueue", "GetSchedule", "ListSchedules", "GetBatch", "GetCluster"}
+    {"Get", "List", "Stats", "TaskStats", "GetQueue", "GetSchedule", "ListSchedules", "GetBatch", "GetCluster"}
 )
 
 T = TypeVar("T")

@@ -5,6 +5,7 @@ the hiding of arguments are enforced here, so that no template can bypass them. 
 `HTTPException`s, whose `description` is plain text for the visitor.
 """
 
+import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, Final, TypeVar
@@ -17,22 +18,29 @@ from glassraft.api_types import (
     BulkDetails,
     ClusterDetails,
     JobDetails,
+    JobPage,
+    JobSummary,
     QueueDetails,
     ScheduleDetails,
     ScheduleRun,
     ScheduleSummary,
     Stats,
+    TaskStats,
     WorkerDetails,
 )
 from glassraft.client.client import JobQueue
+from glassraft.client.job_search import iter_pages
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.explanation_types import Answer
-from glassraft.jobqueue.states import STATES
+from glassraft.jobqueue.commands.job_filters import TEXT_FILTERS, UNINDEXED_FILTERS
+from glassraft.jobqueue.states import DEAD, READY, RUNNING, STATES
+from glassraft.jobqueue.time_parsing import parse_duration
 from glassraft.jobqueue.validators import normalise_name
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.web import redaction
 from glassraft.web.history import History
 from glassraft.web.models import (
+    AGE_FILTERS,
     FILTER_KEYS,
     ClusterStatus,
     Dependency,
@@ -48,6 +56,10 @@ from glassraft.web.sources import Source
 
 PAGE_SIZE: Final = 50
 MAX_DEPENDENCIES_SHOWN: Final = 20
+MAX_SEARCH_S: Final = 2.0
+"""Seconds after which a page shows what a search has found so far."""
+MAX_COUNT_S: Final = 20.0
+"""Seconds after which a confirmation stops counting. Web servers commonly end a request after 30."""
 
 T = TypeVar("T")
 
@@ -123,12 +135,70 @@ class DashboardData:
     def jobs(self, filters: Mapping[str, str], after: str = "", limit: int = PAGE_SIZE) -> JobList:
         """Return a page of jobs. Empty filters and keys outside `FILTER_KEYS` are ignored, so `request.args` fits."""
         wanted = self._select_filters(filters)
+        found: list[JobSummary] = []
         # One job more than the page shows reveals whether there is a next page.
-        page = self._read(lambda queue, stale: queue.list(stale=stale, after=after, limit=limit + 1, **wanted))
-        jobs = [redaction.hide_in_summary(job) if self._hides else job for job in page["jobs"][:limit]]
-        cursor = jobs[-1]["id"] if len(page["jobs"]) > limit else page["next"]
-        total = len(jobs) if not after and not cursor else self.count(wanted)
-        return JobList(jobs, cursor, total, is_search_incomplete=bool(cursor) and len(jobs) < limit)
+        max_s = MAX_SEARCH_S if UNINDEXED_FILTERS.intersection(wanted) else 0.0
+        for page in self._search({**wanted, "limit": limit + 1}, after, max_s):
+            found += page["jobs"]
+            if len(found) > limit:
+                break
+        jobs = [redaction.hide_in_summary(job) if self._hides else job for job in found[:limit]]
+        cursor = jobs[-1]["id"] if len(found) > limit else page["next"]
+        total = len(jobs) if not after and not cursor else self.count(filters)
+        return JobList(jobs, cursor, total, bool(cursor) and len(jobs) < limit, page.get("done", 0))
+
+    def _search(self, wanted: Mapping[str, Any], after: str, max_s: float) -> Iterator[JobPage]:
+        """Yield the pages of a search for up to `max_s` seconds, and at least one."""
+
+        def fetch_page(cursor: str) -> JobPage:
+            page: JobPage = self._read(lambda queue, stale: queue.list(stale=stale, after=cursor, **wanted))
+            return page
+
+        deadline = time.monotonic() + max_s
+        for page in iter_pages(fetch_page, after):
+            yield page
+            if time.monotonic() >= deadline:
+                return
+
+    def count_in_states(self, filters: Mapping[str, str], states: Sequence[str]) -> tuple[int, bool]:
+        """Return the number of jobs that a bulk operation on these states selects, and whether all were counted."""
+        counts = [self.count({**filters, "state": state}) for state in states]
+        # The counters report prefetched jobs as ready, but a filter selects them as running.
+        if None not in counts and (READY in states) == (RUNNING in states):
+            return sum(filter(None, counts)), True
+        wanted, total = self._select_filters(filters), 0
+        with suppress(BadRequest):  # Nodes of older releases cannot count.
+            for page in self._search({**wanted, "count": True}, "", MAX_COUNT_S):
+                total += sum(page["counts"].get(state, 0) for state in states)
+            return total, not page["next"]
+        return sum(filter(None, counts)), None not in counts
+
+    def last_dead_jobs(self, limit: int) -> Sequence[JobSummary | JobDetails]:
+        """Return the jobs that died last. Nodes of older releases know only those that were submitted last."""
+        if "last_dead" not in self.stats():
+            return self.jobs({"state": DEAD}, limit=limit).jobs
+        jobs = []
+        for id in self.stats()["last_dead"][:limit]:
+            with suppress(NotFound):
+                jobs.append(self.job(id))
+        return [job for job in jobs if job["state"] == DEAD]
+
+    def task_stats(self, name: str = "") -> TaskStats:
+        """Return the statistics of all tasks, or of one with its timings and errors."""
+
+        def ask(queue: JobQueue, stale: bool) -> TaskStats:
+            try:
+                return queue.task_stats(name, stale=stale)
+            except Fault as fault:
+                if fault.name != "unknown_method":
+                    raise
+                return {"tasks": [], "recent_ms": 0, "warning": "upgrade the nodes to see statistics by task"}
+
+        stats = self._read(ask)
+        for task in stats["tasks"]:
+            if self._hides and "errors" in task:
+                task["errors"] = redaction.hide_in_task_errors(task["errors"])
+        return stats
 
     def count(self, filters: Mapping[str, str]) -> int | None:
         """Return the number of matching jobs, or None if there are filters other than `state` and `queue`."""
@@ -156,13 +226,19 @@ class DashboardData:
     def batch(self, name: str) -> BatchDetails:
         return self._read(lambda queue, stale: queue.get_batch(name, stale=stale))
 
-    def _select_filters(self, filters: Mapping[str, str]) -> dict[str, Any]:
-        """Return the filters that are set.
+    def _select_filters(self, filters: Mapping[str, str], now_ms: int | None = None) -> dict[str, Any]:
+        """Return the filters that are set, with ages converted to the times that long before `now_ms`.
 
         A queue's name is replaced with its stored spelling, so that lists, counts and bulk operations select the same
         jobs.
         """
-        wanted = {key: filters[key] for key in FILTER_KEYS if filters.get(key)}
+        wanted: dict[str, Any] = {key: filters[key] for key in FILTER_KEYS if filters.get(key)}
+        if self._hides and TEXT_FILTERS.intersection(wanted):
+            raise Forbidden("this dashboard hides arguments and errors, so they cannot be searched")
+        for key in AGE_FILTERS.keys() & wanted.keys():
+            with self._errors_as_http():
+                age_ms = parse_duration(wanted.pop(key)) * 1_000
+            wanted[AGE_FILTERS[key]] = round(max(0, (now_ms or self.stats()["now_ms"]) - age_ms))
         if "queue" in wanted:
             wanted["queue"] = self._find_queue(wanted["queue"]) or wanted["queue"]
         return wanted
@@ -221,13 +297,13 @@ class DashboardData:
         saw the list as `before_ms`, to spare the jobs that were submitted since.
         """
         with self._change(self.permissions.change_jobs) as queue:
-            wanted = self._select_filters(filters)
+            wanted = self._select_filters(filters, before_ms)
             if not wanted:
                 raise BadRequest(f"choose at least one filter to {action} all matching jobs")
-            if "batch" in wanted:  # A list also accepts a batch's ID, but a bulk operation only its name.
+            if "batch" in wanted:  # Before state machine version 5, a bulk operation needs the batch's name.
                 wanted["batch"] = self.batch(wanted["batch"])["name"]
             if before_ms is not None:
-                wanted["before_ms"] = before_ms
+                wanted.setdefault("before_ms", before_ms)
             actions: dict[str, Callable[..., str]]
             actions = {"retry": queue.retry_where, "cancel": queue.cancel_where, "purge": queue.purge_where}
             return str(_select_action(actions, action)(**wanted))
@@ -239,10 +315,12 @@ class DashboardData:
         has started too recently to be in the leader's file.
         """
         self._skip_barrier = True
-        with suppress(NotFound):
-            return self._read(lambda queue, stale: queue.get_bulk(id))
-        self._skip_barrier = False
-        return self._read(lambda queue, stale: queue.get_bulk(id))
+        try:
+            operation = self._read(lambda queue, stale: queue.get_bulk(id))
+        except NotFound:
+            self._skip_barrier = False
+            operation = self._read(lambda queue, stale: queue.get_bulk(id))
+        return redaction.hide_in_bulk(operation) if self._hides else operation
 
     def set_paused(self, queue_name: str, paused: bool) -> None:
         """Pause or resume an existing queue."""

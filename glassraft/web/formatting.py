@@ -8,6 +8,7 @@ import json
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
+from glassraft.jobqueue import figures
 from glassraft.util import console
 
 MAX_JSON_CHARS: Final = 20_000
@@ -60,14 +61,14 @@ def format_duration(ms: float) -> str:
             smaller_unit, smaller_size = next(each for each in _DURATION_UNITS if each[1] < size)
             rest = whole_ms % size // smaller_size
             return console.format_duration_ms(whole_ms) + (f" {rest} {smaller_unit}" if rest else "")
-    return console.format_duration_ms(whole_ms)
+    return figures.format_duration_ms(whole_ms)
 
 
 def format_relative_time(ms: int, now_ms: int) -> str:
     """Format a timestamp as seen from `now_ms`, such as "3 min ago" or "in 2 h"."""
     if abs(ms - now_ms) < 1_000:
         return "just now"
-    distance = console.format_duration_ms(abs(ms - now_ms))
+    distance = figures.format_duration_ms(abs(ms - now_ms))
     return f"in {distance}" if ms > now_ms else f"{distance} ago"
 
 

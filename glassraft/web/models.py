@@ -5,11 +5,14 @@ from dataclasses import dataclass
 from typing import Final, Literal, NamedTuple
 
 from glassraft.api_types import JobSummary, QueueSettings
+from glassraft.jobqueue.commands.job_filters import FILTER_DESCRIPTIONS
 
 JobAction = Literal["retry", "cancel", "purge"]
 
-FILTER_KEYS: Final = ("state", "queue", "task", "tag", "batch", "partition")
-"""The filters of a job list and of a bulk operation. Each matches one exact value."""
+AGE_FILTERS: Final = {"newer_than": "since_ms", "older_than": "before_ms"}
+"""The filters whose values are durations such as "2h", and the timestamps to which they are converted."""
+FILTER_KEYS: Final = (*FILTER_DESCRIPTIONS, *AGE_FILTERS)
+"""The filters of a job list and of a bulk operation."""
 
 
 class Permissions(NamedTuple):
@@ -81,6 +84,8 @@ class JobList:
     """Number of matching jobs on all pages, or None if counting them would need a search."""
     is_search_incomplete: bool
     """Whether the page is short or empty only because the search stopped early. `next` continues the search."""
+    done: int = 0
+    """Estimated progress of an incomplete search, in thousandths."""
 
 
 class Dependency(NamedTuple):

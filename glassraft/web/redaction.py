@@ -6,12 +6,13 @@ here, so a field that a later release adds is hidden too.
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final, cast
 
-from glassraft.api_types import JobDetails, JobSummary, ScheduleDetails, ScheduleRun
+from glassraft.api_types import BulkDetails, JobDetails, JobSummary, ScheduleDetails, ScheduleRun, TaskError
 from glassraft.explanation_types import Answer
+from glassraft.jobqueue.commands.job_filters import TEXT_FILTERS
 from glassraft.rpc.xmlrpc_faults import Fault
 
 HIDDEN: Final = "(hidden)"
@@ -45,6 +46,18 @@ def hide_in_schedule_run(run: ScheduleRun) -> ScheduleRun:
     return cast(ScheduleRun, _hide_rejection(run))
 
 
+def hide_in_task_errors(errors: Sequence[TaskError]) -> list[TaskError]:
+    """Merge the groups of errors by their exception's type. A group that another one includes is not counted twice."""
+    merged: dict[str, TaskError] = {}
+    for error in errors:
+        if not any(other is not error and error["text"].startswith(other["text"]) for other in errors):
+            text = _hide_error(error["text"])
+            group = merged.setdefault(text, {"text": text, "example": text, "jobs": 0, "dead": 0})
+            group["jobs"] += error["jobs"]
+            group["dead"] += error["dead"]
+    return sorted(merged.values(), key=lambda group: -group["jobs"])
+
+
 def hide_in_answer(answer: Answer, job: JobDetails) -> Answer:
     """Remove the conclusion if the job has an error that it could quote. Read `job` after `answer`.
 
@@ -52,6 +65,12 @@ def hide_in_answer(answer: Answer, job: JobDetails) -> Answer:
     """
     has_error = job.get("error") or any(event.get("error") for event in job["history"])
     return replace(answer, conclusion="") if has_error else answer
+
+
+def hide_in_bulk(operation: BulkDetails) -> BulkDetails:
+    """Hide the text for which another client's bulk operation searches."""
+    shown = {name: HIDDEN if name in TEXT_FILTERS else value for name, value in operation["filter"].items()}
+    return cast(BulkDetails, {**operation, "filter": shown})
 
 
 def hide_in_fault(fault: Fault) -> str:

@@ -6,6 +6,7 @@ from collections import defaultdict
 from contextlib import closing
 from types import UnionType
 from typing import Any, get_args, get_origin, get_type_hints, is_typeddict
+from unittest import mock
 
 import pytest
 
@@ -85,6 +86,11 @@ def read_jobs(check, queue, **options):
     page = queue.list(full=True, **options)
     check.check(page, api_types.FullJobPage, "list")
     check(queue.stats, **options)
+    for task in check(queue.task_stats, **options)["tasks"]:
+        check(queue.task_stats, task["task"], **options)
+    with mock.patch("glassraft.jobqueue.queries.reader.MAX_ROWS_SCANNED_PER_PAGE", 1):
+        check.check(queue.list(count=True, **options), api_types.JobPage, "list")
+        check.check(queue.list(full=True, error="none", **options), api_types.FullJobPage, "list")
     return {check(queue.get, job["id"], **options)["state"] for job in page["jobs"]}
 
 
@@ -122,6 +128,7 @@ def exercise_jobs(check, queue):
 
     queue.submit_many([{"task": "short", "queue": "ahead"}] * 2)
     check(queue.take, "w3", ["ahead"], prefetch=1)
+    read_jobs(check, queue)
 
     queue.submit("short", queue="lost", max_attempts=1)
     [job] = check(queue.take, "w3", ["lost"], start=True)
@@ -135,6 +142,7 @@ def exercise_bulk_operations(check, queue):
     bulk.wait(20)
     check(queue.get_bulk, bulk)
     filters = {"queue": "mail", "tag": "red", "batch": "invoices", "partition": "ada", "before": "2099-01-01 00:00"}
+    filters |= {"worker": "w", "arguments": "a", "error": "e", "since": 1}
     check(queue.retry_where(state="dead", **filters).refresh)
 
 
@@ -202,7 +210,7 @@ def test_types_match_real_responses(make_cluster, monkeypatch):
     assert never_present == set()
     # These are absent only while a bulk operation is running, if a schedule has no future run, or from an old node.
     rarely_absent = {"BulkDetails.finished_ms", "ScheduleDetails.due_ms", "ScheduleSummary.due_ms", "NodeHealth.repair"}
-    assert always_present <= rarely_absent
+    assert always_present <= rarely_absent | {"Stats.obstacles", "Stats.last_dead"}
 
 
 def test_new_job_columns_and_options_are_declared():

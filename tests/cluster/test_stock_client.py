@@ -101,6 +101,7 @@ def call_job_methods(client: StdlibClient) -> None:
 
 
 def call_settings_methods(client: StdlibClient) -> None:
+    assert json.loads(client.call("TaskStats")["stats"])["tasks"]
     assert json.loads(client.call("GetQueue", "q")["queue"])["settings"]["max_running"] == 3
     assert client.call_in_session("DropQueue", "q") == {}
     settings = json.loads(client.call_in_session("SetCluster", '{"max_queues": 50}')["settings"])

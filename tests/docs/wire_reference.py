@@ -3,9 +3,10 @@
 import re
 from collections.abc import Sequence
 
+from glassraft.jobqueue.machine.jobs.task_metrics import TaskMetrics
 from glassraft.replica.cluster_health import HealthWarning
 from glassraft.rpc.method_argument_checking import RpcMethod
-from glassraft.service.metrics import access_metric, node_metrics, queue_metrics
+from glassraft.service.metrics import access_metric, node_metrics, queue_metrics, task_metrics
 from glassraft.service.repair_status import RepairStatus
 from glassraft.service.service import NodeService
 from tests.raft.cluster import run_scenario
@@ -22,7 +23,7 @@ METHODS = {
 METHODS_BY_SECTION = {
     "clients": {
         "Submitting jobs": "Submit SubmitMany",
-        "Reading jobs": "Get Why List Stats Wait",
+        "Reading jobs": "Get Why List Stats TaskStats Wait",
         "Changing jobs": "Cancel Retry Purge Update GetBulk",
         "Batches": "OpenBatch CloseBatch GetBatch ListBatches",
         "Queues and cluster settings": "SetQueue DropQueue GetQueue SetCluster GetCluster",
@@ -61,7 +62,13 @@ def metrics_table() -> Sequence[str]:
     replica.health.warnings = (HealthWarning("clock of n2", ""),)
     stats = {"queues": {"q": {"ready": 1}}, "oldest_ready_ms": {"q": 0}, "settings": {"q": {"paused": True}}}
     rows = ["| Metric | Type | Meaning |", "|---|---|---|"]
-    for metric in (*node_metrics(replica, "c"), *queue_metrics(stats), *RepairStatus(1).metrics(), access_metric(0)):
+    for metric in (
+        *node_metrics(replica, "c"),
+        *queue_metrics(stats),
+        *task_metrics({"t": TaskMetrics()}),
+        *RepairStatus(1).metrics(),
+        access_metric(0),
+    ):
         labels = "" if metric.kind == "histogram" else ", ".join(next(iter(metric.samples))[1])
         rows.append(f"| `{metric.name}{f'{{{labels}}}' if labels else ''}` | {metric.kind} | {metric.help} |")
     return rows

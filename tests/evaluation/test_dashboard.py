@@ -20,5 +20,9 @@ def test_every_page_is_timed_and_reported(tmp_path: Path, monkeypatch: pytest.Mo
 @pytest.mark.parametrize(("many_ms", "status"), [(30.0, 0), (31.0, 1)])
 def test_slow_progress_page_fails_the_benchmark(monkeypatch: pytest.MonkeyPatch, many_ms: float, status: int) -> None:
     times_ms = dict.fromkeys(dashboard.PAGES, (10.0, 10.0)) | {dashboard.BULK_PAGE: (10.0, many_ms)}
-    monkeypatch.setattr(dashboard, "measure_dashboard", lambda *_: dashboard.DashboardResult(times_ms, 0, 1))
+    monkeypatch.setattr(
+        dashboard,
+        "measure_dashboard",
+        lambda *_: dashboard.DashboardResult(times_ms, 0, 1, dashboard.SearchResult(1, 1, 1)),
+    )
     assert dashboard.run_from_cli(Namespace(jobs=2_000, rounds=1, seconds=1)) == status

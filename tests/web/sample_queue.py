@@ -47,9 +47,9 @@ def fill_queue(queue: JobQueue, name: str, text: str) -> dict[str, str]:
     bulk = queue.purge_where(state="cancelled", queue=name, task="another")
     filters = urlencode(dict.fromkeys(("queue", "task", "tag", "partition"), name))
     return {
-        **{page: f"/{page}" for page in ("queues", "jobs", "schedules", "workers", "nodes")},
+        **{page: f"/{page}" for page in ("queues", "tasks", "jobs", "schedules", "workers", "nodes")},
         **{f"{state} job": f"/jobs/{id}" for state, id in jobs.items()},
-        **{page: f"/{page}?{urlencode({'name': name})}" for page in ("queue", "schedule")},
+        **{page: f"/{page}?{urlencode({'name': name})}" for page in ("queue", "schedule", "task", "worker")},
         "overview": "/",
         "filtered jobs": f"/jobs?{filters}",
         "confirm one": f"/jobs/{jobs['dead']}/purge",

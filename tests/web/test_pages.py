@@ -216,7 +216,11 @@ def test_bulk_action_finds_a_batch_by_its_id_as_the_list_does(
     assert queue.get(job)["state"] == "cancelled"
 
 
-def test_confirmation_admits_that_a_count_is_a_lower_bound(queue: JobQueue, visitor: Visitor) -> None:
+def test_confirmation_admits_that_a_count_is_a_lower_bound(
+    queue: JobQueue, visitor: Visitor, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(reader, "MAX_ROWS_SCANNED_PER_PAGE", 50)
+    monkeypatch.setattr("glassraft.web.data.MAX_COUNT_S", 0)
     queue.submit_many([{"task": "send"}] * 60)
     assert "at least 50 jobs" in visitor.open("/matching/cancel?task=send")
     assert "Cancel 60 jobs?" in visitor.open("/matching/cancel?queue=default")

@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict
 from functools import partial
+from itertools import islice
 from typing import Any, Final
 
 from glassraft.api_types import FullJobPage, JobOutcome
@@ -14,11 +15,14 @@ from glassraft.cli import options as args
 from glassraft.cli.format import jobs as display
 from glassraft.cli.format import output
 from glassraft.cli.format.output import print_as_json_or_text, terminal_width
+from glassraft.cli.format.tasks import format_task_stats
 from glassraft.cli.options import CommandRegistry, parse_duration
 from glassraft.client.client import JobQueue, NotFinished
+from glassraft.client.job_search import iter_pages
 from glassraft.client.wait_for_jobs import describe_wait_reason, recheck_job_after_timeout, unwrap_job_result
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.states import STATES, SUCCEEDED
+from glassraft.jobqueue.commands.job_filters import FILTER_DESCRIPTIONS, TEXT_FILTERS
+from glassraft.jobqueue.states import READY, SCHEDULED, STATES, SUCCEEDED, WAITING
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.util import console
 from glassraft.util.argparse_types import int_at_least
@@ -28,10 +32,11 @@ MAX_PAGE_SIZE: Final = 1_000
 """Maximum number of jobs that a node returns per page."""
 SHOW_JOB_WAIT_REASON_AFTER_S: Final = 3.0
 """Seconds that a command waits for a job before it explains why the job has not finished."""
+_ERASE_LINE: Final = "\x1b[K"
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    parser = commands.add("list", _list_jobs_command, "list jobs, newest first")
+    parser = commands.add("list", _list_jobs_command, "list jobs, last submitted first")
     add_filter_options(parser)
     parser.add_argument(
         "--limit", type=int_at_least(1), default=20, metavar="N", help="maximum number of jobs (default: 20)"
@@ -42,7 +47,11 @@ def add_commands(commands: CommandRegistry) -> None:
     args.add_stale_read_option(parser)
     parser = commands.add("why", _explain_waiting_job_command, "explain why a job is not running")
     parser.add_argument("id", metavar="ID", help="ID of the job")
-    args.add_stale_read_option(commands.add("stats", _show_stats_command, "count jobs by queue and state"))
+    parser = commands.add("stats", _show_stats_command, "count jobs by queue and state, or by task")
+    parser.add_argument(
+        "--by-task", nargs="?", const="", metavar="TASK", help="show all tasks, or one with its timings and errors"
+    )
+    args.add_stale_read_option(parser)
     parser = commands.add("wait", _wait_for_jobs_command, "wait for jobs to finish")
     args.add_job_ids_argument(parser)
     args.add_wait_timeout_option(parser)
@@ -52,12 +61,15 @@ def add_commands(commands: CommandRegistry) -> None:
 
 
 def add_filter_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--state", choices=STATES, help="only jobs in this state")
-    parser.add_argument("--queue", help="only jobs in this queue")
-    parser.add_argument("--task", help="only jobs of this task")
-    parser.add_argument("--tag", help="only jobs with this tag")
-    parser.add_argument("--batch", help="only jobs in the batch with this name")
-    parser.add_argument("--partition", metavar="NAME", help="only jobs in this partition (tenant)")
+    add_filter_flags(parser.add_argument_group("filters"))
+    parser.add_argument("--after", metavar="ID", help="continue the listing after this job")
+
+
+def add_filter_flags(parser: argparse._ArgumentGroup) -> None:
+    """Add the flags with which `list`, `export`, `cancel`, `retry` and `purge` select jobs."""
+    for name, description in FILTER_DESCRIPTIONS.items():
+        choices, metavar = STATES if name == "state" else None, "TEXT" if name in TEXT_FILTERS else None
+        parser.add_argument(f"--{name}", choices=choices, metavar=metavar, help=f"only jobs {description}")
     parser.add_argument(
         "--newer-than",
         "--newer",
@@ -68,38 +80,48 @@ def add_filter_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--older-than", "--older", type=parse_duration, metavar="S", help="only jobs submitted more than this long ago"
     )
-    parser.add_argument("--after", metavar="ID", help="continue the listing after this job")
+
+
+def read_filter_flags(options: argparse.Namespace) -> dict[str, Any]:
+    """Return the filter that the options specify, as keyword arguments for the client."""
+    filters = args.specified_options(options, list(FILTER_DESCRIPTIONS))
+    for name, age_s in (("since", options.newer_than), ("before", options.older_than)):
+        if age_s is not None:
+            filters[name] = max(0.0, time.time() - age_s)
+    return filters
 
 
 def _list_jobs_command(options: argparse.Namespace) -> None:
+    obstacles = ""
     with args.open_queue(options) as queue:
         jobs = list(iter_matching_jobs(queue, options, min(options.limit + 1, MAX_PAGE_SIZE), options.limit + 1))
+        waiting_in = {job["queue"] for job in jobs[: options.limit] if job["state"] in (WAITING, SCHEDULED, READY)}
+        if waiting_in and not options.json and output.is_terminal():
+            obstacles = display.format_obstacles(queue.stats(stale=options.stale), waiting_in)
     page = {"jobs": jobs[: options.limit], "next": ""}
     if len(jobs) > options.limit:
         page["next"] = jobs[options.limit - 1]["id"]
-    print_as_json_or_text(options, page, lambda page: display.format_job_list(page, terminal_width()))
+    print_as_json_or_text(options, page, lambda page: display.format_job_list(page, terminal_width()) + obstacles)
 
 
 def iter_matching_jobs(
     queue: JobQueue, options: argparse.Namespace, page_size: int, limit: int | None, *, full: bool = False
 ) -> Iterator[Mapping[str, Any]]:
     """Yield up to `limit` jobs that match the filter options, newest first. With `full`, include all fields."""
-    filters = args.specified_options(options, ("state", "queue", "task", "tag", "batch", "partition"))
-    for name, age_s in (("since", options.newer_than), ("before", options.older_than)):
-        if age_s is not None:
-            filters[name] = max(0.0, time.time() - age_s)
+    wanted = {**read_filter_flags(options), "stale": options.stale, "limit": page_size}
     fetch_page = partial(_fetch_page_of_job_details, queue) if full else queue.list
-    after, count = options.after or "", 0
-    while True:
-        response = fetch_page(**filters, stale=options.stale, limit=page_size, after=after)
-        for job in response["jobs"]:
-            yield job
-            count += 1
-            if count == limit:
-                return
-        after = response["next"]
-        if not after:
-            return
+    pages = iter_pages(lambda after: fetch_page(**wanted, after=after), options.after or "")
+    return islice(_iter_jobs_showing_progress(pages), limit)
+
+
+def _iter_jobs_showing_progress(pages: Iterator[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
+    """Yield the jobs of each page. During a long search, a terminal shows its progress on a line that is erased."""
+    for page in pages:
+        if sys.stderr.isatty():
+            print(_ERASE_LINE, end="", file=sys.stderr, flush=True)
+        yield from page["jobs"]
+        if "done" in page and sys.stderr.isatty():
+            print(f"searching: about {page['done'] // 10}% done\r", end="", file=sys.stderr, flush=True)
 
 
 def _fetch_page_of_job_details(queue: JobQueue, *, stale: bool, **filters: Any) -> FullJobPage:
@@ -128,7 +150,11 @@ def _explain_waiting_job_command(options: argparse.Namespace) -> None:
 def _show_stats_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         stats = queue.stats(stale=options.stale)
-    print_as_json_or_text(options, stats, display.format_stats)
+        if options.by_task is None:
+            return print_as_json_or_text(options, stats, display.format_stats)
+        by_task = queue.task_stats(options.by_task, stale=options.stale)
+    obstacles = display.format_obstacles(stats, by_task["tasks"][0]["queues"] if options.by_task else None)
+    print_as_json_or_text(options, by_task, lambda _: format_task_stats(by_task) + obstacles)
 
 
 def _wait_for_jobs_command(options: argparse.Namespace) -> int:

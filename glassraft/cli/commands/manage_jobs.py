@@ -5,7 +5,6 @@ With a filter instead of IDs, the first three start a bulk operation, whose prog
 
 import argparse
 import sys
-import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, Final
@@ -13,17 +12,16 @@ from typing import Any, Final
 from glassraft.api_types import JobActionResult
 from glassraft.cli import exit_codes
 from glassraft.cli import options as args
+from glassraft.cli.commands.inspect_jobs import add_filter_flags, read_filter_flags
 from glassraft.cli.format import batches, jobs
 from glassraft.cli.format.output import print_as_json_or_text
 from glassraft.cli.job_flags import add_job_flags, specified_job_options
-from glassraft.cli.options import CommandRegistry, parse_duration
+from glassraft.cli.options import CommandRegistry
 from glassraft.client.batches import Bulk, poll_with_backoff
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.states import STATES
 from glassraft.util import text_file_decoding
 from glassraft.util.progress_bar import Progress
 
-_JOB_FILTER_OPTION_NAMES: Final = ("state", "queue", "task", "tag", "batch", "partition")
 _UPDATE_FLAGS: Final = ("priority", "delay", "at", "queue")
 
 
@@ -105,15 +103,7 @@ def add_job_selection_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments that select jobs, either by ID or by filter."""
     parser.add_argument("ids", nargs="*", metavar="ID", help="IDs of the jobs")
     filters = parser.add_argument_group("filters that select jobs, instead of IDs")
-    filters.add_argument("--state", choices=STATES, help="only jobs in this state")
-    for name in _JOB_FILTER_OPTION_NAMES[1:]:
-        filters.add_argument(f"--{name}", help=f"only jobs with this {name}")
-    filters.add_argument(
-        "--older-than",
-        type=parse_duration,
-        metavar="S",
-        help="only jobs submitted more than this long ago, such as 10m, 2h or 7d",
-    )
+    add_filter_flags(filters)
     filters.add_argument("--detach", action="store_true", help="print the operation's ID and exit without waiting")
 
 
@@ -122,9 +112,7 @@ def parse_job_filter(options: argparse.Namespace) -> dict[str, Any]:
 
     Raise `BadArgument` unless the options have exactly one of the two.
     """
-    filters = args.specified_options(options, _JOB_FILTER_OPTION_NAMES)
-    if options.older_than is not None:
-        filters["before"] = time.time() - options.older_than
+    filters = read_filter_flags(options)
     if bool(options.ids) == bool(filters):
         raise BadArgument("specify either job IDs or a filter such as --state or --queue")
     return filters

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from glassraft.cli import options as args
 from glassraft.cli.format import queues
+from glassraft.cli.format.jobs import format_obstacles
 from glassraft.cli.format.output import print_as_json_or_text
 from glassraft.cli.options import CommandRegistry
 from glassraft.client.client import JobQueue
@@ -77,7 +78,7 @@ def _list_queues_command(options: argparse.Namespace) -> None:
         {"queue": name, **stats["queues"].get(name, {}), "settings": stats["settings"].get(name, {})}
         for name in sorted({*stats["queues"], *stats["settings"]})
     ]
-    print_as_json_or_text(options, listed, queues.format_queue_list)
+    print_as_json_or_text(options, listed, lambda _: queues.format_queue_list(listed) + format_obstacles(stats))
 
 
 def _set_queue_limits_command(options: argparse.Namespace) -> int:

@@ -46,7 +46,7 @@ def _summarise_worker(name: str, registered: Mapping[str, Any], jobs: Sequence[M
         "worker": name,
         "running": min(len(jobs), max_running),
         "queues": registered.get("queues") or sorted({job["queue"] for job in jobs}),
-        "tasks": sorted({job["task"] for job in jobs}),
+        "tasks": sorted({job["task"] for job in [job for job in jobs if not job.get("prefetched")] or jobs}),
     }
 
 

@@ -6,16 +6,17 @@ functions that show user data must escape it with `glassraft.util.console`.
 
 import json
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final
 
 from glassraft.api_types import JobActionResult, JobDetails, JobOutcome, Stats
 from glassraft.jobqueue import wording
+from glassraft.jobqueue.figures import format_duration_ms, format_percentage
 from glassraft.jobqueue.states import READY, RUNNING, STATES
 from glassraft.jobqueue.validators import WORKER_UNRESPONSIVE_AFTER_MS
 from glassraft.jobqueue.wording import format_argument_preview, reword_stored_message
 from glassraft.util import console
-from glassraft.util.console import format_duration_ms, format_exact_duration
+from glassraft.util.console import format_exact_duration
 
 _MAX_CELL_WIDTH: Final = 50
 
@@ -65,7 +66,7 @@ def format_job_list(page: Mapping[str, Any], width: int | None = None) -> str:
             _truncate(f"{job['task']}({format_argument_preview(job['arguments'])})"),
             format_duration_ms(max(0, now_ms - job["submitted_ms"])),
             wording.format_attempts_used(job),
-            _truncate(_format_error_or_progress(job)),
+            _truncate(_format_error_or_progress(job, now_ms)),
         ]
         for job in page["jobs"]
     ]
@@ -75,13 +76,14 @@ def format_job_list(page: Mapping[str, Any], width: int | None = None) -> str:
     return text + (f"\nnext page: --after {page['next']}" if page["next"] else "")
 
 
-def _format_error_or_progress(job: Mapping[str, Any]) -> str:
-    if "error" in job:
-        return reword_stored_message(job["error"]).partition("\n")[0]
-    if job["state"] == "running":
-        done = f"{job['fraction']:.0%} " if "fraction" in job else ""
-        return f"{done}on {job['worker']}"
-    return ""
+def _format_error_or_progress(job: Mapping[str, Any], now_ms: int) -> str:
+    if job.get("prefetched"):
+        return f"prefetched by {job['worker']}"
+    if job["state"] == RUNNING:
+        done = f"{format_percentage(job['fraction'])} " if "fraction" in job else ""
+        elapsed = f" for {format_duration_ms(max(0, now_ms - job['taken_ms']))}" if "taken_ms" in job else ""
+        return f"{done}on {job['worker']}{elapsed}"
+    return reword_stored_message(job.get("error", "")).partition("\n")[0]
 
 
 def _truncate(text: str, width: int = _MAX_CELL_WIDTH) -> str:
@@ -130,7 +132,7 @@ def _format_job_field(key: str, value: Any) -> str:
     if key == "backoff_factor":  # It is stored in thousandths.
         return f"{value / 1_000:g}"
     if key == "fraction":
-        return f"{value:.0%}"
+        return format_percentage(value)
     if key == "waits_for":
         return f"{value:,} unfinished"
     return reword_stored_message(value) if key == "error" and value else format_as_text_or_json(value)
@@ -208,7 +210,16 @@ def _format_job_action_result(response: JobActionResult) -> str:
 def format_stats(statistics: Stats) -> str:
     """Format the cluster's health warnings and the job counts by queue and state."""
     warnings = "".join(f"warning: {text}\n" for text in statistics.get("troubles", ()))
-    return warnings + _format_job_counts(statistics)
+    return warnings + _format_job_counts(statistics) + format_obstacles(statistics)
+
+
+def format_obstacles(statistics: Stats, queues: Collection[str] | None = None) -> str:
+    """Format a line to append for each queue, or each of `queues`, whose jobs are kept from starting."""
+    return "".join(
+        f"\njobs are held up in queue {console.escape_to_single_line(name)}: {obstacle}"
+        for name, obstacle in statistics.get("obstacles", {}).items()
+        if queues is None or name in queues
+    )
 
 
 def _format_job_counts(statistics: Stats) -> str:
@@ -255,7 +266,7 @@ def format_queue_and_worker_dashboard(
         )
     headers = ["QUEUE", *(state.upper() for state in STATES), "IN/S", "DONE/S", "FAILED/S", "OLDEST READY"]
     warnings = "".join(f"\nwarning: {text}" for text in current.get("troubles", ()))
-    table = format_table(headers, rows)
+    table = format_table(headers, rows) + format_obstacles(current)
     return f"{format_timestamp(current['now_ms'])}{warnings}\n\n{table}\n\n{format_workers(worker_list)}"
 
 

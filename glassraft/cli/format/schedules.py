@@ -14,7 +14,7 @@ def format_schedule_list(listed: Sequence[ScheduleSummary]) -> str:
             each["name"],
             format_recurrence(each),
             _format_next_due_time(each),
-            each.get("last_job", ""),
+            f"{each.get('last_job', '')} {each.get('last_job_state', '')}",
             each["queue"],
             each["task"],
         ]
@@ -49,11 +49,12 @@ def format_schedule_details(details: ScheduleDetails) -> str:
             f"due {jobs.format_timestamp(row['due_ms'])}" if "due_ms" in row else "manual",
             row["event"],
             row.get("job", ""),
+            row.get("job_state", ""),
             reword_stored_message(row.get("reason", "")),
         ]
         for row in details["history"]
     ]
-    return "\n".join(lines + jobs.format_table([""] * 5, rows).splitlines()[1:])
+    return "\n".join(lines + jobs.format_table([""] * 6, rows).splitlines()[1:])
 
 
 def format_recurrence(schedule: Mapping[str, Any]) -> str:

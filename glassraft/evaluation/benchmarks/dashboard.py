@@ -5,7 +5,10 @@ over HTTP from the two in turn, so that other load on the host affects both equa
 match nothing and some that match only the oldest jobs. Finally, about half of the jobs are cancelled through the
 dashboard, while several browsers reload pages without a pause. The exit status is 1 if a page is more than three
 times slower with many jobs, or if a term changed. That includes the cancellation's progress page, although only the
-larger cluster is still busy with the operation when the page is timed. Needs the `web` extra.
+larger cluster is still busy with the operation when the page is timed.
+
+Submissions are also timed before and during searches of all arguments that match nothing. Their median latency may at
+most double. Needs the `web` extra.
 """
 
 import argparse
@@ -18,12 +21,14 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 from urllib.parse import urlencode
 
 from glassraft.client.client import JobQueue
+from glassraft.client.job_search import iter_pages
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.harness.cli_options import add_int_option
 from glassraft.evaluation.harness.client_threads import ClientThreads
@@ -39,12 +44,17 @@ BATCH_SIZE: Final = 1_000
 DEAD_JOBS: Final = 100
 RUNNING_JOBS: Final = 8
 BROWSERS: Final = 4
+SEARCHES: Final = 3
+SUBMISSIONS_PER_BASELINE: Final = 200
+MAX_SUBMIT_RATIO: Final = 2.0
 CONFIRMATION_TIMEOUT_S: Final = 30.0
 
 PAGES: Final[Mapping[str, str]] = {
     "overview": "/",
     "queues": "/queues",
     "one queue": "/queue?name=mail",
+    "tasks": "/tasks",
+    "one task": "/task?name=send",
     "all jobs": "/jobs",
     "jobs, near the end": "/jobs?after={early}",
     "jobs by state": "/jobs?state=ready",
@@ -62,6 +72,7 @@ PAGES: Final[Mapping[str, str]] = {
     "schedules": "/schedules",
     "one schedule": "/schedule?name=nightly",
     "workers": "/workers",
+    "one worker": "/worker?name=w1",
     "nodes": "/nodes",
 }
 BULK_PAGE: Final = "progress of the bulk cancel"
@@ -117,12 +128,21 @@ class Subject:
         return max(int(call_node(config, node, "Ping")["term"]) for node in config.members())
 
 
+class SearchResult(NamedTuple):
+    """The median duration of a search, and the median latency of a submission without and with one."""
+
+    search_s: float
+    alone_ms: float
+    concurrent_ms: float
+
+
 class DashboardResult(NamedTuple):
     times_ms: Mapping[str, tuple[float, float]]
     """Each page's median response time with few jobs and with many."""
     elections: int
     reloads: int
     """Number of pages that the browsers loaded during the bulk operation."""
+    search: SearchResult
 
 
 def fill_queue(queue: JobQueue, jobs: int) -> Mapping[str, str]:
@@ -176,9 +196,34 @@ def measure_dashboard(jobs: int, rounds: int, open_s: float) -> DashboardResult:
             return statistics.median(few for few, _ in pairs), statistics.median(many for _, many in pairs)
 
         times = {name: compare(subjects[0].paths[name], subjects[1].paths[name]) for name in PAGES}
+        search = _measure_search(subjects[1])
         times[BULK_PAGE] = compare(*(browser.confirm(PAGES["confirm a bulk cancel"]) for browser in browsers))
         reloads = _reload_pages(subjects[1], open_s)
-        return DashboardResult(times, sum(subject.read_term() for subject in subjects) - sum(first_terms), reloads)
+        return DashboardResult(
+            times, sum(subject.read_term() for subject in subjects) - sum(first_terms), reloads, search
+        )
+
+
+def _measure_search(subject: Subject) -> SearchResult:
+    path = subject.cluster.config.path
+    with JobQueue(path) as submitter, JobQueue(path) as searcher, ThreadPoolExecutor(1) as pool:
+
+        def time_submission_ms() -> float:
+            started_at = time.perf_counter()
+            submitter.submit("report")
+            return (time.perf_counter() - started_at) * 1_000
+
+        durations_s, alone_ms, concurrent_ms = [], [], []
+        for _ in range(SEARCHES):
+            alone_ms += [time_submission_ms() for _ in range(SUBMISSIONS_PER_BASELINE)]
+            started_at = time.perf_counter()
+            search = pool.submit(list, iter_pages(lambda after: searcher.list(arguments="no such text", after=after)))
+            concurrent_ms.append(time_submission_ms())
+            while not search.done():
+                concurrent_ms.append(time_submission_ms())
+            search.result()
+            durations_s.append(time.perf_counter() - started_at)
+    return SearchResult(*(statistics.median(each) for each in (durations_s, alone_ms, concurrent_ms)))
 
 
 def _reload_pages(subject: Subject, duration_s: float) -> int:
@@ -202,6 +247,9 @@ def format_report(jobs: int, result: DashboardResult) -> str:
     lines = [f"{'median response time':<36}{f'{FEW_JOBS:,} jobs':>12}{f'{jobs:,} jobs':>18}"]
     for name, (few, many) in result.times_ms.items():
         lines.append(f"{name:<36}{few:>9.1f} ms{many:>15.1f} ms   {many / few:.2f}x")
+    search_s, alone_ms, concurrent_ms = result.search
+    lines.append(f"search of all arguments: {search_s:.1f} s")
+    lines.append(f"median submission: {alone_ms:.2f} ms without a search, {concurrent_ms:.2f} ms during one")
     lines.append(f"pages loaded by {BROWSERS} browsers afterwards: {result.reloads:,}")
     lines.append(f"elections while the dashboard was in use: {result.elections}")
     return "\n".join(lines)
@@ -217,4 +265,5 @@ def run_from_cli(options: argparse.Namespace) -> int:
     result = measure_dashboard(options.jobs, options.rounds, options.seconds)
     print(format_report(options.jobs, result))
     is_slow = any(many > MAX_RATIO * few for few, many in result.times_ms.values())
+    is_slow |= result.search.concurrent_ms > MAX_SUBMIT_RATIO * result.search.alone_ms
     return int(result.elections > 0 or is_slow)

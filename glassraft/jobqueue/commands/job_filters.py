@@ -1,8 +1,11 @@
-"""Validation of the filters with which Cancel, Retry and Purge can select jobs instead of listing their IDs.
+"""The job filter that List, Cancel, Retry and Purge share: its fields, their validation and what they match.
 
-machine/jobs/bulk_operations.py processes the matching jobs incrementally.
+queries/job_search.py lists the matching jobs, and machine/jobs/bulk_operations.py changes them.
 """
 
+import json
+import re
+import string
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -24,21 +27,58 @@ JOB_STATES_BY_BULK_OPERATION: Final[Mapping[str, tuple[str, ...]]] = {
 }
 """The job states on which Cancel, Retry and Purge act when they select jobs by filter."""
 
+MAX_SEARCH_TEXT_LENGTH: Final = 200
+
+FILTER_DESCRIPTIONS: Final[Mapping[str, str]] = {
+    "state": "in this state",
+    "queue": "in this queue",
+    "task": "of this task",
+    "tag": "with this tag",
+    "batch": "in the batch with this name or ID",
+    "partition": "in this partition (tenant)",
+    "worker": "that this worker claimed last",
+    "arguments": "whose arguments contain this text",
+    "error": "whose latest error contains this text",
+}
+"""The filters that users enter as text, and the jobs that each selects."""
+TEXT_FILTERS: Final = frozenset({"arguments", "error"})
+UNINDEXED_FILTERS: Final = TEXT_FILTERS | {"worker"}
+BULK_FILTERS_SINCE_V5: Final = UNINDEXED_FILTERS | {"since_ms"}
+
+_CONDITIONS_SQL: Final[Mapping[str, str]] = {
+    **{column: f"{column} = ?" for column in ("state", "queue", "task", "batch", "partition", "worker")},
+    "since_ms": "submitted_ms >= ?",
+    "before_ms": "submitted_ms < ?",
+    "tag": "EXISTS (SELECT 1 FROM tags WHERE tag = ? AND tags.id = jobs.id)",
+    "error": "state != 'succeeded' AND error GLOB ?",
+}
+
+
+def _check_search_text(text: Any) -> str:
+    if not isinstance(text, str) or not 0 < len(text) <= MAX_SEARCH_TEXT_LENGTH or re.search("[\0\ud800-\udfff]", text):
+        raise BadArgument(
+            f"the text to search for must be a string of 1 to {MAX_SEARCH_TEXT_LENGTH} characters, "
+            f"not {short_repr(text)}"
+        )
+    return text
+
+
 FILTER_VALIDATORS: Final[Mapping[str, Validator]] = {
-    "state": name_validator("state"),
-    "queue": name_validator("queue"),
-    "task": name_validator("task"),
-    "tag": name_validator("tag"),
-    "batch": name_validator("batch"),
-    "partition": name_validator("partition"),
+    **{name: _check_search_text if name in TEXT_FILTERS else name_validator(name) for name in FILTER_DESCRIPTIONS},
+    "since_ms": int_validator("since_ms", 0, MAX_TIMESTAMP_MS),
     "before_ms": int_validator("before_ms", 0, MAX_TIMESTAMP_MS),
 }
 
 
-def check_filter(op: str, criteria: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a validated job filter, or raise `BadArgument`. `before_ms` matches jobs submitted before that time."""
+def check_fields(criteria: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the fields of a job filter that are set, or raise `BadArgument`."""
     reject_unknown_options(criteria, FILTER_VALIDATORS, "unknown filter field")
-    checked = {name: FILTER_VALIDATORS[name](value) for name, value in criteria.items() if value is not None}
+    return {name: FILTER_VALIDATORS[name](value) for name, value in criteria.items() if value is not None}
+
+
+def check_filter(op: str, criteria: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the validated filter of a bulk operation, or raise `BadArgument`."""
+    checked = check_fields(criteria)
     if not checked:
         raise BadArgument(f"a filter must specify at least one of {', '.join(FILTER_VALIDATORS)}")
     state = checked.get("state")
@@ -47,3 +87,33 @@ def check_filter(op: str, criteria: Mapping[str, Any]) -> dict[str, Any]:
             f"{op} applies only to jobs that are {', '.join(JOB_STATES_BY_BULK_OPERATION[op])}, not {short_repr(state)}"
         )
     return checked
+
+
+def build_conditions(wanted: Mapping[str, Any]) -> tuple[str, list[Any]]:
+    """Return " AND ..." conditions on a row of `jobs`, and their parameters. `batch` must be the batch's number."""
+    names = [name for name in _CONDITIONS_SQL if name in wanted]
+    conditions = "".join(f" AND {_CONDITIONS_SQL[name]}" for name in names)
+    values = [_to_glob_pattern(wanted[name]) if name == "error" else wanted[name] for name in names]
+    if "arguments" in wanted:
+        spellings = _list_json_spellings(wanted["arguments"])
+        contains_one = " OR ".join(["instr(lower(args || kwargs), ?)"] * len(spellings))
+        conditions += f" AND EXISTS (SELECT 1 FROM arguments WHERE job = jobs.id AND ({contains_one}))"
+        values += spellings
+    return conditions, values
+
+
+def _to_glob_pattern(text: str) -> str:
+    """Return a pattern that finds text with ASCII letters in any case. LIKE would depend on how SQLite was built."""
+    bracketed = string.ascii_letters + "*?["
+    return "*" + "".join(f"[{each}{each.swapcase()}]" if each in bracketed else each for each in text) + "*"
+
+
+def _list_json_spellings(text: str) -> list[str]:
+    """Return how text can appear in lower-case ASCII JSON: inside a string, as JSON, or as a whole name=value."""
+    inside_string = json.dumps(text)[1:-1].lower()
+    as_json = inside_string.replace('\\"', '"')
+    spellings = {inside_string, as_json}
+    name, _, value = as_json.partition("=")
+    if value:
+        spellings |= {f'"{name}":{value},', f'"{name}":{value}}}', f'"{name}":"{value}"'}
+    return sorted(spellings)

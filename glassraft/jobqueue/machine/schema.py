@@ -13,7 +13,8 @@ from functools import cache
 from typing import Final
 
 from glassraft.jobqueue.machine.cluster_ids import initial_state_machine_version
-from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
+from glassraft.jobqueue.machine.jobs import task_counts
+from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION, STATE_MACHINE_V5
 
 FORMAT_VERSION: Final = 13
 """Version of the table layout. A queue database with a different version is rejected when it is opened."""
@@ -473,6 +474,8 @@ def create(
         if statement.strip():
             connection.execute(statement)
     connection.execute(CREATE_CHECKSUM_TRIGGER_SQL)
+    if initial_state_machine_version(cluster_id) >= STATE_MACHINE_V5:
+        connection.execute(task_counts.CREATE_TABLE_SQL)
     connection.execute(
         "INSERT INTO applied (one, format, cluster_id, node_id, machine_version) VALUES (1, ?, ?, ?, ?)",
         (FORMAT_VERSION, cluster_id, node_id, initial_state_machine_version(cluster_id)),

@@ -30,9 +30,15 @@ from glassraft.jobqueue.machine.dispatch.queues import (
 from glassraft.jobqueue.machine.dispatch.worker_task_matching import ClaimableJobFinder
 from glassraft.jobqueue.machine.jobs import admin_commands, attempts, bulk_operations, releases, submit
 from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS
+from glassraft.jobqueue.machine.jobs.task_counts import COUNTING_INTERVAL_MS
+from glassraft.jobqueue.machine.jobs.task_metrics import TaskMetrics
 from glassraft.jobqueue.machine.retention import pruning
 from glassraft.jobqueue.machine.schedules import Schedule
-from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION, STATE_MACHINE_V4
+from glassraft.jobqueue.machine.state_machine_versions import (
+    LATEST_STATE_MACHINE_VERSION,
+    STATE_MACHINE_V4,
+    STATE_MACHINE_V5,
+)
 from glassraft.jobqueue.machine.store import Job, PeriodicScheduleEvent, Rejection, Store
 from glassraft.jobqueue.machine.workflows import job_batches
 
@@ -235,6 +241,8 @@ class StateMachine:
             raise UnknownCommand(f"entry {index} has the unknown kind {kind!r}: upgrade Glassraft on this node")
         if store.partitions.changes:
             queue_partitions.write_pending_changes(store)
+        if store.is_version_at_least(STATE_MACHINE_V5):
+            store.task_counts.count_older_jobs()
         store.add_log_entry_writes_to_digest()
         self.matching.record_job_transitions(store.transitions)
         rejection = response if isinstance(response, Rejection) else None
@@ -277,6 +285,10 @@ class StateMachine:
     def job_counts_by_state(self) -> dict[str, int]:
         return self._store.counts.by_state()
 
+    def metrics_by_task(self) -> Mapping[str, TaskMetrics]:
+        """Return each task's metrics since the state machine was loaded. Safe to call from any thread."""
+        return self._store.task_metrics.tasks.copy()
+
     def explain_why_job_waits(self, job: int, view: job_wait_reasons.WaitExplanationContext) -> Answer | None:
         """Explain why a job has not started, or report that it has. Return None if the job does not exist."""
         return job_wait_reasons.explain_why_job_waits(self._store, self.matching, job, view)
@@ -314,6 +326,8 @@ class StateMachine:
 
     def _find_next_time_advance_due_ms(self) -> int | None:
         soon_ms = self.now_ms + TICK_INTERVAL_WHILE_JOBS_RUN_MS if self._store.counts.running_job_count else None
+        if self._store.task_counts.uncounted_below:
+            soon_ms = self.now_ms + COUNTING_INTERVAL_MS
         times = (self.next_timer_due_ms(), soon_ms, pruning.next_idle_pruning_time_ms(self._store))
         return min((ms for ms in times if ms is not None), default=None)
 

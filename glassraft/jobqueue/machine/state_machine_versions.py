@@ -49,6 +49,8 @@ STATE_MACHINE_V5: Final = 5
 - Jobs with a key, a distant deadline, a rate limit or a fair queue can be prefetched (dispatch/prefetch.py).
 - Releasing a job that never started restores its attempt number, and refunds its rate and turn (jobs/releases.py).
 - A Complete, Fail or Release can carry the run times of its attempts.
+- A filter can select by a batch's ID, the worker, text in the arguments or error, and the earliest submission time.
+- Jobs are counted per task (jobs/task_counts.py).
 """
 
 LATEST_STATE_MACHINE_VERSION: Final = STATE_MACHINE_V5

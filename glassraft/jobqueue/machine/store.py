@@ -8,6 +8,7 @@ history.
 
 import hashlib
 import sqlite3
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import astuple, replace
 from itertools import groupby, islice
@@ -22,7 +23,9 @@ from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_of
 from glassraft.jobqueue.machine.dispatch.queue_limits import QueueSettings
 from glassraft.jobqueue.machine.dispatch.queue_partition_cache import QueuePartitionCache
 from glassraft.jobqueue.machine.jobs import history
-from glassraft.jobqueue.machine.jobs.counts import JobCounts
+from glassraft.jobqueue.machine.jobs.counts import COUNTER_NAME_BY_JOB_EVENT, JobCounts
+from glassraft.jobqueue.machine.jobs.task_counts import TaskCounts
+from glassraft.jobqueue.machine.jobs.task_metrics import MetricsByTask
 from glassraft.jobqueue.machine.rules import QueueRules
 from glassraft.jobqueue.machine.schema import (
     DELETE_JOBS_STATEMENTS,
@@ -50,6 +53,8 @@ CHECKSUMMED_WRITE_STATEMENTS: Final = frozenset((*PAYLOAD_WRITE_STATEMENTS, "arg
 
 _encode_json = make_encoder()
 _get_queue_and_state = attrgetter("queue", "state")
+_get_task_and_state = attrgetter("task", "state")
+_get_times = attrgetter("submitted_ms", "at_ms", "taken_ms")
 
 
 PeriodicScheduleEvent: TypeAlias = tuple[str, int | None, str, str, str]
@@ -111,6 +116,8 @@ class Job(NamedTuple):
     batch: int | None
     on_dead: str | None
     backoff_delays: str | None
+    taken_ms: int | None = None
+    submitted_ms: int = 0
 
     @property
     def is_superseded(self) -> bool:
@@ -188,6 +195,8 @@ class Store:
         changed = connection.execute("SELECT setting, value FROM cluster ORDER BY setting")
         self.cluster = replace(cluster_settings.DEFAULTS, **dict(changed))
         self.counts = JobCounts(connection)
+        self.task_counts = TaskCounts(connection, self.read)
+        self.task_metrics = MetricsByTask(self.task_counts.by_task)
         self.settings: dict[str, QueueSettings] = {
             queue: replace(QueueSettings(*values), paused=bool(paused), fair=bool(fair))
             for queue, paused, fair, *values in connection.execute(
@@ -270,6 +279,7 @@ class Store:
         """Write all in-memory state to the tables. The caller commits afterwards."""
         self.drain()
         self.counts.flush()
+        self.task_counts.flush()
         self._connection.execute(
             "UPDATE applied SET applied_index = ?, applied_term = ?, digest = ?, now_ms = ?, lease_gap_ms = ?"
             " WHERE one = 1",
@@ -306,6 +316,7 @@ class Store:
     def delete_jobs(self, jobs: Sequence[int]) -> None:
         """Delete jobs with their arguments, results, history and tracebacks."""
         if jobs:
+            self.task_counts.record_deletion(jobs)
             ranges = self._tables.delete_jobs(jobs)
             if self.is_version_at_least(STATE_MACHINE_V3):
                 self._written.append(("job gone", ranges))
@@ -342,6 +353,7 @@ class Store:
                     self.partitions.record_job_transition(queue, job.partition, before, after)
                 self.transitions.append((job.id, before, after))
                 numbers.append(job.history_n + 1)
+        self._count_by_task(jobs, event, after)
         if event not in history.EVENTS_DERIVED_FROM_JOB_ROW or not self.is_version_at_least(STATE_MACHINE_V3):
             self._write_job_history(jobs, event, after, error, token, worker)
         for job, n in zip(jobs, numbers, strict=True):
@@ -349,6 +361,23 @@ class Store:
                 self.write_rows("history cut", [(job.id, n - history.MAX_JOB_HISTORY)])
                 self.write_rows("tracebacks cut", [(job.id, n - history.MAX_JOB_HISTORY)])
         return numbers
+
+    def _count_by_task(self, jobs: Sequence[Job], event: str, after: str) -> None:
+        outcome = COUNTER_NAME_BY_JOB_EVENT.get(event)
+        lowest_id = self.task_counts.uncounted_below
+        for (task, before), similar_jobs in groupby(sorted(jobs, key=_get_task_and_state), _get_task_and_state):
+            group = list(similar_jobs)
+            counted = sum(job.id >= lowest_id for job in group) if lowest_id else len(group)
+            self.task_counts.record_transition(task, before, after, counted)
+            metrics = self.task_metrics.get_or_create(task)
+            metrics.entered_states[after] += len(group)
+            if outcome:
+                self.task_counts.record_attempts(task, outcome, len(group), self.now_ms)
+                metrics.attempts[outcome] += len(group)
+                for (submitted_ms, at_ms, taken_ms), times in Counter(map(_get_times, group)).items():
+                    if taken_ms is not None:
+                        metrics.run_times.add((self.now_ms - taken_ms) / 1_000, times)
+                        metrics.waiting_times.add(max(0, taken_ms - max(at_ms, submitted_ms)) / 1_000, times)
 
     def _write_job_history(
         self, jobs: Sequence[Job], event: str, after: str, error: str | None, token: int | None, worker: str | None

@@ -19,8 +19,10 @@ BusySlots: TypeAlias = Mapping[str, int]
 NO_BUSY_SLOTS: Final[BusySlots] = {}
 
 
-def count_by(column: Literal["queue", "batch"], connection: sqlite3.Connection, busy_slots: BusySlots) -> Counter[Any]:
-    """Return the number of buffered jobs per queue name or per batch number."""
+def count_by(
+    column: Literal["queue", "task", "batch"], connection: sqlite3.Connection, busy_slots: BusySlots
+) -> Counter[Any]:
+    """Return the number of buffered jobs per queue name, per task or per batch number."""
     rows = connection.execute(
         f"SELECT started & {PREFETCHED}, worker, {column}, count(*) FROM jobs INDEXED BY jobs_leased"
         " WHERE state = 'running' GROUP BY 1, 2, 3 ORDER BY 1, 2, 3"

@@ -1,6 +1,6 @@
 """Finding the IDs of the newest jobs that match a filter, with a bounded amount of work.
 
-Each filter has an index that is ordered by job ID. If there are several filters, the search walks through the index
+Most filters have an index that is ordered by job ID. If there are several filters, the search walks through the index
 whose next few thousand entries reach furthest into the past, and tests the other filters in SQL. A search is
 therefore complete in one call if any one filter is selective. Otherwise it may return a cursor before it has found
 enough jobs.
@@ -8,11 +8,16 @@ enough jobs.
 
 import heapq
 import sqlite3
+from collections import Counter
 from collections.abc import Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
+from glassraft.jobqueue.commands.job_filters import TEXT_FILTERS, build_conditions
 from glassraft.jobqueue.states import STATES
+
+MAX_TEXT_SEARCHED_AT_ONCE: Final = 4 * 1024 * 1024
+"""Approximate number of characters of arguments and errors that one call searches."""
 
 _IN_RANGE: Final = "id >= ? AND id < ?"
 ALL_JOBS_SQL: Final = f"SELECT id FROM jobs AS found WHERE {_IN_RANGE}"
@@ -39,6 +44,12 @@ class JobFilter(NamedTuple):
     batch: int | None = None
     partition: str | None = None
     tag: str | None = None
+    worker: str | None = None
+    arguments: str | None = None
+    error: str | None = None
+
+    def to_dict(self) -> dict[str, object]:
+        return {name: value for name, value in self._asdict().items() if value is not None}
 
 
 class _Index(NamedTuple):
@@ -60,11 +71,11 @@ class JobSearch:
 
     def find(self, job_filter: JobFilter, ids: range, limit: int) -> tuple[Sequence[int], int | None]:
         """Return up to `limit` matching IDs, newest first, and the ID below which to continue, or None at the end."""
-        wanted = {name: value for name, value in job_filter._asdict().items() if value is not None}
+        wanted = job_filter.to_dict()
         indexes = self._list_indexes(job_filter)
         index, reach = indexes[0], None
         if wanted.keys() - set(index.covers):
-            index, reach = min(((each, self._find_reach(each, ids)) for each in indexes), key=lambda pair: pair[1] or 0)
+            index, reach = self._plan_step(job_filter, ids)
         checks, values = _build_checks({name: value for name, value in wanted.items() if name not in index.covers})
         query = f"{index.query}{checks} ORDER BY id DESC LIMIT ?"
         scans = [
@@ -73,6 +84,35 @@ class JobSearch:
         ]
         found = [number for (number,) in islice(heapq.merge(*scans, reverse=True), limit)]
         return found, found[-1] if len(found) == limit else reach
+
+    def count(self, job_filter: JobFilter, ids: range) -> tuple[dict[str, int], int | None]:
+        """Count the newest matching jobs by state. Also return the ID below which to continue, or None at the end."""
+        index, reach = self._plan_step(job_filter, ids)
+        conditions, values = build_conditions(job_filter.to_dict())
+        query = (
+            f"SELECT state, count(*) FROM jobs NOT INDEXED WHERE id IN ({index.query}){conditions}"
+            " GROUP BY state ORDER BY state"
+        )
+        counts: Counter[str] = Counter()
+        for scan in index.scans:
+            counts.update(dict(self._connection.execute(query, (*scan, reach or ids.start, ids.stop, *values))))
+        return dict(counts), reach
+
+    def _plan_step(self, job_filter: JobFilter, ids: range) -> tuple[_Index, int | None]:
+        """Return the index that reaches furthest within the limits on rows and on text, and its reach."""
+        rows = self._max_rows
+        reaches = [(each, self._find_reach(each, ids, rows)) for each in self._list_indexes(job_filter)]
+        index, reach = min(reaches, key=lambda pair: pair[1] or 0)
+        if TEXT_FILTERS.intersection(job_filter.to_dict()):
+            while rows > 1 and self._measure_text(index, reach or ids.start, ids.stop) > MAX_TEXT_SEARCHED_AT_ONCE:
+                rows //= 4
+                reach = self._find_reach(index, ids, rows)
+        return index, reach
+
+    def _measure_text(self, index: _Index, low: int, high: int) -> float:
+        size = "size + coalesce(length(error), 0)"
+        query = f"SELECT total({size}) FROM ({index.query}) CROSS JOIN jobs USING (id)"
+        return float(sum(self._connection.execute(query, (*scan, low, high)).fetchone()[0] for scan in index.scans))
 
     def _list_indexes(self, wanted: JobFilter) -> Sequence[_Index]:
         """Return the indexes that apply to a filter, those that are usually more selective first."""
@@ -93,9 +133,9 @@ class JobSearch:
                 indexes.append(_Index(JOBS_BY_STATE_SQL, scans, ("state",)))
         return indexes or [_Index(ALL_JOBS_SQL, [()], ())]
 
-    def _find_reach(self, index: _Index, ids: range) -> int | None:
+    def _find_reach(self, index: _Index, ids: range, max_rows: int) -> int | None:
         """Return the lowest ID that an index reaches within the budget, or None if it gets to the end."""
-        share = max(1, self._max_rows // max(1, len(index.scans)))
+        share = max(1, max_rows // max(1, len(index.scans)))
         query = f"{index.query} {NTH_NEWEST_SQL}"
         rows = (self._connection.execute(query, (*scan, ids.start, ids.stop, share - 1)) for scan in index.scans)
         return max((number for row in rows for (number,) in row), default=None)
@@ -103,12 +143,5 @@ class JobSearch:
 
 def _build_checks(wanted: dict[str, object]) -> tuple[str, Sequence[object]]:
     """Return SQL conditions that test a candidate against the given filters, and their parameters."""
-    columns = [name for name in wanted if name != "tag"]
-    checks, values = "", [wanted[name] for name in columns]
-    if columns:
-        conditions = "".join(f" AND {name} = ?" for name in columns)
-        checks += f" AND EXISTS (SELECT 1 FROM jobs NOT INDEXED WHERE id = found.id{conditions})"
-    if "tag" in wanted:
-        checks += " AND EXISTS (SELECT 1 FROM tags WHERE tag = ? AND id = found.id)"
-        values.append(wanted["tag"])
-    return checks, values
+    conditions, values = build_conditions(wanted)
+    return f" AND EXISTS (SELECT 1 FROM jobs NOT INDEXED WHERE id = found.id{conditions})" if wanted else "", values

@@ -15,20 +15,22 @@ from typing import Any, Final
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids, payload_checksums
 from glassraft.jobqueue.canonical_json import encode_json_without_validation, parse
+from glassraft.jobqueue.commands import job_filters
 from glassraft.jobqueue.job_row_lookup import JOB_STATES_SQL, fetch_job_rows, rows_as_dicts
 from glassraft.jobqueue.machine.jobs import history
 from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS, JobRateCounter
 from glassraft.jobqueue.machine.schema import (
+    PREFETCHED,
     SELECT_LATER_JOBS_PRUNE_TIME_SQL,
     START_RECORDED,
     SUSPECT,
     USES_LATER_JOBS_PRUNE_TIME_SQL,
 )
-from glassraft.jobqueue.queries import buffered_jobs, job_batches, job_search, schedules
+from glassraft.jobqueue.queries import buffered_jobs, job_batches, job_search, schedules, tasks
 from glassraft.jobqueue.queries import queues as queue_reader
 from glassraft.jobqueue.queries.buffered_jobs import NO_BUSY_SLOTS, BusySlots
-from glassraft.jobqueue.states import FINISHED_STATES, READY, RUNNING, STATES, SUCCEEDED
-from glassraft.jobqueue.validators import MAX_TIMESTAMP_MS, check_name, int_validator
+from glassraft.jobqueue.states import DEAD, FINISHED_STATES, READY, RUNNING, STATES, SUCCEEDED
+from glassraft.jobqueue.validators import check_name
 
 DEFAULT_PAGE_SIZE: Final = 100
 MAX_PAGE_SIZE: Final = 1_000
@@ -40,7 +42,7 @@ ARGUMENTS_PREVIEW_LENGTH: Final = 200
 
 _JOB_LIST_COLUMNS_SQL: Final = (
     "id, state, queue, task, priority, submitted_ms, at_ms, attempt, failures, max_attempts, attempts_allowed,"
-    " worker, fraction, note, error, finished_ms, tags, batch, partition"
+    " worker, fraction, note, error, finished_ms, tags, batch, partition, taken_ms, started"
 )
 _JOB_LIST_COLUMN_NAMES: Final = _JOB_LIST_COLUMNS_SQL.split(", ")
 
@@ -60,6 +62,10 @@ OLDEST_READY_JOB_TIME_SQL: Final = (
 )
 JOB_DEPENDENCIES_SQL: Final = (
     "SELECT after FROM dependencies INDEXED BY dependencies_of_jobs WHERE job = ? ORDER BY after"
+)
+LAST_DEAD_JOBS_SQL: Final = (
+    "SELECT finished_ms, id FROM jobs INDEXED BY jobs_finished"
+    " WHERE state = 'dead' AND queue = ? AND prune_ms IS NOT NULL ORDER BY finished_ms DESC, id DESC LIMIT ?"
 )
 JOB_STATE_AND_ERROR_SQL: Final = "SELECT state, error, task FROM jobs WHERE id = ?"
 
@@ -127,6 +133,8 @@ class QueueReader:
                 _, _, gap_ms = self._connection.execute(APPLIED_INDEX_AND_TIME_SQL).fetchone()
                 response["token"] = row["token"]
                 response["lease_until_ms"] = row["lease_until_ms"] + gap_ms
+                if row["started"] & PREFETCHED:
+                    response["prefetched"] = True
             if row["state"] == SUCCEEDED:
                 response.pop("error", None)
                 response["result"] = self._read_job_result(number)
@@ -185,35 +193,57 @@ class QueueReader:
         partition: str | None = None,
         since_ms: int | None = None,
         before_ms: int | None = None,
+        count: bool = False,
+        **unindexed: str | None,
     ) -> dict[str, Any]:
         """Return a page of matching jobs, newest first, as {"jobs": [...], "next": cursor or ""}.
 
         Pass "next" as `after` to get the next page. A page can be short, and only an empty "next" marks the end.
         `since_ms` (inclusive) and `before_ms` (exclusive) bound the submission time. Each job's "arguments" is a
         truncated preview. Raise `BadArgument` if a filter, `limit` or `after` is invalid.
+
+        With `count`, the page has "counts" by state and no jobs. A page that is cut short has the progress as "done".
         """
         if state is not None and state not in STATES:
             raise BadArgument(f"unknown job state {state!r}; the states are {', '.join(STATES)}")
-        names = (("queue", queue), ("task", task), ("tag", tag), ("batch", batch), ("partition", partition))
-        for label, name in names:
-            if name is not None:
-                check_name(name, label)
+        names = {"queue": queue, "task": task, "tag": tag, "batch": batch, "partition": partition}
+        job_filters.check_fields({**names, **unindexed, "since_ms": since_ms, "before_ms": before_ms})
         if type(limit) is not int or not 1 <= limit <= MAX_PAGE_SIZE:
             raise BadArgument(f"limit must be an integer from 1 to {MAX_PAGE_SIZE}, not {limit!r}")
-        for label, timestamp in (("since_ms", since_ms), ("before_ms", before_ms)):
-            if timestamp is not None:
-                int_validator(label, 0, MAX_TIMESTAMP_MS)(timestamp)
         below = ids.parse_job_id(after) if after else 2**63 - 1
         with self.read_transaction():
             if before_ms is not None:
                 below = min(below, job_batches.first_job_id_since(self._connection, before_ms))
             lowest = job_batches.first_job_id_since(self._connection, since_ms) if since_ms else 0
             batch_id = None if batch is None else job_batches.get_batch_id(self._connection, batch)
-            wanted = job_search.JobFilter(state, queue, task, batch_id, partition, tag)
+            wanted = job_search.JobFilter(state, queue, task, batch_id, partition, tag, **unindexed)
             search = job_search.JobSearch(self._connection, MAX_ROWS_SCANNED_PER_PAGE, MAX_INDEX_SCANS_PER_JOB_LISTING)
-            numbers, cursor = search.find(wanted, range(lowest, below), limit)
-            jobs = [self._summarise_job(number) for number in numbers]
-            return {"jobs": jobs, "next": "" if cursor is None else ids.format_job_id(cursor)}
+            page: dict[str, Any] = {"jobs": []}
+            if count:
+                page["counts"], cursor = search.count(wanted, range(lowest, below))
+            else:
+                numbers, cursor = search.find(wanted, range(lowest, below), limit)
+                page["jobs"] = [self._summarise_job(number) for number in numbers]
+            if cursor is not None and len(page["jobs"]) < limit:
+                page["done"] = self._estimate_search_progress(lowest, cursor)
+            return page | {"next": "" if cursor is None else ids.format_job_id(cursor)}
+
+    def _estimate_search_progress(self, lowest: int, cursor: int) -> int:
+        """Return the share of the range of job IDs that lies above `cursor`, in thousandths."""
+        (first,) = self._connection.execute("SELECT min(id) FROM jobs WHERE id >= ?", (lowest,)).fetchone()
+        (last,) = self._connection.execute("SELECT max(id) FROM jobs").fetchone()
+        return int(1_000 * (last - cursor) // (last - first + 1))
+
+    def find_last_dead_jobs(self, limit: int) -> Sequence[str]:
+        """Return the IDs of the jobs that died last, the latest first."""
+        with self.read_transaction():
+            queues = self._connection.execute(job_search.QUEUES_WITH_JOBS_IN_STATE_SQL, (DEAD,))
+            rows = [row for _, queue in queues for row in self._connection.execute(LAST_DEAD_JOBS_SQL, (queue, limit))]
+        return [ids.format_job_id(number) for _, number in sorted(rows, reverse=True)[:limit]]
+
+    def task_stats(self, task: str, now_ms: int, busy_slots: BusySlots = NO_BUSY_SLOTS) -> dict[str, Any]:
+        with self.read_transaction():
+            return tasks.get_task_stats(self._connection, task and check_name(task, "task"), now_ms, busy_slots)
 
     def _summarise_job(self, number: int) -> dict[str, Any]:
         values = self._connection.execute(JOB_SUMMARY_SQL, (number,)).fetchone()
@@ -222,6 +252,8 @@ class QueueReader:
         parts = [text[1 : min(len(text) - 1, 1 + ARGUMENTS_PREVIEW_LENGTH)] for text in texts]  # without the brackets
         response = {key: value for key, value in row.items() if value is not None}
         response["id"] = ids.format_job_id(row["id"])
+        if response.pop("started") & PREFETCHED and row["state"] == RUNNING:
+            response["prefetched"] = True
         if "tags" in response:
             response["tags"] = parse(response["tags"])
         if "batch" in response:
@@ -241,9 +273,12 @@ class QueueReader:
         with self.read_transaction():
             return schedules.get_schedule(self._connection, name)
 
-    def get_queue(self, name: str, start: str = "") -> dict[str, Any] | None:
+    def get_queue(self, name: str, start: str = "", busy_slots: BusySlots = NO_BUSY_SLOTS) -> dict[str, Any] | None:
         with self.read_transaction():
-            return queue_reader.get_queue(self._connection, name, start)
+            queue = queue_reader.get_queue(self._connection, name, start)
+            if queue and (buffered := buffered_jobs.count_by("queue", self._connection, busy_slots)[name]):
+                buffered_jobs.show_as_ready(queue["jobs"], buffered)
+            return queue
 
     def get_batch(self, name: str, busy_slots: BusySlots = NO_BUSY_SLOTS) -> dict[str, Any] | None:
         """Return a batch (a named group of jobs) with its job counts, or None. `name` may also be the batch's ID."""

@@ -10,10 +10,16 @@ from glassraft.jobqueue.job_row_lookup import rows_as_dicts
 
 PAGE_SIZE: Final = 1_000
 
-_COLUMNS: Final = "name, version, every_ms, cron, zone, overlap, catch_up, job, due_ms, last_job"
+_COLUMNS: Final = (
+    "name, version, every_ms, cron, zone, overlap, catch_up, job, due_ms, last_job,"
+    " (SELECT state FROM jobs WHERE id = last_job) AS last_job_state"
+)
 LIST_SCHEDULES_SQL: Final = f"SELECT {_COLUMNS} FROM schedules WHERE name > ? ORDER BY name LIMIT ?"
 SCHEDULE_BY_NAME_SQL: Final = f"SELECT {_COLUMNS} FROM schedules WHERE name = ?"
-SCHEDULE_RUN_HISTORY_SQL: Final = "SELECT n, ms, due_ms, event, job, reason FROM firings WHERE schedule = ? ORDER BY n"
+SCHEDULE_RUN_HISTORY_SQL: Final = (
+    "SELECT n, ms, due_ms, event, job, reason, (SELECT state FROM jobs WHERE id = job) AS job_state"
+    " FROM firings WHERE schedule = ? ORDER BY n"
+)
 
 
 def list_schedules(connection: sqlite3.Connection, after: str) -> dict[str, Any]:

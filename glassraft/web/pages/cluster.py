@@ -8,7 +8,6 @@ from werkzeug.wrappers import Response
 
 from glassraft.api_types import JobSummary
 from glassraft.jobqueue.states import RUNNING
-from glassraft.jobqueue.validators import WORKER_UNRESPONSIVE_AFTER_MS
 from glassraft.web import data
 from glassraft.web.formatting import format_line
 from glassraft.web.pages.layout import (
@@ -21,7 +20,7 @@ from glassraft.web.pages.layout import (
     report_success,
 )
 
-MAX_RUNNING_JOBS_FETCHED: Final = 200
+MAX_RUNNING_JOBS_FETCHED: Final = 999
 """Maximum number of running jobs, newest first, that are fetched to show what each worker runs."""
 
 
@@ -30,10 +29,17 @@ def workers() -> str:
     source = data.current()
     running: dict[str, list[JobSummary]] = {}
     for job in source.jobs({"state": RUNNING}, limit=MAX_RUNNING_JOBS_FETCHED).jobs:
-        running.setdefault(job["worker"], []).append(job)
-    return render_page(
-        "workers.html", workers=source.workers(), running=running, unresponsive_after_ms=WORKER_UNRESPONSIVE_AFTER_MS
-    )
+        if not job.get("prefetched"):
+            running.setdefault(job["worker"], []).append(job)
+    return render_page("workers.html", workers=source.workers(), running=running)
+
+
+@blueprint.get("/worker")
+def worker() -> str:
+    source, name = data.current(), get_required("name")
+    page = source.jobs({"state": RUNNING, "worker": name}, limit=MAX_RUNNING_JOBS_FETCHED)
+    details = next((each for each in source.workers() or () if each["worker"] == name), None)
+    return render_page("worker.html", name=name, worker=details, page=page)
 
 
 @blueprint.post("/worker/<any(quiet, resume):action>")

@@ -12,7 +12,7 @@ from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
 from glassraft.api_types import HistoryEvent, JobDetails
-from glassraft.jobqueue.commands.job_filters import JOB_STATES_BY_BULK_OPERATION
+from glassraft.jobqueue.commands.job_filters import JOB_STATES_BY_BULK_OPERATION, UNINDEXED_FILTERS
 from glassraft.jobqueue.states import FINISHED_STATES, RUNNING, STATES
 from glassraft.jobqueue.wording import attempt_number_per_event
 from glassraft.web import data
@@ -73,6 +73,7 @@ def jobs() -> str:
     return render_page(
         "jobs.html",
         page=page,
+        is_static=not UNINDEXED_FILTERS.isdisjoint(filters),  # Each refresh would repeat the search.
         filters=filters,
         counts={state: source.count({**filters, "state": state}) for state in ("", *STATES)},
         actions=list_actions(filters.get("state")) if filters and (page.jobs or page.next) else (),
@@ -160,15 +161,18 @@ def confirm_bulk_action(action: JobAction) -> str:
     if not states:
         raise BadRequest(f"only jobs that are {' or '.join(STATES_BY_ACTION[action])} can be selected to {action}")
     before_ms = source.stats()["now_ms"] + 1
-    pages = [source.jobs({**filters, "state": state}) for state in states]
+    pages = [source.jobs({**filters, "state": state}, limit=JOBS_IN_CONFIRMATION) for state in states]
     found = sorted((job for page in pages for job in page.jobs), key=lambda job: job["id"], reverse=True)
+    count, is_count_exact = len(found), True
+    if any(page.next for page in pages):
+        count, is_count_exact = source.count_in_states(filters, states)
     return render_page(
         "confirm_bulk.html",
         action=action,
         filters=filters,
         matching_states=states,
-        count=sum(len(page.jobs) if page.total is None else page.total for page in pages),
-        is_count_exact=all(page.total is not None for page in pages),
+        count=max(count, len(found)),
+        is_count_exact=is_count_exact,
         examples=found[:JOBS_IN_CONFIRMATION],
         before_ms=before_ms,
     )
@@ -185,5 +189,5 @@ def start_bulk_action(action: JobAction) -> Response:
 @blueprint.get("/bulk/<id>")
 def bulk(id: str) -> str:
     operation = data.current().bulk(id)
-    filters = {key: value for key, value in operation["filter"].items() if key != "before_ms"}
+    filters = {key: value for key, value in operation["filter"].items() if key in FILTER_KEYS}
     return render_page("bulk.html", bulk=operation, filters=filters)

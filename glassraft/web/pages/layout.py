@@ -9,7 +9,8 @@ from flask.blueprints import BlueprintSetupState
 from werkzeug.exceptions import BadRequest, Conflict, HTTPException, NotFound
 from werkzeug.wrappers import Response
 
-from glassraft.jobqueue import states
+from glassraft.jobqueue import figures, states
+from glassraft.jobqueue.validators import WORKER_UNRESPONSIVE_AFTER_MS
 from glassraft.jobqueue.wording import (
     format_argument_preview,
     format_attempts_used,
@@ -41,6 +42,7 @@ def _configure_templates(setup: BlueprintSetupState) -> None:
     environment = setup.app.jinja_env
     environment.trim_blocks = environment.lstrip_blocks = True
     environment.globals.update(states=states, chart_width=charts.WIDTH, chart_height=charts.HEIGHT)
+    environment.globals["unresponsive_after_ms"] = WORKER_UNRESPONSIVE_AFTER_MS
     environment.filters.update(
         line=formatting.format_line,
         lines=formatting.format_lines,
@@ -58,6 +60,8 @@ def _configure_templates(setup: BlueprintSetupState) -> None:
         argument_preview=format_argument_preview,
         queue_settings=summarise_settings,
         limits=format_limits,
+        percentage=figures.format_percentage,
+        failure_rate=figures.format_failure_rate,
     )
 
 
@@ -66,6 +70,7 @@ def render_page(template: str, **values: Any) -> str:
     source = data.current()
     if "now_ms" not in values:
         values["now_ms"] = source.stats()["now_ms"]
+        values["obstacles"] = source.stats().get("obstacles", {})
     if "status" not in values:
         values["status"] = source.nodes(recent=True)
     return render_template(template, staleness=source.staleness, may=source.permissions, user=source.user, **values)

@@ -10,7 +10,7 @@ from flask import request
 from werkzeug.wrappers import Response
 
 from glassraft.api_types import Stats
-from glassraft.jobqueue.states import DEAD, READY, RUNNING
+from glassraft.jobqueue.states import READY, RUNNING
 from glassraft.web import data
 from glassraft.web.charts import Chart, Series, lay_out_chart, round_up_duration, round_up_span
 from glassraft.web.formatting import format_duration, format_line, format_short_number
@@ -48,7 +48,7 @@ def overview() -> str:
         queues=shown,
         queue_count=len(everything),
         trends=_draw_trends(shown),
-        dead_jobs=source.jobs({"state": DEAD}, limit=DEAD_JOBS_IN_OVERVIEW).jobs,
+        dead_jobs=source.last_dead_jobs(DEAD_JOBS_IN_OVERVIEW),
         is_cluster_paused=bool(source.cluster()["settings"].get("paused")),
         **_draw_charts(None),
     )

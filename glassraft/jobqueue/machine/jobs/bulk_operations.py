@@ -7,14 +7,17 @@ of rows. It scans by batch, tag, partition, state and queue, or task if the filt
 
 import heapq
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
+from contextlib import suppress
 from itertools import islice
 from typing import Any, Final, NamedTuple
 
-from glassraft.jobqueue import ids
+from glassraft.errors import BadArgument
+from glassraft.jobqueue import ids, payload_checksums
 from glassraft.jobqueue.canonical_json import canonical
-from glassraft.jobqueue.commands.job_filters import JOB_STATES_BY_BULK_OPERATION
+from glassraft.jobqueue.commands.job_filters import JOB_STATES_BY_BULK_OPERATION, TEXT_FILTERS, build_conditions
 from glassraft.jobqueue.machine.jobs import admin_commands
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V5
 from glassraft.jobqueue.machine.store import Rejection, Store
 from glassraft.jobqueue.machine.workflows.dependencies import is_dependency_change_budget_spent
 from glassraft.jobqueue.validators import DAY_MS, MAX_TIMESTAMP_MS
@@ -28,6 +31,8 @@ MAX_JOBS_SCANNED_AT_ONCE: Final = 1_024
 """Maximum number of rows that a bulk operation scans before it lets other commands run."""
 ROWS_SCANNED_PER_WORK_UNIT: Final = 16
 """Number of scanned rows that count as much as one changed job towards a bulk operation's work limit."""
+MAX_TEXT_SCANNED_AT_ONCE: Final = 256 * 1024
+"""Number of characters of arguments and errors after which a step that searches for text ends."""
 
 COUNT_BULK_OPERATIONS_SQL: Final = "SELECT count(*) FROM bulk"
 SELECT_BULK_OPERATION_BY_ID_SQL: Final = (
@@ -51,7 +56,9 @@ JOB_IDS_BY_QUEUE_PARTITION_SQL: Final = (
     "SELECT id FROM jobs INDEXED BY jobs_by_partition WHERE partition = ? AND id > ? AND id < ? ORDER BY id LIMIT ?"
 )
 JOB_IDS_IN_RANGE_SQL: Final = "SELECT id FROM jobs WHERE id > ? AND id < ? ORDER BY id LIMIT ?"
-FILTERABLE_JOB_COLUMNS_SQL: Final = "SELECT state, queue, task, partition, submitted_ms FROM jobs WHERE id = ?"
+FILTERABLE_JOB_COLUMNS_SQL: Final = (
+    "SELECT state, submitted_ms, size + coalesce(length(error), 0) FROM jobs WHERE id = ?"
+)
 JOB_HAS_TAG_SQL: Final = "SELECT 1 FROM tags WHERE tag = ? AND id = ?"
 
 
@@ -98,6 +105,8 @@ def _start_bulk_operation(store: Store, op: str, arguments: dict[str, Any]) -> d
             "done within the last day or not: try later"
         )
         return Rejection("full", message, {"bulk": MAX_STORED_BULK_OPERATIONS})
+    if "batch" in arguments["filter"] and store.is_version_at_least(STATE_MACHINE_V5):
+        arguments["filter"]["batch"] = _resolve_batch_name(store, arguments["filter"]["batch"])
     bulk_id = store.new_job_id()
     lowest = store.read(LOWEST_JOB_ID_SQL).fetchone()
     first = bulk_id if lowest is None else min(lowest[0], bulk_id)
@@ -105,6 +114,14 @@ def _start_bulk_operation(store: Store, op: str, arguments: dict[str, Any]) -> d
     store.set_timer_to_update_dependents(bulk_id)
     _log_bulk_operation_event(store, bulk_id, op, "began", _BulkOperationProgress(0, 0, 0, 0))
     return {"bulk": ids.format_job_id(bulk_id)}
+
+
+def _resolve_batch_name(store: Store, name_or_id: str) -> str:
+    if store.read("SELECT 1 FROM batches WHERE name = ?", (name_or_id,)).fetchone() is None:
+        with suppress(BadArgument):
+            if row := store.read("SELECT name FROM batches WHERE id = ?", (ids.parse_job_id(name_or_id),)).fetchone():
+                return str(row[0])
+    return name_or_id
 
 
 def continue_bulk_operation(store: Store, bulk_id: int, budget: int) -> int:
@@ -128,6 +145,8 @@ def continue_bulk_operation(store: Store, bulk_id: int, budget: int) -> int:
     store.set_timer_to_update_dependents(bulk_id, store.now_ms + BULK_OPERATION_RETENTION_MS if is_finished else None)
     if is_finished:
         _log_bulk_operation_event(store, bulk_id, op, "done", progress)
+    if TEXT_FILTERS.intersection(arguments["filter"]):
+        return budget  # A few large jobs can be a whole step's work.
     scanned = progress.looked_at - previous.looked_at
     return min(budget, progress.changed - previous.changed + scanned // ROWS_SCANNED_PER_WORK_UNIT)
 
@@ -142,18 +161,29 @@ def _process_next_jobs(
     rows = max(1, min(MAX_JOBS_SCANNED_AT_ONCE, budget * ROWS_SCANNED_PER_WORK_UNIT))
     after_id, scanned, changed, rejected = progress
     remaining = budget
-    seen = 0
+    seen = text_scanned = 0
+    searches_text = not TEXT_FILTERS.isdisjoint(job_filter)
+    conditions, values = build_conditions({name: value for name, value in job_filter.items() if name != "batch"})
+    match_query = f"SELECT 1 FROM jobs NOT INDEXED WHERE id = ?{conditions}"
     # Read all IDs before changing any job, because a change moves rows within the scanned indexes.
     for job_id in list(islice(_scan_job_ids(store, job_filter, states, after_id, end_id, rows), rows)):
-        if remaining <= 0 or is_dependency_change_budget_spent(store):
+        if remaining <= 0 or text_scanned >= MAX_TEXT_SCANNED_AT_ONCE or is_dependency_change_budget_spent(store):
             return _BulkOperationProgress(after_id, scanned + seen, changed, rejected), False
         after_id = job_id
         seen += 1
         row = store.read(FILTERABLE_JOB_COLUMNS_SQL, (job_id,)).fetchone()
-        if row is not None and row[4] >= job_filter.get("before_ms", MAX_TIMESTAMP_MS):
+        if row is None:
+            continue
+        state, submitted_ms, text_size = row
+        if submitted_ms >= job_filter.get("before_ms", MAX_TIMESTAMP_MS):
             # Cluster time never decreases, so all later jobs are too new as well.
             return _BulkOperationProgress(end_id - 1, scanned + seen, changed, rejected), True
-        job = store.job(job_id) if row is not None and _matches_filter(store, job_filter, states, job_id, row) else None
+        if state not in states:
+            continue
+        if searches_text:
+            text_scanned += text_size
+            payload_checksums.read_arguments(store.read, job_id)  # Damage must not change which jobs match.
+        job = store.job(job_id) if store.read(match_query, (job_id, *values)).fetchone() else None
         if job is not None:
             is_done = action(ids.format_job_id(job_id), job)["ok"]
             changed, rejected = changed + is_done, rejected + (not is_done)
@@ -200,17 +230,6 @@ def scan_queries_of(op: str, job_filter: dict[str, Any]) -> list[tuple[str, *tup
 
 def _job_states_to_match(op: str, job_filter: dict[str, Any]) -> tuple[str, ...]:
     return (job_filter["state"],) if "state" in job_filter else JOB_STATES_BY_BULK_OPERATION[op]
-
-
-def _matches_filter(
-    store: Store, job_filter: dict[str, Any], states: tuple[str, ...], job_id: int, row: Sequence[Any]
-) -> bool:
-    if row[0] not in states:
-        return False
-    parts = dict(zip(("queue", "task", "partition"), row[1:4], strict=True))
-    if any(name in job_filter and job_filter[name] != value for name, value in parts.items()):
-        return False
-    return "tag" not in job_filter or store.read(JOB_HAS_TAG_SQL, (job_filter["tag"], job_id)).fetchone() is not None
 
 
 def _make_per_job_callback(store: Store, op: str, arguments: dict[str, Any]) -> admin_commands.PerJobCallback:

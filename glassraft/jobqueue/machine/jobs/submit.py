@@ -133,7 +133,7 @@ def _insert_jobs(
     now_ms = store.now_ms
     writes_full_history = not store.is_version_at_least(STATE_MACHINE_V3)
     plain_jobs, jobs, payloads, history, due, deadlines, claims = [], [], [], [], [], [], []
-    moves: dict[tuple[str, str], int] = {}
+    moves: dict[tuple[str, str, str], int] = {}
     links: list[NewJobDependencies] = []
     tags: list[tuple[str, int]] = []
     delays: list[tuple[str, int]] = []
@@ -152,7 +152,8 @@ def _insert_jobs(
         backoff = get("backoff", {})
         deadline_ms = _deadline_ms(store, item)
         args, kwargs = get("args", "[]"), get("kwargs", "{}")
-        moves[queue, state] = moves.get((queue, state), 0) + 1
+        move = (queue, item["task"], state)
+        moves[move] = moves.get(move, 0) + 1
         row = (
             job, state, queue, item["task"], get("priority", 0), now_ms, max(at_ms, now_ms),
             get("max_attempts", DEFAULT_MAX_ATTEMPTS), get("timeout_ms"), get("lease_ms"),
@@ -180,9 +181,11 @@ def _insert_jobs(
             claims.append((queue, item["key"], job, None))
     for task, same_task in groupby([item["task"] for _, item in new]):
         store.causes.append((len(list(same_task)), "submitted", task))
-    for (queue, state), count in moves.items():
+    for (queue, task, state), count in moves.items():
         check_transition("submitted", STATE_OF_NONEXISTENT_JOB, state)
         store.counts.record_transition(queue, "submitted", STATE_OF_NONEXISTENT_JOB, state, count)
+        store.task_counts.record_transition(task, STATE_OF_NONEXISTENT_JOB, state, count)
+        store.task_metrics.get_or_create(task)  # Prometheus misses the first increment of a series that is new.
     store.write_rows("plain job", plain_jobs)
     if jobs:
         store.write_rows("job", jobs)

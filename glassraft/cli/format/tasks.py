@@ -1,0 +1,33 @@
+"""Pure functions that format the statistics by task."""
+
+from glassraft.api_types import TaskStats
+from glassraft.cli.format.jobs import format_table, format_timestamp
+from glassraft.jobqueue.figures import format_duration_ms, format_failure_rate
+from glassraft.jobqueue.states import STATES
+
+
+def format_task_stats(stats: TaskStats) -> str:
+    """Format the counts of each task, and the sampled timings and errors of a single task."""
+    tasks = stats["tasks"]
+    used = [state for state in STATES if any(each["counts"][state] for each in tasks)]
+    headers = ["task", *used, f"failed attempts, last {stats['recent_ms'] // 60_000} min"]
+    rows = [
+        [each["task"], *(str(each["counts"][state]) for state in used), format_failure_rate(each["recent"])]
+        for each in tasks
+    ]
+    sections = [f"warning: {stats['warning']}"] if stats["warning"] else []
+    if used:
+        sections.append(format_table([header.upper() for header in headers], rows))
+    if tasks and (timings := tasks[0].get("timings")):
+        keys = ("run_median_ms", "run_p95_ms", "wait_median_ms", "wait_p95_ms")
+        rows = [
+            [format_timestamp(each["until_ms"]), str(each["jobs"]), *(format_duration_ms(each[key]) for key in keys)]
+            for each in timings
+        ]
+        headers = ["FINISHED BY", "JOBS", "RUN MEDIAN", "RUN P95", "WAIT MEDIAN", "WAIT P95"]
+        sections.append("a sample of the succeeded jobs:\n" + format_table(headers, rows))
+    if tasks and (errors := tasks[0].get("errors")):
+        rows = [[str(each["jobs"]), str(each["dead"]), each["text"]] for each in errors]
+        table = format_table(["JOBS", "DEAD", "ERROR CONTAINS"], rows)
+        sections.append(f"a sample of the newest dead and retrying jobs:\n{table}")
+    return "\n\n".join(sections) or "no jobs"
