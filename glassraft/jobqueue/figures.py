@@ -21,4 +21,4 @@ def format_percentage(fraction: float) -> str:
 def format_failure_rate(attempts: Mapping[str, int]) -> str:
     """Format the share of attempts that failed, such as "3 of 60 (5%)"."""
     failed, total = attempts["failed"], attempts["failed"] + attempts["completed"]
-    return f"{failed:,} of {total:,} ({format_percentage(failed / total)})" if total else "no attempts"
+    return f"{failed:,} of {total:,} ({format_percentage(failed / total)})" if total else "none counted"

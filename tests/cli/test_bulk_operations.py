@@ -25,6 +25,8 @@ def test_jobs_are_cancelled_retried_and_purged_by_filter(make_cluster: MakeClust
     assert json.loads(call("list", "--older-than", "1h", "--json", *target)[1])["jobs"] == []
 
     assert call("cancel", "--tag", "red", "--batch", "night", *target) == (0, "2 jobs cancelled or asked to stop", "")
+    assert call("purge", "--arguments", "4711", "--newer-than", "1h", *target)[1] == "0 jobs purged"
+    assert call("stats", "--by-task", "nap", *target)[1].splitlines()[1].split()[:3] == ["nap", "2", "2"]
     assert "night" in call("batches", *target)[1]
     assert call("batches", "close", "night", *target)[1].splitlines()[1] == "  jobs       3  1 ready, 2 cancelled"
     status, out, _ = call("submit", "nap", 0, "--batch", "night", *target)

@@ -72,15 +72,18 @@ def parse_sample(line: str) -> tuple[str, tuple[tuple[str, str], ...], float]:
 
 
 def check_histogram(family: str, samples: Samples) -> None:
-    buckets = [
-        (math.inf if dict(labels)["le"] == "+Inf" else float(dict(labels)["le"]), value)
-        for (name, labels), value in samples.items()
-        if name == f"{family}_bucket"
-    ]
-    assert buckets == sorted(buckets)
-    assert [value for _, value in buckets] == sorted(value for _, value in buckets)
-    assert buckets[-1] == (math.inf, samples[f"{family}_count", ()])
-    assert samples[f"{family}_sum", ()] >= 0
+    all_series = [labels for name, labels in samples if name == f"{family}_count"]
+    assert all_series
+    for series in all_series:
+        buckets = [
+            (float(dict(labels)["le"]), value)
+            for (name, labels), value in samples.items()
+            if name == f"{family}_bucket" and set(series) <= set(labels)
+        ]
+        assert buckets == sorted(buckets)
+        assert [value for _, value in buckets] == sorted(value for _, value in buckets)
+        assert buckets[-1] == (math.inf, samples[f"{family}_count", series])
+        assert samples[f"{family}_sum", series] >= 0
 
 
 def test_help_text_and_label_values_are_escaped() -> None:
