@@ -23,7 +23,7 @@ from glassraft.testing import ManualClock, drain
 
 NORMAL = "caf\u00e9"
 OTHER_SPELLING = " cafe\u0301 "
-FILTERS = ("queue", "task", "tag", "batch", "partition")
+FILTERS = ("queue", "task", "tag", "batch", "partition", "worker")
 JOB_OPTIONS = ("queue", "key", "partition", "batch")
 
 
@@ -296,6 +296,9 @@ def test_spelling_reaches_the_stored_name(
     client = AsyncJobQueue(queue)
     case = Case(queue, Awaited(client) if is_async else queue, OTHER_SPELLING, stored, create(queue, OTHER_SPELLING))
     assert queue.get(case.job)["queue"] == stored
+    if use in uses_of_filter("worker"):
+        [claimed] = queue.take(OTHER_SPELLING, [stored])
+        queue.release(claimed["id"], claimed["token"])
     act, check = USES[use]
     try:
         result = act(case)

@@ -66,6 +66,7 @@ def test_queue_is_shown_and_can_be_dropped_only_if_empty(queues: Run, queue: Job
         "",
         "PARTITION  READY  RUNNING",
         "ada        1      0",
+        "jobs are held up in queue q: no active worker",
     ]
     status, output = queues("drop", "q")
     assert (status, output) == (2, "jobs.py: queue 'q' still holds jobs: 1 ready; cancel and purge them first")
