@@ -437,7 +437,8 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
         if full:  # Older nodes reject this key, even if it is false.
             wanted["whole"] = full
         response = self._call_read_only_rpc("List", canonical(encode_job_filter(wanted)), stale)
-        return cast(JobPage, {**response, "jobs": json.loads(response["jobs"])})
+        fields = {key: response[key] for key in ("next", "done", "counts", "stale_ms") if key in response}
+        return cast(JobPage, {"jobs": json.loads(response["jobs"]), **fields})
 
     def stats(self, *, stale: bool = False) -> Stats:
         """Return job counts by queue and state, with totals and recent rates.

@@ -132,7 +132,9 @@ def make_damaged_queue(part: str) -> bytes:
     with new_queue() as queue:
         queue.submit("pay_invoice", args=["account-1000"])
         data = queue.connection.serialize()
-    return flip_bit(data.rindex(b"account-1000" if part == "arguments" else b"pay_invoice"))(data)
+    in_arguments = data.rindex(b"account-1000")
+    in_index = data.rindex(b"pay_invoice", 0, in_arguments)  # The indexes of `jobs` precede that table.
+    return flip_bit(in_arguments if part == "arguments" else in_index)(data)
 
 
 @pytest.mark.parametrize(("part", "complaint"), [("arguments", "do not match their checksum"), ("index", "index")])
