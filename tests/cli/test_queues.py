@@ -112,3 +112,13 @@ def test_async_client_sets_gets_and_drops_queue(queue: JobQueue) -> None:
             await async_queue.drop_queue("q")
 
     asyncio.run(scenario())
+
+
+@pytest.mark.parametrize("command", ["batches", "batches show b", "schedules", "schedules show s"])
+def test_paused_queue_is_named_wherever_its_jobs_are_shown(run: Run, queue: JobQueue, command: str) -> None:
+    queue.batch("b")
+    queue.schedules.set("s", "t", every=3_600, queue="q")
+    assert "held up" not in run(*command.split())[1]
+    queue.submit("t", queue="q", batch="b")
+    queue.set_queue("q", paused=True)
+    assert "jobs are held up in queue q: paused" in run(*command.split())[1]

@@ -4,6 +4,7 @@ import argparse
 
 from glassraft.cli import options as args
 from glassraft.cli.format import batches
+from glassraft.cli.format.jobs import format_obstacles
 from glassraft.cli.format.output import print_as_json_or_text
 from glassraft.cli.options import CommandRegistry
 
@@ -31,13 +32,16 @@ def add_commands(commands: CommandRegistry) -> None:
 def _list_job_batches_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         listed = queue.list_batches(stale=args.allows_stale_reads(options))["batches"][:50]
-    print_as_json_or_text(options, listed, batches.format_batch_list)
+        is_finished = all(batch["is_finished"] for batch in listed)
+        obstacles = "" if is_finished else format_obstacles(queue.stats(stale=args.allows_stale_reads(options)))
+    print_as_json_or_text(options, listed, lambda _: batches.format_batch_list(listed) + obstacles)
 
 
 def _show_job_batch_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         batch = queue.get_batch(options.name, stale=options.stale)
-    print_as_json_or_text(options, batch, batches.format_batch_details)
+        obstacles = "" if batch["is_finished"] else format_obstacles(queue.stats(stale=options.stale))
+    print_as_json_or_text(options, batch, lambda _: batches.format_batch_details(batch) + obstacles)
 
 
 def _open_job_batch_command(options: argparse.Namespace) -> None:

@@ -6,6 +6,7 @@ from typing import Final
 from glassraft.cli import exit_codes
 from glassraft.cli import options as args
 from glassraft.cli.format import schedules
+from glassraft.cli.format.jobs import format_obstacles
 from glassraft.cli.format.output import print_as_json_or_text
 from glassraft.cli.job_flags import add_job_flags, specified_job_options
 from glassraft.cli.options import CommandRegistry, parse_duration
@@ -71,13 +72,16 @@ def _add_schedule_command(options: argparse.Namespace) -> None:
 def _list_schedules_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         listed = queue.schedules.list(stale=args.allows_stale_reads(options))
-    print_as_json_or_text(options, listed, schedules.format_schedule_list)
+        stats = queue.stats(stale=args.allows_stale_reads(options))
+    obstacles = format_obstacles(stats, {schedule["queue"] for schedule in listed})
+    print_as_json_or_text(options, listed, lambda _: schedules.format_schedule_list(listed) + obstacles)
 
 
 def _show_schedule_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         schedule = queue.schedules.get(options.name, stale=options.stale)
-    print_as_json_or_text(options, schedule, schedules.format_schedule_details)
+        obstacles = format_obstacles(queue.stats(stale=options.stale), [schedule["job"].get("queue", "default")])
+    print_as_json_or_text(options, schedule, lambda _: schedules.format_schedule_details(schedule) + obstacles)
 
 
 def _drop_schedule_command(options: argparse.Namespace) -> None:
