@@ -59,7 +59,6 @@ JOB_IDS_IN_RANGE_SQL: Final = "SELECT id FROM jobs WHERE id > ? AND id < ? ORDER
 FILTERABLE_JOB_COLUMNS_SQL: Final = (
     "SELECT state, submitted_ms, size + coalesce(length(error), 0) FROM jobs WHERE id = ?"
 )
-JOB_HAS_TAG_SQL: Final = "SELECT 1 FROM tags WHERE tag = ? AND id = ?"
 
 
 class _BulkOperationProgress(NamedTuple):
