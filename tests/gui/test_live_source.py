@@ -195,10 +195,11 @@ def test_stop_event_written_after_port_closes_distinguishes_stop_from_kill(
     harness.server.stop(0.0)
     if stops:
         harness.poll_until(lambda model: len(reads) > 3)
-        assert harness.model.is_node_running(1)
+        assert harness.model.node_availability(1) not in ("stopped", "killed")
         with log.open("a") as file:
             file.write(json.dumps(script.write(1, "stop", reason="stopped by SIGINT")) + "\n")
-    harness.poll_until(lambda model: not model.is_node_running(1))
+    # A connection that is opened just as the port closes can fail without being refused. The next one is refused.
+    harness.poll_until(lambda model: model.node_availability(1) in ("stopped", "killed"))
     seen = "stopped" if stops else "killed"
     assert harness.model.node_availability(1) == seen
     assert [mark.kind for mark in harness.model.timelines[1].markers] == [seen]

@@ -340,8 +340,12 @@ def test_fault_response_is_reported_as_lost_message(node: FakeNode, connect: Con
     eventually(lambda: len(inputs) == 2)
     assert sorted(inputs.lost) == [("n1-1", "wrong_cluster"), ("n1-2", "wrong_cluster")]
     node.fault = None
-    send(peer, 3)
-    eventually(lambda: inputs.rounds == [3])
+
+    def is_answered() -> bool:
+        send(peer, 3)  # Messages are lost while the peer reconnects.
+        return set(inputs.rounds) == {3}
+
+    eventually(is_answered)
 
 
 Capture = pytest.CaptureFixture[str]
