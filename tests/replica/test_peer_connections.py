@@ -363,7 +363,7 @@ def test_rejection_by_peer_and_recovery_are_each_logged_once(
     send(peer, 4, LARGE_COMMAND)
     eventually(lambda: len(inputs) == 4)
     node.fault = None
-    send(peer, 5)
+    send(peer, 5, LARGE_COMMAND)  # A small message would be lost while the peer reconnects.
     eventually(lambda: inputs.rounds == [5])
     assert capfd.readouterr().err.splitlines() == [
         f"n2 at 127.0.0.1:{node.port} rejects this node's requests: for a reason",
