@@ -234,6 +234,7 @@ def test_every_write_is_covered_by_digest(queue: QueueDriver, monkeypatch: pytes
     heads = {sql.split("(")[0].split(" SET ")[0].split(" WHERE ")[0].strip() for sql in known}
     written = {sql.split("(")[0].split(" SET ")[0].split(" WHERE ")[0].strip() for sql in statements}
     derived = {"UPDATE applied", "REPLACE INTO counts", "DELETE FROM counts"}
+    derived |= {"REPLACE INTO task_counts", "DELETE FROM task_counts"}
     others = {sql for sql in written - heads - derived if not sql.startswith(("SELECT", "BEGIN", "COMMIT", "--"))}
     assert others == set()
 
