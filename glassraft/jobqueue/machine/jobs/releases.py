@@ -5,7 +5,7 @@ and its rate limits and its partition's turn are refunded. Responses have the fo
 """
 
 from collections.abc import Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.dispatch import queue_partition_selection, queues
@@ -25,17 +25,30 @@ from glassraft.jobqueue.states import CANCELLED, DEAD, READY, SCHEDULED
 MAX_RELEASES_BEFORE_JOB_DIES: Final = 1_000
 
 
+class _Item(NamedTuple):
+    """One job of a Release command. The command omits trailing flags that are false."""
+
+    job: str
+    token: int
+    delay_ms: int
+    reason: str
+    task_is_unknown: bool = False
+    cancels_itself: bool = False
+    never_started: bool = False
+    is_lost: bool = False
+
+
 def release_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     """Return claimed jobs to their queues without using up an attempt.
 
     Each item's response has the job's new state. A job that cancels itself is cancelled with its own reason.
     """
-    items = arguments["items"]
-    job_ids = [ids.parse_job_id(item[0]) for item in items]
+    items = [_Item(*item) for item in arguments["items"]]
+    job_ids = [ids.parse_job_id(item.job) for item in items]
     if store.is_version_at_least(STATE_MACHINE_V5):
         _refund_claims(store, items, job_ids)
     record_run_times(store, arguments)  # This overwrites the times of the claims, on which the refunds depend.
-    is_buffer_release = [item[6:] == [True] and store.is_version_at_least(STATE_MACHINE_V4) for item in items]
+    is_buffer_release = [item.never_started and store.is_version_at_least(STATE_MACHINE_V4) for item in items]
     if all(is_buffer_release) and len(set(job_ids)) == len(job_ids):
         return {"jobs": _release_from_buffer(store, items, job_ids)}
     responses = []
@@ -47,25 +60,23 @@ def release_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     return {"jobs": responses}
 
 
-def _refund_claims(store: Store, items: Sequence[Sequence[Any]], job_ids: Sequence[int]) -> None:
+def _refund_claims(store: Store, items: Sequence[_Item], job_ids: Sequence[int]) -> None:
     """Refund the rates of the jobs whose task was not called. Refund their turns too, unless the task was unknown."""
     jobs = store.find_jobs_by_ids(job_ids)
     unknown, unstarted = [], []
-    for job_id, (_, token, _, _, *flags) in zip(job_ids, items, strict=True):
-        if job_id in jobs and is_fencing_token_valid(store, jobs[job_id], token):
+    for job_id, item in zip(job_ids, items, strict=True):
+        if job_id in jobs and is_fencing_token_valid(store, jobs[job_id], item.token):
             job = jobs.pop(job_id)  # A repeated item has no effect.
-            task_is_unknown, _, never_started = (*flags, False, False, False)[:3]
-            if task_is_unknown:
+            if item.task_is_unknown:
                 unknown.append(job)
-            elif never_started:
+            elif item.never_started:
                 unstarted.append(job)
     queues.refund_job_starts(store, unknown + unstarted)
     queue_partition_selection.refund_turns(store, unstarted)
 
 
-def _release_item(store: Store, job: Job | None, item: Sequence[Any]) -> dict[str, Any]:
-    id_string, token, delay_ms, reason, *flags = item
-    task_is_unknown, cancels, never_started, is_lost = (*flags, False, False, False, False)[:4]
+def _release_item(store: Store, job: Job | None, item: _Item) -> dict[str, Any]:
+    id_string, token, delay_ms, reason, task_is_unknown, cancels, never_started, is_lost = item
     if job is None or not is_fencing_token_valid(store, job, token):
         return respond_to_stale_token(store, "released", id_string, job, token)
     if is_lost:
@@ -76,7 +87,7 @@ def _release_item(store: Store, job: Job | None, item: Sequence[Any]) -> dict[st
     return {"job": id_string, "ok": True, "state": state}
 
 
-def _release_from_buffer(store: Store, items: Sequence[Sequence[Any]], job_ids: Sequence[int]) -> list[dict[str, Any]]:
+def _release_from_buffer(store: Store, items: Sequence[_Item], job_ids: Sequence[int]) -> list[dict[str, Any]]:
     """Return distinct jobs that never started to their queues. They keep their counters and their last error."""
     responses = []
     groups: dict[tuple[str, int], list[Job]] = {}
