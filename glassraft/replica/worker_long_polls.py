@@ -18,8 +18,9 @@ from itertools import chain
 from typing import Final
 
 from glassraft.jobqueue.commands import commands
+from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE
 from glassraft.jobqueue.machine.dispatch.worker_task_matching import SupportedTasks
-from glassraft.jobqueue.machine.jobs.submit import DEFAULT_QUEUE, FAST_PATH_JOB_OPTIONS
+from glassraft.jobqueue.machine.jobs.submit import FAST_PATH_JOB_OPTIONS
 from glassraft.jobqueue.machine.state_machine import StateMachine
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V4
 from glassraft.replica.loop_inputs import (

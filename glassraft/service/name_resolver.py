@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.machine.jobs.submit import DEFAULT_QUEUE
+from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V4
 from glassraft.jobqueue.validators import check_name, normalise_name
 from glassraft.service.replica_access import QueueBackend

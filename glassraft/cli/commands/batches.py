@@ -32,15 +32,15 @@ def add_commands(commands: CommandRegistry) -> None:
 def _list_job_batches_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         listed = queue.list_batches(stale=args.allows_stale_reads(options))["batches"][:50]
-        is_finished = all(batch["is_finished"] for batch in listed)
-        obstacles = "" if is_finished else format_obstacles(queue.stats(stale=args.allows_stale_reads(options)))
+        is_plain = options.json or all(batch["is_finished"] for batch in listed)
+        obstacles = "" if is_plain else format_obstacles(queue.stats(stale=args.allows_stale_reads(options)))
     print_as_json_or_text(options, listed, lambda _: batches.format_batch_list(listed) + obstacles)
 
 
 def _show_job_batch_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         batch = queue.get_batch(options.name, stale=options.stale)
-        obstacles = "" if batch["is_finished"] else format_obstacles(queue.stats(stale=options.stale))
+        obstacles = "" if options.json or batch["is_finished"] else format_obstacles(queue.stats(stale=options.stale))
     print_as_json_or_text(options, batch, lambda _: batches.format_batch_details(batch) + obstacles)
 
 

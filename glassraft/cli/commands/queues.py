@@ -119,7 +119,7 @@ def _parse_limits(max_running: str | None, rate: str | None) -> dict[str, Any]:
 def _show_queue_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         details = queue.get_queue(options.name, options.start, stale=options.stale)
-        obstacles = format_obstacles(queue.stats(stale=options.stale), [details["queue"]])
+        obstacles = "" if options.json else format_obstacles(queue.stats(stale=options.stale), [details["queue"]])
     print_as_json_or_text(options, details, lambda _: queues.format_queue_details(details) + obstacles)
 
 

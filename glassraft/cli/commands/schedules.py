@@ -11,7 +11,7 @@ from glassraft.cli.format.output import print_as_json_or_text
 from glassraft.cli.job_flags import add_job_flags, specified_job_options
 from glassraft.cli.options import CommandRegistry, parse_duration
 from glassraft.cli.task_call_parsing import add_task_call_arguments, parse_task_call, warn_about_unknown_tasks
-from glassraft.jobqueue.commands.job_options import DEBOUNCE_POLICY, JOB_OPTIONS_BY_NAME
+from glassraft.jobqueue.commands.job_options import DEBOUNCE_POLICY, DEFAULT_QUEUE, JOB_OPTIONS_BY_NAME
 from glassraft.jobqueue.commands.schedule_options import MISSED_RUN_POLICIES, OVERLAPPING_RUN_POLICIES
 
 _JOB_OPTIONS: Final = ("queue", "priority", "start_within", "retention", "timeout", "max_attempts", "key")
@@ -72,15 +72,16 @@ def _add_schedule_command(options: argparse.Namespace) -> None:
 def _list_schedules_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         listed = queue.schedules.list(stale=args.allows_stale_reads(options))
-        stats = queue.stats(stale=args.allows_stale_reads(options))
-    obstacles = format_obstacles(stats, {schedule["queue"] for schedule in listed})
+        names, stale = {schedule["queue"] for schedule in listed}, args.allows_stale_reads(options)
+        obstacles = "" if options.json else format_obstacles(queue.stats(stale=stale), names)
     print_as_json_or_text(options, listed, lambda _: schedules.format_schedule_list(listed) + obstacles)
 
 
 def _show_schedule_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         schedule = queue.schedules.get(options.name, stale=options.stale)
-        obstacles = format_obstacles(queue.stats(stale=options.stale), [schedule["job"].get("queue", "default")])
+        name = schedule["job"].get("queue", DEFAULT_QUEUE)
+        obstacles = "" if options.json else format_obstacles(queue.stats(stale=options.stale), [name])
     print_as_json_or_text(options, schedule, lambda _: schedules.format_schedule_details(schedule) + obstacles)
 
 

@@ -76,6 +76,8 @@ def _check_backoff(value: Any) -> dict[str, Any]:
     return {key: _BACKOFF_VALIDATORS[key](part) for key, part in value.items()}
 
 
+DEFAULT_QUEUE: Final = "default"
+
 DEBOUNCE_POLICY: Final = "debounce"
 DUPLICATE_JOB_POLICIES: Final = ("return", "replace", "refuse", DEBOUNCE_POLICY)
 FAILED_DEPENDENCY_POLICIES: Final = ("cancel", "run")

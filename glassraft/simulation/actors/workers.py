@@ -16,8 +16,8 @@ from random import Random
 from typing import TYPE_CHECKING, Any
 
 from glassraft.jobqueue.commands import commands
+from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE
 from glassraft.jobqueue.machine.dispatch.worker_task_matching import SupportedTasks
-from glassraft.jobqueue.machine.jobs.submit import DEFAULT_QUEUE
 from glassraft.replica.loop_inputs import CommandApplied, CommandRequest, Completion, JobClaimRequest
 from glassraft.simulation.actors.clients import Session
 from glassraft.simulation.actors.retrying_client_call import CallOutcome, ClientCall

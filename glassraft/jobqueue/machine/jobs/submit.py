@@ -10,7 +10,7 @@ from typing import Any, Final, TypeAlias
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import canonical
-from glassraft.jobqueue.commands.job_options import is_debounced
+from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE, is_debounced
 from glassraft.jobqueue.machine.jobs import debounce, unique_keys
 from glassraft.jobqueue.machine.jobs.edit_queued_job import JobChanges, apply_changes, change_deadline
 from glassraft.jobqueue.machine.rejections import reject_command
@@ -21,7 +21,6 @@ from glassraft.jobqueue.machine.workflows.dependencies import DependencyLookup, 
 from glassraft.jobqueue.payload_checksums import arguments_checksum
 from glassraft.jobqueue.states import READY, SCHEDULED, STATE_OF_NONEXISTENT_JOB, WAITING, check_transition
 
-DEFAULT_QUEUE: Final = "default"
 DEFAULT_MAX_ATTEMPTS: Final = 10
 """Default limit on a job's attempts. With the default backoff, operators have about 2.5 hours to fix a fault."""
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.machine.jobs.submit import DEFAULT_QUEUE
+from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE
 from glassraft.replica.loop_inputs import (
     CommandApplied,
     CommandRequest,

@@ -11,7 +11,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.machine.jobs.submit import DEFAULT_QUEUE
+from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE
 from glassraft.raft.configuration import Configuration, encode_configuration
 from glassraft.raft.messages import (
     AppendEntries,

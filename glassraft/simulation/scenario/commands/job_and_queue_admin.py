@@ -6,7 +6,7 @@ A job is identified by its task name. If several jobs have that name, the newest
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.jobqueue.commands import commands, schedule_options
-from glassraft.jobqueue.machine.jobs.submit import DEFAULT_QUEUE
+from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE
 from glassraft.simulation.scenario.commands.clients import find_job_id, send_command_without_session
 from glassraft.simulation.scenario.syntax import (
     ScenarioError,
