@@ -24,11 +24,11 @@ from glassraft.lab.runs.rules import Violation
 from glassraft.lab.runs.shrinking import Outcome, Shrinker, remove_items, replay, run_until_problem
 from glassraft.lab.runs.simulation import Simulation
 from glassraft.lab.runs.trace_text import format_end_of_run, format_shrunk_run
-from glassraft.lab.verdict import LOAD_CHECK, STAGES, UNFINISHED_CHECK, CheckKind, Failure
+from glassraft.lab.verdict import ALL_STAGES, LOAD_CHECK, UNFINISHED_CHECK, CheckKind, Failure
 from glassraft.util.suggested_commands import format_command
 
 SCENARIOS: Final = {each.id: each for each in (*scenarios.SCENARIOS, *budget_scenarios.SCENARIOS)}
-STAGES_WITH_SEEDS: Final = tuple(stage for stage in STAGES if stage != "budget")
+STAGES_WITH_SEEDS: Final = tuple(stage for stage in ALL_STAGES if stage != "budget")
 
 HANDLER_RULE: Final = "A handler returns without an error, and uses the types of the interface."
 LOAD_RULE: Final = "The file can be loaded, and defines `class Raft(Node)`."
@@ -53,8 +53,8 @@ class Check(NamedTuple):
 
 def list_checks(stage: str, seeds: Sequence[int]) -> list[Check]:
     """Return the checks of a stage in the order in which they run. Raises `BadArgument` for an unknown stage."""
-    if stage not in STAGES:
-        raise BadArgument(f"there is no stage {stage!r}; the stages are {', '.join(STAGES)}")
+    if stage not in ALL_STAGES:
+        raise BadArgument(f"there is no stage {stage!r}; the stages are {', '.join(ALL_STAGES)}")
     return [
         *(Check(check.id, "handler") for check in HANDLER_CHECKS if check.stage == stage),
         *(Check(id, "scenario") for id in SCENARIOS if id.startswith(f"{stage}/")),
@@ -67,7 +67,7 @@ def find_check(id: str) -> Check:
     match = re.fullmatch(r"([a-z]+)/seed-(0|-?[1-9][0-9]{0,99})", id)
     if match and match[1] in STAGES_WITH_SEEDS:
         return Check(id, "seed")
-    known = {check.id: check for stage in STAGES for check in list_checks(stage, ())}
+    known = {check.id: check for stage in ALL_STAGES for check in list_checks(stage, ())}
     if id in known:
         return known[id]
     similar = [each for each in known if each.endswith(f"/{id}")] or difflib.get_close_matches(id, known, n=1)

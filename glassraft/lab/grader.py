@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import Final
 
 from glassraft.lab.checks import Check, find_check, list_checks, run_check
-from glassraft.lab.loading import Submission
+from glassraft.lab.loading import Submission, default_stages
 from glassraft.lab.runs.event_files import write_event_files
-from glassraft.lab.verdict import STAGES, CheckResult, Failure, Progress, Report, StageResult
+from glassraft.lab.verdict import ALL_STAGES, CheckResult, Failure, Progress, Report, StageResult
 
 DEFAULT_SEEDS: Final = range(200)
 
@@ -25,7 +25,7 @@ Plan = Mapping[str, Sequence[Check]]
 
 def grade(
     submission: Submission,
-    stages: Sequence[str] = STAGES,
+    stages: Sequence[str] | None = None,
     seeds: Sequence[int] = DEFAULT_SEEDS,
     *,
     checks: Sequence[str] = (),
@@ -37,7 +37,7 @@ def grade(
 
     Args:
         submission: The student's file.
-        stages: The stages to grade.
+        stages: The stages to grade, or None for those that `default_stages` returns.
         seeds: The random seeds of each stage.
         checks: The IDs of the checks to run instead of whole stages.
         keep_going: Whether the stages after a failed one are graded too.
@@ -45,7 +45,7 @@ def grade(
     Raises:
         BadArgument: A stage or a check does not exist.
     """
-    plan = make_plan(stages, seeds, checks)
+    plan = make_plan(default_stages(submission.source) if stages is None else stages, seeds, checks)
     return follow_plan(str(submission.path), plan, lambda check: run_check(submission, check)[0], keep_going=keep_going)
 
 
@@ -66,7 +66,7 @@ def make_plan(stages: Sequence[str], seeds: Sequence[int], check_ids: Sequence[s
         checks = [find_check(id) for id in dict.fromkeys(check_ids)]
     else:
         checks = [check for stage in dict.fromkeys(stages) for check in list_checks(stage, seeds)]
-    return {stage: own for stage in STAGES if (own := [check for check in checks if check.stage == stage])}
+    return {stage: own for stage in ALL_STAGES if (own := [check for check in checks if check.stage == stage])}
 
 
 def abandon_plan(filename: str, plan: Plan, finished: Sequence[StageResult], failure: Failure) -> Report:

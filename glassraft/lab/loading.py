@@ -12,12 +12,12 @@ from types import CodeType
 
 from glassraft.lab.errors import StudentError
 from glassraft.lab.interface import STATE_ATTRIBUTES, Node
+from glassraft.lab.snapshot_interface import SnapshotNode
 from glassraft.lab.student_module import StudentModule, add_step_counting
+from glassraft.lab.verdict import ALL_STAGES, STAGES
 
 REFERENCE_PATH = Path(__file__).with_name("reference.py")
-
-HANDLER_NAMES = tuple(name for name in vars(Node) if name.startswith("on_"))
-PROVIDED_METHOD_NAMES = ("send", "reset_election_timer", "persist", "apply")
+SNAPSHOT_REFERENCE_PATH = REFERENCE_PATH.with_name("reference_snapshots.py")
 
 REASON_BY_UNAVAILABLE_MODULE = {
     **dict.fromkeys(("random", "secrets", "uuid"), "reset_election_timer() already chooses a random timeout"),
@@ -38,6 +38,10 @@ class Submission:
     code: CodeType = field(repr=False)
     on_step: Callable[[], None] = field(default=lambda: None, repr=False, compare=False)
     """Called before each handler in a check, so that a watchdog can tell a slow run from a stuck one."""
+
+    @property
+    def has_snapshots(self) -> bool:
+        return issubclass(self.raft_class, SnapshotNode)
 
 
 def load_file(path: str | os.PathLike[str], *, on_print: Callable[[str], None] | None = None) -> Submission:
@@ -98,6 +102,21 @@ def calls_persist(submission: Submission) -> bool:
     return any(isinstance(node, ast.Attribute) and node.attr == "persist" for node in nodes)
 
 
+def default_stages(source: str) -> tuple[str, ...]:
+    """Return the stages to grade if none is requested. They include snapshots if a class derives from `SnapshotNode`.
+
+    This does not run the file, so the process that plans the grading can call it.
+    """
+    try:
+        classes = [
+            node for node in ast.walk(ast.parse(source.removeprefix("\ufeff"))) if isinstance(node, ast.ClassDef)
+        ]
+        bases = {ast.unparse(base).rpartition(".")[2] for each in classes for base in each.bases}
+    except (SyntaxError, ValueError, RecursionError, MemoryError):  # `load_source` reports these.
+        return STAGES
+    return ALL_STAGES if SnapshotNode.__name__ in bases - {each.name for each in classes} else STAGES
+
+
 def definition_line(function: object, filename: str) -> int | None:
     """Return the line at which a function or method is defined, or None if that is not in the given file."""
     code = getattr(function, "__code__", None)
@@ -136,9 +155,12 @@ def _find_misspelt_attributes(raft_class: type[Node], tree: ast.Module) -> Itera
 
 
 def _find_method_problems(raft_class: type[Node], tree: ast.Module) -> Iterator[tuple[str, object]]:
-    for name in ("__init__", *PROVIDED_METHOD_NAMES, *HANDLER_NAMES):
+    base = SnapshotNode if issubclass(raft_class, SnapshotNode) else Node
+    method_names = [name for name in dir(base) if not name.startswith("_")]
+    handler_names = [name for name in method_names if name.startswith("on_")]
+    for name in ("__init__", *method_names):
         method = getattr(raft_class, name)
-        parameters = list(inspect.signature(getattr(Node, name)).parameters)
+        parameters = list(inspect.signature(getattr(base, name)).parameters)
         if inspect.iscoroutinefunction(method) or inspect.isgeneratorfunction(method):
             yield f"{name} must be an ordinary method, without `async` or `yield`.", method
         elif _accepts_arguments(method, len(parameters)):
@@ -146,15 +168,15 @@ def _find_method_problems(raft_class: type[Node], tree: ast.Module) -> Iterator[
         elif name == "__init__":
             culprit = "@dataclass from Raft" if is_dataclass(raft_class) else "__init__"
             yield f"Remove {culprit}, and initialise your own attributes in on_start(self).", method
-        elif name in PROVIDED_METHOD_NAMES:
-            yield f"Your {name} hides the method of that name that Node provides. Rename yours.", method
+        elif name not in handler_names:
+            yield f"Your {name} hides the method of that name that {base.__name__} provides. Rename yours.", method
         else:
             yield f"The handler must be defined as {name}({', '.join(parameters)}).", method
 
-    missing = [name for name in HANDLER_NAMES if getattr(raft_class, name) is getattr(Node, name)]
+    missing = [name for name in handler_names if getattr(raft_class, name) is getattr(base, name)]
     used = {node.attr for node in ast.walk(tree) if isinstance(node, ast.Attribute)}
     for name, method in vars(raft_class).items():
-        if name.startswith("on") and name not in HANDLER_NAMES and name not in used:
+        if name.startswith("on") and name not in handler_names and name not in used:
             for intended in difflib.get_close_matches(name.lower(), missing, n=1, cutoff=0.8):
                 yield f"{name} is never called. Did you mean {intended}?", method
 

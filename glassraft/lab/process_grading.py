@@ -32,7 +32,7 @@ from glassraft.lab.checks import (
 )
 from glassraft.lab.errors import StudentError
 from glassraft.lab.grader import DEFAULT_SEEDS, WATCHDOG_S, Plan, Update, abandon_plan, follow_plan, make_plan
-from glassraft.lab.loading import read_source
+from glassraft.lab.loading import default_stages, read_source
 from glassraft.lab.verdict import LOAD_CHECK, STAGES, Failure, Report, failure_from_json
 
 DEFAULT_MEMORY_LIMIT: Final = 1 << 30
@@ -46,7 +46,7 @@ _CHILD_PROGRAM: Final = "import sys; sys.path.insert(0, sys.argv[1]); import gla
 
 def grade_file(
     path: str | os.PathLike[str],
-    stages: Sequence[str] = STAGES,
+    stages: Sequence[str] | None = None,
     seeds: Sequence[int] = DEFAULT_SEEDS,
     *,
     checks: Sequence[str] = (),
@@ -63,7 +63,7 @@ def grade_file(
 
     Args:
         path: The student's file.
-        stages: The stages to grade.
+        stages: The stages to grade, or None for those that `default_stages` returns.
         seeds: The random seeds of each stage.
         checks: The IDs of the checks to run instead of whole stages.
         keep_going: Whether the stages after a failed one are graded too.
@@ -79,11 +79,13 @@ def grade_file(
     Raises:
         BadArgument: A stage or a check does not exist.
     """
-    filename, plan = os.fspath(path), make_plan(stages, seeds, checks)
+    filename = os.fspath(path)
     try:
         source = read_source(os.path.join(scratch_directory or "", filename))
     except StudentError as error:
+        plan = make_plan(stages or STAGES, seeds, checks)
         return _report_load_failure(filename, plan, explain_error(LOAD_CHECK, error), on_update)
+    plan = make_plan(default_stages(source) if stages is None else stages, seeds, checks)
     with _ChildPool(filename, source, jobs, time_limit_s, memory_limit, watchdog_s, scratch_directory, stop) as pool:
         if failure := pool.result(LOAD_CHECK):
             return _report_load_failure(filename, plan, failure, on_update)

@@ -4,11 +4,9 @@ It has no network, timer or disk. `StudentNode.call` runs one handler and return
 handler tests inspect and the adapter carries out.
 """
 
-import sys
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
-from types import FrameType
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from glassraft.lab.errors import StudentError
 from glassraft.lab.interface import (
@@ -20,7 +18,9 @@ from glassraft.lab.interface import (
     RequestVote,
     RequestVoteReply,
 )
+from glassraft.lab.line_recorder import LineRecorder
 from glassraft.lab.loading import Submission, definition_line
+from glassraft.lab.snapshot_interface import NO_SNAPSHOT, InstallSnapshot, InstallSnapshotReply, Log, Request, Snapshot
 from glassraft.lab.student_module import MAX_STEPS, StudentModule
 from glassraft.lab.type_checks import (
     describe,
@@ -30,8 +30,6 @@ from glassraft.lab.type_checks import (
     find_state_problem,
     find_vote_problem,
 )
-
-R = TypeVar("R")
 
 PLACEHOLDER = Entry(term=0, command=None)
 
@@ -44,18 +42,20 @@ ENTRIES_COMPARED_PER_STEP = 1_000
 MAX_REQUESTS = 1_000
 """The requests that one call of a handler may send, in addition to one per log entry and peer."""
 
-MAX_LINES_PER_CALL = 5_000
-"""The executed lines after which recording stops, so that an endless loop soon reaches its step limit."""
-
-REPLY_TYPE_BY_HANDLER = {"on_request_vote": RequestVoteReply, "on_append_entries": AppendEntriesReply}
+REPLY_TYPE_BY_HANDLER = {
+    "on_request_vote": RequestVoteReply,
+    "on_append_entries": AppendEntriesReply,
+    "on_install_snapshot": InstallSnapshotReply,
+}
 
 
 class SavedState(NamedTuple):
-    """The state that survives a crash. Like `Node.log`, `log` begins with the placeholder."""
+    """The state that survives a crash. `log` has a placeholder, and then the entries that follow the snapshot."""
 
     current_term: int = 0
     voted_for: int | None = None
     log: Sequence[Entry] = (PLACEHOLDER,)
+    snapshot: Snapshot = NO_SNAPSHOT
 
 
 NOTHING_SAVED = SavedState()
@@ -67,11 +67,18 @@ def common_prefix_length(first: Sequence[object], second: Sequence[object]) -> i
     return next((index for index in range(shared) if first[index] != second[index]), shared)
 
 
+def with_snapshot(log: Log, snapshot: Snapshot) -> Log:
+    """Return a log that has this snapshot, and the later entries of `log` if the snapshot is a prefix of it."""
+    index = snapshot.last_included_index
+    is_prefix = log.snapshot.last_included_index <= index < len(log) and log[index].term == snapshot.last_included_term
+    return Log(snapshot, log[index + 1 :] if is_prefix else ())
+
+
 class SentRequest(NamedTuple):
     """A call of `send`, and its line. The entries of an AppendEntries are a tuple, copied during that call."""
 
     peer: int
-    request: RequestVote | AppendEntries
+    request: Request
     line: int | None
 
 
@@ -80,14 +87,15 @@ class CallResult:
     """The effects of one call of a handler, apart from changed attributes."""
 
     reply: Any = None
-    """The reply of `on_request_vote` or `on_append_entries`, and None for the other handlers."""
+    """The reply of a handler that received a request, and None for the other handlers."""
     sent: list[SentRequest] = field(default_factory=list)
     timer_resets: int = 0
-    applied: list[Entry] = field(default_factory=list)
+    applied: list[Entry | Snapshot] = field(default_factory=list)
+    """The arguments of `apply` and `restore`, in order."""
     persisted: bool = False
     """Whether the handler called `persist`. `StudentNode.saved_state` has what was saved."""
     log_changed_from: int | None = None
-    """An index before which the log is unchanged, or None if all of it is."""
+    """An index before which the log is unchanged, or None if all of it is. `with_snapshot` is not a change."""
     saved_log_changed_from: int | None = None
     """The same for the saved log."""
 
@@ -130,11 +138,14 @@ class StudentNode:
         self.peers = tuple(peers)
         self.lines: dict[str, int] = {}
         self.saved_term, self.saved_vote = saved_state.current_term, saved_state.voted_for
-        self.saved_log = list(saved_state.log)
-        self.log = list(saved_state.log)
+        self.saved_log = Log(saved_state.snapshot, saved_state.log[1:])
+        self.log = Log(saved_state.snapshot, saved_state.log[1:])
         """A checked copy of the student's log, as of the last call."""
         self.first_unsaved_index = len(self.log)
         """An index before which the log and the saved log are the same."""
+        self._has_snapshots = submission.has_snapshots
+        self._given_snapshot = saved_state.snapshot
+        """The snapshot that the current handler received, or else that of the log."""
         self._members = (id, *peers)
         self._persist_automatically = persist_automatically
         self._handler_name = "__init__"
@@ -148,18 +159,21 @@ class StudentNode:
         raft: Node = self._module.globals["Raft"](self.id, self.peers, self)
         if not all(hasattr(raft, name) for name in ("_environment", *STATE_ATTRIBUTES)):
             self._module.stop("Remove __init__, and initialise your own attributes in on_start(self).")
-        raft.current_term, raft.voted_for, raft.log = self.saved_term, self.saved_vote, list(self.log)
+        raft.current_term, raft.voted_for, raft.log = self.saved_term, self.saved_vote, self._log_for_student()
         return raft
+
+    def _log_for_student(self) -> Any:
+        return with_snapshot(self.log, self.log.snapshot) if self._has_snapshots else self.log[:]
 
     @property
     def saved_state(self) -> SavedState:
         """The state with which the node would restart."""
-        return SavedState(self.saved_term, self.saved_vote, tuple(self.saved_log))
+        return SavedState(self.saved_term, self.saved_vote, tuple(self.saved_log.retained), self.saved_log.snapshot)
 
     @property
     def request_limit(self) -> int:
         """The number of requests beyond which a node is considered to flood the network."""
-        return MAX_REQUESTS + len(self.log) * len(self.peers)
+        return MAX_REQUESTS + len(self.log.retained) * len(self.peers)
 
     def call(self, handler_name: str, *args: object) -> CallResult:
         """Call a handler, such as "on_request_vote", and return what it did.
@@ -169,12 +183,17 @@ class StudentNode:
         """
         self._handler_name = handler_name
         self._result = CallResult()
-        entry_count = len(self.log)
+        self._given_snapshot = self.log.snapshot
+        entry_count = len(self.log.retained)
         arguments = list(args)
         for position, argument in enumerate(args):
             if isinstance(argument, AppendEntries):  # The handler gets its own list, which it may keep or change.
                 arguments[position] = argument._replace(entries=list(argument.entries))
                 entry_count += len(argument.entries)
+            elif isinstance(argument, Snapshot):
+                self._given_snapshot = argument
+            elif isinstance(argument, InstallSnapshot) and position == 0:
+                self._given_snapshot = argument.snapshot
         problem = self._module.run(
             self._call_and_check, arguments, max_steps=MAX_STEPS + EXTRA_STEPS_PER_ENTRY * entry_count
         )
@@ -185,9 +204,10 @@ class StudentNode:
             self._save()
         return self._result
 
-    def replace_log(self, log: Sequence[Entry]) -> None:
+    def replace_log(self, log: Log) -> None:
         """Set both the student's log and the saved log, without reporting a change."""
-        self.raft.log, self.log, self.saved_log = list(log), list(log), list(log)
+        self.log, self.saved_log = with_snapshot(log, log.snapshot), with_snapshot(log, log.snapshot)
+        self.raft.log = self._log_for_student()
         self.first_unsaved_index = len(log)
 
     def error(self, message: str, subject: str) -> StudentError:
@@ -228,9 +248,24 @@ class StudentNode:
 
     def _copy_log(self) -> str | None:
         """Bring `self.log` up to date with the student's log, or return what is wrong with that."""
-        log, copy = self.raft.log, self.log
-        if not isinstance(log, list):
-            return f"self.log must be a list, but it is {describe(log)}."
+        log: object = self.raft.log
+        if not self._has_snapshots:
+            if not isinstance(log, list):
+                return f"self.log must be a list, but it is {describe(log)}."
+            return self._copy_entries(log)
+        if not isinstance(log, Log):
+            return (
+                f"self.log must be a Log, but it is {describe(log)}. Change it in place, as in `del self.log[index:]`, "
+                "or assign Log(snapshot, entries)."
+            )
+        if log.snapshot != self.log.snapshot:
+            if log.snapshot != self._given_snapshot:
+                return "The snapshot of self.log can only be replaced with the one that the handler received."
+            self.log = with_snapshot(self.log, self._given_snapshot)
+        return self._copy_entries(log.retained)
+
+    def _copy_entries(self, log: list[Entry]) -> str | None:
+        copy = self.log.retained
         # Usually entries were only appended. Comparing lists of identical objects takes about a nanosecond each.
         first = len(copy)
         copy += log[first:]
@@ -239,15 +274,23 @@ class StudentNode:
             copy[first:] = log[first:]
         elif first == len(log):
             return None
+        offset, term, _ = self.log.snapshot
         if first == 0:
-            return "self.log[0] must remain the placeholder Entry(term=0, command=None). Real entries start at index 1."
+            return (
+                f"self.log[{offset}] must remain the placeholder {Entry(term, None)}. "
+                f"Real entries start at index {offset + 1}."
+            )
+        first += offset
         self.first_unsaved_index = min(self.first_unsaved_index, first)
         self._result.log_changed_from = min(self._result.log_changed_from or first, first)
-        return find_entries_problem("self.log", log, first)
+        return find_entries_problem("self.log", self.log, first)
 
     def _save(self) -> None:
         self.saved_term, self.saved_vote = self.raft.current_term, self.raft.voted_for
-        first = self.first_unsaved_index
+        first, snapshot = self.first_unsaved_index, self.log.snapshot
+        if self.saved_log.snapshot is not snapshot:
+            self.saved_log = with_snapshot(self.saved_log, snapshot)
+            first = snapshot.last_included_index + common_prefix_length(self.saved_log.retained, self.log.retained)
         if first < max(len(self.log), len(self.saved_log)):
             self.saved_log[first:] = self.log[first:]
             self._result.saved_log_changed_from = min(self._result.saved_log_changed_from or first, first)
@@ -261,11 +304,14 @@ class StudentNode:
 
     # The `Environment` behind the methods of `Node`. Only the student's code calls these.
 
-    def send(self, peer: int, request: RequestVote | AppendEntries) -> None:
+    def send(self, peer: int, request: Request) -> None:
         stop = self._module.stop
         if type(peer) is not int or peer not in self.peers:
             stop(f"The first argument of send() must be one of self.peers, {self.peers}, but it is {describe(peer)}.")
-        if not isinstance(request, RequestVote | AppendEntries):
+        if isinstance(request, InstallSnapshot):
+            if not isinstance(self.raft.log, Log) or request.snapshot != self.raft.log.snapshot:
+                stop("InstallSnapshot must carry self.log.snapshot, and needs `class Raft(SnapshotNode)`.")
+        elif not isinstance(request, RequestVote | AppendEntries):
             stop(
                 f"send() takes a RequestVote or an AppendEntries, but it was given {describe(request)}. "
                 "To send a reply, return it from the handler."
@@ -291,7 +337,7 @@ class StudentNode:
             or find_vote_problem(self.raft.voted_for, self._members)
         ):
             self._module.stop(problem)
-        self._module.add_steps(len(self.log) // ENTRIES_COMPARED_PER_STEP)
+        self._module.add_steps(len(self.log.retained) // ENTRIES_COMPARED_PER_STEP)
         self._record_line("persist")
         self._result.persisted = True
         self._save()
@@ -302,6 +348,12 @@ class StudentNode:
         self._record_line("apply")
         self._result.applied.append(entry)
 
+    def restore(self, snapshot: Snapshot) -> None:
+        if not isinstance(snapshot, Snapshot) or snapshot not in (self.log.snapshot, self._given_snapshot):
+            self._module.stop("restore() takes self.log.snapshot, or the snapshot that the handler received.")
+        self._record_line("restore")
+        self._result.applied.append(snapshot)
+
 
 def replay_election(student: StudentNode, voters: Iterable[int]) -> dict[int, RequestVote]:
     """Take a follower through the election of its current term, and return the requests that it sent, by peer.
@@ -310,7 +362,7 @@ def replay_election(student: StudentNode, voters: Iterable[int]) -> dict[int, Re
     because a solution initialises attributes of its own during an election. Everything else that the handlers send or
     append is discarded.
     """
-    raft, log = student.raft, list(student.log)
+    raft, log = student.raft, with_snapshot(student.log, student.log.snapshot)
     raft.current_term -= 1
     sent = student.call("on_election_timeout").sent
     requests = {peer: request for peer, request, _ in sent if isinstance(request, RequestVote)}
@@ -319,62 +371,3 @@ def replay_election(student: StudentNode, voters: Iterable[int]) -> dict[int, Re
             student.call("on_request_vote_reply", peer, requests[peer], RequestVoteReply(raft.current_term, True))
     student.replace_log(log)
     return requests
-
-
-class LineRecorder:
-    """A tracer that finds the line of a student's code that last changed each attribute, to explain a failure.
-
-    It stores these lines in `lines`, with the line at which the handler returned under the key "return". The attributes
-    are compared after every line, which is slow, so only the replay of a failure uses this.
-    """
-
-    def __init__(self, raft: Node, student_globals: dict[str, Any], lines: dict[str, int]) -> None:
-        self._raft = raft
-        self._globals = student_globals
-        self._lines = lines
-        self.callers: dict[str, list[tuple[int, str]]] = {}
-        """The line and function of each call that led to the last change of an attribute, innermost first."""
-        self._values: dict[str, object] = {}
-        self._lines_left = 0
-        self._line = 0
-        """The line that is being executed."""
-
-    def run(self, handler: Callable[..., R], *args: object) -> R:
-        """Call a handler and record its changes."""
-        self._values = {name: _copy(vars(self._raft).get(name)) for name in STATE_ATTRIBUTES}
-        self._lines_left = MAX_LINES_PER_CALL
-        previous_tracer = sys.gettrace()
-        sys.settrace(self._trace)
-        try:
-            return handler(*args)
-        finally:
-            sys.settrace(previous_tracer)
-
-    def _trace(self, frame: FrameType, event: str, argument: object) -> Any:
-        if frame.f_globals is not self._globals or self._lines_left <= 0:
-            return None
-        for name, known in self._values.items():
-            value = vars(self._raft).get(name)
-            if type(value) is not type(known) or value != known:
-                self._values[name] = _copy(value)
-                self._lines[name] = self._line
-                self.callers[name] = self._list_calls(frame)[2 if event == "call" else 1 :]
-        if event == "line":
-            self._line = frame.f_lineno
-            self._lines_left -= 1
-        elif event == "return":
-            self._lines["return"] = frame.f_lineno
-            if frame.f_back is not None and frame.f_back.f_globals is self._globals:
-                self._line = frame.f_back.f_lineno  # The caller may assign the result to an attribute.
-        return self._trace
-
-    def _list_calls(self, frame: FrameType | None) -> list[tuple[int, str]]:
-        calls = []
-        while frame is not None and frame.f_globals is self._globals:
-            calls.append((frame.f_lineno, frame.f_code.co_name))
-            frame = frame.f_back
-        return calls
-
-
-def _copy(value: object) -> object:
-    return value.copy() if isinstance(value, list | dict) else value

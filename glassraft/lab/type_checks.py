@@ -7,13 +7,14 @@ import reprlib
 from collections.abc import Sequence
 from typing import Final
 
-from glassraft.lab.interface import AppendEntries, AppendEntriesReply, Entry, Node, RequestVote, RequestVoteReply
+from glassraft.lab.interface import AppendEntriesReply, Entry, Node, RequestVoteReply
+from glassraft.lab.snapshot_interface import InstallSnapshotReply, Request
 
 MAX_NUMBER = 2**31 - 1
 ROLES: Final = ("follower", "candidate", "leader")
 _BOOLEAN_FIELDS = ("vote_granted", "success")
 
-Message = RequestVote | RequestVoteReply | AppendEntries | AppendEntriesReply
+Message = Request | RequestVoteReply | AppendEntriesReply | InstallSnapshotReply
 
 
 def describe(value: object) -> str:
@@ -54,6 +55,8 @@ def find_message_problem(message: Message, sender: int) -> str | None:
                 return f"AppendEntries.entries must be a list of entries, but it is {describe(value)}."
             if problem := find_entries_problem("AppendEntries.entries", value):
                 return problem
+        elif field == "snapshot":
+            continue  # `StudentNode` compares it with the node's own.
         elif type(value) is not int or not 0 <= value <= MAX_NUMBER:
             return find_number_problem(f"{type(message).__name__}.{field}", value)
         elif field in ("candidate_id", "leader_id") and value != sender:

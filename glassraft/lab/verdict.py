@@ -7,7 +7,12 @@ from dataclasses import asdict, dataclass
 from typing import Any, Final, Literal
 
 STAGES: Final = ("elections", "replication", "persistence", "safety", "budget")
-"""The stages of the lab, in the order in which they are solved and graded."""
+"""The stages that every solution takes, in the order in which they are solved and graded."""
+
+SNAPSHOT_STAGE: Final = "snapshots"
+"""The optional stage. It is graded only if the file implements it, or if it is requested."""
+
+ALL_STAGES: Final = (*STAGES, SNAPSHOT_STAGE)
 
 CheckKind = Literal["file", "handler", "scenario", "seed"]
 StageStatus = Literal["passed", "failed", "unfinished", "skipped"]

@@ -13,7 +13,7 @@ from glassraft.lab.grader import Update
 from glassraft.lab.handler_checks import CHECKS as HANDLER_CHECKS
 from glassraft.lab.process_grading import grade_file
 from glassraft.lab.report_text import format_failure, format_stage
-from glassraft.lab.verdict import LOAD_CHECK, STAGES, Progress, Report
+from glassraft.lab.verdict import ALL_STAGES, LOAD_CHECK, Progress, Report
 from glassraft.util import progress_bar
 from glassraft.util.suggested_commands import format_command
 
@@ -27,7 +27,9 @@ def add_command(subparsers: Any) -> None:
     )
     parser.add_argument("file", metavar="FILE", nargs="?", help="your Raft, such as my_raft.py")
     selection = parser.add_mutually_exclusive_group()
-    selection.add_argument("--stage", action="append", choices=STAGES, help="grade only this stage; may be repeated")
+    selection.add_argument(
+        "--stage", action="append", choices=ALL_STAGES, help="grade only this stage; may be repeated"
+    )
     selection.add_argument(
         "--check", action="append", metavar="ID", help="run only this check, and show what your code printed"
     )
@@ -39,9 +41,8 @@ def add_command(subparsers: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    stages = options.stage or STAGES
     if options.list:
-        _print_checks(stages)
+        _print_checks(options.stage or ALL_STAGES)
         return 0
     if options.file is None:
         raise BadArgument(f"name the file to test: {format_command('lab test', 'my_raft.py')}")
@@ -61,7 +62,7 @@ def run(options: argparse.Namespace) -> int:
 
         report = grade_file(
             options.file,
-            stages,
+            options.stage,
             seeds_from_options(options),
             checks=options.check or (),
             keep_going=options.keep_going,

@@ -7,7 +7,7 @@ from functools import partial
 from glassraft.lab.handler_checks.node_under_test import ExpectationFailed, NodeUnderTest, Rule
 from glassraft.lab.loading import Submission
 from glassraft.lab.student_node import StudentNode
-from glassraft.lab.verdict import STAGES, Failure
+from glassraft.lab.verdict import ALL_STAGES, Failure
 
 Steps = Callable[[NodeUnderTest], None]
 
@@ -31,7 +31,7 @@ class HandlerCheck:
         Raises:
             StudentError: The student's code failed. Unless that was in `on_start`, it is a `TracedStudentError`.
         """
-        persist_automatically = STAGES.index(self.stage) < STAGES.index("persistence")
+        persist_automatically = ALL_STAGES.index(self.stage) < ALL_STAGES.index("persistence")
         start = partial(create_node, submission, persist_automatically=persist_automatically, record_lines=True)
         try:
             self.steps(NodeUnderTest(start, self.cluster_size))

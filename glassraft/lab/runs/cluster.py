@@ -14,7 +14,7 @@ from glassraft.lab.runs.election_checks import ElectionChecks
 from glassraft.lab.runs.history import Call, Crash, History, ObservedNode, last_position
 from glassraft.lab.runs.log_checks import LogChecks
 from glassraft.lab.student_node import NOTHING_SAVED
-from glassraft.lab.verdict import STAGES
+from glassraft.lab.verdict import ALL_STAGES
 
 StepKind = Literal["timeout", "heartbeat", "command", "deliver", "crash", "restart"]
 
@@ -72,7 +72,7 @@ class Cluster:
         self.stage = stage
         self.ids = tuple(range(1, size + 1))
         self.has_logs, self.has_restarts, self.has_safety = (
-            STAGES.index(stage) >= STAGES.index(name) for name in ("replication", "persistence", "safety")
+            ALL_STAGES.index(stage) >= ALL_STAGES.index(name) for name in ("replication", "persistence", "safety")
         )
         self.nodes: dict[int, ObservedNode] = {}
         """The latest process of each node, even if it has crashed."""

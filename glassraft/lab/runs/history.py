@@ -75,7 +75,7 @@ class ObservedNode(StudentNode):
         self._history = history
         self._on_step = submission.on_step
         self._output: list[str] = []
-        term, voted_for, log = saved_state
+        term, voted_for, log, _ = saved_state
         self.state = NodeState(term, voted_for, "follower", tuple(log), 0, {})
         """The state after the last call."""
         super().__init__(submission, id, peers, saved_state, **{**options, "on_print": self._keep_output})

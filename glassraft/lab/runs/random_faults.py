@@ -5,7 +5,7 @@ from random import Random
 from typing import Final, NamedTuple
 
 from glassraft.lab.runs.simulation import Simulation, Unreliability
-from glassraft.lab.verdict import STAGES
+from glassraft.lab.verdict import ALL_STAGES
 
 CLUSTER_SIZES: Final = (3, 3, 3, 4, 5, 5)
 FAULTS_PER_RUN: Final = 60
@@ -38,7 +38,9 @@ class Fault(NamedTuple):
 def draw_faults(stage: str, seed: int) -> tuple[int, list[Fault]]:
     """Return the size of the cluster and the faults for a seed."""
     random = Random(f"{stage} {seed}")
-    weights = WEIGHT_BY_KIND | (WEIGHT_BY_CRASH_KIND if STAGES.index(stage) >= STAGES.index("persistence") else {})
+    weights = WEIGHT_BY_KIND | (
+        WEIGHT_BY_CRASH_KIND if ALL_STAGES.index(stage) >= ALL_STAGES.index("persistence") else {}
+    )
     kinds = random.choices(list(weights), list(weights.values()), k=FAULTS_PER_RUN)
     faults = [Fault(kind, random.getrandbits(32), random.choice(PAUSES_S)) for kind in ("timeout", *kinds)]
     return random.choice(CLUSTER_SIZES), faults
