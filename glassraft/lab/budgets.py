@@ -12,6 +12,12 @@ PROGRESS_TIMEOUT_S: Final = 10
 CATCH_UP_HEARTBEATS_PER_ENTRY: Final = 2
 """The extra time for each entry of the longest log: one heartbeat to back up over it, and one to send it."""
 
+MAX_STEPS_TO_RECOVER: Final = 40_000
+"""The messages and timeouts within which a healthy cluster must apply a command on every node."""
+
+LONG_LOG_ENTRIES: Final = 200
+"""The length of the long logs in scenarios and seeds, for which most solutions need several requests."""
+
 MAX_STEPS_PER_RUN: Final = 50_000
 """The messages and timeouts beyond which a run counts as a flood. The reference needs a few thousand at most."""
 

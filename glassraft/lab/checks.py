@@ -12,26 +12,30 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from glassraft.errors import BadArgument
+from glassraft.lab.blame import Blame, blame_reply, blame_stall, name_unsupported_extension
 from glassraft.lab.errors import StudentError
 from glassraft.lab.handler_checks import CHECKS as HANDLER_CHECKS
 from glassraft.lab.handler_checks import TracedStudentError
 from glassraft.lab.loading import Submission
-from glassraft.lab.runs import budget_scenarios, scenarios
+from glassraft.lab.runs import budget_scenarios, scenarios, snapshot_scenarios
 from glassraft.lab.runs.cluster import Cluster
-from glassraft.lab.runs.history import Call, History, PreparedNode
+from glassraft.lab.runs.history import Call, History, ObservedNode
 from glassraft.lab.runs.random_faults import Fault, draw_faults, inject_faults
-from glassraft.lab.runs.rules import Violation
+from glassraft.lab.runs.rules import Rule, Violation
 from glassraft.lab.runs.shrinking import Outcome, Shrinker, remove_items, replay, run_until_problem
 from glassraft.lab.runs.simulation import Simulation
 from glassraft.lab.runs.trace_text import format_end_of_run, format_shrunk_run
-from glassraft.lab.verdict import ALL_STAGES, LOAD_CHECK, UNFINISHED_CHECK, CheckKind, Failure
+from glassraft.lab.verdict import ALL_STAGES, LOAD_CHECK, SNAPSHOT_STAGE, UNFINISHED_CHECK, CheckKind, Failure
 from glassraft.util.suggested_commands import format_command
 
-SCENARIOS: Final = {each.id: each for each in (*scenarios.SCENARIOS, *budget_scenarios.SCENARIOS)}
+SCENARIOS: Final = {
+    each.id: each for each in (*scenarios.SCENARIOS, *budget_scenarios.SCENARIOS, *snapshot_scenarios.SCENARIOS)
+}
 STAGES_WITH_SEEDS: Final = tuple(stage for stage in ALL_STAGES if stage != "budget")
 
 HANDLER_RULE: Final = "A handler returns without an error, and uses the types of the interface."
 LOAD_RULE: Final = "The file can be loaded, and defines `class Raft(Node)`."
+SNAPSHOT_NODE_RULE: Final = "A solution with snapshots defines `class Raft(SnapshotNode)`."
 MAX_OUTPUT_LINES: Final = 40
 
 EXPLANATION_BY_EXCEPTION: Final = {
@@ -75,13 +79,21 @@ def find_check(id: str) -> Check:
     raise BadArgument(f"there is no check {id!r}; {hint} To list them: {format_command('lab test --list')}")
 
 
-def run_check(submission: Submission, check: Check) -> tuple[Failure | None, History]:
-    """Run a check, and return its failure, if any, and the shortest run found that shows it."""
+def run_check(submission: Submission, check: Check, *, shrink: bool = True) -> tuple[Failure | None, History]:
+    """Run a check, and return its failure, if any, and the shortest run found that shows it.
+
+    Without `shrink`, a run is not repeated, so its failure has a longer trace and may lack the student's line.
+    """
+    failure: Failure | None
+    history: History = []
     with isolate_from_process():
-        if check.kind == "handler":
+        if check.stage == SNAPSHOT_STAGE and not submission.has_snapshots:
+            text = "This file does not implement the optional snapshot stage. The handout explains how to begin."
+            failure = Failure(check.id, SNAPSHOT_NODE_RULE, "handout", text)
+        elif check.kind == "handler":
             failure, history = _run_handler_check(submission, check.id)
         else:
-            failure, history = _explain(check.id, _run_simulation(submission, check))
+            failure, history = _explain(check.id, _run_simulation(submission, check, shrink), find_line=shrink)
     if failure is None:
         return None, history
     printed = [
@@ -90,7 +102,8 @@ def run_check(submission: Submission, check: Check) -> tuple[Failure | None, His
         if isinstance(call, Call)
         for line in "".join(call.output).splitlines()
     ]
-    failure = replace(failure, output=tuple(printed[-MAX_OUTPUT_LINES:]))
+    explanation = failure.explanation + name_unsupported_extension(submission.source, history)
+    failure = replace(failure, explanation=explanation, output=tuple(printed[-MAX_OUTPUT_LINES:]))
     return complete_failure(failure, str(submission.path), submission.source, can_replay=bool(history)), history
 
 
@@ -130,6 +143,9 @@ def explain_error(check_id: str, error: StudentError, trace: Sequence[str] = ())
     if callers := error.frames[-4:-1]:
         calls = (f"line {frame.line} in {frame.function}" for frame in reversed(callers))
         explanation += f" (Called from {', from '.join(calls)}.)"
+    if error.exception_name == "EntryDiscarded":
+        rule = Rule.DISCARDED_ENTRY
+        return Failure(check_id, rule.text, rule.section, explanation.partition(": ")[2], tuple(trace), error.line)
     return replace(_interface_failure(check_id, explanation), trace=tuple(trace), line=error.line)
 
 
@@ -164,7 +180,7 @@ def _run_handler_check(submission: Submission, id: str) -> tuple[Failure | None,
     check = next(check for check in HANDLER_CHECKS if check.id == id)
     history: History = []
     try:
-        return check.run(submission, partial(PreparedNode, history)), history
+        return check.run(submission, partial(ObservedNode, history)), history
     except StudentError as error:
         return explain_error(id, error, error.trace if isinstance(error, TracedStudentError) else ()), history
 
@@ -176,12 +192,13 @@ def _simulate(submission: Submission, check: Check, size: int, script: scenarios
         run = Simulation(cluster, check.id)
         script(run)
         run.heal()
+        run.expect_agreement(commands=0)  # A new command could hide that a follower is stalled.
         run.expect_agreement()
 
     return run_until_problem(cluster, run_script_and_heal)
 
 
-def _run_simulation(submission: Submission, check: Check) -> Outcome:
+def _run_simulation(submission: Submission, check: Check, shrink: bool) -> Outcome:
     faults: list[Fault] = []
     if check.kind == "seed":
         size, faults = draw_faults(check.stage, int(check.id.partition("/seed-")[2]))
@@ -191,7 +208,7 @@ def _run_simulation(submission: Submission, check: Check) -> Outcome:
             outcome = _simulate(submission, check, size, SCENARIOS[check.id].script)
             if outcome.problem is not None:
                 break
-    if outcome.problem is None or _is_out_of_memory(outcome):
+    if outcome.problem is None or not shrink or _is_out_of_memory(outcome):
         return outcome
     shrinker = Shrinker(outcome)
 
@@ -211,23 +228,40 @@ def _is_out_of_memory(outcome: Outcome) -> bool:
     return isinstance(outcome.problem, StudentError) and outcome.problem.exception_name == "MemoryError"
 
 
-def _explain(check_id: str, outcome: Outcome) -> tuple[Failure | None, History]:
+def _explain(check_id: str, outcome: Outcome, *, find_line: bool) -> tuple[Failure | None, History]:
     cluster, problem = outcome
     if problem is None:
         return None, cluster.history
     if isinstance(problem, StudentError) and _is_out_of_memory(outcome):
         return explain_error(check_id, problem), cluster.history
-    line = None
+    source, blame = cluster.submission.source, Blame(None)
     if isinstance(problem, Violation) and problem.nodes:
         trace = format_end_of_run(cluster, problem.nodes)
+        if problem.stalled and find_line:
+            traced = replay(cluster, cluster.steps, record_lines=True)
+            blame = blame_stall(source, traced.cluster.history, *problem.stalled)
     else:
-        traced = replay(cluster, cluster.steps, record_lines=True)
+        traced = replay(cluster, cluster.steps, record_lines=True) if find_line else outcome
         if type(traced.problem) is type(problem) and traced.problem is not None:
             cluster, problem = traced.cluster, traced.problem
         trace = format_shrunk_run(cluster) if cluster.history else []
-        if isinstance(problem, Violation):
-            line = cluster.nodes[cluster.history[-1].node].error("", problem.subject).line
+        blame = _blame_last_call(cluster, problem)
     if isinstance(problem, StudentError):
-        return explain_error(check_id, problem, trace), cluster.history
-    rule = problem.rule
-    return Failure(check_id, rule.text, rule.section, problem.explanation, tuple(trace), line), cluster.history
+        failure = explain_error(check_id, problem)
+    else:
+        failure = Failure(check_id, problem.rule.text, problem.rule.section, problem.explanation)
+    explanation = failure.explanation + blame.explanation
+    return replace(failure, explanation=explanation, trace=(*trace, *blame.trace), line=blame.line), cluster.history
+
+
+def _blame_last_call(cluster: Cluster, problem: Violation | StudentError) -> Blame:
+    """Return the line at which the last call failed. An index outside the log may be due to the reply's hint."""
+    if not cluster.history or not isinstance(call := cluster.history[-1], Call):
+        return Blame(problem.line if isinstance(problem, StudentError) else None)
+    if isinstance(problem, StudentError):
+        line, is_bad_index = problem.line, problem.exception_name == "IndexError"
+    else:
+        line, is_bad_index = call.line_of(problem.subject), problem.rule is Rule.NEXT_INDEX
+    if is_bad_index and line:
+        return blame_reply(cluster.submission.source, cluster.history, call, line)
+    return Blame(line)

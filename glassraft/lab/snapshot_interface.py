@@ -93,7 +93,7 @@ class Log(MutableSequence[Entry]):
     def _position(self, index: int) -> int:
         offset = self._snapshot.last_included_index
         if index < offset:
-            raise EntryDiscarded(f"index {index} is no longer in the log, whose snapshot ends at index {offset}.")
+            raise EntryDiscarded(f"Index {index} is no longer in the log, whose snapshot ends at index {offset}.")
         return index - offset
 
 

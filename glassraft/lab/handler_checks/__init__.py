@@ -7,7 +7,14 @@ check.py defines a test, node_under_test.py drives the node, and trace_text.py d
 hold the tests. A stage stops at its first failure, so each test comes after the tests of the rules that it relies on.
 """
 
-from glassraft.lab.handler_checks import elections, follower_replication, leader_replication, persistence, safety
+from glassraft.lab.handler_checks import (
+    elections,
+    follower_replication,
+    leader_replication,
+    persistence,
+    safety,
+    snapshots,
+)
 from glassraft.lab.handler_checks.check import HandlerCheck
 from glassraft.lab.handler_checks.node_under_test import TracedStudentError
 
@@ -17,6 +24,7 @@ CHECKS: list[HandlerCheck] = [
     *leader_replication.checks,
     *persistence.checks,
     *safety.checks,
+    *snapshots.checks,
 ]
 
 __all__ = ["CHECKS", "HandlerCheck", "TracedStudentError"]

@@ -34,7 +34,7 @@ class HandlerCheck:
         persist_automatically = ALL_STAGES.index(self.stage) < ALL_STAGES.index("persistence")
         start = partial(create_node, submission, persist_automatically=persist_automatically, record_lines=True)
         try:
-            self.steps(NodeUnderTest(start, self.cluster_size))
+            self.steps(NodeUnderTest(start, self.cluster_size, submission.source))
         except ExpectationFailed as failed:
             rule = failed.rule or Rule(self.rule, self.section)
             return Failure(self.id, rule.text, rule.section, failed.explanation, failed.trace, failed.line)

@@ -9,10 +9,14 @@ from contextlib import contextmanager
 from string import ascii_lowercase
 from typing import NamedTuple, NoReturn, TypeVar
 
+from glassraft.lab.blame import Blame, blame_hint, has_hint
 from glassraft.lab.errors import StudentError
 from glassraft.lab.handler_checks import trace_text
 from glassraft.lab.handler_checks.trace_text import format_message, format_state, format_value
 from glassraft.lab.interface import AppendEntries, AppendEntriesReply, Entry, Node, RequestVote, RequestVoteReply
+from glassraft.lab.runs import rules
+from glassraft.lab.runs.history import has_entry, whole_log
+from glassraft.lab.snapshot_interface import Snapshot
 from glassraft.lab.student_node import CallResult, SentRequest, StudentNode
 
 R = TypeVar("R", RequestVote, AppendEntries)
@@ -93,11 +97,12 @@ class NodeUnderTest:
 
     Attributes:
         result: What n1's last handler did.
-        applied: The entries that n1 has applied since it started.
+        applied: The entries that n1 has applied or restored since it started.
         unanswered: The AppendEntries that n1 has sent and that are still in the network, by receiver.
     """
 
-    def __init__(self, start_node: Callable[..., StudentNode], cluster_size: int) -> None:
+    def __init__(self, start_node: Callable[..., StudentNode], cluster_size: int, source: str) -> None:
+        self._source = source
         self._start_node = start_node
         self.peers = tuple(range(2, cluster_size + 1))
         self._followers: dict[int, StudentNode] = {}
@@ -106,7 +111,8 @@ class NodeUnderTest:
         self._steps: list[Step] = []
         self.node = start_node(1, self.peers)
         self.result = self.node.start_result
-        self.applied = list(self.result.applied)
+        self.applied: list[Entry] = []
+        self._update_state_machine()
         self.unanswered: dict[int, list[AppendEntries]] = {peer: [] for peer in self.peers}
 
     @property
@@ -116,40 +122,50 @@ class NodeUnderTest:
     @property
     def log(self) -> list[Entry]:
         """n1's entries, without the placeholder, so that the length is the last index."""
-        return self.node.log[1:]
+        return list(whole_log(self.node.log)[1:])
 
     # Single inputs
 
     def election_timeout(self) -> None:
-        self._call("n1's election timer expires", "on_election_timeout")
+        self.call("n1's election timer expires", "on_election_timeout")
 
     def heartbeat_timeout(self) -> None:
-        self._call("n1's heartbeat timer expires", "on_heartbeat_timeout")
+        self.call("n1's heartbeat timer expires", "on_heartbeat_timeout")
 
     def request_vote(self, term: int, candidate: int, last_index: int = 0, last_term: int = 0) -> None:
         request = RequestVote(term, candidate, last_index, last_term)
-        self._call(f"n1 receives {format_message(request)}", "on_request_vote", request)
+        self.call(f"n1 receives {format_message(request)}", "on_request_vote", request)
 
     def append_entries(
         self, term: int, new: Sequence[Entry] = (), *, prev_index: int = 0, prev_term: int = 0, commit: int = 0
     ) -> None:
         """Deliver an AppendEntries from the node with the last ID."""
         request = AppendEntries(term, self.peers[-1], prev_index, prev_term, new, commit)
-        self._call(f"n1 receives {format_message(request)}", "on_append_entries", request)
+        self.call(f"n1 receives {format_message(request)}", "on_append_entries", request)
 
     def vote_reply(self, peer: int, request: RequestVote, *, granted: bool = True, term: int | None = None) -> None:
         reply = RequestVoteReply(request.term if term is None else term, granted)
         text = f"n1 receives n{peer}'s {format_message(reply)} to its request of term {request.term}"
-        self._call(text, "on_request_vote_reply", peer, request, reply)
+        self.call(text, "on_request_vote_reply", peer, request, reply)
 
     def append_reply(self, exchange: Exchange) -> None:
         peer, request, reply = exchange
         asked = f"term={request.term}, prev_log_index={request.prev_log_index}, entries={format_value(request.entries)}"
         text = f"n1 receives n{peer}'s {format_message(reply)} to its request with {asked}"
-        self._call(text, "on_append_entries_reply", *exchange)
+        try:
+            self.call(text, "on_append_entries_reply", *exchange)
+        except TracedStudentError as error:
+            if error.exception_name == "IndexError":
+                error.line, explanation, trace = self._blame(exchange, error.line)
+                error.message += f".{explanation}"
+                error.trace += trace
+            raise
+        if has_hint(reply) and (next_index := self.raft.next_index.get(peer, 1)) > len(self.log) + 1:
+            with self.relying_on(Rule(*rules.Rule.NEXT_INDEX.value)):
+                self._fail_after(exchange, f"next_index[{peer}] is {next_index}, but the log ends at {len(self.log)}.")
 
     def command(self, command: str) -> None:
-        self._call(f'n1 receives the command "{command}"', "on_command", command)
+        self.call(f'n1 receives the command "{command}"', "on_command", command)
 
     def lose_requests(self) -> None:
         """Drop the AppendEntries that are in the network."""
@@ -161,7 +177,8 @@ class NodeUnderTest:
         step = self._add_step("n1 crashes and restarts")
         self.node = self._start_node(1, self.peers, self.node.saved_state)
         self.result = self.node.start_result
-        self.applied = list(self.result.applied)
+        self.applied = []
+        self._update_state_machine()
         step.lines.append(f"    has {format_state(trace_text.describe_state(self.raft))}")
 
     # Sequences of inputs
@@ -253,13 +270,13 @@ class NodeUnderTest:
             exchange = self.transmit(peer)
             yield exchange
             self.append_reply(exchange)
-            if self.raft.match_index.get(peer, 0) >= len(self.log) and self.follower(peer).log == self.node.log:
+            if self.raft.match_index.get(peer, 0) >= len(self.log) and self.follower(peer).log[1:] == self.log:
                 return
-        self.fail(
+        self._fail_after(
+            exchange,
             f"After {MAX_EXCHANGES} round trips, n{peer} should have n1's log and match_index[{peer}] should be "
             f"{len(self.log)}. But n{peer} has {format_value(self.follower(peer).log[1:])} and match_index[{peer}] is "
             f"{self.raft.match_index.get(peer)}.",
-            "AppendEntries",
         )
 
     def replicate_to(self, *peers: int) -> None:
@@ -312,7 +329,7 @@ class NodeUnderTest:
         self.expect_state(why, last_applied=len(expected))
 
     def expect_saved(self, why: str, **expected: object) -> None:
-        saved = {**self.node.saved_state._asdict(), "log": self.node.saved_log[1:]}
+        saved = {**self.node.saved_state._asdict(), "log": list(whole_log(self.node.saved_log)[1:])}
         for name, value in expected.items():
             self.expect_equal(why, f"the saved {name}", saved[name], value, name)
 
@@ -357,22 +374,49 @@ class NodeUnderTest:
             explanation += f" Line {line} was reached from {', from '.join(calls)}."
         raise ExpectationFailed(self._rule, explanation, self._trace(), line)
 
+    def _fail_after(self, exchange: Exchange, explanation: str) -> NoReturn:
+        """End the test with a failure that follows from the reply that n1 has just handled."""
+        subject = "AppendEntries" if exchange.reply.success else "next_index"
+        blame = self._blame(exchange, self.node.error("", subject).line)
+        raise ExpectationFailed(self._rule, explanation + blame.explanation, self._trace() + blame.trace, blame.line)
+
+    def _blame(self, exchange: Exchange, leader_line: int | None) -> Blame:
+        peer, request, reply = exchange
+        if not has_hint(reply):
+            return Blame(leader_line)
+        follower_line = self.follower(peer).lines.get("AppendEntriesReply")
+        return blame_hint(self._source, request, reply, follower_line=follower_line, leader_line=leader_line)
+
     # The trace
 
-    def _call(self, text: str, handler_name: str, *args: object) -> None:
+    def call(self, text: str, handler_name: str, *args: object) -> None:
+        """Call a handler of n1's. `text` describes the input in the trace."""
         step = self._add_step(text)
         self.node.lines.clear()  # A line of an earlier call is not responsible for this one.
         self.result = self._call_or_fail(self.node, handler_name, *args)
         effects = list(trace_text.describe_effects(self.node, self.result, step.state))
         step.lines.extend(f"    {line}" for line in effects or ["does nothing"])
-        self.applied += self.result.applied
+        self._update_state_machine()
         for peer, request, _ in self.result.sent:
             if isinstance(request, AppendEntries):
                 self.unanswered[peer].append(request)
 
+    def _update_state_machine(self) -> None:
+        for item in self.result.applied:
+            if isinstance(item, Snapshot):
+                self.applied = list(item.data)
+            else:
+                self.applied.append(item)
+
     def _call_follower(self, peer: int, request: AppendEntries) -> AppendEntriesReply:
         self._add_step(f"n{peer} receives {format_message(request)}")
-        reply: AppendEntriesReply = self._call_or_fail(self.follower(peer), "on_append_entries", request).reply
+        follower = self.follower(peer)
+        is_matching = has_entry(follower.log, request.prev_log_index, request.prev_log_term)
+        reply: AppendEntriesReply = self._call_or_fail(follower, "on_append_entries", request).reply
+        if request.term == reply.term and reply.success != is_matching:  # The leader would be blamed for the result.
+            text = f"n{peer}'s log {'matches' if is_matching else 'does not match'}, but success is {reply.success}."
+            rule, line = Rule(*rules.Rule.CONSISTENCY_CHECK.value), follower.lines.get("AppendEntriesReply")
+            raise ExpectationFailed(rule, text, self._trace(), line)
         self._steps.pop()  # Unless the handler fails, the trace shows the request together with its reply.
         return reply
 

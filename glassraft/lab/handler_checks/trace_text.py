@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 
 from glassraft.lab.interface import AppendEntriesReply, Entry, Node
+from glassraft.lab.snapshot_interface import Log, Snapshot
 from glassraft.lab.student_node import CallResult, StudentNode
 
 MAX_SHOWN_ENTRIES = 8
@@ -22,6 +23,8 @@ def format_entries(entries: Sequence[Entry]) -> str:
 
 def format_value(value: object) -> str:
     """Return an attribute or a field of a message as a student would write it, or a list of entries in short form."""
+    if isinstance(value, Snapshot):
+        return f"<snapshot up to index {value.last_included_index}, term {value.last_included_term}>"
     if isinstance(value, list | tuple):
         return format_entries(value)
     return f'"{str.__str__(value)}"' if isinstance(value, str) else repr(value)
@@ -38,11 +41,17 @@ def format_message(message: tuple[object, ...]) -> str:
 def describe_state(raft: Node) -> dict[str, str]:
     """Return the text of each attribute of Figure 2 that matters in the node's role, by name."""
     state = {name: format_value(getattr(raft, name)) for name in ("role", "current_term", "voted_for")}
-    state["log"] = format_entries(raft.log[1:])
+    state["log"] = _format_log(raft.log)
     state |= {name: format_value(getattr(raft, name)) for name in ("commit_index", "last_applied")}
     if raft.role == "leader":
         state |= {name: str(dict(getattr(raft, name))) for name in ("next_index", "match_index")}
     return state
+
+
+def _format_log(log: Sequence[Entry]) -> str:
+    if isinstance(log, Log) and log.snapshot.last_included_index:
+        return f"{format_value(log.snapshot)}{format_entries(log.retained[1:])}"
+    return format_entries(log[1:])
 
 
 def format_state(state: Mapping[str, str]) -> str:
@@ -54,15 +63,21 @@ def describe_effects(node: StudentNode, result: CallResult, before: Mapping[str,
     after = describe_state(node.raft)
     if changes := {name: value for name, value in after.items() if before.get(name) != value}:
         yield f"sets {format_state(changes)}"
+    applied = [item for item in result.applied if isinstance(item, Entry)]
     actions = {
         "resets its election timer": result.timer_resets,
         "calls persist()": result.persisted,
-        f"applies {format_entries(result.applied)}": result.applied,
+        "calls restore()": len(applied) < len(result.applied),
+        f"applies {format_entries(applied)}": applied,
     }
     if any(actions.values()):
         yield ", ".join(text for text, happened in actions.items() if happened)
-    saved = {"current_term": node.saved_term, "voted_for": node.saved_vote, "log": node.saved_log}
-    if unsaved := [name for name in changes if name in saved and saved[name] != getattr(node.raft, name)]:
+    is_saved = {
+        "current_term": node.saved_term == node.raft.current_term,
+        "voted_for": node.saved_vote == node.raft.voted_for,
+        "log": node.saved_log == node.log,
+    }
+    if unsaved := [name for name in changes if not is_saved.get(name, True)]:
         yield f"does not call persist() after changing {' and '.join(unsaved)}"
     receivers: dict[str, dict[str, None]] = {}
     for peer, request, _ in result.sent:

@@ -4,8 +4,9 @@ A run is a list of steps, such as a timeout or the delivery of one message. It h
 so it takes milliseconds, and a failing run can be shrunk one step at a time.
 
 The checks here are separate from those of glassraft/simulation on purpose. Those observe disks and wire messages, and
-allow for snapshots and membership changes. These see each call of a handler, so they can name the student's line.
+allow for membership changes. These see each call of a handler, so they can name the student's line.
 
-Read in this order: history.py, cluster.py, rules.py, election_checks.py, log_checks.py, simulation.py, scenarios.py,
-budget_scenarios.py, random_faults.py, shrinking.py, trace_text.py, event_files.py.
+Read in this order: history.py, cluster.py, rules.py, election_checks.py, log_checks.py, state_checks.py,
+snapshot_checks.py, simulation.py, scenarios.py, budget_scenarios.py, snapshot_scenarios.py, random_faults.py,
+shrinking.py, trace_text.py, event_files.py.
 """

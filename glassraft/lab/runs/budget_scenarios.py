@@ -118,5 +118,5 @@ def _repair_log(run: Simulation, *, follower: int, old_leader: int, new_leader: 
             f"More than {budgets.MAX_BACKTRACKING_PROBES} values of prev_log_index were rejected, from {max(probes)} "
             f"down to {min(probes)}. Let the follower return a hint in conflict_index, and let the leader use it."
         )
-        raise Violation(Rule.BACKTRACKING, text, nodes=sorted((follower, new_leader)))
+        raise Violation(Rule.BACKTRACKING, text, nodes=sorted((follower, new_leader)), stalled=(new_leader, follower))
     run.expect_agreement()

@@ -11,12 +11,14 @@ from typing import Any, Literal, NamedTuple
 from glassraft.lab.interface import RequestVote
 from glassraft.lab.loading import Submission
 from glassraft.lab.runs.election_checks import ElectionChecks
-from glassraft.lab.runs.history import Call, Crash, History, ObservedNode, last_position
+from glassraft.lab.runs.history import Call, Crash, History, ObservedNode, last_position, snapshot_of
 from glassraft.lab.runs.log_checks import LogChecks
+from glassraft.lab.runs.snapshot_checks import check_snapshots
+from glassraft.lab.runs.state_checks import check_election_state, check_replication_state
 from glassraft.lab.student_node import NOTHING_SAVED
 from glassraft.lab.verdict import ALL_STAGES
 
-StepKind = Literal["timeout", "heartbeat", "command", "deliver", "crash", "restart"]
+StepKind = Literal["timeout", "heartbeat", "command", "deliver", "crash", "restart", "snapshot"]
 
 MessageKey = tuple[int, int, int]
 """The ID of the step that sent a message, its receiver, and its position among that step's messages to it."""
@@ -28,6 +30,8 @@ HANDLER_BY_MESSAGE_TYPE = {
     "RequestVoteReply": "on_request_vote_reply",
     "AppendEntries": "on_append_entries",
     "AppendEntriesReply": "on_append_entries_reply",
+    "InstallSnapshot": "on_install_snapshot",
+    "InstallSnapshotReply": "on_install_snapshot_reply",
 }
 
 
@@ -98,13 +102,15 @@ class Cluster:
         """Return whether the step can happen now."""
         if step.kind == "restart" or step.node in self.crashed:
             return step.kind == "restart" and step.node in self.crashed
+        if step.kind == "snapshot":
+            return self.nodes[step.node].state.last_applied > self.nodes[step.node].state.snapshot_index
         if (message := step.message) is None:
             return step.kind == "crash" or self.is_leader(step.node) != (step.kind == "timeout")
         if message.is_reply:
             return message.requester is self.nodes[step.node]
         # Until the safety stage, the network enforces the election restriction by losing the request (§5.4.1).
         is_restricted = isinstance(message.body, RequestVote) and not self.has_safety
-        return not is_restricted or message.last_position >= last_position(self.nodes[step.node].log)
+        return not is_restricted or message.last_position >= last_position(self.nodes[step.node].state.log)
 
     def perform(self, step: Step) -> list[Message]:
         """Perform a possible step, and return the messages that it sends. Raises `Violation` or `StudentError`."""
@@ -119,6 +125,8 @@ class Cluster:
         elif step.kind == "command":
             self._command_count += 1
             self._call(step.node, "on_command", f"c{self._command_count}")
+        elif step.kind == "snapshot":
+            self._take_snapshot(step)
         elif step.kind == "crash":
             self.crashed.add(step.node)
             self.history.append(Crash(step.node))
@@ -144,6 +152,12 @@ class Cluster:
         )
         self._check(node.last_call)
 
+    def _take_snapshot(self, step: Step) -> None:
+        state = self.nodes[step.node].state
+        # Writing a real snapshot takes time, so about every other one ends before the last applied entry.
+        index = max(state.snapshot_index + 1, state.last_applied - step.id % 2)
+        self._call(step.node, "on_snapshot", snapshot_of(state.log[1 : index + 1]))
+
     def _deliver(self, message: Message) -> None:
         id, handler = message.receiver, HANDLER_BY_MESSAGE_TYPE[type(message.body).__name__]
         if message.is_reply:
@@ -167,10 +181,13 @@ class Cluster:
         return call
 
     def _send(self, sender: int, receiver: int, body: object, request: object, requester: ObservedNode) -> None:
-        key, position = (self.steps[-1].id, receiver, 0), last_position(self.nodes[sender].log)
+        key, position = (self.steps[-1].id, receiver, 0), last_position(self.nodes[sender].state.log)
         self._sent.append(Message(key, sender, receiver, body, request, requester, position))
 
     def _check(self, call: Call) -> None:
         self.elections.check(call)
+        check_election_state(call)
         if self.has_logs:
+            check_snapshots(call)
             self.logs.check(call)
+            check_replication_state(call)

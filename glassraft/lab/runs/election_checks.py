@@ -5,6 +5,7 @@ from collections import defaultdict
 from glassraft.lab.interface import AppendEntries, RequestVote, RequestVoteReply
 from glassraft.lab.runs.history import Call, last_position
 from glassraft.lab.runs.rules import Rule, Violation, name_nodes
+from glassraft.lab.snapshot_interface import InstallSnapshot, InstallSnapshotReply, Request
 
 
 class ElectionChecks:
@@ -34,7 +35,7 @@ class ElectionChecks:
             self._check_vote(call, message)
         elif isinstance(message, RequestVoteReply) and message.vote_granted:
             self._voters[call.node, message.term].add(call.args[0])
-        elif isinstance(message, AppendEntries) and message.term == call.after.term:
+        elif isinstance(message, (AppendEntries, InstallSnapshot)) and message.term == call.after.term:
             _check_contact_with_leader(call)
         if call.result.timer_resets and call.result.reply is not None and call.before.role == "follower":
             _check_reason_for_timer_reset(call)
@@ -80,12 +81,13 @@ class ElectionChecks:
         if is_leader and (other := self.leader_by_term.setdefault(term, node)) != node:
             raise Violation(Rule.ELECTION_SAFETY, f"n{other} and n{node} were both elected in term {term}.", "role")
 
-    def _check_request(self, call: Call, request: RequestVote | AppendEntries) -> None:
+    def _check_request(self, call: Call, request: Request) -> None:
         node, after = call.node, call.after
-        if isinstance(request, AppendEntries):
+        if not isinstance(request, RequestVote):
             if self.leader_by_term.get(request.term) != node:
-                text = f"n{node}, a {after.role} in term {after.term}, sent AppendEntries with term {request.term}."
-                raise Violation(Rule.ONLY_LEADER_SENDS, text, "AppendEntries")
+                kind = type(request).__name__
+                text = f"n{node}, a {after.role} in term {after.term}, sent {kind} with term {request.term}."
+                raise Violation(Rule.ONLY_LEADER_SENDS, text, kind)
         elif self._votes.get((node, request.term)) != node:
             text = f"n{node} sent RequestVote with term {request.term}, in which it has not started an election."
             raise Violation(Rule.START_ELECTION, text, "RequestVote")
@@ -152,7 +154,7 @@ def _check_term(call: Call) -> None:
         raise Violation(Rule.TERM_CHANGES, text, "current_term")
     if reply is None:
         return
-    if message.term < before.term and reply[1]:
+    if message.term < before.term and not isinstance(reply, InstallSnapshotReply) and reply[1]:
         text = f"n{node} is in term {before.term}, but accepted {type(message).__name__} from term {message.term}."
         raise Violation(Rule.STALE_REQUEST, text, type(reply).__name__)
     if reply.term != after.term:
@@ -175,9 +177,10 @@ def _check_reason_for_timer_reset(call: Call) -> None:
 
 
 def _check_contact_with_leader(call: Call) -> None:
-    heard = f"n{call.node} received AppendEntries from n{call.sender}, the leader of its term {call.after.term}"
+    kind = type(call.message).__name__
+    heard = f"n{call.node} received {kind} from n{call.sender}, the leader of its term {call.after.term}"
     if call.after.role != "follower":
         raise Violation(Rule.CANDIDATE_STEPS_DOWN, f"{heard}, but is still a {call.after.role}.")
     if not call.result.timer_resets:
         text = f"{heard}, but did not call reset_election_timer(). It must do so even if it rejects the entries."
-        raise Violation(Rule.RESET_TIMER, text, "AppendEntriesReply")
+        raise Violation(Rule.RESET_TIMER, text, f"{kind}Reply")

@@ -1,7 +1,7 @@
 """Writing the history of a run as event files (docs/events.md), which the window can replay.
 
 The events are derived from the state before and after each call, and give no reasons. Unlike the adapter, this also
-works for a call that broke the interface, and for a handler test, which sets a node's attributes.
+works for a call that broke the interface, and for a handler test, whose other nodes do not exist.
 """
 
 import json
@@ -16,6 +16,7 @@ from glassraft.events.types import EVENT_TYPES, STUDENT_REASON
 from glassraft.lab.interface import AppendEntries, Entry, RequestVote, RequestVoteReply
 from glassraft.lab.runs.cluster import NOOP_PREFIX
 from glassraft.lab.runs.history import Call, Crash, History, NodeState
+from glassraft.lab.snapshot_interface import InstallSnapshot, InstallSnapshotReply, Snapshot
 from glassraft.lab.student_node import common_prefix_length
 from glassraft.lab.verdict import Failure
 
@@ -44,7 +45,6 @@ class _Recording:
         self.events: defaultdict[int, list[dict[str, Any]]] = defaultdict(list)
         self._clock = 0
         self._terms: dict[int, int] = {}
-        self._states: dict[int, NodeState] = {}
         self._leaders: dict[int, int | None] = {}
         self._votes: dict[int, dict[int, bool]] = {}
         self._applied = Counter[int]()
@@ -76,18 +76,18 @@ class _Recording:
         self._terms[node] = call.before.term
         if call.handler == "on_start":
             self._write_start(call)
-        elif call.before != self._states[node]:
-            self._applied[node] = call.before.commit_index
-            self._write_state(call, call.before)
         if call.message is not None:
             self._write_receive(call)
         self._write_election_changes(call)
-        self._write_log_changes(call)
+        if call.after.snapshot_index != call.before.snapshot_index:
+            self._write_new_snapshot(call)
+        elif call.handler != "on_start" or not call.before.snapshot_index:
+            self._write_log_changes(call)
         if call.result.persisted:
             self.write(node, "lab_call", method="persist")
         if call.result.timer_resets:
             self.write(node, "lab_call", method="reset_election_timer")
-        self._states[node] = after = call.after
+        after = call.after
         has_lost_vote = after.voted_for is None and call.before.voted_for is not None and after.term == call.before.term
         if has_lost_vote or after.commit_index < call.before.commit_index:  # No other event expresses these.
             self._write_state(call, after)
@@ -101,7 +101,7 @@ class _Recording:
     def _write_start(self, call: Call) -> None:
         node, members = call.node, sorted((call.node, *call.peers))
         self._starts[node] += 1
-        self._leaders[node], self._votes[node], self._applied[node] = None, {}, 0
+        self._leaders[node], self._votes[node], self._applied[node] = None, {}, call.before.snapshot_index
         names = {str(id): f"sim:{7000 + id}" for id in members}
         address = {"host": "sim", "port": 7000 + node, "cluster": "lab", "members": members, "names": names}
         self.write(node, "start", pid=self._pid(node), version=__version__, **address, reason="started")
@@ -114,7 +114,8 @@ class _Recording:
         node = call.node
         if state.role != "follower":
             self._leaders[node] = node if state.role == "leader" else None
-        runs = [list(same_term) for _, same_term in groupby(range(1, len(state.log)), lambda i: state.log[i].term)]
+        first = state.snapshot_index + 1
+        runs = [list(same_term) for _, same_term in groupby(range(first, len(state.log)), lambda i: state.log[i].term)]
         self.write(
             node,
             "state",
@@ -122,11 +123,12 @@ class _Recording:
             role=state.role,
             voted_for=state.voted_for,
             leader_id=self._leaders[node],
-            commit_index=state.commit_index,
+            commit_index=max(state.commit_index, state.snapshot_index),
             last_applied=self._applied[node],
             last_log_index=len(state.log) - 1,
             last_log_term=state.log[-1].term,
-            first_log_index=1,
+            first_log_index=first,
+            base_term=state.log[first - 1].term,
             log=[[run[0], run[-1], state.log[run[0]].term] for run in runs],
             peers={str(peer): list(pair) for peer, pair in state.progress.items()},
             members=sorted((node, *call.peers)),
@@ -139,7 +141,8 @@ class _Recording:
         if is_new_term:
             self._terms[node], self._leaders[node], self._votes[node] = after.term, None, {}
             self.write(node, "term", why=WHY, was=before.term)
-        if isinstance(message, AppendEntries) and message.term == after.term and self._leaders[node] != call.sender:
+        is_from_leader = isinstance(message, AppendEntries | InstallSnapshot) and message.term == after.term
+        if is_from_leader and self._leaders[node] != call.sender:
             self._leaders[node] = call.sender
             self.write(node, "leader", why=WHY, leader_id=call.sender)
         role = before.role
@@ -169,6 +172,18 @@ class _Recording:
             call.node, "votes", why=WHY, granted=in_favour, refused=against, needed=(len(call.peers) + 1) // 2 + 1
         )
 
+    def _write_new_snapshot(self, call: Call) -> None:
+        node, after, index = call.node, call.after, call.after.snapshot_index
+        fields = {"why": WHY, "base_term": after.log[index].term}
+        if index > self._applied[node]:
+            self.write(
+                node, "install", **fields, index=index, id=str(index), size=1, keeps_log=len(after.log) > index + 1
+            )
+        else:
+            self.write(node, "compact", **fields, first=index + 1, was=call.before.snapshot_index + 1)
+        self._applied[node] = after.last_applied
+        self._write_state(call, after)  # A wrong solution may have changed anything else too.
+
     def _write_log_changes(self, call: Call) -> None:
         node, before, after = call.node, call.before, call.after
         kept = common_prefix_length(before.log, after.log)
@@ -183,9 +198,11 @@ class _Recording:
             holders = sorted([node, *(peer for peer, (_, match) in after.progress.items() if match >= index)])
             fields = {"holders": holders} if after.role == "leader" else {}
             self.write(node, "commit", why=WHY, index=index, was=before.commit_index, **fields)
-        if count := len(call.result.applied):
-            self.write(node, "apply", first=self._applied[node] + 1, last=self._applied[node] + count, jobs=[])
-            self._applied[node] += count
+        first = self._applied[node] + 1
+        for item in call.result.applied:
+            self._applied[node] = item.last_included_index if isinstance(item, Snapshot) else self._applied[node] + 1
+        if self._applied[node] >= first:
+            self.write(node, "apply", first=first, last=self._applied[node], jobs=[])
 
     def _write_send(self, node: int, peer: int, message: Any, request: Any, *, is_last: bool) -> None:
         key, kind = (id(message), node, peer), type(message).__name__
@@ -212,6 +229,12 @@ class _Recording:
         if isinstance(message, RequestVoteReply):
             return {**fields, "granted": message.vote_granted}
         fields["round"] = self._rounds.setdefault(id(request), len(self._rounds) + 1)
+        if isinstance(message, InstallSnapshot):  # It is shown as a single chunk of one byte.
+            index, term, _ = message.snapshot
+            chunk = {"size": 1, "offset": 0, "count": 1, "done": True}
+            return {**fields, "last": [term, index], "snapshot": str(index), **chunk}
+        if isinstance(message, InstallSnapshotReply):
+            return {**fields, "offset": 0, "installed": message.term == request.term}
         prev, count = request.prev_log_index, len(request.entries)
         if message is request:
             position = [request.prev_log_term, prev]

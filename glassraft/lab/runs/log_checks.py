@@ -3,9 +3,10 @@
 from collections import defaultdict
 from collections.abc import Mapping
 
-from glassraft.lab.interface import AppendEntries, AppendEntriesReply, Entry
-from glassraft.lab.runs.history import Call, ObservedNode, has_entry
+from glassraft.lab.interface import AppendEntries, Entry
+from glassraft.lab.runs.history import Call, ObservedNode, has_entry, whole_log
 from glassraft.lab.runs.rules import Rule, Violation, name_nodes
+from glassraft.lab.snapshot_interface import InstallSnapshot, Snapshot
 from glassraft.lab.student_node import PLACEHOLDER, common_prefix_length
 
 
@@ -25,7 +26,7 @@ class LogChecks:
         self._applied = [(PLACEHOLDER, 0)]
         """The applied entries, each with the node that applied it first."""
         self.applied_counts: dict[int, int] = {}
-        """The number of entries that each node has applied since it started."""
+        """The last index that each node has applied or restored since it started."""
         self.has_early_commit = False
         """Whether a leader has broken the rule of §5.4.2, in a stage that does not require it yet."""
 
@@ -36,7 +37,10 @@ class LogChecks:
             self.applied_counts[call.node] = 0
         if call.handler == "on_append_entries":
             self._check_append_entries(call, call.message)
-        elif after.log is not before.log or call.handler == "on_command":
+        elif call.handler == "on_install_snapshot":
+            if call.message.term == after.term:
+                self._accept(call, call.message.snapshot.last_included_index)
+        elif call.handler == "on_command" or (after.log is not before.log and after.log != before.log):
             _check_own_change(call)
         if call.result.log_changed_from is not None:
             self._check_log_matching(call, call.result.log_changed_from)
@@ -49,15 +53,15 @@ class LogChecks:
                 _check_request(call, request)
         if after.commit_index > before.commit_index:
             self._check_commit(call)
-        for entry in call.result.applied:
-            self._check_applied(call, entry)
+        self._check_state_machine(call)
         self._check_saved(call)
 
     def _check_append_entries(self, call: Call, request: AppendEntries) -> None:
         node, old, new, prev = call.node, call.before.log, call.after.log, request.prev_log_index
         is_current = request.term == call.after.term
         is_matching = has_entry(old, prev, request.prev_log_term)
-        if is_current and call.result.reply.success != is_matching:
+        # A follower need not accept a request that begins in its snapshot, because it cannot compare the terms.
+        if is_current and call.result.reply.success != is_matching and prev >= call.before.snapshot_index:
             own = f"its entry there has term {old[prev].term}" if prev < len(old) else f"its log ends at {len(old) - 1}"
             text = (
                 f"n{node} {'rejected' if is_matching else 'accepted'} a request with prev_log_index {prev} and "
@@ -66,7 +70,7 @@ class LogChecks:
             raise Violation(Rule.CONSISTENCY_CHECK, text, "AppendEntriesReply")
         if not call.result.reply.success:
             # The entry at prev_log_index conflicts with the leader's, so a follower may delete it at once.
-            if new != old and not (is_current and len(new) >= prev and new == old[: len(new)]):
+            if new != old and not (is_current and not is_matching and len(new) >= prev and new == old[: len(new)]):
                 raise Violation(Rule.KEEP_ENTRIES, f"n{node} rejected the request, but changed its log.", "log")
             return
         last_new = prev + len(request.entries)
@@ -84,7 +88,14 @@ class LogChecks:
         if new != (old if old[: last_new + 1] == stored else stored):
             text = f"n{node} has entries after index {last_new} that are not from this request, and must not be there."
             raise Violation(Rule.STORE_ENTRIES, text, "log")
-        self._accepted[node, request.term] = max(self._accepted[node, request.term], last_new)
+        self._accept(call, last_new)
+
+    def _accept(self, call: Call, index: int) -> None:
+        """Record that a follower has confirmed its log up to `index`, and check that it has saved the log."""
+        key, node = (call.node, call.after.term), self._nodes[call.node]
+        self._accepted[key] = max(self._accepted[key], index)
+        if node.saved_log != node.log and whole_log(node.saved_log)[: index + 1] != call.after.log[: index + 1]:
+            raise _explain_unsaved(call, "log", "have lost entries that it has acknowledged")
 
     def _check_log_matching(self, call: Call, first: int) -> None:
         log = call.after.log
@@ -107,16 +118,13 @@ class LogChecks:
         """Return whether a peer has the leader's entry, or had it before a later leader replaced it."""
         log = leader.after.log
         return index <= self._accepted[peer, leader.after.term] or (
-            index < len(log) and has_entry(self._nodes[peer].log, index, log[index].term)
+            index < len(log) and has_entry(self._nodes[peer].state.log, index, log[index].term)
         )
 
     def _check_match_index(self, call: Call) -> None:
         for peer, (_, match) in call.after.progress.items():
             _, earlier = call.before.progress.get(peer, (0, 0))
-            if 0 <= match < earlier:
-                text = f"n{call.node} lowered match_index[{peer}] from {earlier} to {match} in term {call.after.term}."
-                raise Violation(Rule.MATCH_INDEX_GROWS, text, "match_index")
-            if match != earlier and not self._has_stored(peer, call, match):
+            if match > earlier and not self._has_stored(peer, call, match):
                 text = (
                     f"n{call.node} has match_index[{peer}] = {match} in term {call.after.term}, but n{peer} does not "
                     f"have the leader's entry at index {match}. match_index starts at 0 in every term, and a reply "
@@ -129,9 +137,8 @@ class LogChecks:
         index = after.commit_index
         if after.role == "leader":
             self._check_leader_commit(call, index)
-        else:
-            request = call.message
-            announced = request.leader_commit if isinstance(request, AppendEntries) else 0
+        elif index > after.snapshot_index:
+            announced = _announced_commit_index(call.message)
             confirmed = self._accepted[node, after.term]
             if index > min(announced, confirmed):
                 text = (
@@ -153,7 +160,8 @@ class LogChecks:
                 f"{self._majority} of {len(self._nodes)} nodes."
             )
             raise Violation(Rule.COMMIT_MAJORITY, text, "commit_index")
-        if len(holders) == self._majority and not has_entry(self._nodes[node].saved_log, index, log[index].term):
+        saved_log = whole_log(self._nodes[node].saved_log)
+        if len(holders) == self._majority and not has_entry(saved_log, index, log[index].term):
             text = f"n{node} counted its own copy of index {index} towards a majority, but has not persisted it."
             raise Violation(Rule.PERSIST, text, "commit_index")
         # An entry that every node stores can never be replaced, so §5.4.2 allows a leader to commit it.
@@ -167,6 +175,28 @@ class LogChecks:
                     "together with one of the current term."
                 )
                 raise Violation(Rule.COMMIT_CURRENT_TERM, text, "commit_index")
+
+    def _check_state_machine(self, call: Call) -> None:
+        for item in call.result.applied:
+            if isinstance(item, Snapshot):
+                self._check_restored(call, item.last_included_index)
+            else:
+                self._check_applied(call, item)
+        node, after, applied = call.node, call.after, self.applied_counts[call.node]
+        if applied < after.snapshot_index:
+            text = f"n{node}'s snapshot ends at index {after.snapshot_index}, but its state machine is at {applied}."
+            raise Violation(Rule.RESTORE, text, "log")
+        if after.last_applied != applied:
+            text = f"n{node} has last_applied {after.last_applied}, but its state machine is at index {applied}."
+            raise Violation(Rule.LAST_APPLIED, text, "last_applied")
+
+    def _check_restored(self, call: Call, index: int) -> None:
+        restored = f"n{call.node} restored a snapshot up to index {index}"
+        if index < (applied := self.applied_counts[call.node]):
+            raise Violation(Rule.SNAPSHOT_ADVANCES, f"{restored}, after it had applied index {applied}.", "restore")
+        if index > call.after.commit_index:
+            raise Violation(Rule.RESTORE, f"{restored}, but its commit_index is {call.after.commit_index}.", "restore")
+        self.applied_counts[call.node] = index
 
     def _check_applied(self, call: Call, entry: Entry) -> None:
         node, log = call.node, call.after.log
@@ -189,16 +219,21 @@ class LogChecks:
         if reply is None and not call.result.sent:
             return
         if node.saved_term != after.term:
-            name, loss = "current_term", f"be in term {node.saved_term} instead of {after.term}"
-        elif node.saved_vote != after.voted_for and after.voted_for is not None:
-            name, loss = "voted_for", f"have forgotten its vote for n{after.voted_for}"
-        elif isinstance(reply, AppendEntriesReply) and reply.success and node.saved_log != node.log:
-            name, loss = "log", "have lost entries that it has acknowledged"
-        else:
-            return
-        kind = type(call.result.sent[0].request if reply is None else reply).__name__
-        text = f"n{call.node} sent {kind} without persist() after changing {name}. After a crash, it would {loss}."
-        raise Violation(Rule.PERSIST, text, name)
+            raise _explain_unsaved(call, "current_term", f"be in term {node.saved_term} instead of {after.term}")
+        if node.saved_vote != after.voted_for:
+            raise _explain_unsaved(call, "voted_for", f"have voted_for {node.saved_vote} instead of {after.voted_for}")
+
+
+def _explain_unsaved(call: Call, name: str, loss: str) -> Violation:
+    kind = type(call.result.reply or call.result.sent[0].request).__name__
+    text = f"n{call.node} sent {kind} without persist() after changing {name}. After a crash, it would {loss}."
+    return Violation(Rule.PERSIST, text, name)
+
+
+def _announced_commit_index(message: object) -> int:
+    if isinstance(message, InstallSnapshot):
+        return message.snapshot.last_included_index
+    return message.leader_commit if isinstance(message, AppendEntries) else 0
 
 
 def _check_own_change(call: Call) -> None:

@@ -4,8 +4,9 @@ from collections.abc import Sequence
 from random import Random
 from typing import Final, NamedTuple
 
+from glassraft.lab import budgets
 from glassraft.lab.runs.simulation import Simulation, Unreliability
-from glassraft.lab.verdict import ALL_STAGES
+from glassraft.lab.verdict import ALL_STAGES, SNAPSHOT_STAGE
 
 CLUSTER_SIZES: Final = (3, 3, 3, 4, 5, 5)
 FAULTS_PER_RUN: Final = 60
@@ -23,8 +24,13 @@ WEIGHT_BY_KIND: Final = {
     "unreliable": 2,
     "hold": 1,
     "release": 1,
+    "late copies": 2,
 }
 WEIGHT_BY_CRASH_KIND: Final = {"crash": 1, "reboot": 2, "restart": 2}
+WEIGHT_BY_SNAPSHOT_KIND: Final = {"snapshot": 6, "settle": 4}
+
+SEEDS_PER_LONG_LOG: Final = 20
+"""One seed in this many has a long log, because such a run takes several times as long."""
 
 
 class Fault(NamedTuple):
@@ -41,7 +47,11 @@ def draw_faults(stage: str, seed: int) -> tuple[int, list[Fault]]:
     weights = WEIGHT_BY_KIND | (
         WEIGHT_BY_CRASH_KIND if ALL_STAGES.index(stage) >= ALL_STAGES.index("persistence") else {}
     )
+    if stage == SNAPSHOT_STAGE:
+        weights |= WEIGHT_BY_SNAPSHOT_KIND
     kinds = random.choices(list(weights), list(weights.values()), k=FAULTS_PER_RUN)
+    if seed % SEEDS_PER_LONG_LOG == 0:
+        kinds[random.randrange(FAULTS_PER_RUN)] = "long log"
     faults = [Fault(kind, random.getrandbits(32), random.choice(PAUSES_S)) for kind in ("timeout", *kinds)]
     return random.choice(CLUSTER_SIZES), faults
 
@@ -82,6 +92,23 @@ def _inject(kind: str, random: Random, run: Simulation) -> None:
             run.hold = lambda message: message.sender == id
         case "release":
             run.release(newest_first=random.random() < 0.5)
+        case "late copies":
+            if messages := run.delivered_messages():
+                for message in random.choices(messages, k=3):
+                    run.perform("deliver", message.receiver, message)
+        case "long log":
+            run.partition(ids)
+            run.try_to_elect(id, attempts=2)
+            run.has_election_timers = True
+            run.partition()
+            run.submit(run.leader() or id, budgets.LONG_LOG_ENTRIES)
+            run.partition(ids)
+        case "settle":  # A majority commits entries, which snapshots can then replace.
+            run.partition({*ids[:majority], run.leader() or id})
+            run.run(3 * budgets.HEARTBEAT_S)
+        case "snapshot":
+            for id in ids[: random.choice((1, len(ids)))]:
+                run.perform("snapshot", id)
         case "crash":
             run.perform("crash", random.choice((id, run.leader() or id)))
         case "reboot":

@@ -15,6 +15,8 @@ class Rule(Enum):
     RESET_TIMER = "Starting an election, granting a vote and hearing from the leader reset the election timer.", "§5.2"
     KEEP_TIMER = "A follower resets its election timer only for a granted vote or the current leader.", "§5.2"
     VOTE_ONCE = "A node votes for at most one candidate per term.", "§5.2"
+    VOTE_CHANGES = "voted_for changes only when a node votes or enters a new term, which clears it.", "Figure 2"
+    ROLE_CHANGES = "Only an election timeout makes a candidate, and only a candidate becomes leader.", "Figure 4"
     GRANT_VOTE = "A node that has not voted for another candidate in the term grants its vote.", "§5.2"
     MAJORITY_VOTES = "A candidate becomes leader when a majority has voted for it in its current term.", "§5.2"
     CANDIDATE_STEPS_DOWN = "A candidate that hears from the leader of its term becomes a follower.", "§5.2"
@@ -30,10 +32,14 @@ class Rule(Enum):
     STORE_ENTRIES = "A follower that accepts AppendEntries stores its entries in place of conflicting ones.", "§5.3"
     KEEP_ENTRIES = "A follower changes its log only to store the leader's entries or to remove a conflict.", "§5.3"
     LOG_MATCHING = "Log Matching: logs that share an entry's index and term are identical up to it.", "§5.3, Figure 3"
+    INITIAL_INDEXES = "A new leader sets next_index to its last index + 1, and match_index to 0.", "Figure 2"
+    NEXT_INDEX = "next_index stays between 1 and the leader's last index + 1.", "Figure 2"
     MATCH_INDEX = "match_index is the highest index known to be replicated on a follower.", "§5.3"
     MATCH_INDEX_GROWS = "A leader's match_index never decreases during its term.", "Figure 2"
     COMMIT_MAJORITY = "A leader commits an entry only when a majority stores it.", "§5.3"
     FOLLOWER_COMMIT = "A follower commits no further than leader_commit and the last new entry.", "§5.3"
+    COMMIT_INDEX_GROWS = "commit_index increases monotonically until the node restarts.", "Figure 2"
+    LAST_APPLIED = "last_applied is the index of the last entry applied to the state machine.", "Figure 2"
     APPLY_IN_ORDER = "A node applies each committed entry once, in log order.", "§5.3"
     COMMANDS_APPLIED = "On a healthy network, every node eventually applies every command.", "§5.3"
 
@@ -52,6 +58,13 @@ class Rule(Enum):
     ENTRY_BUDGET = "A leader stays within the budget for sending each entry.", "handout"
     BACKTRACKING = "A leader skips a whole term, not one entry, after a rejection.", "end of §5.3"
 
+    COMPACT = "A node replaces exactly the entries that its snapshot covers.", "§7"
+    DISCARDED_ENTRY = "A node does not use an entry that its snapshot has replaced.", "§7"
+    RESTORE = "After a restart or an installation, a node restores its snapshot and continues from its index.", "§7"
+    INSTALL_SNAPSHOT = "A follower that lacks a snapshot's last entry replaces its whole log with it.", "Figure 13"
+    KEEP_SUFFIX = "A follower that has a snapshot's last entry keeps the entries after it.", "Figure 13"
+    SNAPSHOT_ADVANCES = "A snapshot never takes the log or the state machine back.", "§7"
+
     def __init__(self, text: str, section: str) -> None:
         self.text = text
         self.section = section
@@ -66,14 +79,23 @@ class Violation(Exception):
         subject: The key of `StudentNode.lines` for the responsible line, if the last call broke the rule.
         nodes: The nodes concerned, if no single call broke the rule. Such a run cannot be shrunk by omitting steps,
             because omitting steps would prevent the progress of a correct solution too.
+        stalled: The leader and the follower whose log it failed to repair, if that is the problem.
     """
 
-    def __init__(self, rule: Rule, explanation: str, subject: str = "", nodes: Sequence[int] = ()) -> None:
+    def __init__(
+        self,
+        rule: Rule,
+        explanation: str,
+        subject: str = "",
+        nodes: Sequence[int] = (),
+        stalled: tuple[int, int] | None = None,
+    ) -> None:
         super().__init__(explanation)
         self.rule = rule
         self.explanation = explanation
         self.subject = subject
         self.nodes = tuple(nodes)
+        self.stalled = stalled
 
 
 def name_nodes(ids: Sequence[int]) -> str:

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import NamedTuple
 
+from glassraft.lab import budgets
 from glassraft.lab.interface import AppendEntries, AppendEntriesReply, RequestVoteReply
 from glassraft.lab.runs.cluster import Message
 from glassraft.lab.runs.simulation import ROUND_TRIP_S, Simulation, Unreliability, no_message
@@ -47,6 +48,17 @@ def start_with_leader(run: Simulation) -> None:
     """Elect n1, and bring every node up to date. The election timers stay stopped."""
     run.elect(1)
     run.expect_agreement()
+
+
+def start_with_long_log(run: Simulation) -> None:
+    """Commit a long log on all nodes but the last, which stays isolated."""
+    group = run.ids[:-1]
+    run.partition(group)
+    run.elect(1)
+    run.partition()  # Otherwise each command could start its own chain of requests.
+    run.submit(1, budgets.LONG_LOG_ENTRIES)
+    run.partition(group)
+    run.expect_agreement(*group)
 
 
 def is_append_entries_reply(message: Message) -> bool:
@@ -217,6 +229,30 @@ def lost_messages(run: Simulation) -> None:
     for _ in range(10):
         run.submit(1)
         run.run(0.07)
+
+
+@scenario("replication/long-log-late-rejection", 3)
+def long_log_late_rejection(run: Simulation) -> None:
+    """A follower catches up on a long log, and a late copy of its first rejection does not stall it."""
+    _repeat_reply_after_catching_up(run, success=False)
+
+
+@scenario("replication/long-log-late-success", 3)
+def long_log_late_success(run: Simulation) -> None:
+    """A follower catches up on a long log, and a late copy of its first confirmation does not stall it."""
+    _repeat_reply_after_catching_up(run, success=True)
+
+
+def _repeat_reply_after_catching_up(run: Simulation, *, success: bool) -> None:
+    start_with_long_log(run)
+    run.elect(2)
+    run.partition(run.ids)
+    run.expect_agreement(commands=0)
+    for message in filter(is_append_entries_reply, run.delivered_messages()):
+        if message.sender == 3 and message.body.success == success:
+            run.perform("deliver", message.receiver, message)
+            break
+    run.expect_agreement()
 
 
 @scenario("replication/small-clusters", 1, 2)

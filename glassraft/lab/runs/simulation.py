@@ -109,7 +109,8 @@ class Simulation:
 
     def _is_behind_a_peer(self, id: int) -> bool:
         nodes = self.cluster.nodes
-        return any(last_position(nodes[id].log) < last_position(nodes[peer].log) for peer in self._reachable_from(id))
+        own = last_position(nodes[id].state.log)
+        return any(own < last_position(nodes[peer].state.log) for peer in self._reachable_from(id))
 
     def _reachable_from(self, id: int) -> list[int]:
         return [peer for peer in self._deadlines if not {(id, peer), (peer, id)} & self.cut_links]
@@ -163,6 +164,10 @@ class Simulation:
         for message in reversed(held) if newest_first else held:
             for _ in range(times):
                 self.perform("deliver", message.receiver, message)
+
+    def delivered_messages(self) -> list[Message]:
+        """Return the messages that have arrived so far. Delivering one again makes it a late duplicate."""
+        return [step.message for step in self.cluster.steps if step.message is not None]
 
     def partition(self, *groups: Iterable[int]) -> None:
         """Let nodes communicate only within a group. A node that is in no group is isolated."""
@@ -260,10 +265,10 @@ class Simulation:
                 id, text = leader, f"n{leader} stopped leading term {term}, although no node has a newer term."
             raise Violation(Rule.LEADER_STAYS, text, nodes=sorted({leader, id}))
 
-    def expect_agreement(self, *among: int) -> int:
-        """Submit a command, and run until these nodes, or all, have applied the leader's log. Return the leader.
+    def expect_agreement(self, *among: int, commands: int = 1) -> int:
+        """Submit commands, and run until these nodes, or all, have applied the leader's log. Return the leader.
 
-        If the leader changes, the command is submitted again. The election timers run only if there is no leader.
+        If the leader changes, they are submitted again. The election timers run only if there is no leader.
         """
         ids, cluster = among or self.ids, self.cluster
         if not cluster.has_logs:
@@ -272,7 +277,7 @@ class Simulation:
         timeout_s = budgets.PROGRESS_TIMEOUT_S + longest * budgets.CATCH_UP_HEARTBEATS_PER_ENTRY * budgets.HEARTBEAT_S
         for _ in range(MAX_ELECTION_ATTEMPTS):
             leader = self.leader(ids) or self.expect_leader(*ids)
-            self.submit(leader)
+            self.submit(leader, commands)
             if self._wait_until_applied(leader, ids, timeout_s):
                 return leader
         text = f"The leader changed {MAX_ELECTION_ATTEMPTS} times on a healthy network before a command was applied."
@@ -286,15 +291,22 @@ class Simulation:
         def is_deposed() -> bool:
             return not cluster.is_leader(leader) or self.term_of(leader) != term
 
-        if self.run(timeout_s, lambda: is_deposed() or all(applied[id] >= index for id in ids)):
-            return not is_deposed()
-        raise self._explain_missing_progress(leader, ids, index, timeout_s)
+        def is_over() -> bool:
+            return is_deposed() or all(applied[id] >= index for id in ids)
 
-    def _explain_missing_progress(self, leader: int, ids: Sequence[int], index: int, timeout_s: float) -> Violation:
+        started_at, first_step = self.now, len(cluster.steps)
+        self.run(timeout_s, lambda: is_over() or len(cluster.steps) - first_step >= budgets.MAX_STEPS_TO_RECOVER)
+        if is_over():
+            return not is_deposed()
+        messages = sum(step.kind == "deliver" for step in cluster.steps[first_step:])
+        effort = f"{self.now - started_at:.1f} s and {messages:,} messages"
+        raise self._explain_missing_progress(leader, ids, index, effort)
+
+    def _explain_missing_progress(self, leader: int, ids: Sequence[int], index: int, effort: str) -> Violation:
         states = {id: self.cluster.nodes[id].state for id in (leader, *ids)}
         applied, log = self.cluster.logs.applied_counts, states[leader].log
         if lacking := [id for id, state in states.items() if state.log[: index + 1] != log[: index + 1]]:
-            id, problem = lacking[0], "still lacks it. Follow the leader's next_index and what it sends"
+            id, problem = lacking[0], "still lacks it. Follow what the leader sends, and its next_index"
         elif uncommitted := [id for id, state in states.items() if state.commit_index < index]:
             id = uncommitted[0]
             source = "match_index" if id == leader else "leader_commit, also in heartbeats"
@@ -302,7 +314,6 @@ class Simulation:
         else:
             id = next(id for id in states if applied[id] < index)
             problem = f"has committed it, but has called apply() only up to index {applied[id]}"
-        text = (
-            f"n{leader} appended a command at index {index}. After {timeout_s:.0f} s without faults, n{id} {problem}."
-        )
-        return Violation(Rule.COMMANDS_APPLIED, text, nodes=ids if id == leader else sorted((leader, id)))
+        text = f"n{leader} appended a command at index {index}. After {effort} without faults, n{id} {problem}."
+        nodes = ids if id == leader else sorted((leader, id))
+        return Violation(Rule.COMMANDS_APPLIED, text, nodes=nodes, stalled=(leader, id) if lacking else None)

@@ -5,10 +5,11 @@ from collections.abc import Sequence
 from itertools import groupby
 from typing import Final
 
-from glassraft.lab.interface import AppendEntries, AppendEntriesReply, Entry, RequestVote, RequestVoteReply
+from glassraft.lab.interface import AppendEntriesReply, Entry, RequestVote, RequestVoteReply
 from glassraft.lab.runs.cluster import NOOP_PREFIX, Cluster
 from glassraft.lab.runs.history import Call, Crash
 from glassraft.lab.runs.rules import name_nodes
+from glassraft.lab.snapshot_interface import InstallSnapshot, InstallSnapshotReply, Request
 from glassraft.lab.student_node import common_prefix_length
 from glassraft.util.plurals import format_count
 
@@ -82,6 +83,8 @@ def _format_nodes(cluster: Cluster, ids: Sequence[int]) -> list[str]:
         state = cluster.nodes[id].state
         role = "crashed" if id in cluster.crashed else state.role
         log = f"{state.commit_index:<14}{format_entries(state.log[1:], 1) or 'empty'}" if cluster.has_logs else ""
+        if state.snapshot_index:
+            log += f" (snapshot up to {state.snapshot_index})"
         lines.append(f"n{id:<8}{role:11}{state.term:<6}{state.voted_for!s:11}{log}"[:MAX_COLUMNS])
         if role == "leader" and cluster.has_logs and state.progress:
             next_index, match_index = ({peer: pair[i] for peer, pair in state.progress.items()} for i in (0, 1))
@@ -166,6 +169,8 @@ def _describe_group(group: Group) -> str:
             return ", ".join([text, *_describe_log_changes(first, calls[-1])])
     elif first.handler == "on_heartbeat_timeout":
         text = f"{node} has a heartbeat timeout"
+    elif first.handler == "on_snapshot":
+        text = f"{node} takes a snapshot up to {first.args[0].last_included_index}"
     elif first.handler == "on_command":
         text = f"{node} receives " + (f"{len(calls)} commands" if len(calls) > 1 else "a command")
     else:
@@ -184,11 +189,17 @@ def _describe_message(call: Call) -> str:
         return f"reply(term {message.term}, vote {_describe_reply(message)})"
     if isinstance(message, AppendEntriesReply):
         return f"reply(term {message.term}, {_describe_reply(message)}) to {_describe_request(call.args[1])}"
+    if isinstance(message, InstallSnapshotReply):
+        return f"reply(term {message.term}) to {_describe_request(call.args[1])}"
     text = type(message).__name__ + _describe_request(message)
-    return text if call.result.reply is None else f"{text}: {_describe_reply(call.result.reply)}"
+    is_plain = call.result.reply is None or isinstance(message, InstallSnapshot)
+    return text if is_plain else f"{text}: {_describe_reply(call.result.reply)}"
 
 
-def _describe_request(request: RequestVote | AppendEntries) -> str:
+def _describe_request(request: Request) -> str:
+    if isinstance(request, InstallSnapshot):
+        index, term, _ = request.snapshot
+        return f"(term {request.term}, snapshot up to {index}/{term})"
     if isinstance(request, RequestVote):
         return f"(term {request.term}, last {request.last_log_index}/{request.last_log_term})"
     entries = format_entries(request.entries, request.prev_log_index + 1)
@@ -217,9 +228,10 @@ def _describe_changes(first: Call, last: Call) -> list[str]:
 def _describe_log_changes(first: Call, last: Call) -> list[str]:
     before, after = first.before, last.after
     kept = common_prefix_length(before.log, after.log)
+    adds = "installs" if first.handler == "on_install_snapshot" else "appends"
     changes = [
         f"{verb} {format_entries(log[kept:], kept)}"
-        for verb, log in (("deletes", before.log), ("appends", after.log))
+        for verb, log in (("deletes", before.log), (adds, after.log))
         if len(log) > kept
     ]
     for peer, (_, match) in after.progress.items():
