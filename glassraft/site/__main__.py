@@ -23,6 +23,7 @@ def create_parser() -> argparse.ArgumentParser:
     build.add_argument("--no-docs", action="store_true", help="leave out the documentation site")
     build.add_argument("--no-compile", action="store_true", help="ship Python source, for tracebacks with source lines")
     build.add_argument("--no-pictures", action="store_true", help="leave out the lessons' still pictures")
+    build.add_argument("--no-solutions", action="store_true", help="leave out the lab's solutions, for a course")
     serve = commands.add_parser("serve", help="serve a built site on the loopback interface")
     serve.add_argument("directory", type=Path, metavar="DIR", help="the directory that 'build' wrote")
     serve.add_argument("--port", type=int, default=8000, help="0 selects a free port (default: %(default)s)")
@@ -41,6 +42,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
                 docs=not options.no_docs,
                 compiles=not options.no_compile,
                 pictured_lessons=() if options.no_pictures else None,
+                solutions=not options.no_solutions,
             )
             print(f"Built the site. To view it, run: {PROGRAM} serve {quote_command(str(options.directory))}")
         else:

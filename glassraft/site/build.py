@@ -26,7 +26,7 @@ from glassraft.errors import GlassraftError
 from glassraft.site.build_cache import Files, hash_files, move_into, read_files, write_files
 from glassraft.site.first_picture import render_first_pictures, render_lesson_pictures
 from glassraft.site.npm_packages import NpmPackages
-from glassraft.site.python_archives import APP_DIRECTORY, build_app_archive, build_runtime
+from glassraft.site.python_archives import APP_DIRECTORY, LAB_SOLUTIONS, build_app_archive, build_runtime
 from glassraft.util.entry_script_paths import IS_INSTALLED_PACKAGE, SCRIPTS_DIR
 
 STATIC_DIRECTORY: Final = Path(__file__).with_name("static")
@@ -40,16 +40,27 @@ CONTENT_SECURITY_POLICY: Final = (
 _ADDRESS_ATTRIBUTE: Final = re.compile(r'\b(src|srcset|href)="(?:\./)?([^"]+)"')
 
 
-PAGE_WITHOUT_DOCUMENTATION: Final = b"""<!doctype html>
+_NOTICE_HEAD: Final = b"""<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
 <link rel="icon" href="data:,">
 <title>Glassraft manual</title>
+"""
+
+PAGE_WITHOUT_DOCUMENTATION: Final = (
+    _NOTICE_HEAD
+    + b"""\
 <p>This copy of the site was built without the manual. You can find it in the <code>docs</code> directory of Glassraft.
 <p><a href="../">Back to the lessons</a>
 """
+)
+
+PAGE_WITHOUT_SOLUTION: Final = _NOTICE_HEAD + b"<p>This copy of the site was built without the lab's solutions.\n"
+
+SOLUTION_PAGE_PREFIXES: Final = tuple(f"docs/source/{path}" for path in (*LAB_SOLUTIONS, "tests/lab/"))
+"""The manual shows each source file that it links to. The lab's tests contain solutions too."""
 
 
 LICENCE_TEXTS: Final = Path(__file__).with_name("licences")
@@ -60,7 +71,12 @@ FILE_LIST: Final = ".glassraft-site.json"
 
 
 def build_site(
-    directory: Path, *, docs: bool = True, compiles: bool = True, pictured_lessons: Collection[int] | None = None
+    directory: Path,
+    *,
+    docs: bool = True,
+    compiles: bool = True,
+    pictured_lessons: Collection[int] | None = None,
+    solutions: bool = True,
 ) -> None:
     """Build the site in `directory`, which must be new, empty or the result of an earlier build.
 
@@ -69,6 +85,7 @@ def build_site(
         docs: Whether to include the documentation site.
         compiles: Whether to ship bytecode. Source code starts more slowly, but tracebacks show its lines.
         pictured_lessons: The IDs of the lessons that are shown while Python loads, or None for all lessons.
+        solutions: Whether to include the lab's solutions, on its page and among the manual's source files.
 
     Raises:
         GlassraftError: The directory contains other files, Node.js is missing, or a step of the build failed.
@@ -82,13 +99,15 @@ def build_site(
     page = app.pop("index.html").decode()
     app |= render_first_pictures() | move_into("lessons", render_lesson_pictures(pictured_lessons))
     app["vendor/codemirror.js"] = packages.bundle_editor()
-    app["glassraft.pack"] = build_app_archive(packages, compiles=compiles)
+    app["glassraft.pack"] = build_app_archive(packages, compiles=compiles, solutions=solutions)
     app["python_files.js"] = _describe_python_files(packages, runtime_directory, runtime, app["glassraft.pack"])
     app_directory = f"app-{hash_files(app)}"
 
     files = move_into(runtime_directory, runtime) | move_into(app_directory, app)
     files["index.html"] = _finish_page(page, app_directory, app).encode()
     files |= move_into("docs", build_documentation() if docs else {"index.html": PAGE_WITHOUT_DOCUMENTATION})
+    if not solutions:
+        files |= {name: PAGE_WITHOUT_SOLUTION for name in files if name.startswith(SOLUTION_PAGE_PREFIXES)}
     files["licences.txt"] = format_licences(packages)
     files[".nojekyll"] = b""  # Without it, GitHub Pages omits the manual's _static/ when it publishes a branch.
     write_site(directory, files)

@@ -29,6 +29,8 @@ PACKAGES_WITH_SOURCE: Final = ("glassraft/raft/", "glassraft/lab/")
 
 DOCUMENTS: Final = ("lessons/**/*.txt", "docs/lessons.md", "docs/glossary.md", "docs/lab.md")
 
+LAB_SOLUTIONS: Final = ("glassraft/lab/reference.py", "glassraft/lab/reference_snapshots.py")
+
 UNUSED_STANDARD_MODULES: Final = (
     "_pyrepl", "dbm", "doctest", "ftplib", "imaplib", "mailbox", "optparse", "pdb", "pickletools", "poplib",
     "pydoc", "smtplib", "wave", "wsgiref",
@@ -49,12 +51,12 @@ def build_runtime(packages: NpmPackages, *, compiles: bool) -> Files:
     return files
 
 
-def build_app_archive(packages: NpmPackages, *, compiles: bool) -> bytes:
+def build_app_archive(packages: NpmPackages, *, compiles: bool, solutions: bool = True) -> bytes:
     """Return Glassraft and its lessons in the format that static/load_python.js unpacks.
 
     The archive is gzip data. It holds one line of JSON with each file's path and size, and then the files' contents.
     """
-    files = collect_app_files()
+    files = {name: content for name, content in collect_app_files().items() if solutions or name not in LAB_SOLUTIONS}
     if compiles:
         cache_tag = f"cpython-{_python_tag(packages)}"
         sources = {name: content for name, content in files.items() if name.endswith(".py")}

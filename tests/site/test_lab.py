@@ -7,14 +7,16 @@ from dataclasses import asdict
 import pytest
 
 from glassraft.lab.commands.new import HANDOUT_PATH, SKELETON_PATH
+from glassraft.lab.loading import SNAPSHOT_REFERENCE_PATH
 from glassraft.lab.process_grading import grade_file
-from glassraft.lab.verdict import STAGES
+from glassraft.lab.verdict import ALL_STAGES, STAGES
 from glassraft.site.app import lab_grading
 from glassraft.site.app.lab_handout import parse_handout
 from tests.lab.variants import HEADER, REFERENCE
 from tests.support.fake_page import FakePage
 
 SKELETON = SKELETON_PATH.read_text("utf-8")
+SNAPSHOT_REFERENCE = SNAPSHOT_REFERENCE_PATH.read_text("utf-8")
 COMMITS_OLD_TERMS = REFERENCE.replace(" and self.log[index].term == self.current_term", "")
 PRINTS_AND_RAISES = HEADER + "    def on_election_timeout(self):\n        print('<b>timeout')\n        1 / 0\n"
 
@@ -57,6 +59,11 @@ def test_stages_after_a_failed_one_are_skipped(grader):
     grader.send("grade", source=SKELETON)
     assert grader.last("plan")["stages"] == list(STAGES)
     assert [stage["status"] for stage in grader.received("stage")] == ["failed", *["skipped"] * 4]
+
+
+def test_snapshot_stage_is_planned_for_a_file_that_implements_it(grader):
+    grader.send("grade", source="from glassraft.lab import SnapshotNode\nclass Raft(SnapshotNode): pass")
+    assert grader.last("plan")["stages"] == list(ALL_STAGES)
 
 
 def test_one_stage_reports_each_check_and_passes(grader):
@@ -145,7 +152,7 @@ def test_leaving_the_lab_closes_its_picture_and_opens_no_other(page):
 def test_materials_are_the_files_that_the_desktop_writes(page):
     page.send("lab_materials")
     materials = page.last("lab_materials")
-    assert (materials["skeleton"], materials["reference"]) == (SKELETON, REFERENCE)
+    assert (materials["skeleton"], *materials["solutions"].values()) == (SKELETON, REFERENCE, SNAPSHOT_REFERENCE)
 
 
 def walk(element):

@@ -7,9 +7,12 @@ import pytest
 from glassraft.lab.commands.new import SKELETON_PATH
 from glassraft.lab.grader import grade
 from glassraft.lab.loading import load_source
+from glassraft.site import build
+from glassraft.site.__main__ import main
 from tests.lab.variants import HEADER, REFERENCE
 from tests.site.browsing import expect, locate, state, texts, wait_for
 from tests.support.browser import open_page
+from tests.support.site import serve_site
 
 pytestmark = pytest.mark.thorough
 
@@ -183,6 +186,28 @@ def test_file_survives_a_reload_and_is_not_run(page):
     assert download(page) == "print('§ saved')\nsum(iter(int, 1))"
     state(page)  # The picture's worker responds.
     assert workers == ["python_worker.js"]
+
+
+@pytest.mark.usefixtures("site_directory")  # It skips the test if Node.js is missing.
+def test_site_without_solutions_neither_offers_nor_imports_them(chromium, tmp_path, monkeypatch):
+    sources = ("glassraft/lab/reference.py", "tests/lab/solution_styles.py", "glassraft/lab/interface.py")
+    monkeypatch.setattr(build, "build_documentation", lambda: {f"source/{name}.html": b"code" for name in sources})
+    assert main(["build", str(tmp_path), "--no-pictures", "--no-solutions"]) == 0
+    assert [path.name for path in tmp_path.rglob("*.py.html") if path.read_bytes() == b"code"] == ["interface.py.html"]
+    with serve_site(tmp_path) as server, open_page(chromium, server.url) as page:
+        page.add_init_script(DISABLE_WATCHDOGS)
+        page.goto("#lab")
+        expect(page.locator(".cm-content")).to_contain_text("class Raft")
+        assert "solution" not in page.locator("#lab-file-menu").text_content()
+        for module in ("glassraft.lab.reference", "glassraft.lab.reference_snapshots"):
+            write(page, f"from {module} import Raft")
+            start_grading(page)
+            expect(page.locator("#lab-explanation")).to_contain_text(f"No module named '{module}'")
+        write(page, REFERENCE)
+        start_grading(page, "budget")
+        expect(page.locator("#lab-summary")).to_have_text("The budget stage passed.")
+        press(page, "Playground")
+        wait_for_text_in_picture(page, "History")
 
 
 def test_hangs_are_survived_even_if_storage_is_blocked(chromium, site_url):

@@ -44,16 +44,18 @@ class Lab:
 
     def _send_materials(self) -> None:
         from glassraft.lab.commands.new import HANDOUT_PATH, SKELETON_PATH
-        from glassraft.lab.loading import REFERENCE_PATH
-        from glassraft.lab.verdict import STAGES
+        from glassraft.lab.loading import REFERENCE_PATH, SNAPSHOT_REFERENCE_PATH
+        from glassraft.lab.verdict import ALL_STAGES
         from glassraft.site.app.lab_handout import parse_handout
 
+        # A site that was built with --no-solutions does not have these files.
+        solutions = {"the reference solution": REFERENCE_PATH, "the snapshot solution": SNAPSHOT_REFERENCE_PATH}
         self._bridge.send(
             "lab_materials",
             skeleton=SKELETON_PATH.read_text("utf-8"),
-            reference=REFERENCE_PATH.read_text("utf-8"),
+            solutions={name: path.read_text("utf-8") for name, path in solutions.items() if path.exists()},
             handout=parse_handout(HANDOUT_PATH.read_text("utf-8")),
-            stage_names=STAGES,
+            stage_names=ALL_STAGES,
         )
 
     def _open_replay(self, message: Message) -> None:

@@ -15,9 +15,9 @@ from glassraft.lab import checks
 from glassraft.lab.commands.new import RAFT_FILENAME
 from glassraft.lab.errors import StudentError
 from glassraft.lab.grader import DEFAULT_SEEDS, WATCHDOG_S, follow_plan, make_plan, record
-from glassraft.lab.loading import Submission, load_source
+from glassraft.lab.loading import Submission, default_stages, load_source
 from glassraft.lab.report_text import describe_checks
-from glassraft.lab.verdict import LOAD_CHECK, STAGES, Failure, Progress, Report, StageResult
+from glassraft.lab.verdict import LOAD_CHECK, Failure, Progress, Report, StageResult
 from glassraft.site.app.bridge import Bridge, Host, Message
 from glassraft.util.suggested_commands import format_command
 
@@ -36,9 +36,10 @@ def start(host: Host) -> Bridge:
 
 
 def _grade(bridge: Bridge, request: Message) -> None:
-    """Grade `source`: the single `check`, or else the single `stage`, or else all stages."""
+    """Grade `source`: the single `check`, or else the single `stage`, or else its default stages."""
     stage, check_id = request.get("stage"), request.get("check")
-    plan = make_plan([stage] if stage else STAGES, DEFAULT_SEEDS, [check_id] if check_id else ())
+    stages = [stage] if stage else default_stages(request["source"])
+    plan = make_plan(stages, DEFAULT_SEEDS, [check_id] if check_id else ())
     try:
         submission = _load(bridge, request["source"])
     except StudentError as error:

@@ -1,4 +1,4 @@
-// The File menu: downloading the student's file, and replacing it by one from disk, the skeleton or the reference.
+// The File menu: downloading the student's file, and replacing it by one from disk, the skeleton or a solution.
 
 import { element, saveFile } from "./elements.js";
 import { button, notice } from "./lab_controls.js";
@@ -7,7 +7,7 @@ const MAX_FILE_BYTES = 500_000;
 
 export const download = (text) => saveFile("my_raft.py", new Blob([text], { type: "text/x-python" }));
 
-/** Return the menu and its notice. `materials` is a promise of the skeleton and the reference. */
+/** Return the menu and its notice. `materials` is a promise of the skeleton and of the solutions, if any. */
 export function createFileMenu(editor, materials, dropArea) {
   const problem = notice("lab-file-notice");
   const input = element("input", { type: "file", accept: ".py,.txt", hidden: "" });
@@ -18,13 +18,19 @@ export function createFileMenu(editor, materials, dropArea) {
       summary.focus();
       action();
     });
-  const items = [
+  const items = element(
+    "div",
+    {},
     item("Download my_raft.py", () => download(editor.text)),
     item("Open a file…", () => input.click()),
     item("Reset to the skeleton…", async () => replace("the skeleton", (await materials).skeleton)),
-    item("Load the reference solution…", async () => replace("the reference solution", (await materials).reference)),
-  ];
-  const menu = element("details", { id: "lab-file-menu" }, summary, element("div", {}, ...items), input);
+  );
+  materials.then(({ solutions }) => {
+    for (const [name, text] of Object.entries(solutions)) {
+      items.append(item(`Load ${name}…`, () => replace(name, text)));
+    }
+  });
+  const menu = element("details", { id: "lab-file-menu" }, summary, items, input);
 
   function replace(name, text) {
     problem.hide();
