@@ -66,7 +66,7 @@ def main() -> None:
     for line in requests:
         request: dict[str, Any] = json.loads(line)
         watchdog.restart()
-        failure, history = run_check(submission, find_check(request["check"]))
+        failure, history = run_check(submission, find_check(request["check"]), shrink=setup["shrink"])
         if request["directory"] is not None:
             watchdog.cancel()  # Writing a long run takes seconds, and calls no handler.
             write_event_files(history, failure, setup["filename"], Path(request["directory"]))

@@ -13,9 +13,9 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Final, Self
@@ -102,6 +102,21 @@ def grade_file(
     raise AssertionError("the last update is the report")
 
 
+@contextmanager
+def open_check_runner(
+    filename: str, scratch_directory: str, time_limit_s: float, memory_limit: int, stop: threading.Event
+) -> Iterator[Callable[[str], Failure | None]]:
+    """Yield a function that runs the check with a given ID, and returns its failure without shrinking the run.
+
+    The arguments are those of `grade_file`. Raises `StudentError` if the file cannot be read.
+    """
+    source = read_source(os.path.join(scratch_directory, filename))
+    with _ChildPool(
+        filename, source, 1, time_limit_s, memory_limit, WATCHDOG_S, scratch_directory, stop, shrink=False
+    ) as pool:
+        yield pool.result
+
+
 def record_file(path: str | os.PathLike[str], check_id: str, directory: Path) -> Failure | None:
     """Do what `record` does, in a child process.
 
@@ -158,6 +173,8 @@ class _ChildPool:
         scratch_directory: str | None = None,
         stop: threading.Event | None = None,
         record_to: Path | None = None,
+        *,
+        shrink: bool = True,
     ) -> None:
         self._filename, self._source, self._record_to = filename, source, record_to
         self._scratch_directory, self._stop = scratch_directory, stop or threading.Event()
@@ -167,6 +184,7 @@ class _ChildPool:
             "memory_limit": memory_limit,
             "file_size_limit": MAX_SCRATCH_FILE_BYTES if scratch_directory else None,
             "watchdog_s": watchdog_s,
+            "shrink": shrink,
         }
         self._watchdog_s, self._time_limit_s = watchdog_s, time_limit_s
         self._deadline = None if time_limit_s is None else time.monotonic() + time_limit_s

@@ -204,6 +204,14 @@ def test_students_text_is_inert_in_both_files(text):
         (". --csv nowhere/a.csv", "cannot write"),
         (". --junit a.py", "is a submission"),
         (". --csv x --junit x", "its own file"),
+        (". --gradebook lab-results.csv", "its own file"),
+        (". --gradebook a.py", "is a submission"),
+        (". --gradescope out", "a directory elsewhere"),
+        (". --weight saftey=1", "did you mean safety?"),
+        (". --weight figure-8=1", "did you mean safety/figure-8?"),
+        (". --weight safety/seed-3=1", "did you mean safety/seeds?"),
+        (". --weight safety=1 --stage elections", "not graded"),
+        (". --weight safety/seeds=1 --seeds 0", "not graded"),
     ],
 )
 def test_bad_argument_is_reported_before_grading(tmp_path, monkeypatch, capsys, arguments, problem):

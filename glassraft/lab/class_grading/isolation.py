@@ -4,17 +4,21 @@ This keeps one student's mistakes out of the others' results. It is not a securi
 """
 
 import os
+import sys
 import tempfile
 import threading
-from collections.abc import Callable, Sequence
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
 
 from glassraft.lab.checks import LOAD_RULE, add_commands, explain_unfinished
+from glassraft.lab.class_grading.partial_credit import Outcomes, run_remaining_checks
 from glassraft.lab.class_grading.submissions import FILE_NAME, list_python_files
 from glassraft.lab.grader import Update, abandon_plan, make_plan
-from glassraft.lab.process_grading import grade_file
+from glassraft.lab.process_grading import grade_file, open_check_runner
 from glassraft.lab.verdict import LOAD_CHECK, Failure, Progress, Report, StageResult
 
 MAX_SOURCE_BYTES: Final = 1 << 20
@@ -57,16 +61,47 @@ class IsolatedGrader:
         options = {**vars(self._settings), "keep_going": True, "on_update": on_update, "stop": self._closed}
         reason = "Grading was interrupted."
         if not self._closed.is_set():
-            with tempfile.TemporaryDirectory(prefix="glassraft-class-", ignore_cleanup_errors=True) as directory:
-                Path(directory, FILE_NAME).write_bytes(source)
+            with _scratch_directory(source) as directory:
                 try:
                     grade_file(FILE_NAME, scratch_directory=directory, **options)
                 except Exception as error:  # One submission must not cost the results of the whole class.
                     reason = f"Grading ended with an error: {error!r:.200}"
         return abandon_plan(os.fspath(path), self._plan, finished, explain_unfinished(reason))
 
+    def grade_with_partial_credit(
+        self, path: Path, on_progress: Callable[[float], None]
+    ) -> tuple[Report, Outcomes | None]:
+        """Return the report on a file, and the outcomes for its mark, which are None if grading did not finish.
+
+        The report is completed first, so the further checks cannot use up the time that it needs.
+        """
+        deadline = time.monotonic() + self._settings.time_limit_s
+        report = self.grade(path, on_progress)
+        if report.is_unfinished:
+            return report, None
+        if any(failure.check == LOAD_CHECK for failure in report.failures):
+            return report, {LOAD_CHECK: report.failures[0]}
+        time_left_s = deadline - time.monotonic()
+        try:
+            with (
+                _scratch_directory(_read_submission(path)) as directory,
+                open_check_runner(FILE_NAME, directory, time_left_s, self._settings.memory_limit, self._closed) as run,
+            ):
+                return report, run_remaining_checks(self._plan, report, lambda id: _summarise(run(id)))
+        except Exception as error:  # One submission must not cost the results of the whole class.
+            print(f"Marking {os.fspath(path)!r} ended with an error: {error!r:.200}", file=sys.stderr)
+            return report, None
+
     def close(self) -> None:
         self._closed.set()
+
+
+@contextmanager
+def _scratch_directory(source: bytes) -> Iterator[str]:
+    """Yield a temporary directory that contains a copy of the submission."""
+    with tempfile.TemporaryDirectory(prefix="glassraft-class-", ignore_cleanup_errors=True) as directory:
+        Path(directory, FILE_NAME).write_bytes(source)
+        yield directory
 
 
 def _read_submission(path: Path) -> bytes:
@@ -96,11 +131,19 @@ def _prepare_for_results(stage: StageResult, path: Path) -> StageResult:
     """Shorten the texts of a stage's failure, and make its commands name the student's file instead of the copy."""
 
     def prepare(failure: Failure) -> Failure:
-        shortened = Failure(**{name: _shorten(value) for name, value in vars(failure).items()})
-        return add_commands(shortened, os.fspath(path), can_replay=bool(failure.replay_command))
+        return add_commands(_shorten_failure(failure), os.fspath(path), can_replay=bool(failure.replay_command))
 
     checks = (replace(check, failure=check.failure and prepare(check.failure)) for check in stage.checks)
     return replace(stage, checks=tuple(checks))
+
+
+def _summarise(failure: Failure | None) -> Failure | None:
+    """Remove the trace and the output, which are long if the run was not shrunk."""
+    return failure and _shorten_failure(replace(failure, trace=(), output=()))
+
+
+def _shorten_failure(failure: Failure) -> Failure:
+    return Failure(**{name: _shorten(value) for name, value in vars(failure).items()})
 
 
 def _shorten(value: Any) -> Any:

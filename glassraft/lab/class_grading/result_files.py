@@ -1,4 +1,4 @@
-"""The results of a class as CSV and as JUnit XML. Students choose much of the text, so all of it is escaped."""
+"""The results of a class as CSV, a gradebook and JUnit XML. Students choose much of the text, so it is escaped."""
 
 import csv
 import io
@@ -8,6 +8,8 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 from xml.etree import ElementTree
 
+from glassraft.lab.class_grading.marks import MarkingScheme
+from glassraft.lab.class_grading.partial_credit import Outcomes
 from glassraft.lab.report_text import format_failure
 from glassraft.lab.verdict import Failure, Report, StageResult
 
@@ -18,10 +20,11 @@ _FORMULA_START: Final = re.compile(r"""(^|;)(?=[\s"]*[-=+@\uff0d\uff1d\uff0b\uff
 
 
 class StudentResult(NamedTuple):
-    """A student's name and the report on their file."""
+    """A student's name, the report on their file, and the outcomes for their mark unless grading did not finish."""
 
     name: str
     report: Report
+    outcomes: Outcomes | None = None
 
     @property
     def stages_passed(self) -> int:
@@ -33,17 +36,39 @@ def make_printable(text: str) -> str:
     return "".join(each if each.isprintable() else ascii(each)[1:-1] for each in text)
 
 
+def format_printable_failure(failure: Failure, filename: str) -> str:
+    return "\n".join(map(make_printable, format_failure(failure, filename).split("\n")))
+
+
 def format_csv(results: Sequence[StudentResult], seeds: str) -> bytes:
-    """Return one row per student. The byte order mark makes Excel read the file as UTF-8."""
-    text = io.StringIO()
-    writer = csv.writer(text, quoting=csv.QUOTE_NONNUMERIC)
+    """Return one row per student, with the verdict of each stage and the first failure."""
     stage_names = [stage.name for stage in results[0].report.stages]
-    writer.writerow(["name", "file", "stages_passed", *stage_names, *FAILURE_COLUMNS, "seeds"])
+    rows: list[list[object]] = [["name", "file", "stages_passed", *stage_names, *FAILURE_COLUMNS, "seeds"]]
     for result in results:
         report = result.report
         statuses = [stage.status for stage in report.stages]
         score = "" if report.is_unfinished else result.stages_passed
-        row = [result.name, report.file, score, *statuses, *_failure_cells(report.failures), seeds]
+        rows.append([result.name, report.file, score, *statuses, *_failure_cells(report.failures), seeds])
+    return _encode_csv(rows)
+
+
+def format_gradebook(results: Sequence[StudentResult], scheme: MarkingScheme) -> bytes:
+    """Return one row of marks per student. They are empty if grading did not finish."""
+    rows: list[list[object]] = [["name", "mark", "max_mark", *scheme.points, "failed_checks"]]
+    for name, _, outcomes in results:
+        if outcomes is None:
+            rows.append([name, "", scheme.max_mark, *[""] * len(scheme.points), ""])
+        else:
+            failed = " ".join(check for check, failure in outcomes.items() if failure)
+            rows.append([name, scheme.mark(outcomes), scheme.max_mark, *scheme.stage_marks(outcomes), failed])
+    return _encode_csv(rows)
+
+
+def _encode_csv(rows: list[list[object]]) -> bytes:
+    """Return a file in which no text is a formula. The byte order mark makes Excel read it as UTF-8."""
+    text = io.StringIO()
+    writer = csv.writer(text, quoting=csv.QUOTE_NONNUMERIC)
+    for row in rows:
         writer.writerow(_FORMULA_START.sub(r"\1'", make_printable(c)) if isinstance(c, str) else c for c in row)
     return text.getvalue().encode("utf-8-sig")
 
@@ -59,7 +84,7 @@ def format_junit(results: Sequence[StudentResult], seeds: str) -> bytes:
     """Return one test suite per student, with one test case per stage."""
     all_stages = [stage for result in results for stage in result.report.stages]
     root = ElementTree.Element("testsuites", _count(all_stages), name="Raft lab")
-    for name, report in results:
+    for name, report, _ in results:
         name, file = make_printable(name), make_printable(report.file)
         skipped = sum(stage.status == "skipped" for stage in report.stages)
         suite = ElementTree.SubElement(root, "testsuite", _count(report.stages), name=name, skipped=str(skipped))
@@ -74,7 +99,7 @@ def format_junit(results: Sequence[StudentResult], seeds: str) -> bytes:
                 message, check = make_printable(failure.rule), make_printable(failure.check)
                 tag = "error" if stage.status == "unfinished" else "failure"
                 element = ElementTree.SubElement(case, tag, message=message, type=check)
-                element.text = "\n".join(map(make_printable, format_failure(failure, file).split("\n")))
+                element.text = format_printable_failure(failure, file)
     ElementTree.indent(root)
     document: bytes = ElementTree.tostring(root, "utf-8", xml_declaration=True)
     return document + b"\n"

@@ -1,20 +1,30 @@
-"""The `class` command, which grades a directory of submissions and writes the results as CSV and JUnit XML."""
+"""The `class` command, which grades a directory of submissions and writes their verdicts and marks."""
 
 import argparse
 import os
 import sys
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor, wait
-from contextlib import closing
+from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
+from glassraft.lab.class_grading.gradescope import RESULTS_FILE_NAME, format_gradescope
 from glassraft.lab.class_grading.isolation import GradingSettings, IsolatedGrader
-from glassraft.lab.class_grading.result_files import StudentResult, format_csv, format_junit, make_printable
+from glassraft.lab.class_grading.marks import DEFAULT_STAGE_POINTS, MarkingScheme
+from glassraft.lab.class_grading.result_files import (
+    StudentResult,
+    format_csv,
+    format_gradebook,
+    format_junit,
+    make_printable,
+)
 from glassraft.lab.class_grading.submissions import SubmittedFile, find_submissions
 from glassraft.lab.commands.grading_options import add_grading_options, seeds_from_options
-from glassraft.lab.verdict import LOAD_CHECK, STAGES, UNFINISHED_CHECK
+from glassraft.lab.grader import make_plan
+from glassraft.lab.verdict import ALL_STAGES, LOAD_CHECK, STAGES, UNFINISHED_CHECK
 from glassraft.util.argparse_types import int_at_least, positive_float
 from glassraft.util.console import display_width, truncate_to_width
 from glassraft.util.plurals import format_count
@@ -26,6 +36,7 @@ SANDBOX_WARNING: Final = (
 )
 
 MIN_MEMORY_MIB: Final = 256
+MAX_WEIGHT: Final = 1_000
 PROGRESS_INTERVAL_S: Final = 0.2
 MAX_NAME_COLUMNS: Final = 32
 MAX_PROBLEM_COLUMNS: Final = 80
@@ -39,7 +50,7 @@ def add_command(subparsers: Any) -> None:
         epilog="The exit status is 0 if the results were written, whatever they are, and 2 for an invalid argument.",
     )
     parser.add_argument("directory", metavar="DIRECTORY", type=Path, help="the directory of the submissions")
-    parser.add_argument("--stage", action="append", choices=STAGES, help="grade only this stage; may be repeated")
+    parser.add_argument("--stage", action="append", choices=ALL_STAGES, help="grade only this stage; may be repeated")
 
     def add_option(flag: str, metavar: str, convert: Any, default: object, text: str) -> None:
         parser.add_argument(flag, metavar=metavar, type=convert, default=default, help=f"{text} (default: {default})")
@@ -47,48 +58,116 @@ def add_command(subparsers: Any) -> None:
     add_grading_options(parser, jobs_help="the number of submissions that are graded at a time")
     add_option("--csv", "FILE", Path, Path("lab-results.csv"), "the CSV file to write or replace")
     add_option("--junit", "FILE", Path, Path("lab-results.xml"), "the JUnit XML file to write or replace")
+    parser.add_argument("--gradebook", metavar="FILE", type=Path, help="also write the marks to this CSV file")
+    parser.add_argument("--gradescope", metavar="DIR", type=Path, help="also write DIR/NAME/results.json per student")
+    parser.add_argument(
+        "--weight",
+        action="append",
+        metavar="NAME=N",
+        type=_parse_weight,
+        help=f"the points of a stage (default: {DEFAULT_STAGE_POINTS}), or the weight of a check within its stage; "
+        "may be repeated. snapshots=N adds the optional stage",
+    )
     add_option("--time-limit", "S", positive_float, 900, "the seconds for one submission")
     add_option("--memory-limit", "MIB", int_at_least(MIN_MEMORY_MIB), 1024, "the MiB for one submission, on Linux")
     parser.set_defaults(run=run)
 
 
+def _parse_weight(text: str) -> tuple[str, float]:
+    name, _, number = text.partition("=")
+    with suppress(ValueError):
+        if 0 <= float(number) <= MAX_WEIGHT:
+            return name, float(number)
+    raise argparse.ArgumentTypeError(f"expected NAME=N with N from 0 to {MAX_WEIGHT}, such as safety=30, not {text!r}")
+
+
 def run(options: argparse.Namespace) -> None:
     seeds = seeds_from_options(options)
+    weights = dict(options.weight or ())
+    stages = [stage for stage in ALL_STAGES if stage in (options.stage or (*STAGES, *weights))]
+    scheme = MarkingScheme(make_plan(stages, seeds, ()), weights)
     submissions, others = find_submissions(options.directory)
-    _check_result_files(options.csv, options.junit, submissions)
+    files = {f"--{name}": path for name in ("csv", "junit", "gradebook") if (path := getattr(options, name))}
+    _check_result_files(files, submissions)
+    if options.gradebook or options.gradescope:
+        _check_names_are_unique(submissions)
+    if options.gradescope:
+        _create_gradescope_directories(options.gradescope, options.directory, submissions)
     print(SANDBOX_WARNING, file=sys.stderr)
     for path in others:
-        if path.resolve() not in (options.csv.resolve(), options.junit.resolve()):
+        if path.resolve() not in map(Path.resolve, files.values()):
             print(f"Ignoring {make_printable(str(path))}, which is not NAME.py or a directory.", file=sys.stderr)
 
-    stages = [stage for stage in STAGES if stage in (options.stage or STAGES)]
     settings = GradingSettings(stages, seeds, options.time_limit, options.memory_limit << 20)
     results = _grade_all(submissions, settings, options.jobs)
 
-    seeds_text = f"{seeds[0]} to {seeds[-1]}" if seeds else "none"
-    problems = []
-    for path, format_results in ((options.csv, format_csv), (options.junit, format_junit)):
-        try:
-            path.write_bytes(format_results(results, seeds_text))
-        except OSError as error:  # The other file and the table still have the results.
-            problems.append(f"cannot write {path}: {error.strerror}")
-    print(_format_table(results))
+    problems = _write_files(_format_files(options, results, seeds, scheme))
+    print(_format_table(results, scheme))
     if problems:
         raise BadArgument("; ".join(problems))
     passed = sum(result.report.passed for result in results)
-    print(f"\n{passed} of {format_count(len(results), 'submission')} passed. Wrote {options.csv} and {options.junit}.")
-    if unfinished := sum(result.report.is_unfinished for result in results):
+    *written, last = [str(path) for path in (*files.values(), options.gradescope) if path]
+    print(f"\n{passed} of {format_count(len(results), 'submission')} passed. Wrote {', '.join(written)} and {last}.")
+    if unfinished := sum(result.outcomes is None for result in results):
         print(
             f"Grading did not finish for {format_count(unfinished, 'submission')}. Before you give a mark, grade again "
             "with a higher --time-limit or fewer --jobs."
         )
 
 
-def _check_result_files(csv: Path, junit: Path, submissions: list[SubmittedFile]) -> None:
+def _format_files(
+    options: argparse.Namespace, results: list[StudentResult], seeds: range, scheme: MarkingScheme
+) -> dict[Path, bytes | None]:
+    seeds_text = f"{seeds[0]} to {seeds[-1]}" if seeds else "none"
+    contents: dict[Path, bytes | None] = {
+        options.csv: format_csv(results, seeds_text),
+        options.junit: format_junit(results, seeds_text),
+    }
+    if options.gradebook:
+        contents[options.gradebook] = format_gradebook(results, scheme)
+    if options.gradescope:
+        for result in results:
+            contents[options.gradescope / result.name / RESULTS_FILE_NAME] = format_gradescope(result, scheme)
+    return contents
+
+
+def _write_files(contents: dict[Path, bytes | None]) -> list[str]:
+    """Write the files, and return the problems. A content of None deletes the file of an earlier run."""
+    problems = []
+    for path, content in contents.items():
+        try:
+            if content is None:
+                path.unlink(missing_ok=True)
+            else:
+                path.write_bytes(content)
+        except OSError as error:  # The other files and the table still have the results.
+            problems.append(f"cannot write {make_printable(str(path))}: {error.strerror}")
+    return problems
+
+
+def _check_names_are_unique(submissions: list[SubmittedFile]) -> None:
+    """Reject two marks for one name. Case is ignored, as some file systems and spreadsheets ignore it."""
+    for name, count in Counter(each.name.casefold() for each in submissions).items():
+        if count > 1:
+            raise BadArgument(f"{count} submissions have the name {name!r}: keep one, or rename the others")
+
+
+def _create_gradescope_directories(root: Path, class_directory: Path, submissions: list[SubmittedFile]) -> None:
+    if root.resolve().is_relative_to(class_directory.resolve()):
+        raise BadArgument(f"the next run would find submissions in {root}: give --gradescope a directory elsewhere")
+    try:
+        for each in submissions:
+            (root / each.name).mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise BadArgument(f"cannot write to {root}: {error.strerror}; give --gradescope another directory") from None
+
+
+def _check_result_files(path_by_flag: dict[str, Path], submissions: list[SubmittedFile]) -> None:
     """Raise `BadArgument` now, rather than after the grading, if the results could not be written."""
-    if csv.resolve() == junit.resolve():
-        raise BadArgument(f"--csv and --junit are both {csv}: give each its own file")
-    for flag, path in (("--csv", csv), ("--junit", junit)):
+    flag_by_path: dict[Path, str] = {}
+    for flag, path in path_by_flag.items():
+        if (first_flag := flag_by_path.setdefault(path.resolve(), flag)) != flag:
+            raise BadArgument(f"{first_flag} and {flag} are both {path}: give each its own file")
         if any(os.path.realpath(path) == os.path.realpath(each.path) for each in submissions):
             raise BadArgument(f"{path} is a submission: give {flag} another file")
         existed = os.path.lexists(path)
@@ -108,7 +187,7 @@ def _grade_all(submissions: list[SubmittedFile], settings: GradingSettings, jobs
         closing(IsolatedGrader(settings)) as grader,  # After Ctrl-C, this ends what the threads wait for.
     ):
         futures = [
-            threads.submit(grader.grade, each.path, partial(fractions.__setitem__, index))
+            threads.submit(grader.grade_with_partial_credit, each.path, partial(fractions.__setitem__, index))
             for index, each in enumerate(submissions)
         ]
         unfinished = set(futures)
@@ -118,10 +197,10 @@ def _grade_all(submissions: list[SubmittedFile], settings: GradingSettings, jobs
                 fraction if future in unfinished else 1 for future, fraction in zip(futures, fractions, strict=True)
             )
             bar.set_completed_count(int(100 * done), f"({len(futures) - len(unfinished)} of {len(futures)} graded)")
-    return [StudentResult(each.name, future.result()) for each, future in zip(submissions, futures, strict=True)]
+    return [StudentResult(each.name, *future.result()) for each, future in zip(submissions, futures, strict=True)]
 
 
-def _format_table(results: list[StudentResult]) -> str:
+def _format_table(results: list[StudentResult], scheme: MarkingScheme) -> str:
     names = [truncate_to_width(make_printable(result.name), MAX_NAME_COLUMNS) for result in results]
     width = max(map(display_width, names))
     lines = []
@@ -136,6 +215,7 @@ def _format_table(results: list[StudentResult]) -> str:
         score = f"{result.stages_passed} of {format_count(len(result.report.stages), 'stage')}"
         if result.report.is_unfinished:
             score = "unfinished".ljust(len(score))
+        mark = "no mark" if result.outcomes is None else f"{scheme.mark(result.outcomes):.2f}/{scheme.max_mark:g}"
         problem = truncate_to_width(make_printable(problem), MAX_PROBLEM_COLUMNS)
-        lines.append(f"{name}{' ' * (width - display_width(name))}  {score}  {problem}".rstrip())
+        lines.append(f"{name}{' ' * (width - display_width(name))}  {score}  {mark:>10}  {problem}".rstrip())
     return "\n".join(lines)

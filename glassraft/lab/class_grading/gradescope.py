@@ -1,0 +1,55 @@
+"""A student's mark and feedback as Gradescope's results.json.
+
+The format is specified at https://gradescope-autograders.readthedocs.io/en/latest/specs/. Students see the feedback
+before the deadline, so it names no private seed.
+"""
+
+import json
+from typing import Final
+
+from glassraft.lab.checks import add_commands
+from glassraft.lab.class_grading.marks import MarkingScheme, has_passed
+from glassraft.lab.class_grading.partial_credit import Outcomes
+from glassraft.lab.class_grading.result_files import StudentResult, format_printable_failure
+from glassraft.lab.class_grading.submissions import FILE_NAME
+from glassraft.lab.grader import DEFAULT_SEEDS
+from glassraft.lab.verdict import Failure
+
+RESULTS_FILE_NAME: Final = "results.json"
+
+
+def format_gradescope(result: StudentResult, scheme: MarkingScheme) -> bytes | None:
+    """Return a document with one test per check. Return None if there is no mark, because the format requires one."""
+    if result.outcomes is None:
+        return None
+    failures = result.report.failures
+    document = {
+        "score": scheme.mark(result.outcomes),
+        "output": _format_feedback(failures[0]) if failures else "Every check passed.",
+        "output_format": "text",  # The default would render HTML in the student's text. The tests' default does not.
+        "stdout_visibility": "hidden",  # The command prints failing seeds.
+        "tests": [
+            _describe_check(name, round(points, 4), result.outcomes)
+            for checks in scheme.points.values()
+            for name, points in checks.items()
+        ],
+    }
+    return json.dumps(document, indent=2).encode() + b"\n"
+
+
+def _describe_check(name: str, points: float, outcomes: Outcomes) -> dict[str, object]:
+    if has_passed(outcomes, name):
+        return {"name": name, "score": points, "max_score": points, "status": "passed"}
+    failure = outcomes.get(name)
+    output = _format_feedback(failure) if failure else "This check was not run, because of an earlier failure."
+    return {"name": name, "score": 0, "max_score": points, "status": "failed", "output": output}
+
+
+def _format_feedback(failure: Failure) -> str:
+    stage, _, seed = failure.check.partition("/seed-")
+    if seed and int(seed) not in DEFAULT_SEEDS:
+        advice = f"A run with a private seed broke this rule. To find a similar run, test {stage} with more --seeds."
+        failure = Failure(f"{stage}/seeds", failure.rule, failure.section, advice)
+    else:
+        failure = add_commands(failure, FILE_NAME, can_replay=bool(failure.replay_command))
+    return format_printable_failure(failure, FILE_NAME)

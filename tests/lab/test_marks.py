@@ -1,0 +1,156 @@
+"""Partial credit, weights, the gradebook and Gradescope's results."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from glassraft.errors import BadArgument
+from glassraft.lab import cli
+from glassraft.lab.checks import explain_error, explain_exit, explain_timeout
+from glassraft.lab.class_grading import isolation
+from glassraft.lab.class_grading.gradescope import format_gradescope
+from glassraft.lab.class_grading.marks import MarkingScheme
+from glassraft.lab.class_grading.partial_credit import run_remaining_checks
+from glassraft.lab.class_grading.result_files import StudentResult
+from glassraft.lab.commands.new import SKELETON_PATH
+from glassraft.lab.errors import StudentError
+from glassraft.lab.grader import WATCHDOG_S, follow_plan, make_plan
+from glassraft.lab.loading import SNAPSHOT_REFERENCE_PATH
+from glassraft.lab.process_grading import open_check_runner
+from glassraft.lab.runs.rules import Rule
+from glassraft.lab.verdict import STAGES, Failure
+from tests.lab.test_grade_class import parse_csv, write_files
+from tests.lab.variants import REFERENCE
+
+SKELETON = SKELETON_PATH.read_text("utf-8")
+PLAN = make_plan(STAGES, range(5), ())
+SCHEME = MarkingScheme(PLAN, {})
+
+
+def failing(*ids):
+    return {id: Failure(id, "The rule.", "§5", f"<b>\x1b{id}", (id,), rerun_command=id) for id in ids}
+
+
+def simulate_grading(failures, plan=PLAN):
+    """Return the result of a file that has these failures, and the IDs of the checks that were run."""
+    ran = []
+
+    def run(id):
+        ran.append(id)
+        return failures.get(id)
+
+    *_, report = follow_plan("class/a.py", plan, lambda check: run(check.id), keep_going=True)
+    return StudentResult("a", report, run_remaining_checks(plan, report, run)), ran
+
+
+@pytest.fixture
+def grade_class(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+    def run(files, options=""):
+        write_files(Path("class"), files)
+        assert cli.main(f"class class --seeds 1 --gradebook marks.csv --gradescope out {options}".split()) == 0
+        return {row["name"]: row for row in parse_csv(Path("marks.csv").read_bytes())}
+
+    return run
+
+
+def test_checks_after_a_failure_run_once_and_earn_their_points():
+    first = PLAN["safety"][0].id
+    result, ran = simulate_grading(failing(first))
+    assert sorted(ran) == sorted(check.id for checks in PLAN.values() for check in checks)
+    assert SCHEME.mark(result.outcomes) == round(100 - SCHEME.points["safety"][first], 2) < 100
+
+
+@pytest.mark.parametrize("count", [2, 1000])
+def test_seeds_count_as_one_check_and_stop_at_their_first_failure(count):
+    plan = make_plan(STAGES, range(count), ())
+    result, ran = simulate_grading(failing("safety/figure-8", "safety/seed-1"), plan)
+    lost = SCHEME.points["safety"]["safety/figure-8"] + SCHEME.points["safety"]["safety/seeds"]
+    assert MarkingScheme(plan, {}).mark(result.outcomes) == round(100 - lost, 2)
+    assert "safety/seed-2" not in ran
+
+
+@pytest.mark.parametrize(
+    "failure",
+    [
+        explain_timeout("", WATCHDOG_S),
+        explain_exit(""),
+        explain_error("", StudentError("", exception_name="MemoryError")),
+        Failure("", Rule.NO_FLOOD.text, "", ""),
+    ],
+)
+def test_slow_kind_of_failure_ends_only_its_stage(failure):
+    first, second, third, *_ = (check.id for check in PLAN["safety"])
+    result, ran = simulate_grading(failing(first) | {second: failure})
+    assert third not in ran
+    assert SCHEME.stage_marks(result.outcomes) == [20, 20, 20, 0, 20]
+
+
+def test_weight_of_a_check_changes_its_share_but_not_the_maximum():
+    first, second, *others = SCHEME.points["budget"]
+    scheme = MarkingScheme(PLAN, {"budget": 8, first: 3, second: 1} | dict.fromkeys(others, 0))
+    assert (scheme.max_mark, scheme.mark(simulate_grading(failing(first))[0].outcomes)) == (88, 82)
+    with pytest.raises(BadArgument, match="budget=0"):
+        MarkingScheme(PLAN, dict.fromkeys(SCHEME.points["budget"], 0))
+
+
+@pytest.mark.parametrize("weight", ["safety", "safety=-1", "safety=nan", "safety=inf", "safety=30%", "weights.csv"])
+def test_malformed_weight_is_rejected(weight, capsys):
+    with pytest.raises(SystemExit, match="2"):
+        cli.build_parser().parse_args(["class", ".", "--weight", weight])
+    assert "such as safety=30" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("seed", "is_shown"), [(17, True), (271828, False)])
+def test_feedback_is_plain_text_and_names_only_public_seeds(seed, is_shown):
+    result, _ = simulate_grading(failing(f"safety/seed-{seed}"), make_plan(STAGES, [seed], ()))
+    text = format_gradescope(result, SCHEME).decode()
+    assert (f"seed-{seed}" in text) == is_shown
+    document = json.loads(text)
+    assert document["output_format"] == "text"
+    assert "The rule." in document["output"]
+    assert "\x1b" not in document["output"]
+
+
+@pytest.mark.thorough
+def test_gradebook_and_gradescope_have_the_same_marks(grade_class):
+    buggy = REFERENCE.replace(" and self.log[index].term == self.current_term", "")
+    rows = grade_class({"good.py": REFERENCE, "buggy.py": buggy, "skeleton.py": SKELETON, "=empty.py": ""})
+    marks = {name.lstrip("'"): float(row["mark"]) for name, row in rows.items()}
+    assert 0 == marks["=empty"] <= marks["skeleton"] < 5 < 80 < marks["buggy"] < marks["good"] == 100
+    assert rows["'=empty"]["failed_checks"] == "file/load"
+    assert "safety/figure-8" in rows["buggy"]["failed_checks"].split()
+    for name, mark in marks.items():
+        document = json.loads(Path("out", name, "results.json").read_bytes())
+        assert document["score"] == mark == pytest.approx(sum(test["score"] for test in document["tests"]), abs=0.04)
+        assert sum(test["max_score"] for test in document["tests"]) == pytest.approx(100, abs=0.01)
+        assert "class/" not in str(document)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("options", "maximum"), [("", "100.0"), ("--weight snapshots=10", "110.0")])
+def test_snapshot_stage_counts_for_everyone_or_for_nobody(grade_class, options, maximum):
+    rows = grade_class({"five.py": REFERENCE, "six.py": SNAPSHOT_REFERENCE_PATH.read_bytes()}, options)
+    assert [(row["mark"], row["max_mark"]) for row in rows.values()] == [("100.0", maximum), (maximum, maximum)]
+
+
+def test_time_limit_after_the_verdict_keeps_it_and_leaves_no_mark(grade_class, monkeypatch, capsys):
+    def open_without_time(filename, directory, _time_limit_s, *others):
+        return open_check_runner(filename, directory, 0, *others)
+
+    monkeypatch.setattr(isolation, "open_check_runner", open_without_time)
+    write_files(Path("out"), {"a/results.json": "from an earlier run"})
+    assert grade_class({"a.py": SKELETON})["a"]["mark"] == ""
+    (row,) = parse_csv(Path("lab-results.csv").read_bytes())
+    assert [row[stage] for stage in STAGES] == ["failed"] * 5
+    assert not Path("out/a/results.json").exists()
+    assert "--time-limit" in capsys.readouterr().out
+
+
+def test_two_submissions_with_one_name_are_rejected(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    write_files(tmp_path, {"ada.py": "", "Ada/my_raft.py": ""})
+    assert cli.main(["class", ".", "--gradebook", "marks.csv"]) == 2
+    assert "2 submissions have the name 'ada'" in capsys.readouterr().err
