@@ -68,8 +68,12 @@ def blame_stall(source: str, history: History, leader: int, follower: int) -> Bl
     calls = [call for call in reversed(history) if isinstance(call, Call) and call.node == leader]
     calls = [call for call in calls if call.after.role == "leader" and call.after.term == calls[0].after.term]
     last = next((call for call in calls if call.sender == follower and call.handler.endswith("_reply")), None)
-    if last is not None and isinstance(last.message, AppendEntriesReply) and not last.message.success:
-        return blame_reply(source, history, last, last.line_of("next_index"))
+    if last is not None and isinstance(last.message, AppendEntriesReply):
+        _, request, reply = last.args
+        if not reply.success:
+            return blame_reply(source, history, last, last.line_of("next_index"))
+        if last.after.progress[follower][1] < request.prev_log_index + len(request.entries):
+            return Blame(last.line_of("match_index"))
     for call in calls:
         next_index, match_index = call.after.progress[follower]
         if next_index <= match_index and next_index != call.before.progress[follower][0]:
@@ -81,14 +85,14 @@ def blame_stall(source: str, history: History, leader: int, follower: int) -> Bl
     return Blame(None)
 
 
-def name_unsupported_extension(source: str, history: History) -> str:
+def name_unsupported_extension(explanation: str, history: History) -> str:
     """Return a sentence to append if the last call of a failed run looks like an extension, and otherwise ""."""
     if not history or not isinstance(call := history[-1], Call) or call.after.term != call.before.term:
         return ""
     if call.handler == "on_election_timeout":
-        # A solution that has a message or a role of its own for PreVote fails before it sends anything.
+        # A solution that has a message or a role of its own for PreVote fails with an error that quotes it.
         polls_without_voting = call.result.sent and call.after.voted_for != call.node
-        if polls_without_voting or re.search(r"pre[-_ ]?(vote|candidate)", source, re.IGNORECASE):
+        if polls_without_voting or re.search(r"pre[-_ ]?(vote|candidate)", explanation, re.IGNORECASE):
             return f" Asking for votes before entering a new term is PreVote, {UNSUPPORTED}"
     if isinstance(call.message, RequestVote) and call.message.term > call.after.term and call.result.reply:
         handlers = {each.handler for each in history if isinstance(each, Call) and each.node == call.node}

@@ -102,7 +102,7 @@ def run_check(submission: Submission, check: Check, *, shrink: bool = True) -> t
         if isinstance(call, Call)
         for line in "".join(call.output).splitlines()
     ]
-    explanation = failure.explanation + name_unsupported_extension(submission.source, history)
+    explanation = failure.explanation + name_unsupported_extension(failure.explanation, history)
     failure = replace(failure, explanation=explanation, output=tuple(printed[-MAX_OUTPUT_LINES:]))
     return complete_failure(failure, str(submission.path), submission.source, can_replay=bool(history)), history
 

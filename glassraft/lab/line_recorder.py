@@ -17,8 +17,9 @@ MAX_LINES_PER_CALL = 5_000
 class LineRecorder:
     """A tracer that finds the line of a student's code that last changed each attribute, to explain a failure.
 
-    It stores these lines in `lines`, with the line at which the handler returned under the key "return". The attributes
-    are compared after every line, which is slow, so only the replay of a failure uses this.
+    It stores these lines in `lines`, with the line at which the handler returned under the key "return", and the line
+    that last shortened the log under "deletion". The attributes are compared after every line, which is slow, so only
+    handler tests and the replay of a failure use this.
     """
 
     def __init__(self, raft: Node, student_globals: dict[str, Any], lines: dict[str, int]) -> None:
@@ -51,6 +52,8 @@ class LineRecorder:
             if type(value) is not type(known) or value != known:
                 self._values[name] = _copy(value)
                 self._lines[name] = self._line
+                if isinstance(value, list | Log) and isinstance(known, list | Log) and len(value) < len(known):
+                    self._lines["deletion"] = self._line
                 self.callers[name] = self._list_calls(frame)[2 if event == "call" else 1 :]
         if event == "line":
             self._line = frame.f_lineno

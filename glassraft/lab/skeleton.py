@@ -1,4 +1,4 @@
-"""My Raft. The handout describes the interface and the five stages, and Figure 2 of the paper is the specification.
+"""My Raft. The handout describes the interface and the stages, and Figure 2 of the paper is the specification.
 
 `Node` provides these attributes:
     id, peers                            this node's ID, and the IDs of the other nodes

@@ -24,6 +24,10 @@ def issue(repository: str, number: int) -> Source:
     return Source(f"{repository.partition('/')[2]} {number}", f"https://github.com/{repository}/issues/{number}")
 
 
+def pull(repository: str, number: int) -> Source:
+    return Source(issue(repository, number).title, f"https://github.com/{repository}/pull/{number}")
+
+
 class Mistake(NamedTuple):
     """`rule` is a phrase of the rule that the grader must name. `edits` alternates between old and new text."""
 
@@ -32,10 +36,11 @@ class Mistake(NamedTuple):
     check: str
     rule: str
     edits: tuple[str, ...]
+    solution: str = REFERENCE
 
     @property
     def text(self) -> str:
-        text = REFERENCE
+        text = self.solution
         for old, new in zip(self.edits[::2], self.edits[1::2], strict=True):
             assert text.count(old) == 1, f"the reference must contain this exactly once: {old}"
             text = text.replace(old, new)
@@ -639,4 +644,57 @@ plant(
     "budget/backtracking",
     "skips a whole term",
     *(BACK_UP, "max(1, old_next_index - 1)"),
+)
+
+# State that is wrong although no harm follows at once, and liveness
+
+WIN = 'self.role = "leader"'
+plant(
+    "A new leader clears its vote",
+    PAPER,
+    "elections/first-leader",
+    "voted_for changes only",
+    *(WIN, f"{WIN}; self.voted_for = None"),
+)
+plant(
+    "A new term is saved together with the old vote",
+    PAPER,
+    "persistence/restore-state",
+    "that it saved",
+    *("self.voted_for = None", "self.persist(); self.voted_for = None"),
+    *('self.role = "follower"\n            self.persist()', 'self.role = "follower"'),
+    *(SAVE_ENTRIES, f"if request.entries: {SAVE_ENTRIES}"),
+)
+plant(
+    "A late vote turns a follower back into a candidate",
+    PAPER,
+    "elections/votes-after-stepping-down",
+    "ignores late votes",
+    *before(
+        f"if {STALE_VOTE}",
+        'if self.role == "follower" and request.term == self.current_term:',
+        '    self.role = "candidate"',
+    ),
+)
+plant(
+    "A new leader resets `commit_index`",
+    PAPER,
+    "replication/follower-catches-up",
+    "increases monotonically",
+    *(WIN, f"{WIN}; self.commit_index = 0"),
+)
+plant(
+    "A new leader resets `last_applied`",
+    PAPER,
+    "replication/follower-catches-up",
+    "last entry applied",
+    *(WIN, f"{WIN}; self.last_applied = 0"),
+)
+plant(
+    "A late rejection lowers `next_index`, which only a new confirmation raises",
+    PAPER,
+    "replication/long-log-late-rejection",
+    "eventually applies every command",
+    *("elif request.prev_log_index == old_next_index - 1:", "else:", BACK_UP, "reply.conflict_index"),
+    *before("if reply.success:", f"if reply.success and {CONFIRMED} <= self.match_index[peer]: return"),
 )

@@ -16,6 +16,7 @@ from tests.lab.mistakes import (
     before,
     issue,
     method,
+    pull,
 )
 
 PUBLIC_BUGS: list[Mistake] = []
@@ -23,10 +24,6 @@ PUBLIC_BUGS: list[Mistake] = []
 
 def plant(description: str, source: Source, check: str, rule: str, *edits: str) -> None:
     PUBLIC_BUGS.append(Mistake(description, source, check, rule, edits))
-
-
-def pull(repository: str, number: int) -> Source:
-    return Source(issue(repository, number).title, f"https://github.com/{repository}/pull/{number}")
 
 
 def counter_per_peer(name: str) -> tuple[str, str]:
@@ -55,8 +52,8 @@ PIPELINING = (
 plant(
     "A candidate returns to the earlier term of a leader that is ahead of its log",
     pull("nats-io/nats-server", 5671),
-    "",
-    "",
+    "elections/stale-heartbeat",
+    "earlier term",
     *method(
         "on_append_entries",
         'if self.role == "candidate" and self.log[-1].term < request.term < self.current_term:',
@@ -67,22 +64,22 @@ plant(
 plant(
     "The saved term is restored only if a vote was saved with it",
     pull("nats-io/nats-server", 5427),
-    "persistence/seed-0",
+    "persistence/restore-state",
     "that it saved",
     *method("on_start", "if self.voted_for is None: self.current_term = self.log[-1].term"),
 )
 plant(
     "A candidate steps down when one vote is refused",
     issue("dev-urandom/graft", 7),
-    "",
-    "",
+    "elections/refusal-is-no-vote",
+    "nor ends the election",
     *before("if reply.vote_granted:", 'if not reply.vote_granted: self.role = "follower"'),
 )
 plant(
     "A follower rejects a leader because it voted for another candidate",
     pull("sile/noraft", 24),
-    "elections/seed-7",
-    "reset the election timer",
+    "elections/follow-other-candidate",
+    "voted for another",
     *before(
         FOLLOW_LEADER,
         "if self.voted_for not in (None, self.id, request.leader_id):",
@@ -102,31 +99,31 @@ plant(
 plant(
     "A stored entry's term is compared with the request's term",
     issue("zhebrak/raftos", 26),
-    "",
-    "",
+    "replication/late-request-keeps-entries",
+    "only if one of them conflicts",
     *("self.log[index].term != entry.term", "self.log[index].term != request.term"),
 )
 plant(
     "A mismatch makes a follower delete everything after `commit_index`",
     pull("vesoft-inc/nebula", 2483),
-    "",
-    "",
+    "replication/conflicting-previous-entry",
+    "only if one of them conflicts",
     *("self.first_index_of_term(prev)", "self.commit_index + 1"),
     *(TERM_MISMATCH, f"{TERM_MISMATCH}\n            del self.log[self.commit_index + 1 :]\n            self.persist()"),
 )
 plant(
     "A leader that votes for a successor deletes its uncommitted entries",
     pull("vesoft-inc/nebula", 1303),
-    "replication/seed-1",
-    "Leader Append-Only",
+    "replication/reply-after-stepping-down",
+    "only if one of them conflicts",
     *method("on_request_vote", 'was_leader = self.role == "leader"'),
     *before("self.voted_for = request.candidate_id", "if was_leader: del self.log[self.commit_index + 1 :]"),
 )
 plant(
     "A follower with a longer log rejects entries that it already stores",
     pull("redpanda-data/redpanda", 25018),
-    "",
-    "",
+    "replication/late-request-keeps-entries",
+    "exactly if it has an entry",
     *before(
         START_OF_APPEND,
         "terms = [entry.term for entry in request.entries]",
@@ -137,16 +134,16 @@ plant(
 plant(
     "A follower commits only entries of the current term",
     pull("apache/ratis", 289),
-    "",
-    "",
+    "replication/follower-commits",
+    "advances commit_index",
     f"self.commit_index = {FOLLOWER_COMMIT}",
     f"index = {FOLLOWER_COMMIT}\n        if self.log[index].term == self.current_term: self.commit_index = index",
 )
 plant(
     "Committed entries beyond one page are never applied",
     pull("etcd-io/etcd", 10063),
-    "",
-    "",
+    "replication/follower-applies-long-log",
+    "applies each committed entry",
     "while self.last_applied < self.commit_index:",
     "for _ in range(min(self.commit_index - self.last_applied, MAX_ENTRIES_PER_REQUEST)):",
     *("self.log[self.last_applied])", "self.log[self.last_applied])\n        self.last_applied = self.commit_index"),
@@ -156,11 +153,25 @@ plant(
     Source(
         "openraft 6d53aa12", "https://github.com/databendlabs/openraft/commit/6d53aa12f66ecd08e81bcb055eb17387b835e2eb"
     ),
-    "",
-    "",
+    "safety/uncommitted-suffix",
+    "eventually applies every command",
     *before("while self.log[index - 1].term", "start = index"),
     *("return index", "return index if start - index < 50 else self.last_log_index + 1"),
     *(BACK_UP, f"min({BACK_UP}, old_next_index)"),
+)
+plant(
+    "A leader commits the most frequent `match_index`",
+    issue("ktoso/akka-raft", 42),
+    "replication/commit-on-three-of-four",
+    "majority of all nodes",
+    *("stored[self.majority - 1]", "max(stored, key=stored.count)"),
+)
+plant(
+    "A leader commits nothing while the logs of a majority differ in length",
+    issue("cloud-software-foundation/c5", 155),
+    "replication/uneven-logs",
+    "that a majority has confirmed",
+    *before("if index > self.commit_index", "if stored.count(index) < self.majority: return"),
 )
 
 # Late, repeated and lost replies
@@ -177,22 +188,15 @@ plant(
 plant(
     "A late rejection is taken for a follower's loss of data",
     issue("databendlabs/openraft", 1500),
-    "replication/seed-11",
+    "replication/long-log-late-rejection",
     "handler returns without an error",
     *before(START_OF_REPLY, "assert reply.success or request.prev_log_index > self.match_index[peer]"),
 )
 plant(
-    "A late rejection moves `next_index` back to confirmed entries",
-    issue("tikv/raft-rs", 555),
-    "",
-    "",
-    *(BACK_UP, "max(reply.conflict_index, 1)"),
-)
-plant(
     "An accepted heartbeat does not make up for a lost confirmation",
     pull("apache/ratis", 125),
-    "",
-    "",
+    "replication/lost-confirmations",
+    "eventually applies every command",
     *PIPELINING,
     *(NEW_MATCH, f"{NEW_MATCH} if request.entries else self.match_index[peer]"),
 )
@@ -200,18 +204,10 @@ plant(
 # Flow control
 
 plant(
-    "Each confirmation moves `next_index` back to entries that are in flight",
-    pull("RedisLabs/raft", 104),
-    "",
-    "",
-    *PIPELINING,
-    *("max(old_next_index, self.match_index[peer] + 1)", "self.match_index[peer] + 1"),
-)
-plant(
     "A lost request never frees its place in the window",
     pull("matrixarkai/TemporalStore", 114),
-    "",
-    "",
+    "replication/silent-follower",
+    "keeps sending",
     *counter_per_peer("in_flight"),
     *before(SEND, "if request.entries and self.in_flight[peer] >= 32: return"),
     *before(SEND, "if request.entries: self.in_flight[peer] += 1"),
@@ -220,8 +216,8 @@ plant(
 plant(
     "Each rejection doubles the delay before the next attempt, up to 10 s",
     issue("hashicorp/raft", 73),
-    "",
-    "",
+    "persistence/many-conflicting-terms",
+    "eventually applies every command",
     *counter_per_peer("rejections"),
     *counter_per_peer("heartbeats_to_wait"),
     *before_each_heartbeat(
@@ -240,8 +236,8 @@ plant(
 plant(
     "Heartbeats to a follower that does not reply become ever rarer",
     pull("atomix/copycat", 327),
-    "",
-    "",
+    "replication/silent-follower",
+    "keeps sending",
     *counter_per_peer("silent_intervals"),
     *before_each_heartbeat(
         "self.silent_intervals[peer] += 1", "if self.silent_intervals[peer].bit_count() > 1: continue"

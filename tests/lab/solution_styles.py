@@ -1,6 +1,6 @@
 """Correct solutions that batch and retry unlike the reference, and solutions that are complete up to one stage."""
 
-from tests.lab.variants import REFERENCE
+from tests.lab.variants import REFERENCE, SNAPSHOT_REFERENCE
 
 BASE = REFERENCE.replace("class Raft(Node)", "class Base(Node)") + "\n\nclass Raft(Base):\n"
 
@@ -102,6 +102,100 @@ COMMIT_ON_HEARTBEATS = """
         pass
 """
 
+ONE_REQUEST_IN_FLIGHT = """
+    def on_start(self):
+        super().on_start()
+        self.in_flight = {}
+
+    def send(self, peer, request):
+        if isinstance(request, AppendEntries):
+            request = request._replace(entries=tuple(request.entries))
+            self.in_flight[peer] = request
+        super().send(peer, request)
+
+    def on_append_entries_reply(self, peer, request, reply):
+        self.observe_term(reply.term)
+        if self.in_flight.get(peer) == request._replace(entries=tuple(request.entries)):
+            super().on_append_entries_reply(peer, request, reply)
+"""
+
+HINT_IN_OTHER_FIELD = """
+    def on_append_entries(self, request):
+        reply = super().on_append_entries(request)
+        return reply if reply.success else reply._replace(conflict_index=0, conflict_term=reply.conflict_index + 1000)
+
+    def on_append_entries_reply(self, peer, request, reply):
+        super().on_append_entries_reply(peer, request, reply._replace(conflict_index=reply.conflict_term - 1000))
+"""
+
+SKIP_HEARTBEAT_AFTER_REQUEST = """
+    def on_start(self):
+        super().on_start()
+        self.contacted = set()
+
+    def on_election_timeout(self):
+        self.contacted = set()
+        super().on_election_timeout()
+
+    def send_append_entries(self, peer):
+        self.contacted.add(peer)
+        super().send_append_entries(peer)
+
+    def on_heartbeat_timeout(self):
+        for peer in self.peers:
+            if peer not in self.contacted:
+                self.send_append_entries(peer)
+        self.contacted = set()
+"""
+
+CHECK_QUORUM = """
+    def on_election_timeout(self):
+        self.silence = dict.fromkeys(self.peers, 0)
+        super().on_election_timeout()
+
+    def on_heartbeat_timeout(self):
+        self.silence = {peer: count + 1 for peer, count in self.silence.items()}
+        if 1 + sum(count <= 12 for count in self.silence.values()) >= self.majority:
+            super().on_heartbeat_timeout()
+        else:
+            self.role = "follower"
+
+    def on_append_entries_reply(self, peer, request, reply):
+        self.silence[peer] = 0
+        super().on_append_entries_reply(peer, request, reply)
+"""
+
+SEND_BEFORE_SAVING = """
+    def on_command(self, command):
+        self.log.append(Entry(self.current_term, command))
+        super().on_heartbeat_timeout()
+
+    def on_heartbeat_timeout(self):
+        self.advance_commit_index()
+        super().on_heartbeat_timeout()
+
+    def advance_commit_index(self):
+        self.persist()
+        super().advance_commit_index()
+"""
+
+IGNORE_PREFIX_AND_HINT_FORWARD = """
+class Raft(Raft):
+    def on_snapshot(self, snapshot):
+        self.log = Log(snapshot, self.log[snapshot.last_included_index + 1 :])
+
+    def install(self, snapshot):
+        index, term, _ = snapshot
+        if index > self.last_log_index or self.log[index].term != term:
+            super().install(snapshot)
+
+    def on_append_entries(self, request):
+        if request.prev_log_index >= self.snapshot_index:
+            return super().on_append_entries(request)
+        rejection = super().on_append_entries(request._replace(prev_log_index=len(self.log)))
+        return rejection._replace(conflict_index=self.snapshot_index + 1)
+"""
+
 WITHOUT_LOG = """
     def on_command(self, command):
         pass
@@ -130,6 +224,18 @@ def without(source, *texts):
 
 
 WITHOUT_SAFETY = without(REFERENCE, " and is_up_to_date", " and self.log[index].term == self.current_term")
+LITERAL_STEP_5 = REFERENCE.replace(
+    "self.commit_index = max(self.commit_index, min(request.leader_commit, last_new_index))",
+    "if request.leader_commit > self.commit_index: self.commit_index = min(request.leader_commit, last_new_index)",
+)
+WHOLE_LOG = REFERENCE.replace("first = self.next_index[peer]", "first = 1").replace("= 64", "= 10**6")
+MATCH_INDEX_WITH_DEFAULT = "from collections import defaultdict\n" + REFERENCE.replace(
+    "dict.fromkeys(self.peers, 0)", "defaultdict(int)"
+).replace("*self.match_index.values()", "*(self.match_index[peer] for peer in self.peers)")
+INITIALISES_EVERYTHING = WITHOUT_SAFETY.replace(
+    "def on_start(self) -> None:",
+    "def on_start(self) -> None:\n        self.current_term, self.voted_for, self.log = 0, None, [Entry(0, None)]",
+)
 
 STYLES = {
     "reference": (REFERENCE, "budget"),
@@ -139,6 +245,17 @@ STYLES = {
     "unlimited batches, commits announced": (with_batches_of(10**6, BASE + ANNOUNCE_EVERY_COMMIT), "budget"),
     "pipelining, own no-op": (BASE + PIPELINE_WITH_OWN_NOOP, "budget"),
     "eager deletion, late apply": (BASE + DELETE_ON_REJECTION_AND_APPLY_LATE, "budget"),
+    "only the latest request counts": (BASE + ONE_REQUEST_IN_FLIGHT, "budget"),
+    "hints with another meaning": (BASE + HINT_IN_OTHER_FIELD, "budget"),
+    "skips a heartbeat after a request": (BASE + SKIP_HEARTBEAT_AFTER_REQUEST, "budget"),
+    "step 5 word for word": (LITERAL_STEP_5, "budget"),
+    "match_index is a defaultdict": (MATCH_INDEX_WITH_DEFAULT, "budget"),
+    "sends the whole log": (WHOLE_LOG, "safety"),
+    "initialises the persistent state": (INITIALISES_EVERYTHING, "replication"),
+    "check quorum": (BASE + CHECK_QUORUM, "budget"),
+    "sends entries before saving them": (BASE + SEND_BEFORE_SAVING, "budget"),
+    "snapshots": (SNAPSHOT_REFERENCE, "snapshots"),
+    "snapshots, saved late and installed rarely": (SNAPSHOT_REFERENCE + IGNORE_PREFIX_AND_HINT_FORWARD, "snapshots"),
     "one entry per heartbeat": (with_batches_of(1, BASE + SEND_ONLY_ON_HEARTBEATS + DECREMENT), "safety"),
     "one entry, always retrying": (with_batches_of(1, BASE + DECREMENT_AND_ALWAYS_RETRY), "safety"),
     "resends after every reply": (BASE + RESEND_AFTER_EVERY_REPLY, "safety"),

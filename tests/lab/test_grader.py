@@ -13,9 +13,9 @@ from glassraft.lab.checks import find_check, list_checks, run_check
 from glassraft.lab.grader import grade, record
 from glassraft.lab.loading import load_source
 from glassraft.lab.runs.rules import Rule
-from glassraft.lab.verdict import STAGES, Progress, Report
+from glassraft.lab.verdict import ALL_STAGES, Progress, Report
 from tests.lab.solution_styles import STYLES
-from tests.lab.variants import REFERENCE, load_class, load_variant
+from tests.lab.variants import REFERENCE, SNAPSHOT_REFERENCE, load_class, load_variant
 
 FIGURE_8 = (" and self.log[index].term == self.current_term", "")
 VOTES_TWICE = ("may_vote and is_up_to_date", "is_up_to_date")
@@ -25,7 +25,7 @@ MISTAKES = [
     ("elections/split-vote", Rule.VOTE_ONCE, VOTES_TWICE),
     (
         "elections/late-request-vote",
-        Rule.VOTE_ONCE,
+        Rule.VOTE_CHANGES,
         (CURRENT_LEADER, CURRENT_LEADER + "        self.voted_for = None\n"),
     ),
     ("elections/late-votes", Rule.MAJORITY_VOTES, ('"candidate" or request.term != self.current_term', '"candidate"')),
@@ -77,7 +77,7 @@ def test_solution_passes_exactly_the_stages_that_it_completes(style):
     source, last_stage = STYLES[style]
     report = report_for(load_source(source), seeds=range(3))
     passed = [stage.name for stage in report.stages if stage.status == "passed"]
-    assert passed == list(STAGES[: STAGES.index(last_stage) + 1]), report.failures
+    assert passed == list(ALL_STAGES[: ALL_STAGES.index(last_stage) + 1]), report.failures
 
 
 @pytest.mark.thorough
@@ -112,19 +112,22 @@ def test_seeds_alone_find_figure_8():
     assert next(filter(None, failures)).rule == Rule.COMMIT_CURRENT_TERM.text
 
 
-def test_recording_replays_to_the_nodes_final_state(tmp_path):
-    submission = load_source(REFERENCE)
-    _, history = run_check(submission, find_check("safety/seed-1"))
-    assert record(submission, "safety/seed-1", tmp_path) is None
+@pytest.mark.parametrize("check_id", ["safety/seed-1", "snapshots/seed-1", "snapshots/deposed-leader"])
+def test_recording_replays_to_the_nodes_final_state(check_id, tmp_path):
+    submission = load_source(SNAPSHOT_REFERENCE if check_id.startswith("snapshots") else REFERENCE)
+    _, history = run_check(submission, find_check(check_id))
+    assert record(submission, check_id, tmp_path) is None
     fold = Fold()
     for event in read_all(tmp_path):
+        assert not list(validate_event(event))
         fold.apply(event)
     for id, state in {call.node: call.after for call in history if hasattr(call, "after")}.items():
         node = fold.nodes[id]
         assert (node.term, node.role, node.voted_for) == (state.term, state.role, state.voted_for)
         assert node.commit_index == state.commit_index
         terms = [term for first, last, term in node.log for _ in range(first, last + 1)]
-        assert terms == [entry.term for entry in state.log[1:]]
+        assert terms == [entry.term for entry in state.log[state.snapshot_index + 1 :]]
+        assert node.last_applied == state.last_applied
 
 
 def test_direct_test_is_recorded(tmp_path):
@@ -175,7 +178,7 @@ def test_report_survives_json_and_progress_counts_every_check():
 
 
 def test_check_ids_are_unique():
-    ids = [check.id for stage in STAGES for check in list_checks(stage, range(3))]
+    ids = [check.id for stage in ALL_STAGES for check in list_checks(stage, range(3))]
     assert len(ids) == len(set(ids))
 
 

@@ -6,84 +6,13 @@ from pathlib import Path
 import pytest
 
 from glassraft.lab.checks import SCENARIOS, find_check, run_check
-from glassraft.lab.grader import grade, record
+from glassraft.lab.grader import record
 from glassraft.lab.handler_checks import CHECKS
 from glassraft.lab.loading import load_source
 from glassraft.lab.report_text import WIDTH
-from glassraft.lab.verdict import STAGES, Failure, Report
-from tests.lab.solution_styles import BASE, STYLES, WITHOUT_SAFETY
+from glassraft.lab.verdict import ALL_STAGES, Failure
+from tests.lab.solution_styles import BASE, STYLES
 from tests.lab.variants import REFERENCE, load_variant
-
-ONE_REQUEST_IN_FLIGHT = """
-    def on_start(self):
-        super().on_start()
-        self.in_flight = {}
-
-    def send(self, peer, request):
-        if isinstance(request, AppendEntries):
-            request = request._replace(entries=tuple(request.entries))
-            self.in_flight[peer] = request
-        super().send(peer, request)
-
-    def on_append_entries_reply(self, peer, request, reply):
-        self.observe_term(reply.term)
-        if self.in_flight.get(peer) == request._replace(entries=tuple(request.entries)):
-            super().on_append_entries_reply(peer, request, reply)
-"""
-
-HINT_IN_OTHER_FIELD = """
-    def on_append_entries(self, request):
-        reply = super().on_append_entries(request)
-        return reply if reply.success else reply._replace(conflict_index=0, conflict_term=reply.conflict_index + 1000)
-
-    def on_append_entries_reply(self, peer, request, reply):
-        super().on_append_entries_reply(peer, request, reply._replace(conflict_index=reply.conflict_term - 1000))
-"""
-
-SKIP_HEARTBEAT_AFTER_REQUEST = """
-    def on_start(self):
-        super().on_start()
-        self.contacted = set()
-
-    def on_election_timeout(self):
-        self.contacted = set()
-        super().on_election_timeout()
-
-    def send_append_entries(self, peer):
-        self.contacted.add(peer)
-        super().send_append_entries(peer)
-
-    def on_heartbeat_timeout(self):
-        for peer in self.peers:
-            if peer not in self.contacted:
-                self.send_append_entries(peer)
-        self.contacted = set()
-"""
-
-LITERAL_STEP_5 = REFERENCE.replace(
-    "self.commit_index = max(self.commit_index, min(request.leader_commit, last_new_index))",
-    "if request.leader_commit > self.commit_index: self.commit_index = min(request.leader_commit, last_new_index)",
-)
-WHOLE_LOG = REFERENCE.replace("first = self.next_index[peer]", "first = 1").replace("= 64", "= 10**6")
-MATCH_INDEX_WITH_DEFAULT = "from collections import defaultdict\n" + REFERENCE.replace(
-    "dict.fromkeys(self.peers, 0)", "defaultdict(int)"
-).replace("*self.match_index.values()", "*(self.match_index[peer] for peer in self.peers)")
-INITIALISES_EVERYTHING = WITHOUT_SAFETY.replace(
-    "def on_start(self) -> None:",
-    "def on_start(self) -> None:\n        self.current_term, self.voted_for, self.log = 0, None, [Entry(0, None)]",
-)
-
-CORRECT_SOLUTIONS = {
-    **STYLES,
-    "only the latest request counts": (BASE + ONE_REQUEST_IN_FLIGHT, "budget"),
-    "hints with another meaning": (BASE + HINT_IN_OTHER_FIELD, "budget"),
-    "skips a heartbeat after a request": (BASE + SKIP_HEARTBEAT_AFTER_REQUEST, "budget"),
-    "step 5 word for word": (LITERAL_STEP_5, "budget"),
-    "match_index is a defaultdict": (MATCH_INDEX_WITH_DEFAULT, "budget"),
-    "sends the whole log": (WHOLE_LOG, "safety"),
-    "initialises the persistent state": (INITIALISES_EVERYTHING, "replication"),
-}
-"""Each solution, and the last stage that it passes."""
 
 
 def failure_of(check_id: str, *replacements: tuple[str, str]) -> Failure:
@@ -96,25 +25,16 @@ def test_ids_are_unique_and_stages_are_in_order() -> None:
     ids = [check.id for check in CHECKS] + list(SCENARIOS)
     assert len(set(ids)) == len(ids)
     stages = [check.stage for check in CHECKS]
-    assert stages == sorted(stages, key=STAGES.index)
+    assert stages == sorted(stages, key=ALL_STAGES.index)
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("name", CORRECT_SOLUTIONS)
+@pytest.mark.parametrize("name", STYLES)
 def test_correct_solution_passes_the_direct_tests_of_its_stages(name: str) -> None:
-    source, last_stage = CORRECT_SOLUTIONS[name]
+    source, last_stage = STYLES[name]
     submission = load_source(source)
-    checks = [check for check in CHECKS if STAGES.index(check.stage) <= STAGES.index(last_stage)]
+    checks = [check for check in CHECKS if ALL_STAGES.index(check.stage) <= ALL_STAGES.index(last_stage)]
     assert [failure for check in checks if (failure := check.run(submission))] == []
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("name", [name for name in CORRECT_SOLUTIONS if name not in STYLES])
-def test_correct_solution_passes_the_scenarios_and_seeds_of_its_stages(name: str) -> None:
-    source, last_stage = CORRECT_SOLUTIONS[name]
-    *_, report = grade(load_source(source), STAGES[: STAGES.index(last_stage) + 1], seeds=range(10))
-    assert isinstance(report, Report)
-    assert report.failures == []
 
 
 def test_failure_shows_state_input_expectation_and_line() -> None:

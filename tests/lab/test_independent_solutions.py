@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.lab.loading import load_file
-from glassraft.lab.verdict import STAGES
+from glassraft.lab.verdict import ALL_STAGES, STAGES
 from tests.lab.test_adapter import find_failure
 from tests.lab.test_grader import report_for
 
@@ -16,7 +16,8 @@ pytestmark = [pytest.mark.thorough, pytest.mark.parametrize("path", SOLUTIONS, i
 
 def test_solution_passes_every_stage(path):
     report = report_for(load_file(path), seeds=range(10))
-    assert [stage.name for stage in report.stages if stage.status == "passed"] == list(STAGES), report.failures
+    stages = ALL_STAGES if path.stem.endswith("snapshots") else STAGES
+    assert [stage.name for stage in report.stages if stage.status == "passed"] == list(stages), report.failures
 
 
 def test_solution_runs_the_job_queue_in_the_simulator(path):

@@ -6,8 +6,12 @@ from glassraft.lab.checks import find_check, run_check
 from glassraft.lab.grader import grade
 from glassraft.lab.handler_checks import CHECKS
 from glassraft.lab.verdict import Report
-from tests.lab.mistakes import MISTAKES, Mistake
+from tests.lab import mistakes
+from tests.lab.mistakes import Mistake
+from tests.lab.public_bugs import PUBLIC_BUGS
+from tests.lab.snapshot_mistakes import SNAPSHOT_MISTAKES
 
+MISTAKES = [*mistakes.MISTAKES, *PUBLIC_BUGS, *SNAPSHOT_MISTAKES]
 DIRECT_TEST_IDS = [check.id for check in CHECKS]
 
 
@@ -25,6 +29,7 @@ def test_first_failing_direct_test_names_the_broken_rule(mistake: Mistake) -> No
     assert failure.line_text
 
 
+@pytest.mark.thorough
 @each_mistake([mistake for mistake in MISTAKES if mistake.check not in DIRECT_TEST_IDS])
 def test_scenario_names_the_broken_rule(mistake: Mistake) -> None:
     failure, _ = run_check(mistake.load(), find_check(mistake.check))

@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.lab import budgets, interface
+from glassraft.lab import InstallSnapshot, Snapshot, SnapshotNode, budgets, interface
 from glassraft.lab.cli import main
 from glassraft.lab.commands.new import HANDOUT_PATH, SKELETON_PATH
 from glassraft.lab.grader import grade
-from glassraft.lab.loading import HANDLER_NAMES, PROVIDED_METHOD_NAMES, REFERENCE_PATH, load_file
-from glassraft.lab.verdict import STAGES, Report
+from glassraft.lab.loading import REFERENCE_PATH, load_file
+from glassraft.lab.verdict import ALL_STAGES, Report
 from tests.support.scripts import ROOT
 
 HANDOUT = " ".join(HANDOUT_PATH.read_text("utf-8").split())
@@ -58,7 +58,7 @@ def test_file_in_place_of_the_directory_is_reported(
 
 def test_skeleton_has_every_handler_and_fails_at_the_first_thing_to_write() -> None:
     submission = load_file(SKELETON_PATH)
-    for name in HANDLER_NAMES:
+    for name in (name for name in vars(interface.Node) if name.startswith("on_")):
         handler = vars(submission.raft_class)[name]
         assert inspect.signature(handler) == inspect.signature(getattr(interface.Node, name))
         assert handler.__doc__
@@ -75,13 +75,15 @@ def test_handout_names_the_whole_interface() -> None:
         interface.RequestVoteReply,
         interface.AppendEntries,
         interface.AppendEntriesReply,
+        InstallSnapshot,
+        Snapshot,
     )
     fields = [field for message in messages for field in message._fields]
     expected = [
         *(f"`{name}`" for name in (*interface.STATE_ATTRIBUTES, *fields)),
-        *(f"`{name}(" for name in HANDLER_NAMES),
-        *(f"`self.{name}(" for name in PROVIDED_METHOD_NAMES),
-        *(f"## Stage {number}: {stage}" for number, stage in enumerate(STAGES, start=1)),
+        *(f"`{name}(" for name in dir(SnapshotNode) if name.startswith("on_")),
+        *(f"`self.{name}(" for name in dir(SnapshotNode) if not name.startswith(("on_", "_"))),
+        *(f"## Stage {number}: {stage}" for number, stage in enumerate(ALL_STAGES, start=1)),
     ]
     assert [text for text in expected if text not in HANDOUT] == []
 
@@ -91,6 +93,7 @@ def test_handout_quotes_the_graders_timing_and_limits() -> None:
     assert f"interval is {budgets.HEARTBEAT_S} s and the election timeout is {shortest} to {longest} s" in HANDOUT
     assert f"elect a leader within {budgets.PROGRESS_TIMEOUT_S} simulated seconds" in HANDOUT
     assert f"{budgets.PROGRESS_TIMEOUT_S} seconds plus {budgets.CATCH_UP_HEARTBEATS_PER_ENTRY} heartbeat" in HANDOUT
+    assert f"within {budgets.MAX_STEPS_TO_RECOVER:,} messages" in HANDOUT
     assert f"more than {budgets.MAX_STEPS_PER_RUN:,} messages and timeouts" in HANDOUT
 
 

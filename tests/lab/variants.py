@@ -1,8 +1,12 @@
 """Edited copies of the reference solution, for the tests of loading, `StudentNode` and the adapter."""
 
-from glassraft.lab.loading import REFERENCE_PATH, load_source
+from glassraft.lab.loading import REFERENCE_PATH, SNAPSHOT_REFERENCE_PATH, load_source
 
 REFERENCE = REFERENCE_PATH.read_text("utf-8")
+SNAPSHOT_REFERENCE = SNAPSHOT_REFERENCE_PATH.read_text("utf-8").replace(
+    "from glassraft.lab.reference import Raft as BasicRaft\n", REFERENCE.replace("class Raft(", "class BasicRaft(")
+)
+"""Both reference files in one, so that a mistake can be planted in either."""
 HEADER = "from glassraft.lab import *\nclass Raft(Node):\n"
 
 

@@ -146,8 +146,8 @@ def stale_heartbeat(n1: NodeUnderTest) -> None:
     n1.follow(1)
     n1.start_election()
     n1.append_entries(1)
-    n1.expect_reply("n3 was the leader of term 1, and the reply must tell it about term 2.", success=False, term=2)
     n1.expect_state("A request from an earlier term changes nothing.", current_term=2, role="candidate")
+    n1.expect_reply("n3 was the leader of term 1, and the reply must tell it about term 2.", success=False, term=2)
 
 
 @checks.add("AppendEntries from an earlier term does not reset the election timer.", "Figure 2, Followers")
@@ -176,6 +176,13 @@ def vote_outlasts_heartbeat(n1: NodeUnderTest) -> None:
     n1.expect_state(why, voted_for=1)
 
 
+@checks.add("A node follows the leader of its term, even if it voted for another candidate.", "§5.2", cluster_size=5)
+def follow_other_candidate(n1: NodeUnderTest) -> None:
+    n1.request_vote(1, candidate=2)
+    n1.append_entries(1)
+    n1.expect_reply("n5 has won the election of term 1 without n1's vote.", success=True)
+
+
 # Counting votes
 
 
@@ -200,7 +207,7 @@ def majority_of_one(n1: NodeUnderTest) -> None:
     n1.expect_state("In a cluster of one, n1's own vote is a majority, and no reply will arrive.", role="leader")
 
 
-@checks.add("A candidate counts a reply only if it grants the vote.", "§5.2")
+@checks.add("A refusal neither counts as a vote nor ends the election.", "§5.2")
 def refusal_is_no_vote(n1: NodeUnderTest) -> None:
     request = n1.start_election()
     n1.vote_reply(2, request, granted=False)
@@ -294,10 +301,14 @@ def newer_term_in_heartbeat_reply(n1: NodeUnderTest) -> None:
         n1.fail("n1 is no longer the leader, so it should not have sent a request.", "AppendEntries")
 
 
-@checks.add("Only a candidate can become the leader.", "Figure 4", cluster_size=5)
+@checks.add("A node that is no longer a candidate ignores late votes.", "Figure 4", cluster_size=5)
 def votes_after_stepping_down(n1: NodeUnderTest) -> None:
     request = n1.start_election()
     n1.request_vote(2, candidate=5)
     for peer in (2, 3, 4):
         n1.vote_reply(peer, request)
         n1.expect_state("n1 gave up its election of term 1 when it saw term 2.", role="follower", current_term=2)
+    request = n1.start_election()
+    n1.append_entries(3)
+    n1.vote_reply(2, request)
+    n1.expect_state("n5 has won the election of term 3.", role="follower")

@@ -1,13 +1,13 @@
 """Handler tests of the replication stage for a follower: the five steps of AppendEntries, and applying entries."""
 
+from glassraft.lab.budgets import LONG_LOG_ENTRIES
 from glassraft.lab.handler_checks.check import CheckList
-from glassraft.lab.handler_checks.node_under_test import APPEND_NEW_ENTRIES, NodeUnderTest, entries
+from glassraft.lab.handler_checks.node_under_test import APPEND_NEW_ENTRIES, KEEP_ENTRIES, NodeUnderTest, Rule, entries
 
 checks = CheckList("replication")
 
-CONSISTENCY_CHECK = "A follower rejects AppendEntries unless it has an entry at prev_log_index with prev_log_term."
+CONSISTENCY_CHECK = "A follower accepts AppendEntries exactly if it has an entry at prev_log_index with prev_log_term."
 DELETE_CONFLICTS = "If an entry conflicts with a new one, a follower deletes it and all that follow it."
-KEEP_ENTRIES = "A follower deletes entries only if one of them conflicts with a new entry."
 COMMIT_LIMIT = "A follower commits no further than the last entry that the request covers."
 APPLY_ONCE = "A node applies each committed entry once, in log order."
 
@@ -47,6 +47,7 @@ def conflicting_previous_entry(n1: NodeUnderTest) -> None:
     n1.follow(2, entries(1, 2))
     n1.append_entries(4, entries(4, first=3), prev_index=2, prev_term=3)
     n1.expect_reply("n1's entry at index 2 has term 2, not 3.", success=False)
+    n1.expect_entries_kept("The entry at index 1 may be committed, even if n1 does not know that yet.", entries(1))
     if n1.log != entries(1):  # Deleting the entry that is known to conflict is harmless.
         n1.expect_state("A follower appends nothing from a rejected request.", log=entries(1, 2))
 
@@ -109,21 +110,22 @@ def repeated_entries(n1: NodeUnderTest) -> None:
     n1.expect_state("Only the entry at index 3 is new.", log=entries(1, 1, 1))
 
 
-@checks.add(KEEP_ENTRIES, "§5.3")
+@checks.add(*KEEP_ENTRIES)
 def late_request_keeps_entries(n1: NodeUnderTest) -> None:
-    n1.follow(1, entries(1, 1, 1))
+    n1.follow(2, entries(1, 1, 2))
     why = "This request was delayed, and nothing in it conflicts. The leader may have counted n1's later entries."
     for new in (entries(1, first=2), []):
-        n1.append_entries(1, new, prev_index=1, prev_term=1)
-        n1.expect_state(why, log=entries(1, 1, 1))
-        n1.expect_reply("n1's entry at index 1 has term 1.", success=True)
+        n1.append_entries(2, new, prev_index=1, prev_term=1)
+        n1.expect_entries_kept(why, entries(1, 1, 2))
+        with n1.relying_on(Rule(CONSISTENCY_CHECK, "§5.3")):
+            n1.expect_reply("n1's entry at index 1 has term 1.", success=True)
 
 
 @checks.add("A follower advances commit_index to leader_commit, as far as the request covers its log.", "§5.3")
 def follower_commits(n1: NodeUnderTest) -> None:
     n1.append_entries(1, entries(1, 1, 1), commit=1)
     n1.expect_state("The leader has committed only index 1.", commit_index=1)
-    n1.append_entries(1, prev_index=3, prev_term=1, commit=3)
+    n1.append_entries(2, prev_index=3, prev_term=1, commit=3)
     n1.expect_state("This heartbeat confirms n1's log up to index 3, which is committed.", commit_index=3)
 
 
@@ -160,3 +162,10 @@ def follower_applies(n1: NodeUnderTest) -> None:
     n1.append_entries(1, prev_index=1, prev_term=1, commit=3)
     n1.append_entries(1, prev_index=4, prev_term=1, commit=3)
     n1.expect_applied("The entries up to index 3 are committed.", log[:3])
+
+
+@checks.add(APPLY_ONCE, "§5.3")
+def follower_applies_long_log(n1: NodeUnderTest) -> None:
+    log = entries(*[1] * LONG_LOG_ENTRIES)
+    n1.append_entries(1, log, commit=len(log))
+    n1.expect_applied("The whole log is committed.", log)

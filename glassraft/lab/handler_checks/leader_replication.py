@@ -116,6 +116,15 @@ def heartbeat_without_new_entries(n1: NodeUnderTest) -> None:
     n1.expect_heartbeats("The followers have the whole log, but will start elections unless they hear from n1.")
 
 
+@checks.add("A leader keeps sending AppendEntries to a follower that does not reply.", "§5.3, §5.5")
+def silent_follower(n1: NodeUnderTest) -> None:
+    n1.become_leader()
+    for _ in range(50):
+        n1.replicate_to(2)
+        n1.expect_heartbeats("n1 has had no reply from n3, whose messages may have been lost.")
+        n1.lose_requests()
+
+
 @checks.add("A leader sends entries again if they are lost.", "§5.3")
 def resend_lost_entries(n1: NodeUnderTest) -> None:
     n1.become_leader()
@@ -254,7 +263,9 @@ def reply_after_stepping_down(n1: NodeUnderTest) -> None:
     n1.become_leader()
     exchanges = [n1.withhold_confirmation(peer) for peer in (2, 3)]
     n1.submit("x")
-    n1.request_vote(2, candidate=5, last_index=len(n1.log), last_term=1)
+    log = n1.log
+    n1.request_vote(2, candidate=5, last_index=len(log), last_term=1)
+    n1.expect_entries_kept("n1 has stepped down, but a later leader may still commit its entries.", log)
     for exchange in exchanges:
         n1.append_reply(exchange)
         if any(isinstance(sent.request, AppendEntries) for sent in n1.result.sent):

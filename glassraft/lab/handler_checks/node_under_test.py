@@ -44,6 +44,7 @@ REQUEST_VOTES = Rule("A candidate sends RequestVote with its new term to every o
 WIN_ELECTION = Rule("A candidate becomes the leader exactly when a majority of all nodes has voted for it.", "§5.2")
 SEND_HEARTBEATS = Rule("A leader sends AppendEntries to every follower, even if it has no new entries.", "§5.2")
 APPEND_NEW_ENTRIES = Rule("If the consistency check passes, a follower appends the entries that it lacks.", "§5.3")
+KEEP_ENTRIES = Rule("A follower deletes entries only if one of them conflicts with a new entry.", "§5.3")
 APPEND_COMMAND = Rule("A leader appends each command to its log, with its current term.", "§5.3")
 REPLICATE = Rule("A leader sends entries until the follower has confirmed them, and then updates match_index.", "§5.3")
 
@@ -89,7 +90,7 @@ class Step(NamedTuple):
 
 def entries(*terms: int, first: int = 1) -> list[Entry]:
     """Return entries with these terms, from index `first` on. The command at index 1 is "a", at index 2 "b"."""
-    return [Entry(term, ascii_lowercase[index - 1]) for index, term in enumerate(terms, first)]
+    return [Entry(term, ascii_lowercase[(index - 1) % len(ascii_lowercase)]) for index, term in enumerate(terms, first)]
 
 
 class NodeUnderTest:
@@ -312,6 +313,10 @@ class NodeUnderTest:
     def expect_state(self, why: str, **expected: object) -> None:
         for name, value in expected.items():
             self.expect_equal(why, name, self.log if name == "log" else getattr(self.raft, name), value, name)
+
+    def expect_entries_kept(self, why: str, log: Sequence[Entry]) -> None:
+        with self.relying_on(KEEP_ENTRIES):
+            self.expect_equal(why, "the start of the log", self.log[: len(log)], list(log), "deletion")
 
     def expect_match_index(self, why: str, peer: int, expected: int) -> None:
         indexes = self.raft.match_index

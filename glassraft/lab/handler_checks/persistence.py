@@ -73,6 +73,9 @@ def restore_state(n1: NodeUnderTest) -> None:
     n1.restart()
     why = "The lab restores the saved state before on_start, which must not overwrite it."
     n1.expect_state(why, role="follower", current_term=2, voted_for=1, log=entries(1, 1))
+    n1.append_entries(3)
+    n1.restart()
+    n1.expect_state(why, current_term=3, voted_for=None)
 
 
 @checks.add("A restarted node learns from the leader what is committed, and applies it from index 1.", SECTION)

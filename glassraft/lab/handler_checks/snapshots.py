@@ -41,9 +41,10 @@ def reply_from_n3(n1: NodeUnderTest, request: InstallSnapshot, term: int) -> Non
 
 
 def lead_until_snapshot_is_sent(n1: NodeUnderTest) -> InstallSnapshot:
-    """Make n1 the leader of term 2 with a snapshot up to index 2, and return its request to n3, whose log is empty."""
+    """Let n1 lead term 2 with a snapshot up to index 2, and return its request to n3, which lacks index 2."""
     follow_and_compact(n1, entries(1, 1, 1), 2)
     n1.give_log(2, entries(1, 1, 1))
+    n1.give_log(3, entries(1))
     n1.become_leader()
     for _ in range(MAX_EXCHANGES):
         if n1.unanswered[3]:
@@ -53,11 +54,16 @@ def lead_until_snapshot_is_sent(n1: NodeUnderTest) -> InstallSnapshot:
         for peer, request, _ in n1.result.sent:
             if peer == 3 and isinstance(request, InstallSnapshot):
                 return request
-    n1.fail("n3's log is empty, and n1 has discarded the entries up to index 2. It should have sent InstallSnapshot.")
+    n1.fail("n3 lacks the entry at index 2, which n1 has discarded. n1 should have sent InstallSnapshot.")
 
 
 def expect_snapshot(n1: NodeUnderTest, why: str, index: int) -> None:
     n1.expect_equal(why, "the last index of the log's snapshot", n1.node.log.snapshot.last_included_index, index, "log")
+
+
+def expect_unconfirmed(n1: NodeUnderTest, why: str) -> None:
+    if n1.raft.match_index.get(3, 0) > 1:  # A hint may have shown that n3 has the entry at index 1.
+        n1.expect_match_index(why, 3, 0)
 
 
 def expect_restored(n1: NodeUnderTest, why: str, log: Sequence[Entry]) -> None:
@@ -216,7 +222,7 @@ def continue_after_snapshot(n1: NodeUnderTest) -> None:
 @checks.add(*Rule.MATCH_INDEX.value)
 def match_index_from_request(n1: NodeUnderTest) -> None:
     request = lead_until_snapshot_is_sent(n1)
-    n1.expect_match_index("The network may lose the snapshot.", 3, 0)
+    expect_unconfirmed(n1, "The network may lose the snapshot.")
     n1.replicate_to(2)
     n1.heartbeat_timeout()
     take_snapshot(n1, 4)
@@ -237,4 +243,4 @@ def reply_from_earlier_term(n1: NodeUnderTest) -> None:
     n1.request_vote(3, candidate=2)
     n1.become_leader()
     reply_from_n3(n1, request, term=4)
-    n1.expect_match_index("n3 was already in term 4, so it ignored the snapshot.", 3, 0)
+    expect_unconfirmed(n1, "n3 was already in term 4, so it ignored the snapshot.")

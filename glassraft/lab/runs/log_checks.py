@@ -84,7 +84,7 @@ class LogChecks:
                 f"n{node} deleted its entries from index {len(new)} on, although none conflicts with the request. "
                 "A request can arrive late, after the follower has acknowledged later entries."
             )
-            raise Violation(Rule.KEEP_ENTRIES, text, "log")
+            raise Violation(Rule.KEEP_ENTRIES, text, "deletion")
         if new != (old if old[: last_new + 1] == stored else stored):
             text = f"n{node} has entries after index {last_new} that are not from this request, and must not be there."
             raise Violation(Rule.STORE_ENTRIES, text, "log")
@@ -189,6 +189,9 @@ class LogChecks:
         if after.last_applied != applied:
             text = f"n{node} has last_applied {after.last_applied}, but its state machine is at index {applied}."
             raise Violation(Rule.LAST_APPLIED, text, "last_applied")
+        if after.role == "follower" and after.commit_index > max(applied, call.before.commit_index):
+            text = f"n{node} committed index {after.commit_index}, but applied entries only up to index {applied}."
+            raise Violation(Rule.APPLY_IN_ORDER, text, "apply")
 
     def _check_restored(self, call: Call, index: int) -> None:
         restored = f"n{call.node} restored a snapshot up to index {index}"

@@ -37,6 +37,7 @@ class Rule(Enum):
     MATCH_INDEX = "match_index is the highest index known to be replicated on a follower.", "§5.3"
     MATCH_INDEX_GROWS = "A leader's match_index never decreases during its term.", "Figure 2"
     COMMIT_MAJORITY = "A leader commits an entry only when a majority stores it.", "§5.3"
+    LEADER_COMMITS = "A leader commits the last entry of its term that a majority has confirmed.", "Figure 2"
     FOLLOWER_COMMIT = "A follower commits no further than leader_commit and the last new entry.", "§5.3"
     COMMIT_INDEX_GROWS = "commit_index increases monotonically until the node restarts.", "Figure 2"
     LAST_APPLIED = "last_applied is the index of the last entry applied to the state machine.", "Figure 2"

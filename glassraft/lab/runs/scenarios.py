@@ -182,6 +182,16 @@ def minority_cannot_commit(run: Simulation) -> None:
     run.run(SETTLING_S)
 
 
+@scenario("replication/uneven-logs", 5)
+def uneven_logs(run: Simulation) -> None:
+    """A leader commits the entries that a majority stores, although those logs have different lengths."""
+    start_with_leader(run)
+    for follower in (2, 3):
+        run.partition((1, follower))
+        run.submit(1)
+        run.run(SETTLING_S)
+
+
 @scenario("replication/deposed-leader", 3)
 def deposed_leader(run: Simulation) -> None:
     """The entries that an isolated leader appended are replaced, and are never applied."""
@@ -248,11 +258,21 @@ def _repeat_reply_after_catching_up(run: Simulation, *, success: bool) -> None:
     run.elect(2)
     run.partition(run.ids)
     run.expect_agreement(commands=0)
+    run.run(SETTLING_S)  # A reply that is still in flight could undo the harm.
     for message in filter(is_append_entries_reply, run.delivered_messages()):
         if message.sender == 3 and message.body.success == success:
             run.perform("deliver", message.receiver, message)
             break
     run.expect_agreement()
+
+
+@scenario("replication/lost-confirmations", 3)
+def lost_confirmations(run: Simulation) -> None:
+    """An entry whose confirmations were all lost is committed, although no further command arrives."""
+    start_with_leader(run)
+    run.drop = is_append_entries_reply
+    run.submit(1)
+    run.run(SETTLING_S)
 
 
 @scenario("replication/small-clusters", 1, 2)
@@ -291,6 +311,16 @@ def leader_restarts(run: Simulation) -> None:
     run.reboot(1, 2)
     run.partition((1, 3))
     run.expect_agreement(1, 3)
+
+
+@scenario("persistence/many-conflicting-terms", 3)
+def many_conflicting_terms(run: Simulation) -> None:
+    """A leader repairs a log that conflicts with its own in many terms, and so needs many attempts."""
+    run.drop = lambda message: isinstance(message.body, AppendEntries)
+    for id in (3, 1) * 16:
+        run.reboot(id)
+        run.partition((id, 2))
+        run.elect(id)
 
 
 # Safety
@@ -362,7 +392,7 @@ def figure_8(run: Simulation) -> None:
     run.perform("restart", 5)
     run.partition((2, 3, 4, 5))
     run.drop = no_message
-    run.elect(5)
+    run.try_to_elect(5)  # It cannot win if it had not saved its entry yet, which a leader may postpone.
     run.expect_agreement(2, 3, 4, 5)
     # A leader that sends old entries only together with its no-op learns nothing in (c). Its first heartbeat can
     # still confirm an old entry that a majority already stores.

@@ -305,15 +305,19 @@ class Simulation:
     def _explain_missing_progress(self, leader: int, ids: Sequence[int], index: int, effort: str) -> Violation:
         states = {id: self.cluster.nodes[id].state for id in (leader, *ids)}
         applied, log = self.cluster.logs.applied_counts, states[leader].log
+        stalled = None
         if lacking := [id for id, state in states.items() if state.log[: index + 1] != log[: index + 1]]:
             id, problem = lacking[0], "still lacks it. Follow what the leader sends, and its next_index"
+            stalled = leader, id
         elif uncommitted := [id for id, state in states.items() if state.commit_index < index]:
             id = uncommitted[0]
             source = "match_index" if id == leader else "leader_commit, also in heartbeats"
             problem = f"has commit_index {states[id].commit_index}, although every node stores it. Check {source}"
+            unconfirmed = (peer for peer, (_, match) in states[id].progress.items() if peer in ids and match < index)
+            stalled = next(((leader, peer) for peer in unconfirmed), None)
         else:
             id = next(id for id in states if applied[id] < index)
             problem = f"has committed it, but has called apply() only up to index {applied[id]}"
         text = f"n{leader} appended a command at index {index}. After {effort} without faults, n{id} {problem}."
         nodes = ids if id == leader else sorted((leader, id))
-        return Violation(Rule.COMMANDS_APPLIED, text, nodes=nodes, stalled=(leader, id) if lacking else None)
+        return Violation(Rule.COMMANDS_APPLIED, text, nodes=nodes, stalled=stalled)

@@ -20,6 +20,8 @@ def check_replication_state(call: Call) -> None:
     """Check commit_index, next_index and match_index. log_checks.py checks the log and last_applied."""
     if call.after.commit_index < call.before.commit_index:
         _check_lowered_commit_index(call)
+    if call.handler == "on_heartbeat_timeout" and call.after.role == "leader":
+        _check_commit_is_not_overdue(call)
     if call.after.progress != call.before.progress:
         for peer in call.after.progress:
             if call.before.role == "leader":
@@ -60,6 +62,18 @@ def _check_lowered_commit_index(call: Call) -> None:
     if not follows_step_5:
         text = f"n{call.node} lowered commit_index from {old} to {new} in {call.handler}."
         raise Violation(Rule.COMMIT_INDEX_GROWS, text, "commit_index")
+
+
+def _check_commit_is_not_overdue(call: Call) -> None:
+    log, commit_index = call.before.log, call.after.commit_index
+    stored = sorted([len(log) - 1, *(match for _, match in call.before.progress.values())], reverse=True)
+    index = stored[len(stored) // 2]
+    if index > commit_index and log[index].term == call.after.term:
+        text = (
+            f"n{call.node} knows that a majority stores index {index}, but its commit_index is still {commit_index} "
+            "after a heartbeat timeout. The logs of that majority need not have the same length."
+        )
+        raise Violation(Rule.LEADER_COMMITS, text, "commit_index")
 
 
 def _check_initial_indexes(call: Call, peer: int) -> None:

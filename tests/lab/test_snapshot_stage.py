@@ -1,0 +1,92 @@
+"""Tests of the compactable log, of when the snapshot stage runs, and of its random runs."""
+
+from itertools import product
+
+import pytest
+
+from glassraft.lab import Entry, Log, Snapshot
+from glassraft.lab.checks import find_check, run_check
+from glassraft.lab.loading import default_stages, load_source
+from glassraft.lab.runs.rules import Rule
+from glassraft.lab.snapshot_interface import EntryDiscarded
+from glassraft.lab.verdict import ALL_STAGES, STAGES
+from tests.lab.snapshot_mistakes import LATER_ENTRIES, SNAPSHOT_MISTAKES
+from tests.lab.test_grader import report_for
+from tests.lab.variants import REFERENCE, SNAPSHOT_REFERENCE
+
+WHOLE = [Entry(0, None), Entry(1, "a"), Entry(1, None), Entry(2, "c"), Entry(2, "d")]
+
+
+def compacted():
+    return Log(Snapshot(2, 1, "data"), WHOLE[3:])
+
+
+def test_log_is_indexed_like_the_whole_list():
+    assert [compacted()[index] for index in (2, 4, -1, -3)] == [WHOLE[index] for index in (2, 4, -1, -3)]
+    for start, stop in product((3, 4, 5, 9, -1), (2, 4, 9, -1, None)):
+        log, whole = compacted(), list(WHOLE)
+        assert log[start:stop] == whole[start:stop]
+        for each in (log, whole):
+            del each[start:stop]
+            each += [Entry(3, "x"), Entry(3, "y")]
+            each.pop()
+        assert (len(log), log[2:]) == (len(whole), whole[2:])
+
+
+@pytest.mark.parametrize("use", [lambda log: log[1], lambda log: log[-4], lambda log: log[:4], list])
+def test_discarded_entry_cannot_be_used(use):
+    with pytest.raises(EntryDiscarded, match="snapshot ends at index 2"):
+        use(compacted())
+
+
+def test_stage_runs_only_for_a_subclass_of_snapshot_node():
+    assert default_stages(SNAPSHOT_REFERENCE) == ALL_STAGES
+    for source in (REFERENCE + "# SnapshotNode", "class SnapshotNode(Node): ...\nclass Raft(SnapshotNode): ...", "("):
+        assert default_stages(source) == STAGES
+
+
+def test_basic_solution_may_use_the_new_names_for_its_own_methods():
+    source = REFERENCE.replace("count_votes", "restore").replace("advance_commit_index", "on_snapshot")
+    assert report_for(load_source(source), checks=["replication/agreement"]).passed
+
+
+def test_requested_stage_fails_for_a_basic_solution():
+    [failure] = report_for(load_source(REFERENCE), ["snapshots"]).failures
+    assert "class Raft(SnapshotNode)" in failure.rule
+
+
+@pytest.mark.parametrize(
+    ("new_log", "message"),
+    [
+        ("self.log[3:]", "self.log must be a Log"),
+        ("Log(self.log[3:])", "must be a Snapshot"),
+        ("Log(snapshot._replace(last_included_term=7))", "the one that the handler received"),
+        ("Log(snapshot, [1])", "must be an Entry"),
+    ],
+)
+def test_misuse_of_the_log_is_explained(new_log, message):
+    source = SNAPSHOT_REFERENCE.replace(f"Log(snapshot, {LATER_ENTRIES})", new_log)
+    [failure] = report_for(load_source(source), ["snapshots"]).failures
+    assert message in failure.explanation
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("check", "rule"),
+    [
+        ("compact-log", Rule.COMPACT),
+        ("restart-from-snapshot", Rule.RESTORE),
+        ("stale-request", Rule.STALE_REQUEST),
+        ("replace-log", Rule.INSTALL_SNAPSHOT),
+        ("save-installed-snapshot", Rule.PERSIST),
+        ("keep-later-entries", Rule.KEEP_SUFFIX),
+        ("late-snapshot", Rule.SNAPSHOT_ADVANCES),
+    ],
+)
+def test_seeds_alone_find_and_shrink_a_mistake(check, rule):
+    submission = next(each for each in SNAPSHOT_MISTAKES if each.check == f"snapshots/{check}").load()
+    failures = (run_check(submission, find_check(f"snapshots/seed-{seed}"))[0] for seed in range(1, 200))
+    failure = next(filter(None, failures))
+    assert failure.rule == rule.text
+    assert failure.line_text
+    assert len(failure.trace) <= 25
