@@ -540,3 +540,10 @@ def test_chunk_from_second_leader_of_term_raises_invariant_violation() -> None:
     node = make_leader()
     with pytest.raises(InvariantViolation):
         node.step(chunk(snapshot_meta(7, 1), 0, DATA[:4], term=1))
+
+
+def test_snapshot_is_not_verified_if_another_replaces_it_before_it_is_written() -> None:
+    server = Server(1, (1, 2, 3), random=Random(0))
+    server.step(chunk(snapshot_meta(5, 2), 0, DATA), 0.0)
+    server.step(chunk(snapshot_meta(6, 2, "other"), 0, DATA[:4], term=3, sender=3), 0.0)
+    assert server.ready().verify_snapshot is None

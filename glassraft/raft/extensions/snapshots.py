@@ -107,21 +107,21 @@ def send_chunk_if_due(server: "Server", peer: int, transfer: SnapshotTransfer) -
     """Send the next chunk to a follower that is waiting for it, or request a snapshot if none is usable."""
     if not transfer.may_send or transfer.round_in_flight is not None:
         return
-    if _usable_snapshot(server) is None:
-        _request_snapshot_creation(server)
+    if usable_snapshot(server) is None:
+        request_snapshot_creation(server)
     else:
         _send_chunk(server, peer, transfer)
 
 
 def drop_snapshot_if_unused(server: "Server") -> bool:
     """Forget the local snapshot if no follower needs it or it is unusable. Return True if it was dropped."""
-    if _usable_snapshot(server) and any(progress.transfer for _, progress in server.followers()):
+    if usable_snapshot(server) and any(progress.transfer for _, progress in server.followers()):
         return False
     server.snapshots.local = None
     return True
 
 
-def _usable_snapshot(server: "Server") -> SnapshotMeta | None:
+def usable_snapshot(server: "Server") -> SnapshotMeta | None:
     """Return the local snapshot, if the log still has the entries that follow it and it is not suspect."""
     snapshot = server.snapshots.local
     if snapshot is None or snapshot == server.snapshots.suspect:
@@ -129,7 +129,7 @@ def _usable_snapshot(server: "Server") -> SnapshotMeta | None:
     return snapshot if snapshot.last.index >= server.log.base.index else None
 
 
-def _request_snapshot_creation(server: "Server") -> None:
+def request_snapshot_creation(server: "Server") -> None:
     if server.snapshots.creating_after is None and server.now >= server.snapshots.retry_at:
         server.snapshots.creating_after = server.last_applied
         server.next_ready.snapshot_wanted = True
@@ -239,16 +239,22 @@ def on_install_snapshot(server: "Server", request: InstallSnapshot) -> None:
     snapshot = request.snapshot
     if not _is_useful(server, snapshot, server.commit_index):
         return _send_install_snapshot_reply(server, request, snapshot.size, "snapshot_is_ahead", installed=True)
-    incoming = server.snapshots.incoming
+    _send_install_snapshot_reply(server, request, store_chunk(server, request), "chunk_follows")
+
+
+def store_chunk(server: "Server", request: InstallSnapshot) -> int:
+    """Write a chunk if it is the next one, verify the snapshot once it is complete, and return the next offset."""
+    snapshot, incoming = request.snapshot, server.snapshots.incoming
     if incoming is None or not server.rules.is_same_snapshot(incoming.snapshot, snapshot):
         incoming = server.snapshots.incoming = IncomingSnapshot(snapshot)
+        server.next_ready.verify_snapshot = None  # The new chunks will discard the file that was to be verified.
     if request.data and server.rules.is_next_chunk(incoming.offset, request.offset):
         server.next_ready.chunks.append(SnapshotChunk(snapshot, request.offset, request.data))
         incoming.offset += len(request.data)
     if incoming.offset >= snapshot.size and not incoming.is_verifying:
         incoming.is_verifying = True
         server.next_ready.verify_snapshot = snapshot
-    _send_install_snapshot_reply(server, request, incoming.offset, "chunk_follows")
+    return incoming.offset
 
 
 def _is_useful(server: "Server", snapshot: SnapshotMeta, known_index: int) -> bool:
