@@ -75,6 +75,8 @@ class Server:
                 self.raft.log = [self.lab.Entry(*entry) for entry in log]
             except (ValueError, TypeError):  # Starting empty would forget a vote and acknowledged entries.
                 sys.exit(f"{self.path} is damaged. Run without this node, or delete all nodes' files to start again.")
+        if isinstance(self.raft, self.lab.SnapshotNode):  # A solution of the lab's optional stage needs a `Log`.
+            self.raft.log = self.lab.Log(self.lab.Snapshot(0, 0, ()), self.raft.log[1:])
         self.persist()  # The previous process may have died between the rename and the directory's sync.
         self.reset_election_timer()
         self.handle(self.raft.on_start)
@@ -101,7 +103,7 @@ class Server:
             self.lock.notify_all()  # There may be requests to send or results to return.
             return reply
 
-    # The four methods that Raft calls, always from a handler
+    # The methods that Raft calls, always from a handler
 
     def send(self, peer: int, request: Any) -> None:
         """Queue a request. The peer's thread needs the lock to get it, so it leaves after the handler has persisted."""
@@ -114,7 +116,7 @@ class Server:
 
     def persist(self) -> None:
         """Replace the state file atomically: a crash leaves the old state or the new one, never a mixture."""
-        state = json.dumps([self.raft.current_term, self.raft.voted_for, self.raft.log])
+        state = json.dumps([self.raft.current_term, self.raft.voted_for, list(self.raft.log)])
         if state == self.saved:
             return
         with open(self.path.with_suffix(".tmp"), "w", encoding="ascii") as file:
@@ -135,6 +137,9 @@ class Server:
         self.log_event("applied", index=self.applied_index, command=entry.command)
         if (self.applied_index, entry) in self.results:  # Not so if a later leader has replaced the client's entry.
             self.results[self.applied_index, entry] = json.dumps(result)
+
+    def restore(self, snapshot: Any) -> None:
+        """Do nothing. This node takes no snapshots, so Raft can only restore the empty one."""
 
     # The XML-RPC methods. A reply leaves after the handler has returned, and therefore after it has persisted.
 
