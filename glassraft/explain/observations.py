@@ -24,6 +24,8 @@ _ARGUMENT_NAMES: Final = {
     "success": "success",
 }
 
+_CHUNK_ARGUMENT_NAMES: Final = {"last": ("lastIncludedTerm", "lastIncludedIndex"), "offset": "offset", "count": "bytes"}
+
 
 def for_student_code(observe: Callable[..., Answer]) -> Callable[[Question[P]], Question[P]]:
     """Make a question call `observe`, with the same arguments, if the cluster runs a student's Raft."""
@@ -39,9 +41,10 @@ def for_student_code(observe: Callable[..., Answer]) -> Callable[[Question[P]], 
 
 
 def format_message_arguments(term: int, fields: dict[str, object]) -> str:
-    """Format the arguments of a request or the results of a reply, with the names from Figure 2."""
+    """Format the arguments of a request or the results of a reply, with the names from Figures 2 and 13."""
     values: dict[str, object] = {"term": term}
-    for field, name in _ARGUMENT_NAMES.items():
+    names = _CHUNK_ARGUMENT_NAMES if "offset" in fields else _ARGUMENT_NAMES
+    for field, name in names.items():
         value = fields.get(field)
         if isinstance(name, tuple) and isinstance(value, list | tuple):
             values[name[1]], values[name[0]] = value[1], value[0]

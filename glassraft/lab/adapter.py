@@ -18,9 +18,11 @@ from typing import Any
 
 from glassraft.events.types import STUDENT_REASON
 from glassraft.jobqueue.commands.commands import parse_operation_name
+from glassraft.lab.errors import StudentError
 from glassraft.lab.interface import AppendEntries, AppendEntriesReply, Entry, RequestVote, RequestVoteReply
 from glassraft.lab.loading import Submission
 from glassraft.lab.sent_requests import SentRequests
+from glassraft.lab.snapshot_interface import NO_SNAPSHOT, InstallSnapshot, Snapshot
 from glassraft.lab.student_node import (
     PLACEHOLDER,
     CallResult,
@@ -58,6 +60,11 @@ def without_extensions(settings: Settings) -> Settings:
     return replace(settings, pre_vote=False, check_quorum=False, lease_reads=False, rest_every_s=0, pipeline_batches=1)
 
 
+def snapshot_at(last: wire.LogPosition) -> Snapshot:
+    """Return the student's view of a snapshot. Its data stays in the node's files."""
+    return NO_SNAPSHOT._replace(last_included_index=last.index, last_included_term=last.term)
+
+
 def server_class(
     submission: Submission, *, persist_automatically: bool = False, on_print: Callable[[int, str], None] | None = None
 ) -> type["StudentServer"]:
@@ -68,8 +75,15 @@ def server_class(
         persist_automatically: Whether the state is saved after every handler, even without a call of `persist`.
         on_print: Receives the node's ID and the text of each `print`, instead of standard output.
     """
+    from glassraft.lab.snapshot_adapter import SnapshotStudentServer  # It extends this module.
 
     def start_student(id: int, peers: Sequence[int], saved_state: SavedState) -> StudentNode:
+        if saved_state.snapshot != NO_SNAPSHOT and not submission.has_snapshots:
+            raise StudentError(
+                f"The log of n{id} begins with a snapshot, which needs `class Raft(SnapshotNode)`. Go back to that "
+                "version of the file, or delete the cluster's data by starting it with --fresh.",
+                filename=str(submission.path),
+            )
         return StudentNode(
             submission,
             id,
@@ -79,7 +93,9 @@ def server_class(
             on_print=None if on_print is None else partial(on_print, id),
         )
 
-    class SubmissionServer(StudentServer):
+    base: Any = SnapshotStudentServer if submission.has_snapshots else StudentServer
+
+    class SubmissionServer(base):  # type: ignore[misc]
         def __init__(self, id: int, members: Iterable[int], **options: Any) -> None:
             super().__init__(id, members, start_student, **options)
 
@@ -89,18 +105,20 @@ def server_class(
 class StudentServer(Server):
     """A `Server` whose decisions are made by `student`. Use `server_class` to get one for a submission.
 
-    The membership is fixed and the log is never compacted. The adapter ignores `assertions`, so that the simulator's
-    checks report a broken rule.
+    The membership is fixed, and snapshot_adapter.py adds snapshots. The adapter ignores `assertions`, so that the
+    simulator's checks report a broken rule.
     """
 
     RUNS_STUDENT_CODE = True
+    HAS_SNAPSHOTS = False
 
     def __init__(self, id: int, members: Iterable[int], start_student: StartStudent, **options: Any) -> None:
         super().__init__(id, members, **options)
         self.settings = without_extensions(self.settings)
         entries = self._read_whole_log()
         terms = [(term, first) for first, _, term in self.log.index_ranges_by_term]
-        self.log = Log(terms=terms, tail=entries)  # It stays in memory, because the disk may lack some of it.
+        # The log stays in memory, because the disk may lack some of it.
+        self.log = Log(base=self.log.base, terms=terms, tail=entries)
         self._requests = SentRequests(self.current_term)
         self.round = self._requests.round
         self._requests_without_progress = 0
@@ -111,25 +129,26 @@ class StudentServer(Server):
         """False for a leader whose `on_command` is not written yet, so that elections can be tried on their own."""
 
         self._applied_count = 0
-        """The number of entries that the student has applied since the node started."""
+        """The number of entries that the student has applied or restored since the node started."""
         self._entries_to_apply: deque[wire.Entry] = deque()
         self._disk_last_index = self.log.last_index
         self._disk_outdated_from: int | None = None
         self._events_awaiting_disk: list[TraceEvent] = []
 
         saved_log = [PLACEHOLDER, *map(_to_student_entry, entries)]
-        self.student = start_student(id, self.peers, SavedState(self.current_term, self.voted_for, saved_log))
+        saved_state = SavedState(self.current_term, self.voted_for, saved_log, snapshot_at(self.log.base))
+        self.student = start_student(id, self.peers, saved_state)
         self._carry_out(self.student.start_result)
 
     def _read_whole_log(self) -> list[wire.Entry]:
-        if self.log.base.index or self.needs_snapshot or self.configurations.newest_index:
+        if self.needs_snapshot or self.configurations.newest_index:
             raise ValueError(
-                f"the files of n{self.id} need snapshots or membership changes, which a Raft from the lab does not "
+                f"the files of n{self.id} need a repair or membership changes, which a Raft from the lab does not "
                 "have: start it with an empty data directory"
             )
         entries: list[wire.Entry] = []
-        while len(entries) < self.log.last_index:
-            entries += self.log.slice(len(entries) + 1, max_entries=APPLY_BATCH_ENTRIES, max_bytes=1 << 62)
+        while (first := self.log.first_index + len(entries)) <= self.log.last_index:
+            entries += self.log.slice(first, max_entries=APPLY_BATCH_ENTRIES, max_bytes=1 << 62)
         return entries
 
     def trace(self, event: str, why: str, /, **fields: Any) -> None:
@@ -173,6 +192,8 @@ class StudentServer(Server):
                 self.reject(event.completion, "unsupported")
             case inputs.EntriesPartlyApplied() | inputs.ShutdownStarted():
                 super().step(event, now)
+            case _:
+                self._on_snapshot_input(event)
 
     def _adopt_declared_role(self) -> None:
         self._copied_role, raft = self.role, self.student.raft
@@ -268,6 +289,7 @@ class StudentServer(Server):
     def _carry_out(self, result: CallResult, heard_leader: int | None = None) -> None:
         """Copy the student's state after a call, and queue what it saved, applied and sent."""
         if (first := result.saved_log_changed_from) is not None:
+            first = max(first, self.student.saved_log.snapshot.last_included_index + 1)
             self._disk_outdated_from = min(self._disk_outdated_from or first, first)
         was_elected = self._copy_term_and_role(heard_leader)
         # The command's timestamp continues from the last entry, so it is made before a student's own no-op is copied.
@@ -275,12 +297,16 @@ class StudentServer(Server):
             self._noop = self.noop_command(self.now)
         if result.timer_resets and self.role != "leader":
             self.restart_election_timer(WHY)
+        self._copy_snapshot(result)
         if result.log_changed_from is not None:
-            self._copy_log(result.log_changed_from)
+            self._copy_log(max(result.log_changed_from, self.log.first_index))
         self._copy_progress()
         self._copy_commit_index()
-        for entry in result.applied:
-            self._queue_applied_entry(entry)
+        for applied in result.applied:
+            if isinstance(applied, Snapshot):
+                self._applied_count = applied.last_included_index
+            else:
+                self._queue_applied_entry(applied)
         for sent in result.sent:
             self._send_request(sent)
         if was_elected:
@@ -390,11 +416,16 @@ class StudentServer(Server):
     def _queue_applied_entry(self, entry: Entry) -> None:
         self._applied_count = index = self._applied_count + 1
         log = self.student.log
+        base = log.snapshot.last_included_index
+        if index <= base:  # The same handler has compacted the entry, and the job queue has that snapshot.
+            return
         if index >= len(log) or entry != log[index]:
-            given = f"the entry at index {log.index(entry)}" if entry in log else "an entry that is not in the log"
+            is_in_log = entry in log.retained
+            given = f"the entry at index {log.index(entry, base)}" if is_in_log else "an entry that is not in the log"
+            start = "continue after the snapshot that you restore" if base else "begin with index 1 after every start"
             raise self.student.error(
                 f"apply() was given {given}, but the next index to apply is {index}. Apply each entry once, in log "
-                "order, and begin with index 1 after every start (§5.3).",
+                f"order, and {start} (§5.3).",
                 "apply",
             )
         if index > self.commit_index:
@@ -419,6 +450,8 @@ class StudentServer(Server):
             self._requests.add_request_vote(peer, request)
             last = wire.LogPosition(request.last_log_term, request.last_log_index)
             return self.send(wire.RequestVote(self.id, peer, request.term, last))
+        if isinstance(request, InstallSnapshot):
+            return self._send_snapshot(peer, request)
         terms = [request.prev_log_term, *(entry.term for entry in request.entries), request.term]
         if request.entries and terms != sorted(terms):  # A real node would refuse to decode the request.
             raise self.student.error(
@@ -446,6 +479,22 @@ class StudentServer(Server):
                     subject,
                 )
         return tuple(converted)
+
+    # The methods that snapshot_adapter.py overrides
+
+    def _on_snapshot_input(self, event: inputs.RaftInput) -> None:
+        if isinstance(event, wire.InstallSnapshot) and event.sender in self.peers:
+            raise self.student.error(
+                f"n{event.sender} sent a snapshot, but this node was started without `class Raft(SnapshotNode)`. "
+                "Restart it, so that all nodes run the same version of the file.",
+                "",
+            )
+
+    def _copy_snapshot(self, result: CallResult) -> None:
+        """Compact the log or install a snapshot, if the handler did."""
+
+    def _send_snapshot(self, peer: int, request: InstallSnapshot) -> None:
+        raise NotImplementedError
 
     # Output
 

@@ -106,7 +106,7 @@ def _log_frames(error: StudentError) -> None:
 class NoRepair(NodeRepair):
     """Opens a node's files as they are, and ends the node after any failure.
 
-    A repair needs snapshots or membership changes. It would also hide the mistakes of a student's Raft, which can
+    A repair needs extensions that the lab lacks. It would also hide the mistakes of a student's Raft, which can
     look like damage, for example if it deletes an entry that the job queue has applied.
     """
 

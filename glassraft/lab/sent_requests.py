@@ -7,6 +7,7 @@ because it is very old or was sent before a restart, is treated as lost.
 from collections import OrderedDict
 
 from glassraft.lab.interface import AppendEntries, RequestVote
+from glassraft.lab.snapshot_interface import InstallSnapshot
 
 MAX_REQUESTS_KEPT = 10_000
 MAX_ENTRIES_KEPT = 1_000_000
@@ -20,12 +21,13 @@ class SentRequests:
 
     def __init__(self, start_term: int) -> None:
         self.round = start_term * ROUNDS_PER_TERM
-        """The sequence number of the last AppendEntries.
+        """The sequence number of the last AppendEntries or snapshot chunk.
 
         A node must enter a new term to lead, so it restarts in a higher term and never reuses a number.
         """
         self._append_entries: OrderedDict[tuple[int, int], AppendEntries] = OrderedDict()
         self._entry_count = 0
+        self._install_snapshots: OrderedDict[tuple[int, int], InstallSnapshot] = OrderedDict()
         self._vote_requests: dict[int, dict[int, RequestVote]] = {}
 
     def add_append_entries(self, peer: int, request: AppendEntries) -> int:
@@ -41,6 +43,17 @@ class SentRequests:
     def find_append_entries(self, peer: int, round: int) -> AppendEntries | None:
         """Return the request with this sequence number. It is kept, because the network can duplicate a reply."""
         return self._append_entries.get((peer, round))
+
+    def add_install_snapshot(self, peer: int, request: InstallSnapshot) -> int:
+        """Remember the request to which a chunk belongs, and return the chunk's sequence number."""
+        self.round += 1
+        self._install_snapshots[peer, self.round] = request
+        if len(self._install_snapshots) > MAX_REQUESTS_KEPT:
+            self._install_snapshots.popitem(last=False)
+        return self.round
+
+    def find_install_snapshot(self, peer: int, round: int) -> InstallSnapshot | None:
+        return self._install_snapshots.get((peer, round))
 
     def add_request_vote(self, peer: int, request: RequestVote) -> None:
         by_term = self._vote_requests.setdefault(peer, {})

@@ -86,6 +86,10 @@ def _describe_change(event: Event, node: ReplayedNode) -> str:
             return f"denies n{event['candidate']} its vote"
         case "truncate":
             return f"deletes {format_entry_range(event['from'], event['last'])}"
+        case "compact":
+            return f"compacts its log up to index {event['first'] - 1}"
+        case "install":
+            return f"installs a snapshot up to index {event['index']}"
         case "lab_verdict":
             return f"fails {event['check']} here" if event["check"] else "fails here"
     return ""

@@ -1,4 +1,4 @@
-"""The restrictions of a node that runs a Raft from the lab, which has only Figure 2 of the paper.
+"""The restrictions of a node that runs a Raft from the lab, which has only Figure 2 and perhaps snapshots.
 
 lab/real_cluster.py loads the student's code. This module needs only the configuration.
 """
@@ -19,9 +19,9 @@ STUDENT_CLUSTER_ID_SUFFIX: Final = "student-raft"
 MISSING_FEATURE_BY_OPTION: Final = {
     "--join": "membership changes",
     "--recover": "membership changes",
-    "--accept-damage": "snapshots",
-    "--from": "snapshots",
-    "--restore": "snapshots",
+    "--accept-damage": "the repair of damaged disks",
+    "--from": "recovery from backups",
+    "--restore": "recovery from backups",
 }
 
 MISSING_FEATURE_AND_REMEDY_BY_METHOD: Final = {

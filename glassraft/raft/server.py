@@ -89,6 +89,9 @@ class Server(CoreServer):
     RUNS_STUDENT_CODE = False
     """True in the lab's subclass, whose decisions are made by a student's code."""
 
+    HAS_SNAPSHOTS = True
+    """False for a student's Raft without the snapshot stage."""
+
     def __init__(
         self,
         id: int,

@@ -11,7 +11,7 @@ from glassraft import JobQueue
 from glassraft.config import load, reader
 from glassraft.errors import GlassraftError
 from glassraft.events import reader as events
-from glassraft.lab.loading import REFERENCE_PATH
+from glassraft.lab.loading import REFERENCE_PATH, SNAPSHOT_REFERENCE_PATH
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import fetch_node_status, wait_for_leader
 from glassraft.supervisor.admin_client import add_server, remove_server, transfer_leadership
@@ -56,6 +56,45 @@ def test_jobs_survive_a_killed_leader_and_a_restart(make_config, run_cluster, ru
     assert not config.folders.logs.exists()
     logged = list(events.read_node(config.with_student_raft(raft).folders.logs, leader))
     assert {event["why"] for event in logged if event["event"] in ("role", "vote")} == {"student"}
+
+
+def test_jobs_survive_adding_snapshots_installing_one_and_killing_all_nodes(make_config, run_node, raft):
+    limits = {"kept_log_entries": 10, "max_batch_bytes": 4096}
+    config = make_config(3, heartbeat_ms=100, election_timeout_ms=(600, 1200), limits=limits)
+
+    def start(ids, *options):
+        started = [run_node(config, "--raft", str(raft), *options, id=id) for id in ids]
+        return [node.wait_until_serving() for node in started]
+
+    def kill(nodes):
+        for node in nodes:
+            node.process.kill()
+            node.wait_for_exit()
+
+    with JobQueue(config.path, timeout_s=60) as queue:
+        nodes = start((1, 2, 3), "--new")
+        jobs = [queue.submit("primes", 1, 100)]
+        kill(nodes)
+
+        shutil.copy(SNAPSHOT_REFERENCE_PATH, raft)
+        nodes = start((1, 2))
+        jobs += [queue.submit("primes", 1, 100) for _ in range(30)]
+        eventually(lambda: all(node.state()["first_log_index"] > 10 for node in nodes))
+        nodes += start((3,))
+        eventually(lambda: nodes[2].state()["last_applied"] > len(jobs))
+        logs = config.with_student_raft(raft).folders.logs
+        eventually(lambda: any(event["event"] == "install" for event in events.read_node(logs, 3)))
+        kill(nodes)
+
+        nodes = start((2, 3))
+        jobs.append(queue.submit("primes", 1, 100))
+        assert all(queue.get(job) for job in jobs)
+        eventually(lambda: nodes[0].state()["digest"] == nodes[1].state()["digest"])
+        kill(nodes)
+
+    raft.write_text(REFERENCE, "utf-8")
+    status, errors = run_node(config, "--raft", str(raft), id=3).wait_for_status_and_errors()
+    assert (status, "needs `class Raft(SnapshotNode)`" in errors, "Traceback" in errors) == (2, True, False)
 
 
 def test_raft_that_never_elects_a_leader_is_reported(make_config, run_cluster, raft):

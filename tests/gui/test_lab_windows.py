@@ -6,6 +6,7 @@ from glassraft.gui.event_sources.base import RecordedEventSource
 from glassraft.gui.windows.playground import PlaygroundWindow
 from glassraft.lab.commands.playground import create_playground
 from glassraft.lab.grader import record
+from glassraft.lab.loading import SNAPSHOT_REFERENCE_PATH, load_file
 from tests.gui.drivers import PlaygroundDriver, panel_texts
 from tests.lab.variants import load_variant
 
@@ -43,3 +44,18 @@ def test_playground_shows_an_exception_until_it_is_undone(screen):
         driver.click_control(",")
         driver.wait_until(lambda: not header_shows(driver, "self.votes.append(peer)"))
         assert len(playground.current.held_messages) == 2
+
+
+def test_snapshot_from_the_menu_is_sent_to_a_follower_that_is_behind(screen):
+    script = "cluster 3 leader=n1\ncrash n3\npropose n1 a\nrestart n3"
+    with (
+        closing(create_playground(load_file(SNAPSHOT_REFERENCE_PATH), script)) as playground,
+        closing(PlaygroundWindow(playground, surface=screen.create_surface())) as window,
+    ):
+        driver = PlaygroundDriver(window, screen)
+        driver.click("cluster", ("node", 1))
+        driver.perform_step(lambda: driver.choose_menu_item("n1 takes a snapshot"))
+        driver.fire_timer(1)
+        assert "InstallSnapshot" in [message.kind for message in playground.current.held_messages]
+        driver.click_control("f")
+        driver.wait_until(lambda: window.model.node(3).first_log_index == 3)

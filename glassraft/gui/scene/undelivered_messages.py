@@ -175,6 +175,11 @@ def describe_message(model: ClusterModel, message: "UndeliveredMessage") -> tupl
             text = "accepted" if fields["success"] else "rejected"
         case "AppendEntriesReply":
             text = f"log matches up to index {fields['match']}" if fields["success"] else "rejected"
+        case "InstallSnapshot" if "done" in fields:
+            content = "snapshot" if fields["count"] else "install snapshot" if fields["done"] else "preparing snapshot"
+            text = f"{content} up to {_format_log_position(fields['last'])}"
+        case "InstallSnapshotReply" if fields.get("installed") is False:
+            text = f"{fields['offset']:,} bytes received"
     return f"{message.kind} n{message.sender} → n{message.receiver}", text
 
 

@@ -272,11 +272,14 @@ class PlaygroundWindow(MainWindow):
         self.panels.request_redraw()
 
     def _node_menu_items(self, id: int) -> Sequence[MenuItem]:
-        """Return a node's menu items, with one that fires the node's timer and those that damage its disk."""
+        """Return a node's menu items, with those that fire its timer, take a snapshot or damage its disk."""
         reason = "" if self.playground.current.process_states[id] == "running" else "it is not running"
         description = undelivered_messages.describe_timer_expiry(self.model, id).partition(";")[0]
+        items = [MenuItem(description, partial(self.fire_node_timer, id), "T", reason)]
+        if (student := self.playground.student_raft) and student.server.HAS_SNAPSHOTS:
+            items.append(MenuItem(f"n{id} takes a snapshot", partial(self.run_commands, f"snapshot n{id}"), "", reason))
         return [
-            MenuItem(description, partial(self.fire_node_timer, id), "T", reason),
+            *items,
             *super()._node_menu_items(id),
             *(
                 MenuItem(label, partial(self.run_commands, *lines))

@@ -20,15 +20,16 @@ EXTENSION_BY_OPTION: Final = {
 }
 """The options of `cluster` and `given` that need an extension, unless they are off."""
 
-OPTIONS_THAT_CODE_DECIDES: Final = ("broken", "back_up", "batch")
+OPTIONS_THAT_CODE_DECIDES: Final = ("broken", "back_up", "batch", "compact")
 
 
-def reject_extensions(tokens: Sequence[str]) -> None:
-    """Raise `ScenarioError` if a line of a script needs more than Figure 2."""
+def reject_extensions(tokens: Sequence[str], has_snapshots: bool = False) -> None:
+    """Raise `ScenarioError` if a line of a script needs more than Figure 2 and, if the Raft has them, snapshots."""
     if tokens[0] in EXTENSION_BY_COMMAND:
         raise ScenarioError(f"Figure 2 has no {EXTENSION_BY_COMMAND[tokens[0]]}")
     for option, _, value in (token.partition("=") for token in tokens[1:] if tokens[0] in ("cluster", "given")):
-        if option in EXTENSION_BY_OPTION and value != "off":
+        is_implemented = has_snapshots and EXTENSION_BY_OPTION.get(option) == "snapshots"
+        if option in EXTENSION_BY_OPTION and value != "off" and not is_implemented:
             raise ScenarioError(f"Figure 2 has no {EXTENSION_BY_OPTION[option]}, so remove {option}={value}")
         if option in OPTIONS_THAT_CODE_DECIDES:
             raise ScenarioError(f"{option}={value} changes Glassraft's Raft and cannot change yours, so remove it")

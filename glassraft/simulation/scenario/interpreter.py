@@ -138,7 +138,7 @@ class Scenario:
                     "the states declared with `given` are not installed yet: put `begin` before this line"
                 )
             if self.student_server is not None:
-                reject_extensions(tokens)
+                reject_extensions(tokens, self.student_server.HAS_SNAPSHOTS)
             command.handler(self, tokens[1:])
             self._record_pending_script_comment()  # The command may have just created the cluster.
             self.world.deliver_all_messages()

@@ -21,7 +21,7 @@ from glassraft.site.app.address import LinkError, shorten
 ALLOWED_COMMANDS: Final = frozenset(
     {
         "cluster", "given", "holds", "begin", "sent", "goal",
-        "timeout", "heartbeat", "wait", "run", "play", "rate",
+        "timeout", "heartbeat", "snapshot", "wait", "run", "play", "rate",
         "crash", "unplug", "restart", "machine", "pause", "resume",
         "stall", "unstall", "empty", "damage", "scrub", "repair", "copy", "restore",
         "cut", "heal", "hold", "release", "drop", "duplicate", "aside", "flow", "reorder",

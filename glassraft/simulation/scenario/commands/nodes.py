@@ -3,6 +3,7 @@
 import math
 from typing import TYPE_CHECKING
 
+from glassraft.raft.extensions.snapshots import request_snapshot_creation
 from glassraft.simulation.scenario.syntax import (
     ScenarioError,
     check_arg_count,
@@ -38,6 +39,20 @@ def fire_heartbeat_timer(scenario: "Scenario", args: list[str]) -> None:
         if node.server.role != "leader":
             raise ScenarioError(f"n{node.id} is not the leader, so it sends no heartbeats")
         scenario.world.fire_timer(node)
+
+
+@scenario_command("snapshot n1", help="in the lab, take a snapshot of what a node has applied, and call on_snapshot")
+def take_snapshots(scenario: "Scenario", args: list[str]) -> None:
+    check_arg_count(args, 1)
+    if scenario.student_server is None:
+        raise ScenarioError("Glassraft's Raft compacts its log by itself: use the cluster options kept and compact")
+    if not scenario.student_server.HAS_SNAPSHOTS:
+        raise ScenarioError("Figure 2 has no snapshots, which need `class Raft(SnapshotNode)`")
+    for node in scenario.running(args):
+        if node.server.last_applied <= node.server.log.base.index:
+            raise ScenarioError(f"n{node.id} has no applied entries to compact: commit a job first")
+        request_snapshot_creation(node.server)
+        node.run_raft_loop()
 
 
 @scenario_command("wait 0.5", help="advance time by the given seconds; a due timer fires only when its node next runs")
