@@ -100,7 +100,7 @@ class SnapshotStudentServer(StudentServer):
             self._compact(last)
 
     def _check_snapshot_order(self, result: CallResult) -> None:
-        """Check that neither the log nor the state machine has gone back, and that there is no gap between them."""
+        """Check that neither the log nor the state machine has gone back, and that the two still connect."""
         index, applied = self.student.log.snapshot.last_included_index, self._applied_count
         if index < self._copied_snapshot_index:
             raise self.student.error(

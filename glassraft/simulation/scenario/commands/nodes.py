@@ -45,7 +45,7 @@ def fire_heartbeat_timer(scenario: "Scenario", args: list[str]) -> None:
 def take_snapshots(scenario: "Scenario", args: list[str]) -> None:
     check_arg_count(args, 1)
     if scenario.student_server is None:
-        raise ScenarioError("Glassraft's Raft compacts its log by itself: use the cluster options kept and compact")
+        raise ScenarioError("Glassraft's Raft compacts automatically: use the cluster options kept and compact")
     if not scenario.student_server.HAS_SNAPSHOTS:
         raise ScenarioError("Figure 2 has no snapshots, which need `class Raft(SnapshotNode)`")
     for node in scenario.running(args):
