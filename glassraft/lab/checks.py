@@ -145,7 +145,7 @@ def explain_error(check_id: str, error: StudentError, trace: Sequence[str] = ())
         explanation += f" (Called from {', from '.join(calls)}.)"
     if error.exception_name == "EntryDiscarded":
         rule = Rule.DISCARDED_ENTRY
-        return Failure(check_id, rule.text, rule.section, explanation.partition(": ")[2], tuple(trace), error.line)
+        return Failure(check_id, rule.text, rule.section, explanation, tuple(trace), error.line)
     return replace(_interface_failure(check_id, explanation), trace=tuple(trace), line=error.line)
 
 

@@ -168,7 +168,7 @@ class StudentModule:
             return self._error_in("The code tried to exit the program. Use `return` to leave a handler.", frames)
         # A syntax error's indented excerpt precedes the line with the type, and an exception's notes follow it.
         text = next(line for line in traceback.format_exception_only(error) if not line.startswith(" "))
-        text = text.strip().removeprefix(f"{MODULE_NAME}.")
+        text = text.strip().removeprefix(f"{type(error).__module__}.")
         if text == "AttributeError: can't set attribute":
             text += ". Messages and entries are immutable named tuples, so create a new one instead."
         return self._error_in(text, frames, type(error).__name__)

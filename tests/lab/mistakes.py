@@ -268,7 +268,7 @@ plant(
     "`prev_log_index` beyond the log is accepted",
     GUIDE,
     "replication/missing-previous-entry",
-    "rejects AppendEntries unless",
+    "exactly if it has an entry",
     *("if prev > self.last_log_index:", "if False:"),
     *("if self.log[prev].term !=", "if prev <= self.last_log_index and self.log[prev].term !="),
 )
@@ -276,7 +276,7 @@ plant(
     "`prev_log_term` is not compared",
     PAPER,
     "replication/conflicting-previous-entry",
-    "rejects AppendEntries unless",
+    "exactly if it has an entry",
     *("if self.log[prev].term != request.prev_log_term:", "if False:"),
 )
 plant(
@@ -659,8 +659,8 @@ plant(
 plant(
     "A new term is saved together with the old vote",
     PAPER,
-    "persistence/restore-state",
-    "that it saved",
+    "persistence/save-cleared-vote",
+    "clears its vote before",
     *("self.voted_for = None", "self.persist(); self.voted_for = None"),
     *('self.role = "follower"\n            self.persist()', 'self.role = "follower"'),
     *(SAVE_ENTRIES, f"if request.entries: {SAVE_ENTRIES}"),

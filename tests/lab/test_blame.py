@@ -32,7 +32,7 @@ def test_both_sides_are_shown_if_the_leader_ignores_a_plausible_hint(check_id):
     failure = failure_of(check_id, (BACK_UP, "old_next_index"))
     assert failure.line_text.startswith("def on_append_entries_reply(")
     assert "cannot tell which side is wrong" in failure.explanation
-    assert HINT in failure.trace[-3]
+    assert "conflict_index=self.first_index_of" in failure.trace[-3]
 
 
 @in_both_kinds_of_check

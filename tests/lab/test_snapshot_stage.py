@@ -10,7 +10,7 @@ from glassraft.lab.loading import default_stages, load_source
 from glassraft.lab.runs.rules import Rule
 from glassraft.lab.snapshot_interface import EntryDiscarded
 from glassraft.lab.verdict import ALL_STAGES, STAGES
-from tests.lab.snapshot_mistakes import LATER_ENTRIES, SNAPSHOT_MISTAKES
+from tests.lab.snapshot_mistakes import IS_NEW, LATER_ENTRIES, SNAPSHOT_MISTAKES
 from tests.lab.test_grader import report_for
 from tests.lab.variants import REFERENCE, SNAPSHOT_REFERENCE
 
@@ -80,7 +80,6 @@ def test_misuse_of_the_log_is_explained(new_log, message):
         ("replace-log", Rule.INSTALL_SNAPSHOT),
         ("save-installed-snapshot", Rule.PERSIST),
         ("keep-later-entries", Rule.KEEP_SUFFIX),
-        ("late-snapshot", Rule.SNAPSHOT_ADVANCES),
     ],
 )
 def test_seeds_alone_find_and_shrink_a_mistake(check, rule):
@@ -90,3 +89,10 @@ def test_seeds_alone_find_and_shrink_a_mistake(check, rule):
     assert failure.rule == rule.text
     assert failure.line_text
     assert len(failure.trace) <= 25
+
+
+@pytest.mark.thorough
+def test_seeds_deliver_a_snapshot_again_after_later_entries_were_applied():
+    source = SNAPSHOT_REFERENCE.replace(IS_NEW, "request.snapshot.last_included_index >= self.snapshot_index")
+    report = report_for(load_source(source), checks=[f"snapshots/seed-{seed}" for seed in range(200)])
+    assert [failure.rule for failure in report.failures] == [Rule.SNAPSHOT_ADVANCES.text]

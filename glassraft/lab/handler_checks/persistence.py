@@ -31,6 +31,13 @@ def save_term(n1: NodeUnderTest) -> None:
     n1.expect_saved(why, current_term=2)
 
 
+@checks.add("A node that enters a new term clears its vote before it saves them both.", SECTION)
+def save_cleared_vote(n1: NodeUnderTest) -> None:
+    n1.request_vote(1, candidate=2)
+    n1.append_entries(2)
+    n1.expect_saved("After a crash, n1 must not take its vote of term 1 for one of term 2.", voted_for=None)
+
+
 @checks.add(SAVE_ENTRIES, SECTION)
 def save_entries(n1: NodeUnderTest) -> None:
     n1.follow(1)

@@ -5,6 +5,7 @@ from random import Random
 from typing import Final, NamedTuple
 
 from glassraft.lab import budgets
+from glassraft.lab.runs.cluster import Message
 from glassraft.lab.runs.simulation import Simulation, Unreliability
 from glassraft.lab.verdict import ALL_STAGES, SNAPSHOT_STAGE
 
@@ -93,9 +94,7 @@ def _inject(kind: str, random: Random, run: Simulation) -> None:
         case "release":
             run.release(newest_first=random.random() < 0.5)
         case "late copies":
-            if messages := run.delivered_messages():
-                for message in random.choices(messages, k=3):
-                    run.perform("deliver", message.receiver, message)
+            _deliver_late_copies(random, run)
         case "long log":
             run.partition(ids)
             run.try_to_elect(id, attempts=2)
@@ -116,3 +115,12 @@ def _inject(kind: str, random: Random, run: Simulation) -> None:
         case "restart":
             for id in ids:
                 run.perform("restart", id)
+
+
+def _deliver_late_copies(random: Random, run: Simulation) -> None:
+    """Deliver one earlier message of each type again. A uniform choice would nearly always be a heartbeat."""
+    by_type: dict[type, list[Message]] = {}
+    for message in run.delivered_messages():
+        by_type.setdefault(type(message.body), []).append(message)
+    for message in map(random.choice, by_type.values()):
+        run.perform("deliver", message.receiver, message)

@@ -17,7 +17,7 @@ MAX_COLUMNS: Final = 96
 MAX_LINES: Final = 25
 MAX_LINES_IN_FULL: Final = 10
 """The number of steps above which an ordinary election is summarised, and heartbeat timeouts are omitted."""
-MAX_RECENT_LINES: Final = 8
+MAX_RECENT_LINES: Final = 6
 MAX_TERMS_SHOWN: Final = 6
 
 LEGEND: Final = "<-> is a request and its reply; 3/2 is index 3, term 2"
