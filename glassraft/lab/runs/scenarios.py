@@ -386,13 +386,13 @@ def figure_8(run: Simulation) -> None:
     run.perform("restart", 1)  # (c) n1 is elected again, and replicates as many of its old entries as it can.
     run.partition((1, 2, 3))
     run.drop = carries_entry_of_its_term
-    run.elect(1)
+    run.try_to_elect(1)  # Here and in (d), a node cannot win if it had postponed saving its entries.
     run.run(4 * SETTLING_S)
     run.perform("crash", 1)  # (d) n5 is elected again, and overwrites them.
     run.perform("restart", 5)
     run.partition((2, 3, 4, 5))
     run.drop = no_message
-    run.try_to_elect(5)  # It cannot win if it had not saved its entry yet, which a leader may postpone.
+    run.try_to_elect(5)
     run.expect_agreement(2, 3, 4, 5)
     # A leader that sends old entries only together with its no-op learns nothing in (c). Its first heartbeat can
     # still confirm an old entry that a majority already stores.
