@@ -207,6 +207,7 @@ def test_students_text_is_inert_in_both_files(text):
         (". --gradebook lab-results.csv", "its own file"),
         (". --gradebook a.py", "is a submission"),
         (". --gradescope out", "a directory elsewhere"),
+        (". --gradescope results.json", "one file per student"),
         (". --weight saftey=1", "did you mean safety?"),
         (". --weight figure-8=1", "did you mean safety/figure-8?"),
         (". --weight safety/seed-3=1", "did you mean safety/seeds?"),

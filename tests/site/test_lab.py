@@ -163,7 +163,7 @@ def walk(element):
 
 def test_handout_has_a_button_per_stage_and_no_commands_of_the_lab():
     pieces = list(walk(["article", *parse_handout(HANDOUT_PATH.read_text("utf-8"))]))
-    assert [text for tag, text in pieces if tag == "grade"] == list(STAGES)
+    assert [text for tag, text in pieces if tag == "grade"] == list(ALL_STAGES)
     assert [text for _, text in pieces if re.search(r"glassraft.lab (new|test|replay|playground)", text)] == []
 
 

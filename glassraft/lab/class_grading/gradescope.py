@@ -19,7 +19,7 @@ RESULTS_FILE_NAME: Final = "results.json"
 
 
 def format_gradescope(result: StudentResult, scheme: MarkingScheme) -> bytes | None:
-    """Return a document with one test per check. Return None if there is no mark, because the format requires one."""
+    """Return a document with one test per check. Without a mark, return None, because the format requires one."""
     if result.outcomes is None:
         return None
     failures = result.report.failures

@@ -88,11 +88,11 @@ def run(options: argparse.Namespace) -> None:
     scheme = MarkingScheme(make_plan(stages, seeds, ()), weights)
     submissions, others = find_submissions(options.directory)
     files = {f"--{name}": path for name in ("csv", "junit", "gradebook") if (path := getattr(options, name))}
-    _check_result_files(files, submissions)
     if options.gradebook or options.gradescope:
         _check_names_are_unique(submissions)
     if options.gradescope:
         _create_gradescope_directories(options.gradescope, options.directory, submissions)
+    _check_result_files(files, submissions)
     print(SANDBOX_WARNING, file=sys.stderr)
     for path in others:
         if path.resolve() not in map(Path.resolve, files.values()):
@@ -153,6 +153,8 @@ def _check_names_are_unique(submissions: list[SubmittedFile]) -> None:
 
 
 def _create_gradescope_directories(root: Path, class_directory: Path, submissions: list[SubmittedFile]) -> None:
+    if root.suffix == ".json":
+        raise BadArgument(f"--gradescope writes one file per student: give it a directory instead of {root}")
     if root.resolve().is_relative_to(class_directory.resolve()):
         raise BadArgument(f"the next run would find submissions in {root}: give --gradescope a directory elsewhere")
     try:
