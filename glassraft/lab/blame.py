@@ -5,12 +5,20 @@ that the lab does not support.
 """
 
 import re
+from itertools import takewhile
 from typing import Final, NamedTuple
 
+from glassraft.lab.errors import StudentError
 from glassraft.lab.interface import AppendEntries, AppendEntriesReply, RequestVote
+from glassraft.lab.runs.cluster import Cluster
 from glassraft.lab.runs.history import Call, History
+from glassraft.lab.runs.rules import Rule, Violation
+from glassraft.lab.runs.shrinking import replay
 
 MAX_CODE_COLUMNS: Final = 94
+
+MAX_IDLE_STEPS_REPEATED: Final = 500
+"""A stalled run can end with thousands of steps that change nothing, and recording their lines would take seconds."""
 
 UNSUPPORTED: Final = "an unsupported extension. The handout lists the extensions that pass."
 
@@ -54,24 +62,41 @@ def blame_hint(
     return Blame(follower_line, text, tuple(trace))
 
 
-def blame_reply(source: str, history: History, handling: Call, leader_line: int | None) -> Blame:
+def _blame_reply(cluster: Cluster, handling: Call, leader_line: int | None) -> Blame:
     """Blame the leader's call that handled a reply, and also the follower's call if that returned a hint."""
     if not has_hint(reply := handling.message):
         return Blame(leader_line)
+    source, history = cluster.submission.source, cluster.history
     replying = next(call for call in reversed(history) if isinstance(call, Call) and call.result.reply is reply)
     follower_line = replying.line_of("AppendEntriesReply")
     return blame_hint(source, handling.args[1], reply, follower_line=follower_line, leader_line=leader_line)
 
 
-def blame_stall(source: str, history: History, leader: int, follower: int) -> Blame:
-    """Find the line that keeps a leader from repairing a follower's log. `history` must have recorded lines."""
-    calls = [call for call in reversed(history) if isinstance(call, Call) and call.node == leader]
+def blame_last_call(cluster: Cluster, problem: Violation | StudentError) -> Blame:
+    """Return the line at which the last call failed. An index outside the log may be due to the reply's hint."""
+    if not cluster.history or not isinstance(call := cluster.history[-1], Call):
+        return Blame(problem.line if isinstance(problem, StudentError) else None)
+    if isinstance(problem, StudentError):
+        line, is_bad_index = problem.line, problem.exception_name == "IndexError"
+    else:
+        line, is_bad_index = call.line_of(problem.subject), problem.rule is Rule.NEXT_INDEX
+    if is_bad_index and line:
+        return _blame_reply(cluster, call, line)
+    return Blame(line)
+
+
+def blame_stall(cluster: Cluster, leader: int, follower: int) -> Blame:
+    """Repeat a run, and find the line that keeps a leader from repairing a follower's log."""
+    idle = list(takewhile(lambda call: isinstance(call, Call) and call.before == call.after, reversed(cluster.history)))
+    omitted = max(0, len(idle) - MAX_IDLE_STEPS_REPEATED)
+    cluster = replay(cluster, cluster.steps[: len(cluster.steps) - omitted], record_lines=True).cluster
+    calls = [call for call in reversed(cluster.history) if isinstance(call, Call) and call.node == leader]
     calls = [call for call in calls if call.after.role == "leader" and call.after.term == calls[0].after.term]
     last = next((call for call in calls if call.sender == follower and call.handler.endswith("_reply")), None)
     if last is not None and isinstance(last.message, AppendEntriesReply):
         _, request, reply = last.args
         if not reply.success:
-            return blame_reply(source, history, last, last.line_of("next_index"))
+            return _blame_reply(cluster, last, last.line_of("next_index"))
         if last.after.progress[follower][1] < request.prev_log_index + len(request.entries):
             return Blame(last.line_of("match_index"))
     for call in calls:

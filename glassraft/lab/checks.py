@@ -12,7 +12,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from glassraft.errors import BadArgument
-from glassraft.lab.blame import Blame, blame_reply, blame_stall, name_unsupported_extension
+from glassraft.lab.blame import Blame, blame_last_call, blame_stall, name_unsupported_extension
 from glassraft.lab.errors import StudentError
 from glassraft.lab.handler_checks import CHECKS as HANDLER_CHECKS
 from glassraft.lab.handler_checks import TracedStudentError
@@ -234,34 +234,20 @@ def _explain(check_id: str, outcome: Outcome, *, find_line: bool) -> tuple[Failu
         return None, cluster.history
     if isinstance(problem, StudentError) and _is_out_of_memory(outcome):
         return explain_error(check_id, problem), cluster.history
-    source, blame = cluster.submission.source, Blame(None)
+    blame = Blame(None)
     if isinstance(problem, Violation) and problem.nodes:
         trace = format_end_of_run(cluster, problem.nodes)
         if problem.stalled and find_line:
-            traced = replay(cluster, cluster.steps, record_lines=True)
-            blame = blame_stall(source, traced.cluster.history, *problem.stalled)
+            blame = blame_stall(cluster, *problem.stalled)
     else:
         traced = replay(cluster, cluster.steps, record_lines=True) if find_line else outcome
         if type(traced.problem) is type(problem) and traced.problem is not None:
             cluster, problem = traced.cluster, traced.problem
         trace = format_shrunk_run(cluster) if cluster.history else []
-        blame = _blame_last_call(cluster, problem)
+        blame = blame_last_call(cluster, problem)
     if isinstance(problem, StudentError):
         failure = explain_error(check_id, problem)
     else:
         failure = Failure(check_id, problem.rule.text, problem.rule.section, problem.explanation)
     explanation = failure.explanation + blame.explanation
     return replace(failure, explanation=explanation, trace=(*trace, *blame.trace), line=blame.line), cluster.history
-
-
-def _blame_last_call(cluster: Cluster, problem: Violation | StudentError) -> Blame:
-    """Return the line at which the last call failed. An index outside the log may be due to the reply's hint."""
-    if not cluster.history or not isinstance(call := cluster.history[-1], Call):
-        return Blame(problem.line if isinstance(problem, StudentError) else None)
-    if isinstance(problem, StudentError):
-        line, is_bad_index = problem.line, problem.exception_name == "IndexError"
-    else:
-        line, is_bad_index = call.line_of(problem.subject), problem.rule is Rule.NEXT_INDEX
-    if is_bad_index and line:
-        return blame_reply(cluster.submission.source, cluster.history, call, line)
-    return Blame(line)
