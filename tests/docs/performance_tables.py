@@ -16,9 +16,8 @@ LINE_LENGTH = 120
 
 
 def read_rows(step: str) -> list[dict[str, str]]:
-    """Return the rows of a step's CSV file, or none if the stored run lacks that step."""
     path = STORED_RUN_DIR / f"{step}.csv"
-    return list(csv.DictReader(path.read_text(encoding="utf-8").splitlines())) if path.exists() else []
+    return list(csv.DictReader(path.read_text(encoding="utf-8").splitlines()))
 
 
 def read_cells(step: str) -> dict[tuple[str, str], list[float]]:
@@ -46,8 +45,6 @@ def format_table(headings: Sequence[str], rows: Iterable[Sequence[str]]) -> Sequ
 def step_table(step: str, heading: str, repetitions: str = "") -> Sequence[str]:
     """Return a step's table. If `repetitions` names what was repeated, a sentence before the table counts them."""
     cells = read_cells(step)
-    if not cells:
-        return [f"The stored run has no figures for `{step}`."]
     rows, columns = (list(dict.fromkeys(labels)) for labels in zip(*cells, strict=True))
     shown = {labels: format_median_and_range(values) for labels, values in cells.items()}
     table = format_table(
@@ -80,33 +77,23 @@ def readme_rows() -> Iterator[tuple[str, str]]:
         (systems.Glassraft, "A worker with four slots drains very short jobs"),
         (systems.GlassraftWithOneAttempt, "The same with one attempt per job, which is Django's default"),
     ):
-        if system in queues:
-            rates = format_range(queues[system].values("drain_per_s"))
-            yield (
-                case,
-                f"{rates} jobs/s, {cli.format_ratios_to_celery(queues, system, 'drain_per_s')} times Celery's rate",
-            )
+        rates = format_range(queues[system].values("drain_per_s"))
+        yield (
+            case,
+            f"{rates} jobs/s, {cli.format_ratios_to_celery(queues, system, 'drain_per_s')} times Celery's rate",
+        )
     peers = read_cells("peers")
-    if peers:
-        rates = peers["16 threads, 100 B: jobs/s", "Glassraft, shared client"]
-        yield "16 threads submit through one shared `JobQueue`", f"{format_range(rates)} jobs/s"
+    rates = peers["16 threads, 100 B: jobs/s", "Glassraft, shared client"]
+    yield "16 threads submit through one shared `JobQueue`", f"{format_range(rates)} jobs/s"
     ratios = cli.format_ratios_to_celery(queues, systems.Glassraft, "submit_per_s")
     yield "One producer submits one job per call", f"{ratios} times Celery's rate"
-    if peers:
-        times = {
-            column.split()[0]: values for (row, column), values in peers.items() if row.endswith("a submission, ms")
-        }
-        slowdown = format_range(
-            [ours / theirs for ours, theirs in zip(times["Glassraft"], times["etcd"], strict=True)], 1
-        )
-        yield (
-            "One durable submission",
-            f"{format_range(times['Glassraft'], 1)} ms, {slowdown} times as long as with etcd",
-        )
-    if gaps_ms := {row: values for (row, _), values in read_cells("failover").items()}:
-        killed, silent = gaps_ms["killed with `kill -9`"], gaps_ms["paused"] + gaps_ms["partitioned"]
-        yield "The leader's process dies, and its host survives", f"no response for {format_range(killed)} ms"
-        yield "The leader goes silent, as when its host or network fails", f"no response for {format_range(silent)} ms"
+    times = {column.split()[0]: values for (row, column), values in peers.items() if row.endswith("a submission, ms")}
+    slowdown = format_range([ours / theirs for ours, theirs in zip(times["Glassraft"], times["etcd"], strict=True)], 1)
+    yield ("One durable submission", f"{format_range(times['Glassraft'], 1)} ms, {slowdown} times as long as with etcd")
+    gaps_ms = {row: values for (row, _), values in read_cells("failover").items()}
+    killed, silent = gaps_ms["killed with `kill -9`"], gaps_ms["paused"] + gaps_ms["partitioned"]
+    yield "The leader's process dies, and its host survives", f"no response for {format_range(killed)} ms"
+    yield "The leader goes silent, as when its host or network fails", f"no response for {format_range(silent)} ms"
 
 
 def readme_table() -> Sequence[str]:
