@@ -33,6 +33,8 @@ class InstallSnapshotReply(NamedTuple):
 
 Request = RequestVote | AppendEntries | InstallSnapshot
 
+HOW_TO_COMPACT = "To compact the log, assign self.log = Log(snapshot, later_entries)."
+
 
 class EntryDiscarded(LookupError):
     """An entry was used after a snapshot had replaced it. An `IndexError` would silently end a `for` loop."""
@@ -54,6 +56,10 @@ class Log(MutableSequence[Entry]):
     @property
     def snapshot(self) -> Snapshot:
         return self._snapshot
+
+    @snapshot.setter
+    def snapshot(self, snapshot: Snapshot) -> None:
+        raise AttributeError(f"A log's snapshot cannot be changed. {HOW_TO_COMPACT}")
 
     def __len__(self) -> int:
         return self._snapshot.last_included_index + len(self.retained)

@@ -20,7 +20,15 @@ from glassraft.lab.interface import (
 )
 from glassraft.lab.line_recorder import LineRecorder
 from glassraft.lab.loading import Submission, definition_line
-from glassraft.lab.snapshot_interface import NO_SNAPSHOT, InstallSnapshot, InstallSnapshotReply, Log, Request, Snapshot
+from glassraft.lab.snapshot_interface import (
+    HOW_TO_COMPACT,
+    NO_SNAPSHOT,
+    InstallSnapshot,
+    InstallSnapshotReply,
+    Log,
+    Request,
+    Snapshot,
+)
 from glassraft.lab.student_module import MAX_STEPS, StudentModule
 from glassraft.lab.type_checks import (
     describe,
@@ -276,10 +284,8 @@ class StudentNode:
             return None
         offset, term, _ = self.log.snapshot
         if first == 0:
-            return (
-                f"self.log[{offset}] must remain the placeholder {Entry(term, None)}. "
-                f"Real entries start at index {offset + 1}."
-            )
+            advice = HOW_TO_COMPACT if self._has_snapshots else "Real entries start at index 1."
+            return f"self.log[{offset}] must remain the placeholder {Entry(term, None)}. {advice}"
         first += offset
         self.first_unsaved_index = min(self.first_unsaved_index, first)
         self._result.log_changed_from = min(self._result.log_changed_from or first, first)

@@ -62,6 +62,8 @@ def test_requested_stage_fails_for_a_basic_solution():
         ("Log(self.log[3:])", "must be a Snapshot"),
         ("Log(snapshot._replace(last_included_term=7))", "the one that the handler received"),
         ("Log(snapshot, [1])", "must be an Entry"),
+        ("self.log; self.log.snapshot = snapshot", "To compact the log, assign"),
+        ("self.log; del self.log[:2]", "To compact the log, assign"),
     ],
 )
 def test_misuse_of_the_log_is_explained(new_log, message):
