@@ -494,7 +494,7 @@ class StudentServer(Server):
         """Compact the log or install a snapshot, if the handler did."""
 
     def _send_snapshot(self, peer: int, request: InstallSnapshot) -> None:
-        raise NotImplementedError
+        raise AssertionError("StudentNode lets only a SnapshotNode send InstallSnapshot")
 
     # Output
 

@@ -73,6 +73,4 @@ class LineRecorder:
 
 
 def _copy(value: object) -> object:
-    if isinstance(value, Log):
-        return Log(value.snapshot, value.retained[1:])
-    return value.copy() if isinstance(value, list | dict) else value
+    return value.copy() if isinstance(value, list | dict | Log) else value

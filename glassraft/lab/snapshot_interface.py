@@ -80,6 +80,9 @@ class Log(MutableSequence[Entry]):
     def insert(self, index: int, value: Entry) -> None:
         self[index:index] = [value]
 
+    def copy(self) -> "Log":
+        return Log(self._snapshot, self.retained[1:])
+
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Log) and (self._snapshot, self.retained) == (other._snapshot, other.retained)
 

@@ -147,7 +147,7 @@ class StudentNode:
         self.lines: dict[str, int] = {}
         self.saved_term, self.saved_vote = saved_state.current_term, saved_state.voted_for
         self.saved_log = Log(saved_state.snapshot, saved_state.log[1:])
-        self.log = Log(saved_state.snapshot, saved_state.log[1:])
+        self.log = self.saved_log.copy()
         """A checked copy of the student's log, as of the last call."""
         self.first_unsaved_index = len(self.log)
         """An index before which the log and the saved log are the same."""
@@ -171,7 +171,7 @@ class StudentNode:
         return raft
 
     def _log_for_student(self) -> Any:
-        return with_snapshot(self.log, self.log.snapshot) if self._has_snapshots else self.log[:]
+        return self.log.copy() if self._has_snapshots else self.log[:]
 
     @property
     def saved_state(self) -> SavedState:
@@ -214,7 +214,7 @@ class StudentNode:
 
     def replace_log(self, log: Log) -> None:
         """Set both the student's log and the saved log, without reporting a change."""
-        self.log, self.saved_log = with_snapshot(log, log.snapshot), with_snapshot(log, log.snapshot)
+        self.log, self.saved_log = log.copy(), log.copy()
         self.raft.log = self._log_for_student()
         self.first_unsaved_index = len(log)
 
@@ -368,7 +368,7 @@ def replay_election(student: StudentNode, voters: Iterable[int]) -> dict[int, Re
     because a solution initialises attributes of its own during an election. Everything else that the handlers send or
     append is discarded.
     """
-    raft, log = student.raft, with_snapshot(student.log, student.log.snapshot)
+    raft, log = student.raft, student.log.copy()
     raft.current_term -= 1
     sent = student.call("on_election_timeout").sent
     requests = {peer: request for peer, request, _ in sent if isinstance(request, RequestVote)}

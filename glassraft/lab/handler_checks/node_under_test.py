@@ -52,7 +52,9 @@ REPLICATE = Rule("A leader sends entries until the follower has confirmed them, 
 class ExpectationFailed(Exception):
     """The node did not do what a test expected. `rule` is None if the test's own rule is broken."""
 
-    def __init__(self, rule: Rule | None, explanation: str, trace: tuple[str, ...], line: int | None) -> None:
+    def __init__(
+        self, rule: Rule | rules.Rule | None, explanation: str, trace: tuple[str, ...], line: int | None
+    ) -> None:
         super().__init__(explanation)
         self.rule = rule
         self.explanation = explanation
@@ -107,7 +109,7 @@ class NodeUnderTest:
         self._start_node = start_node
         self.peers = tuple(range(2, cluster_size + 1))
         self._followers: dict[int, StudentNode] = {}
-        self._rule: Rule | None = None
+        self._rule: Rule | rules.Rule | None = None
         self._history: list[str] = []
         self._steps: list[Step] = []
         self.node = start_node(1, self.peers)
@@ -162,7 +164,7 @@ class NodeUnderTest:
                 error.trace += trace
             raise
         if has_hint(reply) and (next_index := self.raft.next_index.get(peer, 1)) > len(self.log) + 1:
-            with self.relying_on(Rule(*rules.Rule.NEXT_INDEX.value)):
+            with self.relying_on(rules.Rule.NEXT_INDEX):
                 self._fail_after(exchange, f"next_index[{peer}] is {next_index}, but the log ends at {len(self.log)}.")
 
     def command(self, command: str) -> None:
@@ -302,7 +304,7 @@ class NodeUnderTest:
     # Expectations. `why` is a sentence that says why the result is required.
 
     @contextmanager
-    def relying_on(self, rule: Rule) -> Iterator[None]:
+    def relying_on(self, rule: Rule | rules.Rule) -> Iterator[None]:
         """Attribute the failures in this block to another rule than the test's own."""
         outer, self._rule = self._rule, rule
         try:
@@ -420,7 +422,7 @@ class NodeUnderTest:
         reply: AppendEntriesReply = self._call_or_fail(follower, "on_append_entries", request).reply
         if request.term == reply.term and reply.success != is_matching:  # The leader would be blamed for the result.
             text = f"n{peer}'s log {'matches' if is_matching else 'does not match'}, but success is {reply.success}."
-            rule, line = Rule(*rules.Rule.CONSISTENCY_CHECK.value), follower.lines.get("AppendEntriesReply")
+            rule, line = rules.Rule.CONSISTENCY_CHECK, follower.lines.get("AppendEntriesReply")
             raise ExpectationFailed(rule, text, self._trace(), line)
         self._steps.pop()  # Unless the handler fails, the trace shows the request together with its reply.
         return reply

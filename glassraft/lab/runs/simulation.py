@@ -268,7 +268,7 @@ class Simulation:
     def expect_agreement(self, *among: int, commands: int = 1) -> int:
         """Submit commands, and run until these nodes, or all, have applied the leader's log. Return the leader.
 
-        If the leader changes, they are submitted again. The election timers run only if there is no leader.
+        If the leader changes, they are submitted again. The election timers run only while no node leads.
         """
         ids, cluster = among or self.ids, self.cluster
         if not cluster.has_logs:
