@@ -117,6 +117,7 @@ def late_request_keeps_entries(n1: NodeUnderTest) -> None:
     for new in (entries(1, first=2), []):
         n1.append_entries(2, new, prev_index=1, prev_term=1)
         n1.expect_entries_kept(why, entries(1, 1, 2))
+        n1.expect_state(why, log=entries(1, 1, 2))
         with n1.relying_on(Rule(CONSISTENCY_CHECK, "§5.3")):
             n1.expect_reply("n1's entry at index 1 has term 1.", success=True)
 
