@@ -5,7 +5,7 @@ from itertools import product
 import pytest
 
 from glassraft.lab import Entry, Log, Snapshot
-from glassraft.lab.checks import find_check, run_check
+from glassraft.lab.checks import find_check, list_checks, run_check
 from glassraft.lab.loading import default_stages, load_source
 from glassraft.lab.runs.rules import Rule
 from glassraft.lab.snapshot_interface import EntryDiscarded
@@ -48,6 +48,13 @@ def test_stage_runs_only_for_a_subclass_of_snapshot_node():
 def test_basic_solution_may_use_the_new_names_for_its_own_methods():
     source = REFERENCE.replace("count_votes", "restore").replace("advance_commit_index", "on_snapshot")
     assert report_for(load_source(source), checks=["replication/agreement"]).passed
+
+
+def test_unfinished_replication_is_reported_instead_of_taking_an_empty_snapshot():
+    submission = load_source("from glassraft.lab import SnapshotNode\nclass Raft(SnapshotNode): pass\n")
+    failures = [run_check(submission, check)[0] for check in list_checks("snapshots", [1])]
+    assert all(failures)
+    assert failures[0].rule == Rule.APPLY_IN_ORDER.text
 
 
 def test_requested_stage_fails_for_a_basic_solution():

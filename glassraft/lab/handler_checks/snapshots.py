@@ -19,7 +19,10 @@ checks = CheckList("snapshots")
 
 
 def take_snapshot(n1: NodeUnderTest, index: int) -> None:
-    snapshot = snapshot_of(n1.log[:index])
+    if len(n1.applied) < index:
+        with n1.relying_on(Rule.APPLY_IN_ORDER):
+            n1.fail(f"n1 should have applied the entries up to index {index}. Complete the replication stage first.")
+    snapshot = snapshot_of(n1.applied[:index])
     n1.call(f"n1's state machine produces {format_value(snapshot)}", "on_snapshot", snapshot)
 
 
