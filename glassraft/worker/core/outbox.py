@@ -12,6 +12,7 @@ from typing import Final
 from glassraft.api_types import JobActionResult
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.jobqueue.commands.records import NON_RETRYABLE_COMPLETION_ERRORS, Completion, Failure
+from glassraft.jobqueue.states import DEAD, FINISHED_STATES
 from glassraft.jobqueue.wording import reword_stored_message
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.util.plurals import format_count
@@ -123,7 +124,7 @@ class Outbox:
                 message = reword_stored_message(response["message"])
                 self._step.log_job(WARNING, report.attempt, "was reported too late: %s", message)
             elif isinstance(report.outcome, Failure):
-                self._log_failure(report, is_dead=response.get("state") == "dead")
+                self._log_failure(report, response.get("state", ""))
             elif report.log_message:
                 self._step.log_job(INFO, report.attempt, "%s", report.log_message)
 
@@ -149,18 +150,18 @@ class Outbox:
         else:
             self._close(report)
 
-    def _log_failure(self, report: OutcomeReport, *, is_dead: bool) -> None:
-        """Log a failed attempt.
+    def _log_failure(self, report: OutcomeReport, state: str) -> None:
+        """Log a failed attempt that has left its job in `state`.
 
-        The record is an error if the job is dead. It is only a warning if the job will be retried, or if the job's
-        process has already logged the error.
+        The record is an error if the job is dead and its process has not logged the error, and otherwise a warning.
 
         Error trackers group records that have no exception by their template. The template therefore contains the task
         and the kind of failure, such as "timed out" or the exception's class, and nothing particular to the job.
         """
         job, message, level = report.attempt.job, report.log_message, ERROR
-        if not is_dead or report.is_logged:  # the traceback is in the job's history
-            message, level = message.partition("\n")[0] + ("" if is_dead else "; it will be retried"), WARNING
+        if state != DEAD or report.is_logged:  # the traceback is in the job's history
+            retry = "" if state in FINISHED_STATES else "; it will be retried"
+            message, level = message.partition("\n")[0] + retry, WARNING
         duration, _, error = message.removeprefix("failed").partition(": ")
         kind = re.split("[:\n]", error, maxsplit=1)[0]
         template = "%s {} failed%s: {}%s".format(*(text.replace("%", "%%") for text in (job["task"], kind)))

@@ -110,3 +110,14 @@ def test_completion_during_a_claim_is_carried_by_the_next_one():
         worker.wait(0.01)
     worker.grant()
     assert (worker.endings(), [each.job for each in worker.claim.completions]) == ([], ["j2"])
+
+
+@pytest.mark.parametrize(
+    ("state", "is_retried"), [("scheduled", True), ("ready", True), ("dead", False), ("cancelled", False)]
+)
+def test_log_announces_a_retry_only_if_the_failed_job_is_unfinished(state, is_retried):
+    worker = end_jobs([FAILURE])
+    worker.step(events.Reported([{**OK, "state": state}]))
+    log = worker.pop_log()
+    assert "failed" in log
+    assert ("it will be retried" in log) == is_retried
