@@ -8,7 +8,7 @@ import re
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import zip_longest
-from typing import Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from glassraft.api_types import JobActionResult, LeaseRenewal, UnknownTaskAdvice
 from glassraft.client.job_rpc_coalescers import JobClaimCoalescer, JobCompletionCoalescer, JobCompletionRequest
@@ -25,9 +25,13 @@ from glassraft.tasks.job_specs import (
     JobSpec,
     duration_to_ms,
     encode_job_as_json,
+    get_task_name,
     normalise_job_spec,
     split_by_request_size_limit,
 )
+
+if TYPE_CHECKING:
+    from glassraft.tasks.registry import Submittable
 
 PREFETCH_RETRY_INTERVAL_S: Final = 30.0
 """Seconds for which a client does not ask for extra jobs after a node of an older release rejected the request."""
@@ -345,16 +349,22 @@ class WorkerApiMixin:
         release = Release(str(job), token, duration_to_ms(delay), _encode_error(reason), kind)
         return str(self._transport.call("Release", *release.to_wire())["state"])
 
-    def tell_unknown(self, worker: str, tasks: Iterable[str], queue: str, task: str) -> UnknownTaskAdvice:
+    def tell_unknown(
+        self,
+        worker: str,
+        tasks: Iterable["str | Submittable[..., Any]"],
+        queue: str,
+        task: "str | Submittable[..., Any]",
+    ) -> UnknownTaskAdvice:
         """Report a worker's registered tasks to the leader after the worker claimed a job that it cannot run.
 
         From then on, the worker receives only jobs of these tasks and of tasks that no worker knows.
 
         Args:
             worker: Name of the worker.
-            tasks: Names of all tasks that the worker knows.
+            tasks: All tasks that the worker knows, or their names.
             queue: Queue of the claimed job.
-            task: Name of the unknown task.
+            task: The unknown task, or its name.
 
         Returns:
             Two flags. `others` means that another worker may know `task`. `at_once` means that the job can be
@@ -364,7 +374,7 @@ class WorkerApiMixin:
         Raises:
             Fault: `unknown_method` if the nodes are too old for this call.
         """
-        params = (worker, canonical(sorted(tasks)), queue, task)
+        params = (worker, canonical(sorted(map(get_task_name, tasks))), queue, get_task_name(task))
         advice: UnknownTaskAdvice = self._transport.call("TellTasks", *params)
         return advice
 

@@ -92,6 +92,11 @@ def test_task_object_works_in_filters_and_statistics(queue: JobQueue, step: Any)
     assert queue.cancel_where(task=step).wait().changed == 1
 
 
+def test_task_object_works_in_a_worker_s_list_of_known_tasks(queue: JobQueue, step: Any) -> None:
+    queue.tell_unknown("new", [step, "other"], "default", "missing")
+    assert queue.tell_unknown("old", [], "default", step) == queue.tell_unknown("old", [], "default", "step")
+
+
 @pytest.mark.parametrize(("key", "tags"), [(None, ()), ('"é\\', ("<a>", "user:é"))])
 def test_hook_reads_arguments_key_and_tags_without_a_request(
     queue: JobQueue, step: Any, key: str | None, tags: tuple[str, ...]
