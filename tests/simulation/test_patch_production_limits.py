@@ -60,7 +60,7 @@ def test_every_numeric_constant_is_tunable_or_explicitly_excluded() -> None:
     excluded = set(" ".join(NEVER_OVERRIDDEN_CONSTANTS.values()).split())
     drawn = {path for path in found if not {path, path.rpartition(".")[0]} & excluded}
     assert drawn == set(OVERRIDABLE_CONSTANTS), (
-        "tunable_table.py has to say of each number how a run reaches it, or why none does"
+        "production_limit_catalog.py must state how a run reaches each constant, or why none does"
     )
     assert excluded <= found | {path.rpartition(".")[0] for path in found}
 
