@@ -216,6 +216,8 @@ def _apply_entries(replica: Replica, entries: Sequence[Entry], now: float) -> bo
     machine = replica.queue.machine
     replica.digests.record_own_hash(machine.applied_index, machine.state_digest)
     for entry, outcome in zip(entries, outcomes, strict=True):
+        if outcome.limit_reached and replica.server.role == "leader" and entry.term == replica.server.current_term:
+            replica.on_limit_reached(outcome.limit_reached)
         proposal = replica.pending_proposals.pop(entry.index, None)
         if proposal is not None:
             proposal.completion.deliver_result(CommandApplied(entry.index, outcome))

@@ -6,6 +6,7 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from glassraft.jobqueue.commands import commands
+from glassraft.jobqueue.machine.store import Rejection
 from glassraft.raft.configuration import Address, Configuration, encode_configuration, parse_addresses
 from glassraft.raft.messages import Entry
 from glassraft.raft.server import Server
@@ -99,6 +100,8 @@ class Replica:
         self.status_timer = StatusReportTimer()
         self.peer_statuses = PeerStatusTable()
         self.health = HealthMonitor()
+        self.on_limit_reached: Callable[[Rejection], None] = lambda rejection: None
+        """Called on the leader when one of its own entries reaches a limit of the state machine."""
         self.unreachable_leader_id = 0
         """ID of the leader that this node receives messages from but cannot connect to, or 0."""
         self.next_transfer_at = 0.0

@@ -8,8 +8,9 @@ import time
 from collections.abc import Callable
 from typing import Final
 
+from glassraft.jobqueue.machine.store import Rejection
+from glassraft.jobqueue.wording import reword_stored_message
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S
-from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.util.non_raising_logging import WARNING_REPEAT_INTERVAL_S, log_warning
 
 WARNING_LIFETIME_S: Final = 60.0
@@ -24,7 +25,7 @@ REMEDY_BY_LIMIT: Final = {
     "sessions": "reuse clients, or raise the cluster setting max_sessions",
     "queues": "use fewer queues (the cluster setting max_queues limits those that hold jobs)",
 }
-"""Remedies by the field that names the limit in a `full` fault. The other limits' messages include their remedy."""
+"""Remedies by the field that names the limit in a rejection. The other limits' messages include their remedy."""
 
 
 class NodeWarnings:
@@ -53,14 +54,11 @@ class NodeWarnings:
             self._record(subject, message, False)
         log_warning(message)  # A stalled Raft loop writes the log files only when it resumes.
 
-    def report_if_limit_reached(self, fault: Fault) -> None:
-        """Report a command that was rejected at one of the state machine's limits, or because of its version."""
-        if fault.name == "not_yet":
-            self.report("version", f"rejects a command: {fault.message}")
-        elif fault.name == "full":
-            for limit in fault.detail.keys() - {"queue"}:
-                remedy = f"; {REMEDY_BY_LIMIT[limit]}" if limit in REMEDY_BY_LIMIT else ""
-                self.report(f"{limit} limit", f"rejects commands because {fault.message}{remedy}")
+    def report_limit(self, rejection: Rejection) -> None:
+        """Report a command or a job that was rejected at one of the state machine's limits."""
+        for limit in rejection.detail.keys() - {"queue"}:
+            remedy = f"; {REMEDY_BY_LIMIT[limit]}" if limit in REMEDY_BY_LIMIT else ""
+            self.report(f"{limit} limit", f"rejects work because {reword_stored_message(rejection.message)}{remedy}")
 
     def active(self) -> dict[str, str]:
         """Return the messages of the active warnings by subject."""

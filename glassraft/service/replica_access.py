@@ -106,6 +106,7 @@ class ReplicatedQueueBackend:
         self.driver = driver
         self.queue = queue
         self.writer = writer
+        replica.on_limit_reached = self.warnings.report_limit
 
     def enqueue_loop_input(self, item: Input) -> None:
         """Add a message or request to the Raft loop's inbox. The calling thread may run the loop before returning."""
@@ -138,10 +139,9 @@ class ReplicatedQueueBackend:
         if isinstance(result, RequestNotServed) and reason == "no_room":
             return Fault.named("full", result.detail)
         if reason == "too_new":
-            return Fault.named(
-                "not_yet",
-                "this operation requires a newer Glassraft version on every node; upgrade the remaining nodes",
-            )
+            message = "this operation requires a newer Glassraft version on every node; upgrade the remaining nodes"
+            self.warnings.report("version", f"rejects a command: {message}")
+            return Fault.named("not_yet", message)
         if reason == "shutting_down":
             return Fault.named("shutting_down", f"n{self.id} is shutting down")
         name = "outcome_unknown" if reason == "deposed" else "not_leader"

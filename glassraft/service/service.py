@@ -277,11 +277,7 @@ class NodeService:
             self.serving.deferred_responses.discard(result)
         ms = round((time.perf_counter() - started_at) * 1000, 3)
         error = result.exception() if isinstance(result, ResponseFuture) else result
-        outcome = "ok"
-        if isinstance(error, Exception):
-            fault = exception_to_fault(name, error)
-            self.warnings.report_if_limit_reached(fault)
-            outcome = fault.name
+        outcome = exception_to_fault(name, error).name if isinstance(error, Exception) else "ok"
         event_fields: dict[str, Any] = result.event_fields if isinstance(result, CommandFuture) else {}
         term = self._backend.replica.server.current_term
         self._backend.writer.write("answer", term, method=name, ms=ms, outcome=outcome, **event_fields)

@@ -1,5 +1,12 @@
 """Tests of a node's warnings about itself: their causes, their rate limit and their expiry."""
 
+import contextlib
+from unittest.mock import Mock
+
+import pytest
+
+from glassraft import JobQueue
+from glassraft.client.transport import Transport
 from glassraft.replica.loop_inputs import RequestNotServed
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.service.node_warnings import NodeWarnings
@@ -25,8 +32,47 @@ def test_uncommitted_backlog_is_reported_in_state_and_metrics(single_node: Servi
     assert 'glassraft_trouble{about="backlog of n1"} 1' in single_node.service.http_pages()["/metrics"]().text
 
 
-def test_command_that_needs_newer_nodes_is_reported_but_a_caller_s_mistake_is_not() -> None:
-    warnings = NodeWarnings(1, lambda *_: None)
-    for name in ("not_yet", "bad_argument"):
-        warnings.report_if_limit_reached(Fault.named(name, f"the reason for {name}"))
-    assert warnings.active() == {"version of n1": "n1 rejects a command: the reason for not_yet"}
+def test_command_that_needs_newer_nodes_is_reported(single_node: ServiceHarness) -> None:
+    single_node.service._backend.make_rpc_error_for_unserved_request(RequestNotServed("too_new"))
+    assert "upgrade the remaining nodes" in single_node.call("State")["troubles"]["version of n1"]
+
+
+@pytest.fixture
+def queue(single_node: ServiceHarness) -> JobQueue:
+    return JobQueue(Mock(Transport, timeout_s=20, call=lambda method, *params, **_: single_node.call(method, *params)))
+
+
+WAYS_TO_ADD_A_JOB = {
+    "submit": lambda queue, cancelled: queue.submit("plus"),
+    "retry": lambda queue, cancelled: queue.retry(cancelled),
+    "bulk retry": lambda queue, cancelled: queue.retry_where(state="cancelled").wait(20),
+    "move": lambda queue, cancelled: queue.update(queue.submit("plus", queue="other"), queue="default"),
+    "schedule": lambda queue, cancelled: queue.schedules.run("hourly"),
+}
+
+
+@pytest.mark.parametrize("way", WAYS_TO_ADD_A_JOB)
+def test_every_job_that_a_full_queue_rejects_is_reported(single_node: ServiceHarness, queue: JobQueue, way) -> None:
+    queue.set_cluster(max_unfinished=1)
+    queue.schedules.set("hourly", "plus", every=3_600)
+    queue.cancel(cancelled := queue.submit("plus"))
+    queue.submit("plus")
+    assert not single_node.call("State")["troubles"]
+    with contextlib.suppress(Fault):
+        WAYS_TO_ADD_A_JOB[way](queue, cancelled)
+    [warning] = single_node.call("State")["troubles"].values()
+    assert "raise the cluster setting max_unfinished" in warning
+
+
+def test_limit_is_reported_in_its_display_wording(single_node: ServiceHarness, queue: JobQueue, monkeypatch) -> None:
+    monkeypatch.setattr("glassraft.jobqueue.machine.schedules.MAX_SCHEDULES", 0)
+    with pytest.raises(Fault):
+        queue.schedules.set("hourly", "plus", every=3_600)
+    [warning] = single_node.call("State")["troubles"].values()
+    assert "the cluster has reached its limit of 0 schedules" in warning
+
+
+def test_caller_s_mistake_is_not_reported(single_node: ServiceHarness, queue: JobQueue) -> None:
+    with pytest.raises(Fault):
+        queue.schedules.run("misspelled")
+    assert not single_node.call("State")["troubles"]

@@ -77,6 +77,8 @@ class EntryApplyResult:
     """The jobs that this log entry deleted after its state changes, as groups of (state, ascending job IDs)."""
     causes: Sequence[tuple[int, str, str]] = ()
     """The cause of each run of `transitions`: (length, job event, a submission's task or a claim's worker or "")."""
+    limit_reached: Rejection | None = None
+    """The `full` rejection of the command, or of one of its jobs."""
 
 
 def _count_job_ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
@@ -248,9 +250,10 @@ class StateMachine:
         self.matching.record_job_transitions(store.transitions)
         rejection = response if isinstance(response, Rejection) else None
         response = None if isinstance(response, Rejection) else response
+        limit = rejection if rejection and rejection.code_name == "full" else store.limit_reached
         effects = (store.transitions, store.schedule_events, store.events)
         return EntryApplyResult(
-            response, rejection, *effects, store.rows_read, store.executed_index, store.removed, store.causes
+            response, rejection, *effects, store.rows_read, store.executed_index, store.removed, store.causes, limit
         )
 
     def flush(self) -> None:

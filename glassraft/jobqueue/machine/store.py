@@ -226,6 +226,7 @@ class Store:
         self.removed: list[tuple[str, Sequence[int]]] = []
         self.events: list[tuple[str, dict[str, Any]]] = []
         self.schedule_events: list[PeriodicScheduleEvent] = []
+        self.limit_reached: Rejection | None = None
         self._cached_next_firing: tuple[int | None] | None = None
         self._written: list[tuple[str, Sequence[tuple[Any, ...]]]] = []
         self._payloads: list[str] = []
@@ -264,6 +265,7 @@ class Store:
         self.removed = []
         self.schedule_events = []
         self.events = []
+        self.limit_reached = None
         self._last_position = ids.IDS_PER_LOG_ENTRY
         self.rows_read = 0
         self.dependency_rows_changed = 0

@@ -337,7 +337,10 @@ def _replace_duplicate_job(store: Store, holder: int, item: SubmittedJobSpec) ->
 
 
 def check_queue_capacity(store: Store, queues: Iterable[str]) -> Rejection | None:
-    """Return a rejection if adding one job per element of `queues` would exceed a cluster limit, or else None."""
+    """Return a rejection if adding one job per element of `queues` would exceed a cluster limit, or else None.
+
+    The store records the rejection for the leader's warning, because a schedule or a bulk operation has no caller.
+    """
     per_queue: dict[str, int] = {}
     for queue in queues:
         per_queue[queue] = per_queue.get(queue, 0) + 1
@@ -345,10 +348,12 @@ def check_queue_capacity(store: Store, queues: Iterable[str]) -> Rejection | Non
     max_queues, max_unfinished = store.cluster.max_queues, store.cluster.max_unfinished
     if new_queues and store.counts.number_of_queues + len(new_queues) > max_queues:
         message = f"there are {store.counts.number_of_queues:,} queues, and {max_queues:,} may be: use one of them"
-        return Rejection("full", message, {"queue": new_queues[0], "queues": max_queues})
+        store.limit_reached = Rejection("full", message, {"queue": new_queues[0], "queues": max_queues})
+        return store.limit_reached
     for queue, count in per_queue.items():
         unfinished = store.counts.count_unfinished(queue)
         if unfinished + count > max_unfinished:
             message = f"queue {queue!r} holds {unfinished:,} unfinished jobs of at most {max_unfinished:,}"
-            return Rejection("full", message, {"queue": queue, "unfinished": unfinished})
+            store.limit_reached = Rejection("full", message, {"queue": queue, "unfinished": unfinished})
+            return store.limit_reached
     return None
