@@ -170,17 +170,22 @@ def test_file_is_found_in_an_unpacked_archive(tmp_path, names, expected):
 
 @pytest.mark.parametrize("name", ["my_raft (1).py", "lab/solution.py", "my_raft.py.txt", "raft"])
 def test_only_solution_is_found_whatever_its_name(tmp_path, name):
-    others = {"my_raft.py": SKELETON_PATH.read_bytes(), "test.py": "from raft import Raft", "report.md": REFERENCE}
+    others = {
+        "my_raft.py": b'"""Group 3"""\n# Student 7\n' + SKELETON_PATH.read_bytes(),
+        "test.py": "from raft import Raft",
+        "report.md": REFERENCE,
+        "venv/lib/site-packages/glassraft/lab/reference.py": REFERENCE,
+    }
     write_files(tmp_path / "a", {name: REFERENCE, **others})
     assert find_submissions(tmp_path) == ([SubmittedFile("a", tmp_path / "a" / name)], [])
 
 
 def test_choice_between_two_solutions_is_left_to_the_lecturer(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
-    write_files(tmp_path, dict.fromkeys(["a_7_1_raft1.py", "a_7_2_raft2.py"], REFERENCE))
+    write_files(tmp_path, dict.fromkeys(["a_7_1_lab.py", "a_7_2_old.py", "b_8_text.html", "c_9_text.html"], REFERENCE))
     assert cli.main(["class", ".", "--gradebook", "marks.csv"]) == 0
-    assert "a_7 will score 0. There are several solutions: raft1.py, raft2.py" in capsys.readouterr().err
-    (row,) = parse_csv(Path("marks.csv").read_bytes())
+    assert "a_7 will score 0. There are several solutions: lab.py, old.py" in capsys.readouterr().err
+    row, _, _ = parse_csv(Path("marks.csv").read_bytes())
     assert (row["id"], row["failed_checks"]) == ("7", "file/load")
 
 
@@ -192,6 +197,8 @@ def test_choice_between_two_solutions_is_left_to_the_lecturer(tmp_path, monkeypa
         ("A_7_assignsubmission_file_x.py", "A_7_assignsubmission_file_test.py", "A_7", "Participant 7"),
         ("éb_7_90_my_raft-1.py", "éb_7_91_test_1_2_x.py", "éb_7", "7"),
         ("a_LATE_7_90_lab/my_raft.py", "a_LATE_7_90_lab.zip", "a_7", "7"),
+        ("a_7_90_lab/my_raft.py", "a_7_91_report/report.pdf", "a_7", "7"),
+        ("शर्मा_7_90_x.py", "शर्मा_7_91_report.pdf", "शर्मा_7", "7"),
         ("LATE_anon_x3Yz1_90_x.py", "LATE_anon_x3Yz1_91_report.pdf", "anon_x3Yz1", ""),
     ],
 )
@@ -200,10 +207,16 @@ def test_download_has_one_submission_per_student(tmp_path, solution, other, name
     assert find_submissions(tmp_path) == ([SubmittedFile(name, tmp_path / solution, import_id)], [])
 
 
-def test_namesakes_and_names_that_resemble_a_download_stay_separate(tmp_path):
-    names = ["a_7_1_x.py", "a_8_text.html", "lab_1_2026_a.py", "lab_1_2026_b.py"]
-    write_files(tmp_path, dict.fromkeys(names, REFERENCE))
-    assert [each.name for each in find_submissions(tmp_path)[0]] == ["a_7", "a_8", "lab_1_2026_a", "lab_1_2026_b"]
+def test_namesakes_stay_separate(tmp_path):
+    write_files(tmp_path, dict.fromkeys(["a_7_1_x.py", "a_8_text.html"], REFERENCE))
+    assert [each.name for each in find_submissions(tmp_path)[0]] == ["a_7", "a_8"]
+
+
+@pytest.mark.parametrize("ending", [".py", "/my_raft.py"])
+def test_names_that_only_resemble_a_download_stay_separate(tmp_path, ending):
+    names = ["lab_3_1001_raft", "lab_3_1002_raft", "lab_4_1003_raft"]
+    write_files(tmp_path, {name + ending: REFERENCE for name in names})
+    assert [each.name for each in find_submissions(tmp_path)[0]] == names
 
 
 @pytest.mark.parametrize(

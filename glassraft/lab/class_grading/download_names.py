@@ -9,7 +9,8 @@ from typing import Final, NamedTuple
 
 _MOODLE: Final = re.compile(r"(?P<student>.+?_(?P<id>\d+))_assignsubmission_[a-z]+_?(?P<file>.*)")
 _CANVAS_ENDING: Final = r"_(?:\d+_(?P<file>.+)|text\.html|link\.html)"
-_CANVAS: Final = re.compile(r"(?P<name>\w*?)(?:_LATE)?_(?P<id>\d+)" + _CANVAS_ENDING)
+# Canvas keeps the combining marks in a name, which `\w` does not match.
+_CANVAS: Final = re.compile(r"(?P<name>[\w\x80-\U0010ffff]*?)(?:_LATE)?_(?P<id>\d+)" + _CANVAS_ENDING)
 _ANONYMOUS_CANVAS: Final = re.compile(r"(?:LATE_)?(?P<student>anon_[^_]+)" + _CANVAS_ENDING)
 
 

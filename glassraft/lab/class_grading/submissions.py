@@ -3,7 +3,7 @@
 import os
 import re
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -12,12 +12,14 @@ from glassraft.lab.class_grading.download_names import parse_download_name
 from glassraft.lab.loading import SKELETON_PATH
 
 FILE_NAME: Final = "my_raft.py"
-GENERATED_DIRECTORIES: Final = ("__MACOSX", "__pycache__")
+GENERATED_DIRECTORIES: Final = ("__MACOSX", "__pycache__", "site-packages")
 NON_SOURCE_SUFFIXES: Final = (".md", ".html", ".zip", ".tar")
 """Documents and archives, which can contain a solution's text."""
 
 MAX_SOURCE_BYTES: Final = 1 << 20
 MAX_FILES_NAMED: Final = 3
+
+_COMMENT_OR_DOCSTRING: Final = re.compile(rb'#.*|(?s:""".*?""")')
 
 
 class SubmittedFile(NamedTuple):
@@ -63,22 +65,24 @@ def _group_downloads(paths: list[Path]) -> dict[tuple[str, str], dict[Path, str]
     for path in paths:
         if parsed := parse_download_name(path.name):
             groups[parsed.student, parsed.import_id][path] = parsed.file
-    return {student: own for student, own in groups.items() if not _are_different_students(own)}
+    return groups if _is_download(groups.values()) else {}
 
 
-def _are_different_students(own_names: Mapping[Path, str]) -> bool:
-    """Return True for solutions such as lab_1_2026_a.py and lab_1_2026_b.py, whose names only resemble Canvas's."""
-    if any("raft" in name.lower() or "_assignsubmission_" in path.name for path, name in own_names.items()):
-        return False
-    return sum(path.is_dir() or _is_solution(path, name) for path, name in own_names.items()) > 1
+def _is_download(groups: Collection[Mapping[Path, str]]) -> bool:
+    """Return False for a class whose names only resemble Canvas's, such as lab_3_1001_a.py and lab_3_1002_b.py.
+
+    Such names would give a student several solutions, which is the exception in a real download.
+    """
+    if any("_assignsubmission_" in path.name for own_names in groups for path in own_names):
+        return True
+    ambiguous = sum(len(_find_solutions(_expand_directories(own))) > 1 for own in groups if len(own) > 1)
+    return ambiguous < len(groups) / 2
 
 
 def _choose_solution(student: str, own_names: Mapping[Path, str], import_id: str = "") -> SubmittedFile:
     """Choose among a student's files, including those at any depth of their directories."""
-    names: dict[Path, str] = {}
-    for path, name in own_names.items():
-        names |= _list_files(path) if path.is_dir() else {path: name}
-    solutions = [file for file, name in names.items() if _is_solution(file, name)]
+    names = _expand_directories(own_names)
+    solutions = _find_solutions(names)
     candidates = [file for file in solutions or names if file.suffix.lower() == ".py"] or solutions
     usual = [file for file in candidates if Path(names[file]).name.lower() == FILE_NAME]
     candidates = [file for file in usual if names[file] == FILE_NAME] or usual or candidates
@@ -93,6 +97,17 @@ def _choose_solution(student: str, own_names: Mapping[Path, str], import_id: str
     return SubmittedFile(student, min(own_names), import_id, problem)
 
 
+def _expand_directories(own_names: Mapping[Path, str]) -> dict[Path, str]:
+    names: dict[Path, str] = {}
+    for path, name in own_names.items():
+        names |= _list_files(path) if path.is_dir() else {path: name}
+    return names
+
+
+def _find_solutions(names: Mapping[Path, str]) -> list[Path]:
+    return [file for file, name in names.items() if _is_solution(file, name)]
+
+
 def _list_files(directory: Path) -> dict[Path, str]:
     """Return the files at any depth of a directory, each with its relative path."""
     files = []
@@ -103,7 +118,7 @@ def _list_files(directory: Path) -> dict[Path, str]:
 
 
 def _is_solution(path: Path, own_name: str) -> bool:
-    """Return whether a file has the usual name or defines `Raft`, unless it is empty or the untouched skeleton."""
+    """Return whether a file has the usual name or defines `Raft`, unless it has no code or only the skeleton's."""
     has_usual_name = Path(own_name).name.lower() == FILE_NAME
     try:
         if path.suffix.lower() in NON_SOURCE_SUFFIXES or not path.is_file():
@@ -114,7 +129,8 @@ def _is_solution(path: Path, own_name: str) -> bool:
         return has_usual_name  # Grading reports the error.
     if not (has_usual_name or re.search(rb"^class +Raft\b", source, re.MULTILINE)):
         return False
-    return source.split() not in ([], SKELETON_PATH.read_bytes().split())
+    code, skeleton = (_COMMENT_OR_DOCSTRING.sub(b"", each).split() for each in (source, SKELETON_PATH.read_bytes()))
+    return code not in ([], skeleton)
 
 
 def _is_generated(path: Path) -> bool:
