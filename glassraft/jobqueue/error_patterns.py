@@ -1,7 +1,7 @@
 """The pattern of an error message: the message with `*` in place of each value, such as a number or an ID.
 
-Errors with the same pattern are counted and retried together. Text that might name a cause is therefore kept, because
-an extra group does less harm than retrying the wrong jobs.
+Errors with the same pattern are counted and retried together. Text that might name a cause, such as a quoted word or
+a status code, is therefore kept: an extra group does less harm than retrying the wrong jobs.
 
 The state machine selects jobs by pattern, so a change to the rules needs a new state machine version. They use only
 ASCII character classes, which are the same in every version of Python.
@@ -19,16 +19,17 @@ _SPACE: Final = re.compile(r"[\0-\x20]+")
 _TOKEN: Final = re.compile(
     r"""
     (?P<exception_type> \A [a-z_][\w.]* (?= : | \Z) )
-    | (?P<status> (?: http | status | (?:\w+_)?code | errno | error | signal ) ['":=\ ]{1,4}
-        (?: -?\d{1,3} (?![\w-]) | ['"][a-z_]+['"] ) )
-    | (?P<quoted_word> (?: (?<=\w\ ) | (?<==) ) (?: '[^'"\ ]*' | "[^'"\ ]*" ) )
+    | (?P<labelled_status> (?: http | status | (?:\w+_)?code | errno | error | signal ) ['":=\ ]{1,4}
+        -?\d{1,3} (?![\w-]) )
+    | (?P<requests_or_smtplib_status> [45]\d\d (?= \ (?: client | server )\ error | ,\ b['"] ) )
+    | (?P<url_query> \? \w+ = [\w&=%+.-]* )
     | (?P<word> [\w@/\\%+-]+ (?: \. [\w@/\\%+-]+ )* )
     """,
     re.ASCII | re.IGNORECASE | re.VERBOSE,
 )
 _SIGN_OF_VALUE: Final = re.compile(r"[\d@]|\A[/\\]|/[\w-]*\.", re.ASCII)
 """Matches in a number, an ID, an email address or a path."""
-_LIST_OF_VALUES: Final = re.compile(r"""\*(?:[ ,:'"]+\*)+""")
+_LIST_OF_VALUES: Final = re.compile(r"""\*(?:[ ,:'"]*\*)+""")
 _KEPT_AT_EACH_END: Final = 90
 
 
@@ -42,7 +43,7 @@ def to_pattern(error: str) -> str:
 
 
 def _replace_value(token: re.Match[str]) -> str:
-    is_value = token["quoted_word"] or (token["word"] and _SIGN_OF_VALUE.search(token["word"]))
+    is_value = token["url_query"] or (token["word"] and _SIGN_OF_VALUE.search(token["word"]))
     return PLACEHOLDER if is_value else token[0]
 
 

@@ -111,6 +111,16 @@ def test_hidden_message_stays_hidden_if_it_resembles_frame(queue: JobQueue, head
     assert shown.count(", in parse") == text.count(", in parse")
 
 
+@pytest.mark.parametrize("hide_arguments", [False, True])
+def test_dead_jobs_outside_the_rows_of_errors_are_counted(queue: JobQueue, hide_arguments: bool) -> None:
+    jobs = [submit_dead_job(queue, error=f"ValueError: {letter}") for letter in "abcdefghij"]
+    visitor, path = Visitor(queue, hide_arguments=hide_arguments), f"/task?name={queue.get(jobs[0])['task']}"
+    assert "other dead job" not in visitor.open(path)
+    for letter in "kl":
+        submit_dead_job(queue, error=f"ValueError: {letter}")
+    assert "2 other dead jobs" in Visitor(queue, hide_arguments=hide_arguments).open(path)
+
+
 def test_skipped_runs_are_flagged_until_schedule_runs_again(queue: JobQueue) -> None:
     queue.schedules.set("sweep", "sweep", every=3_600)
     hung, *_ = [queue.schedules.run("sweep")["job"] for _ in range(3)]
