@@ -209,7 +209,7 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
 
         Args:
             raise_errors: Raise a task's exception from the call that ran it, such as `submit`. The job is then dead
-                without a retry.
+                without a retry. The call runs its other jobs too, and raises the first exception.
         """
         from glassraft.client.inline_execution import InlineJobQueue
         from glassraft.embedded.transport import EmbeddedTransport

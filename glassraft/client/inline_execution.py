@@ -4,25 +4,28 @@ Each job is claimed, run and reported as a worker would do it, so states, histor
 dependencies behave normally. Unlike in a worker, a running job cannot time out or be stopped.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.api_types import ClaimedJob
 from glassraft.client.client import JobQueue
-from glassraft.client.transport import Transport
 from glassraft.embedded.clock import ManualClock
 from glassraft.errors import BadArgument, GlassraftError, JobFailed
 from glassraft.jobqueue.canonical_json import parse
 from glassraft.jobqueue.commands.records import NON_RETRYABLE_COMPLETION_ERRORS
 from glassraft.jobqueue.states import DEAD, READY, SCHEDULED
 from glassraft.jobqueue.validators import HOUR_MS, SECOND_MS
+from glassraft.jobqueue.wording import reword_stored_message
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks import hooks, invocation
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.current_job_context import NullWorkerChannel, WorkerChannel
 from glassraft.tasks.job_handle import Progress
 from glassraft.tasks.job_specs import JobSpec
+
+if TYPE_CHECKING:
+    from glassraft.embedded.transport import EmbeddedTransport
 
 INLINE_WORKER_NAME: Final = "in this thread"
 JOB_LEASE_S: Final = HOUR_MS / SECOND_MS
@@ -35,14 +38,19 @@ def run_ready(queue: JobQueue, *, raise_errors: bool = False, retry: bool = True
     With `raise_errors`, raise the first failure after recording it. Without `retry`, a failed job is dead at once.
     """
     ran = []
+    for job, error in _run_attempts(queue, raise_errors=raise_errors, retry=retry):
+        if raise_errors and error is not None:
+            raise error
+        ran.append(job)
+    return ran
+
+
+def _run_attempts(queue: JobQueue, *, raise_errors: bool, retry: bool) -> Iterator[tuple[str, BaseException | None]]:
+    """Run ready jobs, and yield each one's ID and any failure. `raise_errors` applies to waits inside a task."""
     run_others = partial(run_ready, queue, raise_errors=raise_errors, retry=retry)
     hooks.start_process_until_exit()
     while (job := _claim_next_job(queue)) is not None:
-        error = _run_attempt(queue, job, _InlineWorkerChannel(queue, job, run_others), retry)
-        if raise_errors and error is not None:
-            raise error
-        ran.append(job["id"])
-    return ran
+        yield job["id"], _run_attempt(queue, job, _InlineWorkerChannel(queue, job, run_others), retry)
 
 
 def _run_attempt(queue: JobQueue, job: ClaimedJob, channel: WorkerChannel, retry: bool) -> BaseException | None:
@@ -52,10 +60,8 @@ def _run_attempt(queue: JobQueue, job: ClaimedJob, channel: WorkerChannel, retry
     outcome = invocation.run_task(job, channel, keep_error, is_inline=True)
     if outcome.ok:
         return report_success(queue, job, parse(outcome.result), outcome.submit, retry)
-    report_unsuccessful_attempt(queue, job, outcome._replace(retry=retry and outcome.retry))
-    if outcome.cancel or outcome.snooze_s is not None:
-        return None
-    return errors[0] if errors else JobFailed(job["id"], queue.get(job["id"])["state"], outcome.error)
+    failure = report_unsuccessful_attempt(queue, job, outcome._replace(retry=retry and outcome.retry))
+    return errors[0] if errors else failure
 
 
 class _InlineWorkerChannel(NullWorkerChannel):
@@ -98,18 +104,24 @@ def report_success(
     return None
 
 
-def report_unsuccessful_attempt(queue: JobQueue, job: ClaimedJob, outcome: AttemptOutcome) -> None:
-    """Report to the queue that a task failed, postponed its job (`Snooze`) or cancelled it. Log a failure."""
-    if outcome.snooze_s is not None:
-        queue.release(job["id"], job["token"], outcome.snooze_s, outcome.error)
-    elif outcome.cancel:
+def report_unsuccessful_attempt(queue: JobQueue, job: ClaimedJob, outcome: AttemptOutcome) -> JobFailed | None:
+    """Report that a task failed, postponed its job (`Snooze`) or cancelled it. Log and return a failure."""
+    if outcome.cancel:
         queue.cancel_attempt(job["id"], job["token"], outcome.error)
+        return None
+    if outcome.snooze_s is None:
+        error = outcome.error
+        state = queue.fail(job["id"], job["token"], error, outcome.traceback, retry=outcome.retry)
     else:
-        state = queue.fail(job["id"], job["token"], outcome.error, outcome.traceback, retry=outcome.retry)
-        if not outcome.is_logged:
-            log = invocation.LOGGER.error if state == DEAD else invocation.LOGGER.warning
-            cause = outcome.traceback.rstrip() or outcome.error
-            log("%s %s failed in attempt %d and is now %s:\n%s", job["id"], job["task"], job["attempt"], state, cause)
+        state = queue.release(job["id"], job["token"], outcome.snooze_s, outcome.error)
+        if state != DEAD:
+            return None
+        error = reword_stored_message(queue.get(job["id"]).get("error", ""))
+    if not outcome.is_logged:
+        log = invocation.LOGGER.error if state == DEAD else invocation.LOGGER.warning
+        cause = outcome.traceback.rstrip() or error
+        log("%s %s failed in attempt %d and is now %s:\n%s", job["id"], job["task"], job["attempt"], state, cause)
+    return JobFailed(job["id"], state, error)
 
 
 def next_scheduled_job_due_ms(queue: JobQueue) -> int | None:
@@ -131,10 +143,11 @@ class InlineJobQueue(JobQueue):
     Jobs run after the command has returned, because jobs that they submit may use the same session.
     """
 
-    def __init__(self, transport: Transport, clock: ManualClock, *, raise_errors: bool = False) -> None:
+    def __init__(self, transport: "EmbeddedTransport", clock: ManualClock, *, raise_errors: bool = False) -> None:
         """Wrap the transport of an in-process queue, which must use `clock` as its time source."""
         super().__init__(transport)
         self._plain_client = JobQueue(transport)
+        self._embedded = transport
         self._clock = clock
         self._raise_errors = raise_errors
 
@@ -144,10 +157,15 @@ class InlineJobQueue(JobQueue):
         return response
 
     def _run_until_idle(self) -> None:
+        """Run all jobs before raising a failure, because any job that was left would run in an unrelated command."""
+        errors: list[BaseException] = []
         while True:
-            # The retry of a raised failure would run, and raise again, during some later and unrelated command.
-            run_ready(self._plain_client, raise_errors=self._raise_errors, retry=not self._raise_errors)
+            attempts = _run_attempts(self._plain_client, raise_errors=self._raise_errors, retry=not self._raise_errors)
+            errors += [error for _, error in attempts if self._raise_errors and error is not None]
             next_ms = next_scheduled_job_due_ms(self._plain_client)
             if next_ms is None:
-                return
+                break
+            self._embedded.suspend_leases_until(next_ms)  # The caller may itself be a running task.
             self._clock.move(max(0, next_ms - self._clock.now_ms()) / SECOND_MS)
+        if errors:
+            raise errors[0]

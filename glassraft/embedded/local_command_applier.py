@@ -130,6 +130,13 @@ class EmbeddedQueueEngine:
                 self._process_timers_and_long_polls()
                 self._changed.notify_all()
 
+    def suspend_leases_until(self, at_ms: int) -> None:
+        """Advance the queue's time without ageing the leases of running jobs."""
+        with self._lock:
+            if not self._is_closed and self._storage_error is None and at_ms > self._queue.machine.now_ms:
+                self._roll_back_interrupted_command()
+                self._skip_time(at_ms)
+
     def close(self) -> None:
         """Reject all waiting requests and stop the timer thread. Later commands are rejected."""
         with self._lock:
@@ -152,9 +159,12 @@ class EmbeddedQueueEngine:
             return now_ms
         tick_ms = machine.next_time_advance_due_ms() if machine.job_counts_by_state().get(RUNNING) else None
         if tick_ms is not None and now_ms - tick_ms > PROCESS_STALL_THRESHOLD_MS:
-            slept = commands.encode_time_tick_command(now_ms - machine.now_ms)
-            self._apply_and_persist_command("command", commands.encode_command("Tick", slept, now_ms))
+            self._skip_time(now_ms)
         return now_ms
+
+    def _skip_time(self, until_ms: int) -> None:
+        slept = commands.encode_time_tick_command(until_ms - self._queue.machine.now_ms)
+        self._apply_and_persist_command("command", commands.encode_command("Tick", slept, until_ms))
 
     def _apply_client_command(self, item: CommandRequest) -> None:
         size_error = self._database_full_message(item)

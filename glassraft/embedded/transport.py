@@ -106,6 +106,9 @@ class EmbeddedTransport(Caller):
             CURRENT_CALLER.reset(token)
             self._lifetime.block_if_exiting()
 
+    def suspend_leases_until(self, at_ms: int) -> None:
+        self._driver.suspend_leases_until(at_ms)
+
     def is_connected(self) -> bool:
         """Return True until the queue is closed, because an in-process caller cannot disconnect."""
         return not self._lifetime.is_closed

@@ -103,6 +103,34 @@ def test_inline_failure_is_not_raised_again_by_a_later_submission() -> None:
         assert (job["state"], job["attempt"]) == ("dead", 1)
 
 
+def test_inline_queue_runs_the_remaining_jobs_before_it_raises_the_first_failure() -> None:
+    with JobQueue.inline(raise_errors=True) as queue:
+        with pytest.raises(KeyError):
+            queue.submit_many([{"task": "buggy", "on_dead": "ends"}, ("missing", []), {"task": "ends", "delay": 5}])
+        assert [job["state"] for job in queue.list(task="ends")["jobs"]] == ["succeeded"] * 2
+        assert queue.submit("ends").state == "succeeded"
+
+
+@pytest.mark.parametrize("timeout", [None, 30])
+@pytest.mark.parametrize("child", [{"task": "ends", "delay": 86_400}, {"task": "buggy"}])
+def test_skipping_a_child_s_delay_does_not_expire_its_inline_parent(timeout, child) -> None:
+    @task(timeout=timeout)
+    def parent() -> bool:
+        [job] = queue.submit_many([child])
+        return job.wait(1)
+
+    with JobQueue.inline() as queue, glassraft.using(queue):
+        job = queue.submit(parent)
+        assert (job.result(), job.refresh()["attempt"]) == (True, 1)
+
+
+@pytest.mark.thorough
+def test_job_that_dies_from_snoozing_is_logged_and_raised(caplog: pytest.LogCaptureFixture) -> None:
+    with JobQueue.inline(raise_errors=True) as queue, pytest.raises(JobFailed, match="dead"):
+        queue.submit("ends", "snooze")
+    assert [record.levelname for record in caplog.records] == ["ERROR"]
+
+
 def test_async_inline_queue_raises_the_failure() -> None:
     async def submit() -> None:
         async with AsyncJobQueue.inline(raise_errors=True) as queue:
