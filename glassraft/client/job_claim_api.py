@@ -352,7 +352,7 @@ class WorkerApiMixin:
     def tell_unknown(
         self,
         worker: str,
-        tasks: Iterable["str | Submittable[..., Any]"],
+        tasks: "Iterable[str | Submittable[..., Any]]",
         queue: str,
         task: "str | Submittable[..., Any]",
     ) -> UnknownTaskAdvice:

@@ -12,7 +12,7 @@ from glassraft.client.batches import Batch
 from glassraft.errors import BadArgument
 from glassraft.tasks.default_queue import default_queue
 from glassraft.tasks.job_handle import Job
-from glassraft.tasks.job_specs import JobSpec, normalise_job_spec, reject_submitted_jobs
+from glassraft.tasks.job_specs import JobSpec, TaskCallSpec, normalise_job_spec, reject_submitted_jobs
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
@@ -170,9 +170,12 @@ def on_success(jobs: str | Iterable[str], then: JobSpec, *, queue: "JobQueue | N
         queue: The client to submit to, or None for the default queue.
 
     Raises:
+        BadArgument: `jobs` is a job spec.
         Fault: `not_found` if one of `jobs` does not exist.
         NoQueue: `queue` is None and no default queue is set.
     """
+    if isinstance(jobs, TaskCallSpec):
+        raise BadArgument("on_success needs submitted jobs, not a job spec: use chain(a.spec(...), b.spec(...))")
     dependencies = [jobs] if isinstance(jobs, str) else list(jobs)
     return (queue or default_queue()).submit_many([_add_dependencies(then, dependencies)])[0]
 
@@ -193,7 +196,7 @@ def on_failure(job: JobSpec, then: "Submittable[Any, Any] | str | JobSpec") -> M
     spec = normalise_job_spec(job)
     if spec.get("on_dead") is not None:
         raise BadArgument("the job already has an on_dead handler, and only one is allowed")
-    return {**spec, "on_dead": then}
+    return TaskCallSpec(spec, on_dead=then)
 
 
 def _add_dependencies(job: JobSpec, dependencies: Iterable[str | int]) -> Mapping[str, Any]:

@@ -125,12 +125,12 @@ class CurrentJob:
 
     @property
     def args(self) -> tuple[Any, ...]:
-        """The job's positional arguments, as JSON values even if the task is typed."""
+        """The job's positional arguments, as JSON values even if the task is typed. The values are not copies."""
         return tuple(self._claimed_job.get("args", ()))
 
     @property
     def kwargs(self) -> Mapping[str, Any]:
-        """The job's keyword arguments, as JSON values even if the task is typed."""
+        """The job's keyword arguments, as JSON values even if the task is typed. The values are not copies."""
         return dict(self._claimed_job.get("kwargs", {}))
 
     @property

@@ -55,7 +55,12 @@ class TaskCallSpec(dict[str, Any]):
     def __or__(self, other: Any) -> Any:
         return TaskCallSpec(self).__ior__(other)
 
+    def __ror__(self, other: Any) -> Any:
+        reject_submitted_jobs([other])
+        return super().__ror__(other)
+
     def __ior__(self, other: Any) -> Any:
+        reject_submitted_jobs([other])
         if isinstance(other, TaskCallSpec):
             raise BadArgument("jobs cannot be joined with |: use chain(a.spec(...), b.spec(...))")
         return super().__ior__(other)
@@ -220,6 +225,8 @@ def job_to_wire(job: Mapping[str, Any]) -> dict[str, Any]:
     for name, value in job.items():
         if value is None:
             continue
+        if name == "after" and any(isinstance(each, list | tuple) for each in get_dependencies(job)):
+            raise BadArgument("after must be a flat list of jobs: for a group or map, use after=first.jobs")
         if name == "backoff":
             wire[name] = _backoff_to_wire(value)
         elif name == "on_dead":

@@ -36,6 +36,9 @@ NESTED: dict[str, Callable[[Any], object]] = {
     "map in chain": lambda f: chain(f.spec(), glassraft.map(f, [1, 2])),
     "chain after map": lambda f: glassraft.map(f, [1, 2], then=chain(f.spec(), f.spec())),
     "submitted jobs": lambda f: chain(f.submit(), f.submit()),
+    "pipe into group": lambda f: f.spec() | group(f.spec(), f.spec()),
+    "pipe from group": lambda f: group(f.spec(), f.spec()) | f.spec(),
+    "pipe into chain": lambda f: f.spec() | chain(f.spec(), f.spec()),
     "handler of chain": lambda f: on_failure(chain(f.spec(), f.spec()), f),
 }
 
@@ -65,7 +68,23 @@ def test_pipe_between_specs_is_rejected_instead_of_dropping_the_first(step: Any)
         group(spec | step.spec(2))
     with pytest.raises(BadArgument, match="chain"):
         spec |= step.spec(2)
+    with pytest.raises(BadArgument, match="chain"):
+        group(spec | on_failure(step.spec(2), step))
     assert (spec | {"priority": 5})["priority"] == 5
+    assert ({"priority": 5, "delay": 1} | spec) == {**spec, "delay": 1}
+
+
+def test_group_as_a_dependency_is_rejected_with_a_remedy(step: Any) -> None:
+    first = group(step.spec(), step.spec())
+    with pytest.raises(BadArgument, match=r"\.jobs"):
+        step.options(after=first).submit()
+    with pytest.raises(BadArgument, match=r"\.jobs"):
+        glassraft.on_success(first, step.spec())
+
+
+def test_spec_as_a_dependency_is_rejected_with_a_remedy(step: Any) -> None:
+    with pytest.raises(BadArgument, match="chain"):
+        glassraft.on_success(step.spec(), step.spec())
 
 
 def test_generator_of_specs_is_rejected_with_a_remedy(step: Any) -> None:
