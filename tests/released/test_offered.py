@@ -3,7 +3,7 @@
 `RELEASE_offered.txt` lists what the release documented or exported, and what a program needs to drive the Raft core or
 to define a broken rule. Each line has a module, a name or a member. The parameters of a callable follow in parentheses:
 `name=` has a default, `/name` is positional-only, `alias>name=` is an alias, and those after `*` are keyword-only.
-The file of 22dfa11b lists only what that release added or changed.
+From 22dfa11b on, a file lists only what its release added or changed.
 """
 
 import dataclasses
@@ -31,6 +31,7 @@ CONFLICTS = {
     "56c858f": {"glassraft.raft.progress:Progress": MOVED_PROGRESS_FIELDS.split()},
     "2968de2a": {},
     "22dfa11b": {},
+    "23dd1dc7": {},
 }
 """The parameters whose positions differ between the releases. The later release wins, as the upgrade page says."""
 

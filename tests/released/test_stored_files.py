@@ -2,10 +2,10 @@
 
 The archives were made with those releases and must never be regenerated:
 
-- `56c858f.tar.xz`, `2968de2a.tar.xz` and `22dfa11b.tar.xz` have the data and event files of three nodes (ports from
-  27411, 27421 and 27431), an embedded queue, a backup, a packed run, a teacher's lesson and three scenario scripts.
-  `expected.json` and `expected-embedded.json` hold every job, setting and schedule as they were read just before the
-  stop. The last two archives also have solutions of the lab.
+- `RELEASE.tar.xz` has the data and event files of three nodes (on ports between 27411 and 27443), an embedded queue,
+  a backup, a packed run, a teacher's lesson and three scenario scripts. `expected.json` and `expected-embedded.json`
+  hold every job, setting and schedule as they were read just before the stop. The archives have solutions of the lab
+  from 2968de2a on, and the nodes' readable logs from 23dd1dc7 on.
 - `56c858f_samples.tar.xz` has a secrets file that no real cluster uses, a learner's saved progress, and unmodified
   copies of `jobs.py`, `README.md` and `docs/guide.md`. The archive hides them from the linter and the docs tests.
 """
@@ -45,6 +45,7 @@ from tests.cluster.test_membership import add_nodes
 from tests.conftest import MakeCluster
 from tests.lab.test_adapter import find_failure
 from tests.lab.test_grader import report_for
+from tests.narration.test_node_log import Node, read_lines
 from tests.released.test_ef30842 import assert_all_there
 from tests.support.examples import run_examples
 from tests.support.live_cluster import Cluster, PortAllocator, eventually, reserve_released_block
@@ -65,7 +66,7 @@ def extract(archive: str, directory: Path) -> Path:
     return directory / re.split(r"[_.]", archive)[0]
 
 
-@pytest.fixture(params=["56c858f", "2968de2a", "22dfa11b"])
+@pytest.fixture(params=["56c858f", "2968de2a", "22dfa11b", "23dd1dc7"])
 def stored(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     return extract(f"{request.param}.tar.xz", tmp_path)
 
@@ -152,12 +153,23 @@ def test_backup_is_restored_as_a_paused_cluster_that_continues(stored: Path, mak
 
 def test_every_line_of_the_event_files_is_replayed(stored: Path) -> None:
     events, fold = list(read_all(stored / "logs")), Fold()
-    assert len(events) == sum(len(file.read_bytes().splitlines()) for file in (stored / "logs").iterdir())
+    assert len(events) == sum(len(file.read_bytes().splitlines()) for file in (stored / "logs").glob("*.jsonl*"))
     for event in events:
         fold.apply(event)
     assert sorted(fold.nodes) == [1, 2, 3]
     last_commits = {event["node"]: event["index"] for event in events if event["event"] == "commit"}
     assert {id: node.commit_index for id, node in fold.nodes.items()} == last_commits
+
+
+def test_readable_log_is_continued_with_the_same_keys(tmp_path: Path) -> None:
+    logs = extract("23dd1dc7.tar.xz", tmp_path) / "logs"
+    released_lines = read_lines(logs / "node-1.log")
+    node = Node(logs)
+    node.replicate()
+    node.writer.close()
+    lines = read_lines(node.path)
+    assert lines[: len(released_lines)] == released_lines
+    assert len(lines) > len(released_lines) > 0
 
 
 def test_packed_run_opens_with_the_logs_option(stored: Path, tmp_path: Path) -> None:
@@ -203,6 +215,7 @@ def test_script_plays_to_the_same_state(stored: Path, name: str) -> None:
         ("2968de2a", "my_raft.py", STAGES),
         ("22dfa11b", "my_raft.py", STAGES),
         ("22dfa11b", "my_snapshots.py", ALL_STAGES),
+        ("23dd1dc7", "my_raft.py", STAGES),
     ],
 )
 def test_lab_solution_passes_every_stage_and_runs_the_job_queue(

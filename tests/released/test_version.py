@@ -6,7 +6,13 @@ from pathlib import Path
 import glassraft
 from tests.support.scripts import ROOT
 
-VERSION_BY_RELEASE = {"ef30842": "0.1.0", "56c858f": "0.1.0", "2968de2a": "0.2.0", "22dfa11b": "0.3.0"}
+VERSION_BY_RELEASE = {
+    "ef30842": "0.1.0",
+    "56c858f": "0.1.0",
+    "2968de2a": "0.2.0",
+    "22dfa11b": "0.3.0",
+    "23dd1dc7": "0.4.0",
+}
 
 
 def parse_version(text: str) -> tuple[int, ...]:
