@@ -8,7 +8,6 @@ ASCII character classes, which are the same in every version of Python.
 """
 
 import re
-import sqlite3
 import zlib
 from functools import lru_cache
 from typing import Final
@@ -47,12 +46,9 @@ def _replace_value(token: re.Match[str]) -> str:
     return PLACEHOLDER if is_value else token[0]
 
 
-def define_sql_function(connection: sqlite3.Connection) -> None:
-    """Define `error_pattern(blob)` unless it exists, because SQLite cannot replace a function during a query.
+def has_pattern(error: bytes, pattern: str) -> bool:
+    """Return whether a stored error has a pattern.
 
-    The function takes a blob, because the sqlite3 module would cut text at a null character.
+    This is not an SQL function, because the sqlite3 module would turn Ctrl-C inside it into an `OperationalError`.
     """
-    try:
-        connection.execute("SELECT error_pattern(NULL)").fetchall()
-    except sqlite3.OperationalError:
-        connection.create_function("error_pattern", 1, lambda blob: blob and to_pattern(blob.decode(errors="replace")))
+    return to_pattern(error.decode(errors="replace")) == pattern

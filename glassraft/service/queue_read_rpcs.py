@@ -16,7 +16,7 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import encode_json_without_validation, encode_record
 from glassraft.jobqueue.commands.job_filters import FILTER_VALIDATORS
 from glassraft.jobqueue.machine.dispatch.job_wait_reasons import QueueWorkerAvailability, WaitExplanationContext
-from glassraft.jobqueue.queries.reader import QueueReader
+from glassraft.jobqueue.queries.reader import QueueReader, in_read_transaction
 from glassraft.jobqueue.states import FINISHED_STATES
 from glassraft.jobqueue.validators import bool_validator
 from glassraft.replica.cluster_health import missing_time_zone_message
@@ -54,6 +54,30 @@ def _encode_page_of_job_details(reader: QueueReader, listed: Sequence[dict[str, 
         if size >= MAX_RESULT_PAGE_BYTES and job is not listed[-1]:
             return f"[{','.join(encoded)}]", job["id"]
     return f"[{','.join(encoded)}]", ""
+
+
+@in_read_transaction
+def _read_page_of_jobs(reader: QueueReader, criteria: dict[str, Any], whole: bool) -> dict[str, Any]:
+    page = reader.list_jobs(**{key: value for key, value in criteria.items() if value is not None})
+    if not whole:
+        return {**page, "jobs": encode_json_without_validation(page["jobs"])}
+    jobs, last_id = _encode_page_of_job_details(reader, page["jobs"])
+    return {**page, "jobs": jobs, "next": last_id or page["next"]}
+
+
+@in_read_transaction
+def _encode_outcomes(reader: QueueReader, job_ids: Sequence[str]) -> Sequence[str]:
+    """Return the JSON-encoded outcomes of those jobs that have finished, up to about `MAX_RESULT_PAGE_BYTES`."""
+    finished: list[str] = []
+    size = 0
+    states = reader.get_job_states(job_ids)
+    for job_id in job_ids:
+        if job_id not in states:
+            raise Fault.named("not_found", f"there is no job {job_id}")
+        if states[job_id] in FINISHED_STATES and size < MAX_RESULT_PAGE_BYTES:
+            finished.append(encode_record(reader.get_job_outcome(job_id)))
+            size += len(finished[-1])
+    return finished
 
 
 def await_read_barrier(backend: QueueBackend, completion: Completion) -> None:
@@ -120,14 +144,9 @@ class QueueReadRpcHandlers:
         full = bool_validator("whole")(criteria.pop("whole", None) or False)
         criteria["count"] = bool_validator("count")(criteria.get("count") or False)
         self._await_read_index_unless_stale_ok(stale)
-        with self._backend.queue.open_reader() as reader, reader.read_transaction():
-            page = reader.list_jobs(**{key: value for key, value in criteria.items() if value is not None})
-            jobs, last_id = (
-                _encode_page_of_job_details(reader, page["jobs"])
-                if full
-                else (encode_json_without_validation(page["jobs"]), "")
-            )
-        return {**page, "jobs": jobs, "next": last_id or page["next"], **self._staleness_field(stale)}
+        with self._backend.queue.open_reader() as reader:
+            page = _read_page_of_jobs(reader, criteria, full)
+        return {**page, **self._staleness_field(stale)}
 
     def stats(self, stale: bool = False) -> dict[str, Any]:
         """Return job counts, rates and health warnings as `{"stats": JSON object}`, with these fields:
@@ -315,18 +334,8 @@ class QueueReadRpcHandlers:
         return {kind: encode_record(found), **self._staleness_field(stale)}
 
     def _read_finished_jobs(self, job_ids: Sequence[str]) -> Sequence[str]:
-        """Return the JSON-encoded outcomes of those jobs that have finished, up to about `MAX_RESULT_PAGE_BYTES`."""
-        finished: list[str] = []
-        size = 0
-        with self._backend.queue.open_reader() as reader, reader.read_transaction():
-            states = reader.get_job_states(job_ids)
-            for job_id in job_ids:
-                if job_id not in states:
-                    raise Fault.named("not_found", f"there is no job {job_id}")
-                if states[job_id] in FINISHED_STATES and size < MAX_RESULT_PAGE_BYTES:
-                    finished.append(encode_record(reader.get_job_outcome(job_id)))
-                    size += len(finished[-1])
-        return finished
+        with self._backend.queue.open_reader() as reader:
+            return _encode_outcomes(reader, job_ids)
 
     def _flag_missing_time_zone(self, schedule: dict[str, Any]) -> None:
         """On the leader, add a warning (`held`) to a schedule that cannot run because this host lacks its zone."""

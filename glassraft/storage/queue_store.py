@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from threading import Condition, RLock
+from typing import TypeVar
 
 from glassraft.errors import StorageError
 from glassraft.jobqueue.machine import schema
@@ -36,6 +37,8 @@ from glassraft.storage.snapshot_file import CreatedSnapshot, remove_database
 from glassraft.storage.sqlite_files import measure_used_and_free_bytes, new_database
 from glassraft.storage.transaction_count import count_file_path
 from glassraft.util.fsync import sync_sqlite_wal
+
+T = TypeVar("T")
 
 CHECKPOINT_PAGES = 4_000
 """Number of pages in the write-ahead log at which it is copied into the database."""
@@ -77,10 +80,10 @@ class ReaderPool:
             raise
         return connection
 
-    def release(self, connection: sqlite3.Connection) -> None:
-        """Return a connection to the pool, or close it if the pool is full or closed."""
+    def release(self, connection: sqlite3.Connection, *, is_reusable: bool) -> None:
+        """Return a connection to the pool, or close it if it is not reusable or the pool is full or closed."""
         with self._lock:
-            is_kept = len(self._idle) < MAX_IDLE_READERS and not self._is_closed
+            is_kept = is_reusable and len(self._idle) < MAX_IDLE_READERS and not self._is_closed
             if is_kept:
                 self._idle.append(connection)
         if not is_kept:
@@ -193,12 +196,15 @@ class QueueStore:
         Raises `DiskFailed`, `DamagedFile` or any error of the state machine. The file is then rolled back to the
         last commit, and the node must stop and reopen it.
         """
-        with self._rollback_on_error():
+
+        def apply() -> list[EntryApplyResult]:
             self._begin_transaction()
             outcomes = self.machine.apply_all(entries)
             self._has_unverified_jobs = self._has_unverified_jobs or any(map(_may_create_job_from_template, outcomes))
             self._is_checkpoint_due = self._is_checkpoint_due or "configuration" in [each.kind for each in entries]
             return outcomes
+
+        return self._write_or_roll_back(apply)
 
     def _begin_transaction(self) -> None:
         if not self._has_uncommitted_changes:
@@ -211,11 +217,11 @@ class QueueStore:
             return file.pages.checkpoint()
         return False
 
-    @contextmanager
-    def _rollback_on_error(self) -> Iterator[None]:
-        """Roll back on any exception, so that a partly applied command is never committed, even during shutdown.
+    def _write_or_roll_back(self, write: Callable[[], T]) -> T:
+        """Call `write`, and roll back on any exception, so that a partly applied command is never committed.
 
-        Also raise `DiskFailed` if an error during a read has already rolled back earlier commands.
+        Also raise `DiskFailed` if an error during a read has already rolled back earlier commands. This is not a
+        context manager, because Ctrl-C can skip an `__exit__` that is written in Python.
         """
         if self._has_uncommitted_changes and not self.connection.in_transaction:
             raise DiskFailed(
@@ -223,7 +229,7 @@ class QueueStore:
                 "health, then restart the node"
             )
         try:
-            yield
+            return write()
         except BaseException:
             with self._watch_for_damage():
                 self.connection.rollback()
@@ -236,12 +242,14 @@ class QueueStore:
         uncommitted entries again from the log.
         """
         if self._has_uncommitted_changes:
-            with self._rollback_on_error():
-                self.machine.flush()
-                self._file.pages.commit()
-                self._has_uncommitted_changes = self._has_unverified_jobs = False
+            self._write_or_roll_back(self._flush_and_commit)
             if self._is_checkpoint_due or self._file.pages.wal_frames >= CHECKPOINT_PAGES:
                 self._is_checkpoint_due = not self.checkpoint()  # If it fails, the next commit tries again.
+
+    def _flush_and_commit(self) -> None:
+        self.machine.flush()
+        self._file.pages.commit()
+        self._has_uncommitted_changes = self._has_unverified_jobs = False
 
     def rollback(self) -> None:
         """Restore the file and the in-memory state to the last SQLite commit, even if `apply` was interrupted."""
@@ -297,8 +305,7 @@ class QueueStore:
         """
         if self._has_unverified_jobs:
             self.commit_transaction()
-        with self._rollback_on_error():
-            self.machine.write_buffered_rows()
+        self._write_or_roll_back(self.machine.write_buffered_rows)
         return QueueReader(self.connection)
 
     @contextmanager
@@ -307,10 +314,15 @@ class QueueStore:
         with self._watch_for_damage() as file:
             file.pages.raise_if_damaged()
             readers, connection = self._acquire_reader()
+            is_reusable = True
             try:
                 yield QueueReader(connection)
+            except BaseException as error:
+                # An interrupt's traceback can hold an unfinished cursor, which keeps its connection on an old snapshot.
+                is_reusable = isinstance(error, Exception)
+                raise
             finally:
-                readers.release(connection)
+                readers.release(connection, is_reusable=is_reusable)
 
     def _acquire_reader(self) -> tuple[ReaderPool, sqlite3.Connection]:
         while True:

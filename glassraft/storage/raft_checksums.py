@@ -82,7 +82,8 @@ def add_seal(connection: sqlite3.Connection, path: Path) -> None:
 
 def migrate_from_format_1(connection: sqlite3.Connection, path: Path) -> None:
     """Add the checksums to a Raft file of format 1. Call within a transaction, so that a kill undoes it."""
-    connection.create_function("entry_checksum", 4, entry_checksum)
     connection.execute("ALTER TABLE log ADD COLUMN checksum INTEGER")
-    connection.execute("UPDATE log SET checksum = entry_checksum(idx, term, kind, command)")
+    entries = connection.execute("SELECT idx, term, kind, command FROM log")
+    checksums = [(entry_checksum(index, term, kind, command), index) for index, term, kind, command in entries]
+    connection.executemany("UPDATE log SET checksum = ? WHERE idx = ?", checksums)
     add_seal(connection, path)

@@ -8,8 +8,9 @@ import math
 import os
 import sqlite3
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
+from typing import TypeVar
 
 from glassraft.errors import StorageError
 from glassraft.raft.configuration import Address, Configuration, parse_configuration
@@ -57,6 +58,8 @@ from glassraft.storage.transaction_count import (
     read_transaction_count,
 )
 from glassraft.util.fsync import sync_sqlite_wal
+
+T = TypeVar("T")
 
 JOINED_SCHEMA = "CREATE TABLE joined (term INTEGER NOT NULL, idx INTEGER NOT NULL) STRICT"
 
@@ -158,14 +161,16 @@ class RaftStore:
         self.queue_file = str(fetch_required_row(connection, path, "SELECT queue_file FROM snapshot")[0])
         self.check_log_follows_snapshot()
         if needs_migration:
-            with self._transaction():
-                connection.execute(JOINED_SCHEMA)
-                migrate_from_format_1(connection, path)
-                write_database_header(connection, FORMAT_VERSION)
+            self._write_atomically(self._migrate)
             self._check_seal(counted)
         self.joined_after = LogPosition(*connection.execute("SELECT term, idx FROM joined").fetchone() or (0, 0))
         self._last_term = 0
         """The term of the last log entry, or 0 if it has to be looked up."""
+
+    def _migrate(self) -> None:
+        self.connection.execute(JOINED_SCHEMA)
+        migrate_from_format_1(self.connection, self.path)
+        write_database_header(self.connection, FORMAT_VERSION)
 
     @property
     def is_small(self) -> bool:
@@ -503,31 +508,34 @@ class RaftStore:
         first, so that the new checksum cannot cover up damage in them.
         """
         transactions = self._seal.transactions + 1
+
+        def write_and_seal() -> Seal:
+            if appended_up_to:
+                write()
+                seal = Seal(transactions, appended_up_to, self._seal.metadata_checksum)
+            else:
+                self._last_term = 0
+                self._verify_metadata()
+                write()
+                seal = compute_seal(self.connection, self.path, transactions)
+            seal.write(self.connection)
+            return seal
+
         with _translate_errors(self.path):
-            with self._transaction():
-                if appended_up_to:
-                    write()
-                    seal = Seal(transactions, appended_up_to, self._seal.metadata_checksum)
-                else:
-                    self._last_term = 0
-                    self._verify_metadata()
-                    write()
-                    seal = compute_seal(self.connection, self.path, transactions)
-                seal.write(self.connection)
-            self._seal = seal
+            self._seal = self._write_atomically(write_and_seal)
             finish_synced_commit(self.connection, self.path)
             self._count.write(TransactionCount(FORMAT_VERSION, transactions))
 
-    @contextmanager
-    def _transaction(self) -> Iterator[None]:
-        self.connection.execute("BEGIN IMMEDIATE")
+    def _write_atomically(self, write: Callable[[], T]) -> T:
         try:
-            yield
+            self.connection.execute("BEGIN IMMEDIATE")
+            result = write()
             self.connection.execute("COMMIT")
         except BaseException:
             if self.connection.in_transaction:
                 self.connection.execute("ROLLBACK")
             raise
+        return result
 
     def _insert_entries(self, entries: Sequence[Entry]) -> None:
         previous_term = self._last_term

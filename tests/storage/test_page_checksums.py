@@ -222,8 +222,9 @@ def test_thorough_open_verifies_arguments_even_if_pages_match(store, path):
 
 @pytest.mark.parametrize("obstacle", ["failed command", "reader"])
 def test_close_without_checkpoint_does_not_hide_damage(store, path, obstacle):
-    with store.open_reader() as reader, reader.read_transaction():
+    with store.open_reader() as reader:
         if obstacle == "reader":
+            reader._connection.execute("BEGIN")
             reader.stats()
         commit(store)
         flip_bit_in_text(path, b"nothing")

@@ -335,7 +335,7 @@ class SimulatedCluster:
 
     def read_jobs(self, node: int) -> list[JobRecord] | None:
         def read() -> list[JobRecord]:
-            with self._node(node).storage.opened.queue.open_reader() as reader, reader.read_transaction():
+            with self._node(node).storage.opened.queue.open_reader() as reader:
                 listed = reader.list_jobs(limit=1_000)["jobs"]
                 return [job for each in listed if (job := reader.get_job(each["id"])) is not None]
 

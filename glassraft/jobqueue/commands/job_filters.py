@@ -51,7 +51,6 @@ _CONDITIONS_SQL: Final[Mapping[str, str]] = {
     "before_ms": "submitted_ms < ?",
     "tag": "EXISTS (SELECT 1 FROM tags WHERE tag = ? AND tags.id = jobs.id)",
     "error": "state != 'succeeded' AND error GLOB ?",
-    "error_pattern": "state != 'succeeded' AND error_pattern(CAST(error AS BLOB)) = ?",
 }
 
 
@@ -97,10 +96,15 @@ def get_cost_per_character(wanted: Mapping[str, Any]) -> int:
 
 
 def build_conditions(wanted: Mapping[str, Any]) -> tuple[str, list[Any]]:
-    """Return " AND ..." conditions on a row of `jobs`, and their parameters. `batch` must be the batch's number."""
+    """Return " AND ..." conditions on a row of `jobs`, and their parameters. `batch` must be the batch's number.
+
+    For `error_pattern`, they only require an error. The caller must test it with `error_patterns.has_pattern`.
+    """
     names = [name for name in _CONDITIONS_SQL if name in wanted]
     conditions = "".join(f" AND {_CONDITIONS_SQL[name]}" for name in names)
     values = [_to_glob_pattern(wanted[name]) if name == "error" else wanted[name] for name in names]
+    if "error_pattern" in wanted:
+        conditions += " AND state != 'succeeded' AND error IS NOT NULL"
     if "arguments" in wanted:
         spellings = _list_json_spellings(wanted["arguments"])
         contains_one = " OR ".join(["instr(lower(args || kwargs), ?)"] * len(spellings))

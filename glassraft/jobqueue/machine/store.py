@@ -16,7 +16,7 @@ from operator import attrgetter
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from glassraft.errors import GlassraftError
-from glassraft.jobqueue import error_patterns, ids, states
+from glassraft.jobqueue import ids, states
 from glassraft.jobqueue.commands import cluster_settings
 from glassraft.jobqueue.job_row_lookup import fetch_job_rows
 from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_offset
@@ -172,7 +172,6 @@ class Store:
     """The queue's safety rules. The simulator substitutes deliberately broken ones to test its own checks."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
-        error_patterns.define_sql_function(connection)
         self._connection = connection
         self._tables = SqlWriteBuffer(connection)
         self.read = self._tables.flush_and_query

@@ -9,7 +9,7 @@ enough jobs.
 import heapq
 import sqlite3
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
@@ -67,13 +67,20 @@ class JobSearch:
     """Searches that test at most `max_rows` jobs, and merge at most `max_scans` ranges of one index."""
 
     def __init__(self, connection: sqlite3.Connection, max_rows: int, max_scans: int) -> None:
-        error_patterns.define_sql_function(connection)
         self._connection = connection
         self._max_rows = max_rows
         self._max_scans = max_scans
 
     def find(self, job_filter: JobFilter, ids: range, limit: int) -> tuple[Sequence[int], int | None]:
         """Return up to `limit` matching IDs, newest first, and the ID below which to continue, or None at the end."""
+        if job_filter.error_pattern is not None:
+            matches, reach = self._search_by_pattern(job_filter, job_filter.error_pattern, ids)
+            found = [number for number, _ in islice(matches, limit)]
+        else:
+            found, reach = self._search_in_sql(job_filter, ids, limit)
+        return found, found[-1] if len(found) == limit else reach
+
+    def _search_in_sql(self, job_filter: JobFilter, ids: range, limit: int) -> tuple[list[int], int | None]:
         wanted = job_filter.to_dict()
         indexes = self._list_indexes(job_filter)
         index, reach = indexes[0], None
@@ -85,11 +92,31 @@ class JobSearch:
             self._connection.execute(query, (*scan, reach or ids.start, ids.stop, *values, limit))
             for scan in index.scans
         ]
-        found = [number for (number,) in islice(heapq.merge(*scans, reverse=True), limit)]
-        return found, found[-1] if len(found) == limit else reach
+        return [number for (number,) in islice(heapq.merge(*scans, reverse=True), limit)], reach
+
+    def _search_by_pattern(
+        self, job_filter: JobFilter, pattern: str, ids: range
+    ) -> tuple[Iterator[tuple[int, str]], int | None]:
+        """Return the ID and state of each match in one step of a search, newest first, and the step's reach."""
+        index, reach = self._plan_step(job_filter, ids)
+        conditions, values = build_conditions(job_filter.to_dict())
+        query = (
+            f"SELECT id, state, CAST(error AS BLOB) FROM jobs NOT INDEXED WHERE id IN ({index.query}){conditions}"
+            " ORDER BY id DESC"
+        )
+        scans = [
+            self._connection.execute(query, (*scan, reach or ids.start, ids.stop, *values)).fetchall()
+            for scan in index.scans
+        ]
+        rows = heapq.merge(*scans, reverse=True)
+        matches = ((number, state) for number, state, error in rows if error_patterns.has_pattern(error, pattern))
+        return matches, reach
 
     def count(self, job_filter: JobFilter, ids: range) -> tuple[dict[str, int], int | None]:
         """Count the newest matching jobs by state. Also return the ID below which to continue, or None at the end."""
+        if job_filter.error_pattern is not None:
+            matches, reach = self._search_by_pattern(job_filter, job_filter.error_pattern, ids)
+            return dict(Counter(state for _, state in matches)), reach
         index, reach = self._plan_step(job_filter, ids)
         conditions, values = build_conditions(job_filter.to_dict())
         query = (

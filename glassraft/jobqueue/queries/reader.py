@@ -7,10 +7,10 @@ verifies their checksums and raises `DamagedPayload` on a mismatch.
 
 import json
 import sqlite3
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import wraps
 from json.encoder import encode_basestring_ascii as quote
-from typing import Any, Final
+from typing import Any, Concatenate, Final, ParamSpec, TypeVar
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids, payload_checksums
@@ -95,6 +95,30 @@ CLAIMED_JOBS_SQL: Final = (
     " FROM jobs LEFT JOIN arguments ON arguments.job = jobs.id JOIN applied ON one = 1 WHERE id IN ({}) ORDER BY id"
 )
 
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+def in_read_transaction(read: Callable[Concatenate["QueueReader", P], T]) -> Callable[Concatenate["QueueReader", P], T]:
+    """Make a function's queries see one consistent snapshot while the state machine continues to write.
+
+    This is not a context manager, because Ctrl-C can skip an `__exit__` that is written in Python.
+    """
+
+    @wraps(read)
+    def read_snapshot(reader: "QueueReader", /, *args: P.args, **kwargs: P.kwargs) -> T:
+        connection = reader._connection
+        with payload_checksums.undecodable_text_as_damage():
+            if connection.in_transaction:
+                return read(reader, *args, **kwargs)
+            try:
+                connection.execute("BEGIN")
+                return read(reader, *args, **kwargs)
+            finally:
+                connection.rollback()
+
+    return read_snapshot
+
 
 class QueueReader:
     """Read-only queries on the queue's tables, as of the last committed SQLite transaction."""
@@ -102,6 +126,7 @@ class QueueReader:
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
 
+    @in_read_transaction
     def get_job(self, job: str) -> dict[str, Any] | None:
         """Return all details of a job, including its history, or None if the job does not exist.
 
@@ -111,38 +136,35 @@ class QueueReader:
         if they are unset.
         """
         number = ids.parse_job_id(job)
-        with self.read_transaction():
-            row = next(rows_as_dicts(self._connection.execute(JOB_BY_ID_SQL, (number,))), None)
-            if row is None:
-                return None
-            response = {
-                key: value for key, value in row.items() if value is not None and key not in _INTERNAL_JOB_COLUMNS
-            }
-            response["id"] = ids.format_job_id(number)
-            if "fraction" in response:
-                response["fraction"] /= 1_000
-            args, kwargs = payload_checksums.read_arguments(self._connection.execute, number)
-            response["args"], response["kwargs"] = parse(args), parse(kwargs)
-            if row["linked"]:
-                response["after"] = self._read_job_dependency_ids(number)
-            for name in ("tags", "on_dead", "trace"):
-                if name in response:
-                    response[name] = parse(response[name])
-            if "batch" in response:
-                response["batch"] = job_batches.get_batch_name(self._connection, response["batch"])
-            if row["state"] == RUNNING:
-                _, _, gap_ms = self._connection.execute(APPLIED_INDEX_AND_TIME_SQL).fetchone()
-                response["token"] = row["token"]
-                response["lease_until_ms"] = row["lease_until_ms"] + gap_ms
-                if row["started"] & PREFETCHED:
-                    response["prefetched"] = True
-            if row["state"] == SUCCEEDED:
-                response.pop("error", None)
-                response["result"] = self._read_job_result(number)
-                if range_row := self._connection.execute(JOB_DELETION_TIME_SQL, (number,)).fetchone():
-                    response["prune_ms"] = range_row[0]
-            response["history"] = self._read_job_history(row)
-            return response
+        row = next(rows_as_dicts(self._connection.execute(JOB_BY_ID_SQL, (number,))), None)
+        if row is None:
+            return None
+        response = {key: value for key, value in row.items() if value is not None and key not in _INTERNAL_JOB_COLUMNS}
+        response["id"] = ids.format_job_id(number)
+        if "fraction" in response:
+            response["fraction"] /= 1_000
+        args, kwargs = payload_checksums.read_arguments(self._connection.execute, number)
+        response["args"], response["kwargs"] = parse(args), parse(kwargs)
+        if row["linked"]:
+            response["after"] = self._read_job_dependency_ids(number)
+        for name in ("tags", "on_dead", "trace"):
+            if name in response:
+                response[name] = parse(response[name])
+        if "batch" in response:
+            response["batch"] = job_batches.get_batch_name(self._connection, response["batch"])
+        if row["state"] == RUNNING:
+            _, _, gap_ms = self._connection.execute(APPLIED_INDEX_AND_TIME_SQL).fetchone()
+            response["token"] = row["token"]
+            response["lease_until_ms"] = row["lease_until_ms"] + gap_ms
+            if row["started"] & PREFETCHED:
+                response["prefetched"] = True
+        if row["state"] == SUCCEEDED:
+            response.pop("error", None)
+            response["result"] = self._read_job_result(number)
+            if range_row := self._connection.execute(JOB_DELETION_TIME_SQL, (number,)).fetchone():
+                response["prune_ms"] = range_row[0]
+        response["history"] = self._read_job_history(row)
+        return response
 
     def _read_job_result(self, number: int) -> Any:
         return parse(payload_checksums.read_result(self._connection.execute, number))
@@ -165,22 +187,23 @@ class QueueReader:
         states = dict(fetch_job_rows(self._connection.execute, JOB_STATES_SQL, numbers))
         return {job: states[number] for job, number in zip(jobs, numbers, strict=True) if number in states}
 
+    @in_read_transaction
     def get_job_outcome(self, job: str) -> dict[str, Any] | None:
         """Return a job's ID and state, plus its result or error once finished. Return None if it does not exist."""
         number = ids.parse_job_id(job)
-        with self.read_transaction():
-            row = self._connection.execute(JOB_STATE_AND_ERROR_SQL, (number,)).fetchone()
-            if row is None:
-                return None
-            state, error, task = row
-            response: dict[str, Any] = {"id": ids.format_job_id(number), "state": state}
-            if state == SUCCEEDED:
-                response["result"] = self._read_job_result(number)
-                response["task"] = task
-            elif state in FINISHED_STATES:
-                response["error"] = error or ""
-            return response
+        row = self._connection.execute(JOB_STATE_AND_ERROR_SQL, (number,)).fetchone()
+        if row is None:
+            return None
+        state, error, task = row
+        response: dict[str, Any] = {"id": ids.format_job_id(number), "state": state}
+        if state == SUCCEEDED:
+            response["result"] = self._read_job_result(number)
+            response["task"] = task
+        elif state in FINISHED_STATES:
+            response["error"] = error or ""
+        return response
 
+    @in_read_transaction
     def list_jobs(
         self,
         state: str | None = None,
@@ -212,22 +235,21 @@ class QueueReader:
         if type(limit) is not int or not 1 <= limit <= MAX_PAGE_SIZE:
             raise BadArgument(f"limit must be an integer from 1 to {MAX_PAGE_SIZE}, not {limit!r}")
         below = ids.parse_job_id(after) if after else 2**63 - 1
-        with self.read_transaction():
-            if before_ms is not None:
-                below = min(below, job_batches.first_job_id_since(self._connection, before_ms))
-            lowest = job_batches.first_job_id_since(self._connection, since_ms) if since_ms else 0
-            batch_id = None if batch is None else job_batches.get_batch_id(self._connection, batch)
-            wanted = job_search.JobFilter(state, queue, task, batch_id, partition, tag, **unindexed)
-            search = job_search.JobSearch(self._connection, MAX_ROWS_SCANNED_PER_PAGE, MAX_INDEX_SCANS_PER_JOB_LISTING)
-            page: dict[str, Any] = {"jobs": []}
-            if count:
-                page["counts"], cursor = search.count(wanted, range(lowest, below))
-            else:
-                numbers, cursor = search.find(wanted, range(lowest, below), limit)
-                page["jobs"] = [self._summarise_job(number) for number in numbers]
-            if cursor is not None and len(page["jobs"]) < limit:
-                page["done"] = self._estimate_search_progress(lowest, cursor)
-            return page | {"next": "" if cursor is None else ids.format_job_id(cursor)}
+        if before_ms is not None:
+            below = min(below, job_batches.first_job_id_since(self._connection, before_ms))
+        lowest = job_batches.first_job_id_since(self._connection, since_ms) if since_ms else 0
+        batch_id = None if batch is None else job_batches.get_batch_id(self._connection, batch)
+        wanted = job_search.JobFilter(state, queue, task, batch_id, partition, tag, **unindexed)
+        search = job_search.JobSearch(self._connection, MAX_ROWS_SCANNED_PER_PAGE, MAX_INDEX_SCANS_PER_JOB_LISTING)
+        page: dict[str, Any] = {"jobs": []}
+        if count:
+            page["counts"], cursor = search.count(wanted, range(lowest, below))
+        else:
+            numbers, cursor = search.find(wanted, range(lowest, below), limit)
+            page["jobs"] = [self._summarise_job(number) for number in numbers]
+        if cursor is not None and len(page["jobs"]) < limit:
+            page["done"] = self._estimate_search_progress(lowest, cursor)
+        return page | {"next": "" if cursor is None else ids.format_job_id(cursor)}
 
     def _estimate_search_progress(self, lowest: int, cursor: int) -> int:
         """Return the share of the range of job IDs that lies above `cursor`, in thousandths."""
@@ -235,16 +257,16 @@ class QueueReader:
         (last,) = self._connection.execute("SELECT max(id) FROM jobs").fetchone()
         return int(1_000 * (last - cursor) // (last - first + 1))
 
+    @in_read_transaction
     def find_last_dead_jobs(self, limit: int) -> Sequence[str]:
         """Return the IDs of the jobs that died last, the latest first."""
-        with self.read_transaction():
-            queues = self._connection.execute(job_search.QUEUES_WITH_JOBS_IN_STATE_SQL, (DEAD,))
-            rows = [row for _, queue in queues for row in self._connection.execute(LAST_DEAD_JOBS_SQL, (queue, limit))]
+        queues = self._connection.execute(job_search.QUEUES_WITH_JOBS_IN_STATE_SQL, (DEAD,))
+        rows = [row for _, queue in queues for row in self._connection.execute(LAST_DEAD_JOBS_SQL, (queue, limit))]
         return [ids.format_job_id(number) for _, number in sorted(rows, reverse=True)[:limit]]
 
+    @in_read_transaction
     def task_stats(self, task: str, now_ms: int, busy_slots: BusySlots = NO_BUSY_SLOTS) -> dict[str, Any]:
-        with self.read_transaction():
-            return tasks.get_task_stats(self._connection, task and check_name(task, "task"), now_ms, busy_slots)
+        return tasks.get_task_stats(self._connection, task and check_name(task, "task"), now_ms, busy_slots)
 
     def _summarise_job(self, number: int) -> dict[str, Any]:
         values = self._connection.execute(JOB_SUMMARY_SQL, (number,)).fetchone()
@@ -266,43 +288,44 @@ class QueueReader:
             response.pop("error", None)
         return response
 
+    @in_read_transaction
     def list_schedules(self, after: str = "") -> dict[str, Any]:
-        with self.read_transaction():
-            return schedules.list_schedules(self._connection, after)
+        return schedules.list_schedules(self._connection, after)
 
+    @in_read_transaction
     def get_schedule(self, name: str) -> dict[str, Any] | None:
-        with self.read_transaction():
-            return schedules.get_schedule(self._connection, name)
+        return schedules.get_schedule(self._connection, name)
 
+    @in_read_transaction
     def get_queue(self, name: str, start: str = "", busy_slots: BusySlots = NO_BUSY_SLOTS) -> dict[str, Any] | None:
-        with self.read_transaction():
-            queue = queue_reader.get_queue(self._connection, name, start)
-            if queue and (buffered := buffered_jobs.count_by("queue", self._connection, busy_slots)[name]):
-                buffered_jobs.show_as_ready(queue["jobs"], buffered)
-            return queue
+        queue = queue_reader.get_queue(self._connection, name, start)
+        if queue and (buffered := buffered_jobs.count_by("queue", self._connection, busy_slots)[name]):
+            buffered_jobs.show_as_ready(queue["jobs"], buffered)
+        return queue
 
+    @in_read_transaction
     def get_batch(self, name: str, busy_slots: BusySlots = NO_BUSY_SLOTS) -> dict[str, Any] | None:
         """Return a batch (a named group of jobs) with its job counts, or None. `name` may also be the batch's ID."""
-        with self.read_transaction():
-            batch = job_batches.get_batch(self._connection, name)
-            buffered_jobs.correct_batches(self._connection, [batch] if batch else [], busy_slots)
-            return batch
+        batch = job_batches.get_batch(self._connection, name)
+        buffered_jobs.correct_batches(self._connection, [batch] if batch else [], busy_slots)
+        return batch
 
+    @in_read_transaction
     def is_name_stored(self, kind: str, name: str, queue: str) -> bool:
         """Return whether an object of this kind, such as "queue" or "tag", has a name with exactly this spelling."""
-        with self.read_transaction():
-            return is_name_stored(self._connection, kind, name, queue)
+        return is_name_stored(self._connection, kind, name, queue)
 
+    @in_read_transaction
     def list_batches(self, after: str = "", busy_slots: BusySlots = NO_BUSY_SLOTS) -> dict[str, Any]:
-        with self.read_transaction():
-            page = job_batches.list_batches(self._connection, after)
-            buffered_jobs.correct_batches(self._connection, page["batches"], busy_slots)
-            return page
+        page = job_batches.list_batches(self._connection, after)
+        buffered_jobs.correct_batches(self._connection, page["batches"], busy_slots)
+        return page
 
+    @in_read_transaction
     def get_bulk_progress(self, id: str) -> dict[str, Any] | None:
-        with self.read_transaction():
-            return job_batches.get_bulk_operation_progress(self._connection, id)
+        return job_batches.get_bulk_operation_progress(self._connection, id)
 
+    @in_read_transaction
     def stats(self, now_ms: int = 0, busy_slots: BusySlots = NO_BUSY_SLOTS) -> dict[str, Any]:
         """Return job counts by queue and by state, with each queue's rates, settings and oldest ready job's age.
 
@@ -310,38 +333,38 @@ class QueueReader:
         "rates" gives these per second over the last minute, for queues with recent activity. `now_ms` is the
         current cluster time, which advances even when no command is applied. Jobs in workers' buffers count as ready.
         """
-        with self.read_transaction():
-            index, applied_ms, _ = self._connection.execute(APPLIED_INDEX_AND_TIME_SQL).fetchone()
-            now_ms = max(now_ms, applied_ms)
-            queues: dict[str, dict[str, int]] = {}
-            states = dict.fromkeys(STATES, 0)
-            oldest = {}
-            rates: dict[str, dict[str, float]] = {}
-            last_minute = now_ms // MINUTE_MS - 1
-            for queue, counter, n, *recent in self._connection.execute(JOB_COUNTS_SQL):
-                queues.setdefault(queue, {})[counter] = n
-                if counter in states:
-                    states[counter] += n
-                elif recent[0] >= last_minute:
-                    rates.setdefault(queue, {})[counter] = round(JobRateCounter(*recent).per_second(now_ms), 3)
-                if counter == READY:
-                    (since_ms,) = self._connection.execute(OLDEST_READY_JOB_TIME_SQL, (queue,)).fetchone()
-                    oldest[queue] = max(0, now_ms - since_ms)
-            for queue, buffered in buffered_jobs.count_by("queue", self._connection, busy_slots).items():
-                buffered_jobs.show_as_ready(states, buffered)
-                buffered_jobs.show_as_ready(queues[queue], buffered)
-                queues[queue] = {counter: n for counter, n in queues[queue].items() if n}
-                oldest.setdefault(queue, 0)
-            return {
-                "queues": queues,
-                "states": states,
-                "oldest_ready_ms": oldest,
-                "rates": rates,
-                "settings": queue_reader.get_all_settings(self._connection),
-                "now_ms": now_ms,
-                "applied_index": index,
-            }
+        index, applied_ms, _ = self._connection.execute(APPLIED_INDEX_AND_TIME_SQL).fetchone()
+        now_ms = max(now_ms, applied_ms)
+        queues: dict[str, dict[str, int]] = {}
+        states = dict.fromkeys(STATES, 0)
+        oldest = {}
+        rates: dict[str, dict[str, float]] = {}
+        last_minute = now_ms // MINUTE_MS - 1
+        for queue, counter, n, *recent in self._connection.execute(JOB_COUNTS_SQL):
+            queues.setdefault(queue, {})[counter] = n
+            if counter in states:
+                states[counter] += n
+            elif recent[0] >= last_minute:
+                rates.setdefault(queue, {})[counter] = round(JobRateCounter(*recent).per_second(now_ms), 3)
+            if counter == READY:
+                (since_ms,) = self._connection.execute(OLDEST_READY_JOB_TIME_SQL, (queue,)).fetchone()
+                oldest[queue] = max(0, now_ms - since_ms)
+        for queue, buffered in buffered_jobs.count_by("queue", self._connection, busy_slots).items():
+            buffered_jobs.show_as_ready(states, buffered)
+            buffered_jobs.show_as_ready(queues[queue], buffered)
+            queues[queue] = {counter: n for counter, n in queues[queue].items() if n}
+            oldest.setdefault(queue, 0)
+        return {
+            "queues": queues,
+            "states": states,
+            "oldest_ready_ms": oldest,
+            "rates": rates,
+            "settings": queue_reader.get_all_settings(self._connection),
+            "now_ms": now_ms,
+            "applied_index": index,
+        }
 
+    @in_read_transaction
     def encode_claimed_jobs(self, tokens: Mapping[int, int | None], prefetched: Collection[int] = ()) -> str:
         """Return what a worker needs to run the jobs it claimed, as a JSON list in the order of `tokens`.
 
@@ -352,27 +375,13 @@ class QueueReader:
         A job that became due after its submission has at_ms, and one with a deadline has start_within_ms.
         The flags started and suspect are omitted if false. A suspect job has losses and postponed_ms.
         """
-        with self.read_transaction():
-            _, _, gap_ms = self._connection.execute(APPLIED_INDEX_AND_TIME_SQL).fetchone()
-            return encode_claimed_jobs(self._connection, tokens, prefetched, gap_ms, self._read_job_dependency_ids)
+        _, _, gap_ms = self._connection.execute(APPLIED_INDEX_AND_TIME_SQL).fetchone()
+        return encode_claimed_jobs(self._connection, tokens, prefetched, gap_ms, self._read_job_dependency_ids)
 
     def get_claimed_jobs(self, numbers: Sequence[int]) -> Sequence[dict[str, Any]]:
         """Return the result of `encode_claimed_jobs` as dictionaries, for whichever leases the jobs have."""
         jobs: Sequence[dict[str, Any]] = json.loads(self.encode_claimed_jobs(dict.fromkeys(numbers)))
         return jobs
-
-    @contextmanager
-    def read_transaction(self) -> Iterator[None]:
-        """Run the enclosed queries against one consistent snapshot while the state machine continues to write."""
-        with payload_checksums.undecodable_text_as_damage():
-            if self._connection.in_transaction:
-                yield
-                return
-            self._connection.execute("BEGIN")
-            try:
-                yield
-            finally:
-                self._connection.rollback()
 
 
 def is_name_stored(connection: sqlite3.Connection, kind: str, name: str, queue: str) -> bool:

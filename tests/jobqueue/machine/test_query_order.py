@@ -22,9 +22,6 @@ IMPLICIT_UNIQUE_KEYS = {"partitions": [{"open", "job"}]}
 QUERY_SORTED_BY_CALLER = "SELECT group_concat(id), min(is_plain) FROM (columns)"
 """A query in pruning.py. SQLite does not guarantee the order of the concatenated IDs, so deletion sorts them."""
 
-QUERY_WITHOUT_TABLE = "SELECT error_pattern(NULL)"
-"""A query in error_patterns.py, which only tests whether the function exists."""
-
 FRAGMENT_SUFFIX = " INDEXED BY"
 """The suffix of a query fragment in worker_task_matching.py. It is exempt because only the leader runs those
 queries."""
@@ -88,7 +85,7 @@ def test_every_multi_row_query_has_total_order(tables: sqlite3.Connection, where
     is_one_row = re.match(
         r"SELECT 1 |SELECT (?:min|max|count|total)\([^)]*\)(?:, (?:min|max|total)\(\w+\))* FROM", query
     )
-    if (is_one_row and groups is None) or query in (QUERY_WITHOUT_TABLE, QUERY_SORTED_BY_CALLER):
+    if (is_one_row and groups is None) or query == QUERY_SORTED_BY_CALLER:
         return
     fixed = set(re.findall(r"(\w+) = (?:\?|1\b)", query))
     ordered = re.search(r" ORDER BY (.*?)(?: LIMIT .*)?$", query)

@@ -7,13 +7,13 @@ of rows. It scans by batch, tag, partition, state and queue, or task if the filt
 
 import heapq
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from itertools import islice
 from typing import Any, Final, NamedTuple
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue import ids, payload_checksums
+from glassraft.jobqueue import error_patterns, ids, payload_checksums
 from glassraft.jobqueue.canonical_json import canonical
 from glassraft.jobqueue.commands.job_filters import (
     JOB_STATES_BY_BULK_OPERATION,
@@ -167,8 +167,7 @@ def _process_next_jobs(
     remaining = budget
     seen = text_scanned = 0
     searches_text = not TEXT_FILTERS.isdisjoint(job_filter)
-    conditions, values = build_conditions({name: value for name, value in job_filter.items() if name != "batch"})
-    match_query = f"SELECT 1 FROM jobs NOT INDEXED WHERE id = ?{conditions}"
+    matches = _make_job_matcher(store, arguments)
     # Read all IDs before changing any job, because a change moves rows within the scanned indexes.
     for job_id in list(islice(_scan_job_ids(store, job_filter, states, after_id, end_id, rows), rows)):
         if remaining <= 0 or text_scanned >= MAX_TEXT_SCANNED_AT_ONCE or is_dependency_change_budget_spent(store):
@@ -187,7 +186,7 @@ def _process_next_jobs(
         if searches_text:
             text_scanned += text_size * get_cost_per_character(job_filter)
             payload_checksums.read_arguments(store.read, job_id)  # Damage must not change which jobs match.
-        job = store.job(job_id) if store.read(match_query, (job_id, *values)).fetchone() else None
+        job = store.job(job_id) if matches(job_id) else None
         if job is not None:
             is_done = action(ids.format_job_id(job_id), job)["ok"]
             changed, rejected = changed + is_done, rejected + (not is_done)
@@ -196,6 +195,22 @@ def _process_next_jobs(
     return _BulkOperationProgress(
         end_id - 1 if is_finished else after_id, scanned + seen, changed, rejected
     ), is_finished
+
+
+def _make_job_matcher(store: Store, arguments: dict[str, Any]) -> Callable[[int], bool]:
+    """Return a function that tests a job against all of a bulk operation's filter except the batch."""
+    wanted = {name: value for name, value in arguments["filter"].items() if name != "batch"}
+    conditions, values = build_conditions(wanted)
+    query = f"SELECT CAST(error AS BLOB) FROM jobs NOT INDEXED WHERE id = ? {conditions}"
+    pattern = wanted.get("error_pattern")
+
+    def matches(job_id: int) -> bool:
+        row = store.read(query, (job_id, *values)).fetchone()
+        if row is None:
+            return False
+        return pattern is None or error_patterns.has_pattern(row[0], pattern)
+
+    return matches
 
 
 def _scan_job_ids(
