@@ -479,7 +479,10 @@ class TaskError(TypedDict):
     """The sampled errors of a task that differ only in values. Older nodes omit the optional keys."""
 
     pattern: NotRequired[str]
-    """The error with `*` for each value. As the `error_pattern` filter, it selects exactly this group's errors."""
+    """The error with `*` for each value, and a label such as `[v2]` that names the grouping rules.
+
+    Pass all of it as the `error_pattern` filter to select exactly this group's errors.
+    """
     text: str
     """Text that the errors share, for the `error` filter. Other errors may contain it too."""
     example: str

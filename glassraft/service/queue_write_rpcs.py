@@ -18,11 +18,13 @@ from glassraft.jobqueue.commands.job_filters import BULK_FILTERS_SINCE_V5
 from glassraft.jobqueue.commands.job_options import is_debounced
 from glassraft.jobqueue.commands.key_order import prepare_for_retries
 from glassraft.jobqueue.commands.queue_options import weighted_shuffle
+from glassraft.jobqueue.error_patterns.rule_sets import find_rules
 from glassraft.jobqueue.machine.state_machine_versions import (
     STATE_MACHINE_V3,
     STATE_MACHINE_V4,
     STATE_MACHINE_V5,
     STATE_MACHINE_V6,
+    STATE_MACHINE_V7,
 )
 from glassraft.jobqueue.validators import LOOSEST_COMMAND_SIZE_LIMITS, SizeLimits, TooLarge
 from glassraft.replica.loop_inputs import (
@@ -413,8 +415,20 @@ class QueueWriteRpcHandlers:
         if isinstance(selection, dict) and BULK_FILTERS_SINCE_V5.intersection(selection):
             self._require_state_machine_version(STATE_MACHINE_V5)
         if isinstance(selection, dict) and "error_pattern" in selection:
-            self._require_state_machine_version(STATE_MACHINE_V6)
+            self._require_support_for_pattern(selection["error_pattern"])
         return selection
+
+    def _require_support_for_pattern(self, pattern: Any) -> None:
+        """Raise a fault unless every node can apply an error pattern.
+
+        A follower or a new leader may not yet have applied the upgrade after which `TaskStats` made the pattern. It
+        raises `not_leader`, so that the client tries again.
+        """
+        term = self._backend.term_if_leader()
+        if term is None or self._backend.queue.machine.applied_term < term:
+            raise self._backend.make_rpc_error_for_unserved_request(RequestNotServed("not_leader"))
+        has_rules = isinstance(pattern, str) and find_rules(pattern) is not None
+        self._require_state_machine_version(STATE_MACHINE_V7 if has_rules else STATE_MACHINE_V6)
 
     def update_jobs(self, session: str, number: int, low: int, changes: str) -> DeferredResponse[dict[str, Any]]:
         """Change jobs that are waiting, scheduled or ready.

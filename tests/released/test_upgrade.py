@@ -12,6 +12,7 @@ from uuid import uuid4
 import pytest
 
 from glassraft import JobQueue
+from glassraft.api_types import TaskError
 from glassraft.cli import main
 from glassraft.config import Config
 from glassraft.events.reader import read_node
@@ -235,4 +236,48 @@ def test_outcomes_lose_only_their_progress_until_every_node_is_upgraded(
         cluster.restart(2)
         eventually(lambda: queue.get_cluster()["machine_version"] == LATEST_STATE_MACHINE_VERSION)
         assert complete_two_jobs() == [("succeeded", (1, "done"))] * 2
+        cluster.assert_converged_without_incident()
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("commit", ["23dd1dc7"])
+def test_error_pattern_selects_its_row_after_change_of_leader(
+    release: Path, tmp_path: Path, ports: PortAllocator
+) -> None:
+    def add_errors() -> list[TaskError]:
+        for error in ("https://a.org", "https://b.org", "locked", "locked\n[SQL: a]", "locked\n[SQL: b]"):
+            job = queue.submit("a", max_attempts=1)
+            queue.fail(job, queue.take("w")[0]["token"], error)
+        return queue.task_stats("a")["tasks"][0]["errors"]
+
+    def purge(rows: list[TaskError]) -> None:
+        for row in reversed(rows):
+            operation = queue.purge_where(error_pattern=row["pattern"])
+            operation.wait()
+            assert queue.get_bulk(operation.id)["changed"] == row["jobs"]
+
+    def upgrade(id: int) -> None:
+        cluster.supervisor.stop(id)
+        cluster.upgrade_at_next_start(id)
+        cluster.restart(id)
+
+    config = write_config(tmp_path / "cluster", ports.take(3))
+    with closing(MixedCluster(config, release)) as cluster, JobQueue(config.path) as queue:
+        cluster.start()
+        cluster.leader()
+        upgrade(1)
+        with closing(LeaderClient([*config.addresses().values()])) as client:
+            for id in (1, 2, 1):
+                rows = add_errors()
+                eventually(lambda id=id: cluster.leader().id == id or transfer_leadership(client, id) == id)
+                purge(rows)
+        rows = add_errors()
+        upgrade(2)
+        upgrade(3)
+        eventually(lambda: queue.get_cluster()["machine_version"] == LATEST_STATE_MACHINE_VERSION)
+        purge(rows)
+        rows = add_errors()
+        assert [row["jobs"] for row in rows] == [3, 1, 1]
+        cluster.supervisor.stop(cluster.leader().id)
+        purge(rows)
         cluster.assert_converged_without_incident()

@@ -9,7 +9,7 @@ import pytest
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V2, STATE_MACHINE_V5
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V2, STATE_MACHINE_V5, STATE_MACHINE_V6
 from glassraft.jobqueue.validators import TooLarge
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition
 from glassraft.replica.loop_inputs import DeadlineReached, MessageLost, MessageMetadata, RequestNotServed
@@ -95,12 +95,23 @@ def test_new_features_are_rejected_until_all_nodes_are_upgraded(
     single_node.call(method, SESSION, 1, 1, json.dumps(asked))
 
 
-def test_retry_by_error_pattern_is_rejected_while_nodes_would_ignore_it(
-    single_node: ServiceHarness, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(single_node.bench.queue.machine._store, "machine_version", STATE_MACHINE_V5)
+@pytest.mark.parametrize(("version", "pattern"), [(STATE_MACHINE_V5, "order *"), (STATE_MACHINE_V6, "order * [v2]")])
+def test_retry_by_error_pattern_is_rejected_while_nodes_would_ignore_it(version: int, pattern: str) -> None:
+    leader = ServiceHarness(1)
+    leader.bench.become_leader()
+    leader.bench.queue.machine._store.machine_version = version
     with raises_fault("not_yet"):
-        single_node.call("Retry", SESSION, 1, 1, '{"error_pattern": "order *"}')
+        leader.call("Retry", SESSION, 1, 1, json.dumps({"error_pattern": pattern}))
+
+
+def test_node_that_may_lag_behind_upgrade_lets_client_resend_error_pattern(
+    follower: ServiceHarness, isolated_leader: ServiceHarness
+) -> None:
+    isolated_leader.bench.queue.machine._store.term = 0  # as before it applied its no-op entry
+    for node in (follower, isolated_leader):
+        node.bench.queue.machine._store.machine_version = STATE_MACHINE_V6
+        with raises_fault("not_leader"):
+            node.call("Retry", SESSION, 1, 1, '{"error_pattern": "order * [v2]"}')
 
 
 def test_complete_releases_dependent_job_and_submits_follow_up(single_node: ServiceHarness) -> None:

@@ -50,6 +50,18 @@ def test_retry_of_error_spares_jobs_with_other_errors(queue: JobQueue) -> None:
     assert "OSError: (hidden) 3 0 0" in Visitor(queue, hide_arguments=True).open("/task?name=charge")
 
 
+def test_hosts_have_their_own_rows_unless_arguments_are_hidden(queue: JobQueue) -> None:
+    for host in ("bank", "bank", "mail"):
+        add_dead_job(queue, "charge", error=f"HTTPError: down: https://{host}.example/ada")
+    visitor = Visitor(queue)
+    for page in (visitor.open("/task?name=charge"), visitor.follow("Retry these 2…")):
+        assert "https://bank.example/*" in page
+        assert "[v2]" not in page
+    restricted = Visitor(queue, hide_arguments=True)
+    assert "HTTPError: (hidden) 3 0 0" in restricted.open("/task?name=charge")
+    assert "bank" not in restricted.html
+
+
 def test_retry_button_admits_dead_jobs_outside_sample(queue: JobQueue, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(task_errors, "MAX_JOBS_PER_STATE", 2)
     for _ in range(3):

@@ -29,6 +29,7 @@ from glassraft.jobqueue.commands.job_options import (
 )
 from glassraft.jobqueue.commands.queue_options import MAX_QUEUES_PER_CLAIM, check_settings
 from glassraft.jobqueue.commands.records import Claim, Completion, Failure, Outcome, ProgressReport, Release, Renewal
+from glassraft.jobqueue.error_patterns.rule_sets import find_rules
 from glassraft.jobqueue.validators import (
     DEFAULT_COMMAND_SIZE_LIMITS,
     MAX_DURATION_MS,
@@ -295,7 +296,10 @@ def check_purge_jobs_command(jobs: Any) -> str:
 def _check_job_selection(op: str, jobs: Any) -> dict[str, Any]:
     """Return the arguments that select a command's jobs, either by ID or by filter."""
     if isinstance(jobs, Mapping):
-        return {"filter": check_filter(op, jobs)}
+        wanted = check_filter(op, jobs)
+        if rules := find_rules(wanted.get("error_pattern", "")):
+            return {"filter": wanted, "pattern_rules": rules.to_json()}
+        return {"filter": wanted}
     _check_jobs_per_command(jobs)
     return {"jobs": [ids.format_job_id(ids.parse_job_id(job)) for job in jobs]}
 

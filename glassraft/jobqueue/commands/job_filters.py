@@ -98,7 +98,7 @@ def get_cost_per_character(wanted: Mapping[str, Any]) -> int:
 def build_conditions(wanted: Mapping[str, Any]) -> tuple[str, list[Any]]:
     """Return " AND ..." conditions on a row of `jobs`, and their parameters. `batch` must be the batch's number.
 
-    For `error_pattern`, they only require an error. The caller must test it with `error_patterns.has_pattern`.
+    For `error_pattern`, they only require an error. The caller must test it with `has_pattern`.
     """
     names = [name for name in _CONDITIONS_SQL if name in wanted]
     conditions = "".join(f" AND {_CONDITIONS_SQL[name]}" for name in names)

@@ -57,8 +57,14 @@ STATE_MACHINE_V6: Final = 6
 """State machine version 6, which differs from version 5 as follows:
 
 - A Complete, Fail or Release can carry the last progress reports of its attempts.
-- A filter can select by the pattern of the error (jobqueue/error_patterns.py).
+- A filter can select by the pattern of the error (jobqueue/error_patterns/version_6.py).
 """
 
-LATEST_STATE_MACHINE_VERSION: Final = STATE_MACHINE_V6
+STATE_MACHINE_V7: Final = 7
+"""State machine version 7, which differs from version 6 as follows:
+
+- A Cancel, Retry or Purge can carry the rules of its error pattern (jobqueue/error_patterns/matching.py).
+"""
+
+LATEST_STATE_MACHINE_VERSION: Final = STATE_MACHINE_V7
 """The highest state machine version that this release supports. A leader uses only what all members support."""

@@ -13,8 +13,9 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
-from glassraft.jobqueue import error_patterns
 from glassraft.jobqueue.commands.job_filters import TEXT_FILTERS, build_conditions, get_cost_per_character
+from glassraft.jobqueue.error_patterns.matching import has_pattern
+from glassraft.jobqueue.error_patterns.rule_sets import find_rules
 from glassraft.jobqueue.states import STATES
 
 MAX_TEXT_SEARCHED_AT_ONCE: Final = 4 * 1024 * 1024
@@ -98,6 +99,7 @@ class JobSearch:
         self, job_filter: JobFilter, pattern: str, ids: range
     ) -> tuple[Iterator[tuple[int, str]], int | None]:
         """Return the ID and state of each match in one step of a search, newest first, and the step's reach."""
+        rules = find_rules(pattern)
         index, reach = self._plan_step(job_filter, ids)
         conditions, values = build_conditions(job_filter.to_dict())
         query = (
@@ -109,7 +111,7 @@ class JobSearch:
             for scan in index.scans
         ]
         rows = heapq.merge(*scans, reverse=True)
-        matches = ((number, state) for number, state, error in rows if error_patterns.has_pattern(error, pattern))
+        matches = ((number, state) for number, state, error in rows if has_pattern(error, pattern, rules))
         return matches, reach
 
     def count(self, job_filter: JobFilter, ids: range) -> tuple[dict[str, int], int | None]:

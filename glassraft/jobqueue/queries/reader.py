@@ -206,6 +206,7 @@ class QueueReader:
     @in_read_transaction
     def list_jobs(
         self,
+        /,
         state: str | None = None,
         queue: str | None = None,
         task: str | None = None,

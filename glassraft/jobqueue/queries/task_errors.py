@@ -9,8 +9,10 @@ from typing import Any, Final, NamedTuple
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands.job_filters import MAX_SEARCH_TEXT_LENGTH
-from glassraft.jobqueue.error_patterns import PLACEHOLDER, to_pattern
+from glassraft.jobqueue.error_patterns.matching import RuleSet, to_pattern
+from glassraft.jobqueue.error_patterns.rule_sets import RULE_SETS, remove_label
 from glassraft.jobqueue.job_row_lookup import statements_for_jobs
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V7
 from glassraft.jobqueue.states import DEAD, READY, RUNNING, SCHEDULED, SUCCEEDED
 from glassraft.jobqueue.wording import FAILED_ATTEMPT_EVENTS
 
@@ -45,12 +47,19 @@ def sample_errors(connection: sqlite3.Connection, find_jobs: Callable[[str], Seq
     for state in (DEAD, SCHEDULED, READY, RUNNING):
         failures += read(_LATEST_ERRORS_SQL, state, MAX_JOBS_PER_STATE)
     failures += read(_FAILED_ATTEMPTS_SQL, SUCCEEDED, MAX_RECOVERED_ATTEMPTS)
+    rules = _choose_rules(connection)
     groups: dict[str, list[_Failure]] = {}
     for failure in failures:
-        if pattern := to_pattern(failure.error):
+        if pattern := to_pattern(failure.error, rules):
             groups.setdefault(pattern, []).append(failure)
     largest = sorted(groups, key=lambda pattern: -len(groups[pattern]))[:MAX_ERRORS]
     return [_summarise(pattern, groups[pattern], groups.keys() - {pattern}) for pattern in largest]
+
+
+def _choose_rules(connection: sqlite3.Connection) -> RuleSet | None:
+    """Return the newest rules, or those of version 6 while a node that knows no others could become the leader."""
+    (version,) = connection.execute("SELECT machine_version FROM applied WHERE one = 1").fetchone()
+    return RULE_SETS[-1] if version >= STATE_MACHINE_V7 else None
 
 
 def _summarise(pattern: str, group: Sequence[_Failure], other_patterns: Collection[str]) -> dict[str, Any]:
@@ -58,7 +67,7 @@ def _summarise(pattern: str, group: Sequence[_Failure], other_patterns: Collecti
     lines = [re.split(r"[\0\r\n]", failure.error.strip()[:MAX_SEARCH_TEXT_LENGTH])[0] for failure in group]
     summary = {
         "pattern": pattern,
-        "text": _choose_search_text(pattern, lines, other_patterns),
+        "text": _choose_search_text(remove_label(pattern), lines, other_patterns),
         "example": lines[0],
         "jobs": len(group) - states[SUCCEEDED],
         "dead": states[DEAD],
@@ -73,6 +82,6 @@ def _choose_search_text(pattern: str, lines: Sequence[str], other_patterns: Coll
     """Return the words with which all lines start, or another shared part if fewer of the other groups contain it."""
     columns = zip(*(line.split(" ") for line in lines), strict=False)
     start = " ".join(column[0] for column in takewhile(lambda column: len(set(column)) == 1, columns))
-    parts = [start, *(part.strip() for part in pattern.split(PLACEHOLDER))]
+    parts = [start, *(part.strip() for part in pattern.split("*"))]
     shared = [part for part in parts if part and all(part in line for line in lines)]
     return min(shared, key=lambda part: sum(part in other for other in other_patterns), default=lines[0] or pattern)

@@ -631,7 +631,8 @@ NEVER_OVERRIDDEN_CONSTANTS: Final[Mapping[str, str]] = {
     "limits of text searches and of statistics by task, which no simulated client requests": """
         jobqueue.commands.job_filters jobqueue.machine.jobs.bulk_operations.MAX_TEXT_SCANNED_AT_ONCE
         jobqueue.machine.jobs.task_counts jobqueue.machine.jobs.task_metrics jobqueue.queries.job_search
-        jobqueue.queries.tasks jobqueue.queries.task_errors jobqueue.error_patterns""",
+        jobqueue.queries.tasks jobqueue.queries.task_errors
+        jobqueue.error_patterns.matching jobqueue.error_patterns.version_6""",
     "with a smaller value, scans for two kinds of workers in two queues make no progress": """
         jobqueue.machine.dispatch.worker_task_matching.MAX_CACHED_READY_JOB_CURSORS""",
     "a run is too short for the numbers of sessions, finished jobs or days that cluster settings allow": """

@@ -10,6 +10,7 @@ from werkzeug.exceptions import BadRequest, Conflict, HTTPException, NotFound
 from werkzeug.wrappers import Response
 
 from glassraft.jobqueue import figures, states
+from glassraft.jobqueue.error_patterns.rule_sets import remove_label
 from glassraft.jobqueue.validators import WORKER_UNRESPONSIVE_AFTER_MS
 from glassraft.jobqueue.wording import (
     describe_skipped_runs,
@@ -57,6 +58,7 @@ def _configure_templates(setup: BlueprintSetupState) -> None:
         sentence=formatting.format_sentence,
         count_of=format_count,
         skipped_runs=describe_skipped_runs,
+        pattern=remove_label,
         reword=reword_stored_message,
         attempts=format_attempts_used,
         argument_preview=format_argument_preview,

@@ -9,7 +9,8 @@ import pytest
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.commands.job_filters import JOB_STATES_BY_BULK_OPERATION
-from glassraft.jobqueue.error_patterns import to_pattern
+from glassraft.jobqueue.error_patterns.matching import to_pattern
+from glassraft.jobqueue.error_patterns.rule_sets import RULE_SETS
 from glassraft.jobqueue.machine.jobs import bulk_operations, task_counts, task_metrics
 from glassraft.jobqueue.queries import job_search, reader
 from glassraft.service import metrics
@@ -56,7 +57,7 @@ def test_list_count_and_bulk_operation_select_same_jobs(
     batch = add_random_jobs(queue, rng)
     choices: dict[str, Any] = dict.fromkeys(("task", "queue", "partition", "tag", "worker"), "ab")
     choices |= {"state": states, "batch": ["night", batch], "arguments": TEXTS, "error": TEXTS}
-    choices["error_pattern"] = [to_pattern(text) for text in TEXTS]
+    choices["error_pattern"] = [to_pattern(text, rules) for text in TEXTS for rules in (None, *RULE_SETS)]
     choices |= dict.fromkeys(("since_ms", "before_ms"), range(START_MS, START_MS + 500, 10))
     names = [list(choices)[seed % len(choices)], *rng.sample(list(choices), seed // len(choices))]
     wanted = {name: rng.choice(choices[name]) for name in names}

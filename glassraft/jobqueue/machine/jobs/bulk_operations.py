@@ -13,7 +13,7 @@ from itertools import islice
 from typing import Any, Final, NamedTuple
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue import error_patterns, ids, payload_checksums
+from glassraft.jobqueue import ids, payload_checksums
 from glassraft.jobqueue.canonical_json import canonical
 from glassraft.jobqueue.commands.job_filters import (
     JOB_STATES_BY_BULK_OPERATION,
@@ -21,6 +21,7 @@ from glassraft.jobqueue.commands.job_filters import (
     build_conditions,
     get_cost_per_character,
 )
+from glassraft.jobqueue.error_patterns.matching import RuleSet, has_pattern
 from glassraft.jobqueue.machine.jobs import admin_commands
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V5
 from glassraft.jobqueue.machine.store import Rejection, Store
@@ -203,12 +204,13 @@ def _make_job_matcher(store: Store, arguments: dict[str, Any]) -> Callable[[int]
     conditions, values = build_conditions(wanted)
     query = f"SELECT CAST(error AS BLOB) FROM jobs NOT INDEXED WHERE id = ? {conditions}"
     pattern = wanted.get("error_pattern")
+    rules = RuleSet.from_json(arguments["pattern_rules"]) if "pattern_rules" in arguments else None
 
     def matches(job_id: int) -> bool:
         row = store.read(query, (job_id, *values)).fetchone()
         if row is None:
             return False
-        return pattern is None or error_patterns.has_pattern(row[0], pattern)
+        return pattern is None or has_pattern(row[0], pattern, rules)
 
     return matches
 

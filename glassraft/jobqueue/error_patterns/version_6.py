@@ -1,15 +1,7 @@
-"""The pattern of an error message: the message with `*` in place of each value, such as a number or an ID.
-
-Errors with the same pattern are counted and retried together. Text that might name a cause, such as a quoted word or
-a status code, is therefore kept: an extra group does less harm than retrying the wrong jobs.
-
-The state machine selects jobs by pattern, so a change to the rules needs a new state machine version. They use only
-ASCII character classes, which are the same in every version of Python.
-"""
+"""The patterns of state machine version 6, which have no label. Stored commands use them, so they must never change."""
 
 import re
 import zlib
-from functools import lru_cache
 from typing import Final
 
 PLACEHOLDER: Final = "*"
@@ -32,7 +24,6 @@ _LIST_OF_VALUES: Final = re.compile(r"""\*(?:[ ,:'"]*\*)+""")
 _KEPT_AT_EACH_END: Final = 90
 
 
-@lru_cache(maxsize=1_024)  # An open dashboard requests the same sample every two seconds.
 def to_pattern(error: str) -> str:
     """Return an error's pattern on one line. A checksum replaces the middle of a long one, so that it fits a filter."""
     line = _SPACE.sub(" ", error).strip(" ")
@@ -44,11 +35,3 @@ def to_pattern(error: str) -> str:
 def _replace_value(token: re.Match[str]) -> str:
     is_value = token["url_query"] or (token["word"] and _SIGN_OF_VALUE.search(token["word"]))
     return PLACEHOLDER if is_value else token[0]
-
-
-def has_pattern(error: bytes, pattern: str) -> bool:
-    """Return whether a stored error has a pattern.
-
-    This is not an SQL function, because the sqlite3 module would turn Ctrl-C inside it into an `OperationalError`.
-    """
-    return to_pattern(error.decode(errors="replace")) == pattern
