@@ -93,7 +93,9 @@ class JobSearch:
             self._connection.execute(query, (*scan, reach or ids.start, ids.stop, *values, limit))
             for scan in index.scans
         ]
-        return [number for (number,) in islice(heapq.merge(*scans, reverse=True), limit)], reach
+        # Given a cursor, an interrupted `merge` would close it later, which fails once the connection is closed.
+        numbers = [(number for (number,) in scan) for scan in scans]
+        return list(islice(heapq.merge(*numbers, reverse=True), limit)), reach
 
     def _search_by_pattern(
         self, job_filter: JobFilter, pattern: str, ids: range
