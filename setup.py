@@ -3,6 +3,7 @@
 All other packaging settings are in pyproject.toml.
 """
 
+import shutil
 from pathlib import Path
 
 from setuptools import setup
@@ -21,12 +22,19 @@ class BuildWithScripts(build_py):
     """A `build_py` command that also copies the scripts and lessons into glassraft/programs."""
 
     def run(self) -> None:
+        self._remove_previous_build()
         super().run()
         documents = (LESSON_PLAN_PATH, GLOSSARY_PATH, HANDOUT_PATH)
         for name in (*SCRIPTS, *documents, *map(str, Path("lessons").glob("**/*.txt"))):
             target = Path(self.build_lib, "glassraft", "programs", name)
             self.mkpath(str(target.parent))
             self.copy_file(name, str(target))
+
+    def _remove_previous_build(self) -> None:
+        """Delete the package's copy in build/, from which setuptools would install files that no longer exist."""
+        previous = Path(self.build_lib, "glassraft")
+        if previous.exists() and not previous.samefile("glassraft"):
+            shutil.rmtree(previous)
 
 
 setup(cmdclass={"build_py": BuildWithScripts})

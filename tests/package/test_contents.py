@@ -1,5 +1,6 @@
 """Tests that the wheel and the source distribution contain everything that the extras need."""
 
+import shutil
 import sys
 import tarfile
 import zipfile
@@ -42,3 +43,24 @@ def test_source_distribution_contains_what_the_wheel_is_built_from(wheel: Path, 
         names = {name.partition("/")[2] for name in archive.getnames()}
     extras = {f"requirements/{path.name}" for path in (ROOT / "requirements").iterdir()}
     assert {*package_files(), *extras, *ALL_REQUIREMENTS} - names == set()
+
+
+def test_rebuild_in_the_same_checkout_omits_deleted_files(wheel: Path, tmp_path: Path) -> None:
+    pytest.importorskip("setuptools", minversion="77")
+    checkout = shutil.copytree(wheel.parent / "source", tmp_path / "checkout")
+    (checkout / "glassraft/util/plurals.py").unlink()
+    (checkout / "lessons/contents.txt").unlink()
+    script = f"from setuptools import build_meta; build_meta.build_wheel({str(tmp_path)!r})"
+    process = run(sys.executable, "-c", script, directory=checkout)
+    assert process.returncode == 0, process.stderr
+    with zipfile.ZipFile(wheel) as old, zipfile.ZipFile(tmp_path / wheel.name) as new:
+        omitted = set(old.namelist()) - set(new.namelist())
+    assert omitted == {"glassraft/util/plurals.py", "glassraft/programs/lessons/contents.txt"}
+
+
+def test_build_into_the_checkout_keeps_the_source(wheel: Path, tmp_path: Path) -> None:
+    pytest.importorskip("setuptools", minversion="77")
+    checkout = shutil.copytree(wheel.parent / "source", tmp_path / "checkout")
+    process = run(sys.executable, "setup.py", "build_py", "--build-lib", ".", directory=checkout)
+    assert process.returncode == 0, process.stderr
+    assert (checkout / "glassraft/__init__.py").exists()
