@@ -36,10 +36,12 @@ _KEEPALIVE_OPTIONS = {
 """
 
 IS_WINDOWS = os.name == "nt"
-_MSG_DONTWAIT_FLAG = getattr(socket, "MSG_DONTWAIT", 0)
 
-_NONBLOCKING_CHUNK_BYTES = 4 * 1024
-"""Bytes that a writable socket accepts without blocking."""
+_MSG_DONTWAIT_FLAG = 0 if sys.platform == "darwin" else getattr(socket, "MSG_DONTWAIT", 0)
+"""The flag that keeps one send from blocking, or 0. Windows lacks it, and macOS ignores it if the buffer is full."""
+
+_NONBLOCKING_CHUNK_BYTES = 4 * 1024 if IS_WINDOWS else 2_000
+"""Bytes that a writable socket accepts without blocking. macOS guarantees 2,048, of which TLS needs a few."""
 
 _MIN_SEND_BUFFER_BYTES = 16 * 1024
 """Bytes that fit into the send buffer of any new connection."""
@@ -175,6 +177,14 @@ def is_readable(sock: socket.socket, within_s: float = 0.0) -> bool:
     return bool(select.select([sock], [], [], within_s)[0])
 
 
+def _is_writable(sock: socket.socket) -> bool:
+    if hasattr(select, "poll"):
+        poll = select.poll()
+        poll.register(sock, select.POLLOUT)
+        return bool(poll.poll(0))
+    return bool(select.select([], [sock], [], 0)[1])
+
+
 def is_closed_by_peer(sock: socket.socket) -> bool:
     """Return True if the other side has closed the connection. Only Linux detects this while data is unread."""
     try:
@@ -212,8 +222,8 @@ def send_nonblocking(sock: socket.socket, message: bytes) -> int:
             _grow_send_buffer(sock)
         if _MSG_DONTWAIT_FLAG:
             return sock.send(message, _MSG_DONTWAIT_FLAG)
-        # On Windows, `send` blocks until the whole message is buffered, so send only chunks that are sure to fit.
-        while sent < len(message) and select.select([], [sock], [], 0)[1]:
+        # Otherwise `send` blocks until the whole message is buffered, so send only chunks that are sure to fit.
+        while sent < len(message) and _is_writable(sock):
             sent += sock.send(message[sent : sent + _NONBLOCKING_CHUNK_BYTES])
     except (OSError, ValueError):
         pass
