@@ -14,7 +14,7 @@ from glassraft.errors import GlassraftError, StorageError
 from glassraft.replica.disk_damage import CommittedEntriesLost
 from glassraft.rpc.sockets import AddressInUse, AddressNotAvailable
 from glassraft.storage.node_identity import DiskFailed, FileInUse
-from glassraft.util.stop_with_parent import hangup_signals_to_handle, stop_with_parent
+from glassraft.util.stop_with_parent import hangup_signals_to_handle, ignore_hangup_without_terminal, stop_with_parent
 
 EXIT_REJECTED = 2
 EXIT_ADDRESS_UNAVAILABLE = 3
@@ -64,7 +64,10 @@ def shut_down_with_parent(shutdown: ShutdownRequest) -> None:
 
 
 def install_signal_handlers(shutdown: ShutdownRequest) -> None:
-    """Shut down on SIGTERM, SIGINT or SIGHUP. A second signal exits at once, except SIGHUP, which terminals repeat."""
+    """Shut down on SIGTERM, SIGINT or a closed terminal.
+
+    A second signal exits at once, except SIGHUP, which terminals repeat.
+    """
 
     def on_signal(number: int, frame: object) -> None:
         if shutdown.requested.is_set() and number in (signal.SIGTERM, signal.SIGINT):
@@ -73,6 +76,7 @@ def install_signal_handlers(shutdown: ShutdownRequest) -> None:
         reason = f"stopped by {signal.Signals(number).name}"
         threading.Thread(target=shutdown.request_shutdown, args=(0, reason), name="signal", daemon=True).start()
 
+    ignore_hangup_without_terminal()
     for number in (signal.SIGTERM, signal.SIGINT, *hangup_signals_to_handle()):
         signal.signal(number, on_signal)
 

@@ -12,6 +12,24 @@ from functools import cache
 from glassraft.util.console import ensure_standard_streams, redirect_to_devnull
 
 
+def ignore_hangup_without_terminal() -> None:
+    """Ignore SIGHUP, as nohup does, if this process has no controlling terminal. Call this at startup.
+
+    To a service, the signal is a request to reload, as from logrotate. systemd would not restart one that exited.
+    """
+    if threading.current_thread() is threading.main_thread() and not _has_controlling_terminal():
+        for number in hangup_signals_to_handle():
+            signal.signal(number, signal.SIG_IGN)
+
+
+def _has_controlling_terminal() -> bool:
+    try:
+        os.close(os.open("/dev/tty", os.O_RDONLY))
+    except OSError:
+        return False
+    return True
+
+
 def hangup_signals_to_handle() -> Sequence[signal.Signals]:
     """Return `(SIGHUP,)` if that signal needs a handler, and otherwise `()`.
 
@@ -68,13 +86,15 @@ def discard_output_on_broken_pipe() -> None:
     poll, outputs = select.poll(), {}
     for output in (sys.stdout, sys.stderr):
         with suppress(OSError, ValueError, AttributeError):
-            poll.register(output.fileno(), 0)
+            poll.register(output.fileno(), select.POLLHUP)  # macOS reports it only on request
             outputs[output.fileno()] = output
 
     def wait() -> None:
         while outputs:
-            for number, _ in poll.poll():
+            for number, events in poll.poll():
                 poll.unregister(number)
-                redirect_to_devnull(outputs.pop(number))
+                output = outputs.pop(number)
+                if events != select.POLLNVAL:  # macOS reports this for a working device, such as /dev/tty
+                    redirect_to_devnull(output)
 
     threading.Thread(target=wait, name="unread", daemon=True).start()

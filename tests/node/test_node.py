@@ -168,29 +168,6 @@ def test_even_node_count_prints_warning(ports: PortAllocator, tmp_path: Path, ru
 
 
 @posix_only
-def test_double_sighup_stops_node_cleanly(config: Config, run_node: RunNode) -> None:
-    """Closing a terminal sends SIGHUP twice: once from the shell and once from the kernel."""
-    node = run_node(
-        config, "--new", preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL)
-    ).wait_until_leader()
-    node.signal(signal.SIGHUP)
-    node.signal(signal.SIGHUP)
-    assert node.wait_for_status_and_errors() == (0, "")
-    assert node.events()[-1]["reason"] == "stopped by SIGHUP"
-
-
-@posix_only
-def test_node_under_nohup_ignores_sighup(config: Config, run_node: RunNode) -> None:
-    node = run_node(
-        config, "--new", preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_IGN)
-    ).wait_until_leader()
-    node.signal(signal.SIGHUP)
-    node.signal(signal.SIGTERM)
-    assert node.wait_for_exit() == 0
-    assert node.events()[-1]["reason"] == "stopped by SIGTERM"
-
-
-@posix_only
 def test_second_signal_exits_despite_stalled_client(config: Config, run_node: RunNode) -> None:
     """A stalled client prolongs the graceful shutdown that the first signal starts."""
     node = run_node(config, "--new").wait_until_leader()

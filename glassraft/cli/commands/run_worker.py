@@ -21,6 +21,7 @@ from glassraft.jobqueue.validators import normalise_name
 from glassraft.tasks.registry import TASKS
 from glassraft.util import dask_cluster
 from glassraft.util.plurals import format_count
+from glassraft.util.stop_with_parent import ignore_hangup_without_terminal
 from glassraft.worker import SHUTDOWN_GRACE_PERIOD_S, Worker, stop_with_parent
 from glassraft.worker.orphans import fork_init_if_pid_1
 from glassraft.worker.worker import PROCESS_EXECUTOR, THREAD_EXECUTOR
@@ -166,6 +167,7 @@ def _supervise_if_needed(options: argparse.Namespace) -> bool:
 
     If this process has PID 1, it first leaves that PID to an init process.
     """
+    ignore_hangup_without_terminal()  # first, so that every process of the worker inherits it
     fork_init_if_pid_1()
     if not options.reload or is_reloaded_worker():
         return False
