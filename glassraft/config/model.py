@@ -3,7 +3,6 @@
 Everything that is known before a node starts belongs here. reader.py parses and validates the JSON.
 """
 
-import ipaddress
 import json
 import re
 import tempfile
@@ -49,10 +48,7 @@ class NodeAddress:
     @property
     def is_loopback(self) -> bool:
         """Whether the host is a loopback address or "localhost"."""
-        try:
-            return ipaddress.ip_address(self.host).is_loopback
-        except ValueError:
-            return self.host == "localhost"
+        return host_port.is_loopback(self.host)
 
     def __str__(self) -> str:
         return host_port.format_address(self.host, self.port)

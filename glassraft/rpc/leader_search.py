@@ -14,7 +14,7 @@ from typing import Any
 from glassraft.errors import GlassraftError, NoCluster, NoQuorum, OutcomeUnknown
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.util import host_port
-from glassraft.util.suggested_commands import format_command
+from glassraft.util.suggested_commands import advise_on_stopped_cluster
 
 Address = tuple[str, int]
 
@@ -234,7 +234,8 @@ class LeaderSearch:
             if self._connection_errors:
                 message += f" ({list(self._connection_errors.values())[-1]})"
             else:
-                message += f": is the cluster running? Start it with {format_command('cluster run')}"
+                advice = advise_on_stopped_cluster(host for host, _ in nodes)
+                message += f": is the cluster running? {advice}"
         elif reachable_voters < needed:
             message = f"no quorum: {summary}, {needed} needed"
         elif self._busy_message:

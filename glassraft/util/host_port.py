@@ -25,3 +25,11 @@ def normalise_address(text: str) -> str:
         return format_address(str(ipaddress.ip_address(host)), port)
     except ValueError:
         return format_address(host.lower().removesuffix("."), port)
+
+
+def is_loopback(host: str) -> bool:
+    """Return True if `host` is "localhost" or a loopback address. Other names are not resolved."""
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"

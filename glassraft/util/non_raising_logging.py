@@ -75,11 +75,17 @@ class RateLimitedWarning:
 
 def add_systemd_priority_prefix(text: str, level: int, output: TextIO) -> str:
     """Prefix each line with its syslog priority if `output` is the systemd journal."""
+    if not is_systemd_journal(output):
+        return text
+    return "\n".join(f"<{level}>{line}" for line in text.splitlines())
+
+
+def is_systemd_journal(output: TextIO) -> bool:
     journal = os.environ.get("JOURNAL_STREAM")
     if not journal:
-        return text
-    with suppress(OSError, ValueError, AttributeError):  # the stream may be None or in memory
+        return False
+    try:
         stat = os.fstat(output.fileno())
-        if journal == f"{stat.st_dev}:{stat.st_ino}":
-            return "\n".join(f"<{level}>{line}" for line in text.splitlines())
-    return text
+    except (OSError, ValueError, AttributeError):  # the stream may be None or in memory
+        return False
+    return journal == f"{stat.st_dev}:{stat.st_ino}"

@@ -5,12 +5,14 @@ command therefore builds it with `format_command`.
 """
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Final
 
 from glassraft.util.console import quote_command
 from glassraft.util.entry_script_paths import IS_INSTALLED_PACKAGE
+from glassraft.util.host_port import is_loopback
+from glassraft.util.non_raising_logging import is_systemd_journal
 
 PROGRAM_NAME: Final = "glassraft"
 MODULE_COMMAND: Final = "python -m glassraft"
@@ -43,6 +45,16 @@ def format_command(subcommand: str, *arguments: object) -> str:
     if _uses_installed_command():
         return quote_command(PROGRAM_NAME, *words)
     return quote_command("python", *_translate_to_script(words))
+
+
+def advise_on_stopped_cluster(hosts: Iterable[str]) -> str:
+    """Return the remedy for a cluster whose nodes all refuse connections.
+
+    `cluster run` cannot start nodes on other hosts, and on a server it would take the ports of the nodes' services.
+    """
+    if is_systemd_journal(sys.stderr) or not all(map(is_loopback, hosts)):
+        return "Check the nodes' services and addresses"
+    return f"Start it with {format_command('cluster run')}"
 
 
 def format_install_command(extra: str) -> str:

@@ -1,6 +1,7 @@
 """Tests that messages suggest commands in the form that their reader can run."""
 
 import ast
+import os
 import re
 import sys
 from collections.abc import Iterator
@@ -72,3 +73,21 @@ def test_no_message_suggests_a_script_that_an_installed_server_lacks() -> None:
         if SCRIPT_COMMAND.search(text)
     ]
     assert found == [], "build these commands with format_command"
+
+
+@pytest.mark.parametrize(
+    ("hosts", "is_service", "advice"),
+    [
+        (["127.0.0.1", "localhost", "::1"], False, "Start it with python cluster.py"),
+        (["127.0.0.1"], True, "Check the nodes' services and addresses"),
+        (["127.0.0.1", "n2"], False, "Check the nodes' services and addresses"),
+        (["192.0.2.1"], False, "Check the nodes' services and addresses"),
+    ],
+)
+def test_local_cluster_is_not_suggested_in_a_deployment(
+    monkeypatch: pytest.MonkeyPatch, hosts: list[str], is_service: bool, advice: str
+) -> None:
+    """A desktop's terminal can inherit `JOURNAL_STREAM`, so the variable alone does not identify a service."""
+    stat = os.fstat(sys.stderr.fileno())
+    monkeypatch.setenv("JOURNAL_STREAM", f"{stat.st_dev}:{stat.st_ino}" if is_service else "1:2")
+    assert suggested_commands.advise_on_stopped_cluster(hosts) == advice

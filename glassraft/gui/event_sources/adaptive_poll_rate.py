@@ -14,11 +14,10 @@ import os
 import threading
 import time
 from collections.abc import Collection
-from contextlib import suppress
-from ipaddress import ip_address
 from typing import Final
 
 from glassraft.gui.event_sources.base import wall_clock
+from glassraft.util.host_port import is_loopback
 
 LOW_RATE_REDRAW_INTERVAL_S: Final = 2.0
 
@@ -41,13 +40,6 @@ def has_too_few_cpus(hosts: Collection[str]) -> bool:
     """Return whether all nodes run on this host, with less than one CPU each for them, a client and the GUI."""
     processors = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     return all(map(is_loopback, hosts)) and processors < len(hosts) + 2
-
-
-def is_loopback(host: str) -> bool:
-    """Return whether `host` is "localhost" or a loopback address. Other names are not resolved."""
-    with suppress(ValueError):
-        return ip_address(host).is_loopback
-    return host == "localhost"
 
 
 class PollPolicy:

@@ -24,7 +24,6 @@ from glassraft.gui.event_sources.adaptive_poll_rate import (
     LOW_RATE_REDRAW_INTERVAL_S,
     PollPolicy,
     has_too_few_cpus,
-    is_loopback,
 )
 from glassraft.gui.event_sources.base import (
     ConnectionState,
@@ -142,7 +141,7 @@ class LiveClusterEventSource:
         """Start polling each new cluster member. Only one thread calls this, so no lock is needed."""
         for member in members:
             if member.id not in self._pollers:
-                self.poll_policy.allow_low_rate &= is_loopback(member.host)
+                self.poll_policy.allow_low_rate &= host_port.is_loopback(member.host)
                 poller = self._make_node_poller(member)
                 self._pollers = {**self._pollers, member.id: poller}
                 self._overview_poller.pollers = self._pollers
