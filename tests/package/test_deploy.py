@@ -34,6 +34,17 @@ def test_worker_unit_keeps_grace_period_and_survives_killed_job_process() -> Non
     assert int(settings["TimeoutStopSec"]) > int(grace_s)
 
 
+def test_reboot_stops_worker_before_node() -> None:
+    """systemd stops units in the reverse of their start order, and a draining worker must still report its jobs."""
+    text = (DEPLOY / "glassraft@.service").read_text(encoding="utf-8")
+    assert re.findall(r"^Before=(.*)", text, re.MULTILINE) == ["glassraft-worker.service"]
+
+
+@pytest.mark.parametrize("name", ["config.json", "kubernetes.yaml", "../docs/how-to/deployment.md"])
+def test_deployed_nodes_do_not_log_heartbeats(name: str) -> None:
+    assert '"log_heartbeats": false' in (DEPLOY / name).read_text(encoding="utf-8")
+
+
 def test_container_config_loads_and_matches_compose_file() -> None:
     config = load(DEPLOY / "config.json")
     services = (DEPLOY / "compose.yaml").read_text(encoding="utf-8")
