@@ -29,6 +29,8 @@ class AccountsFile:
         """Load the secrets file or raise `ConfigError`. With `require_peer`, it must have an account for Raft peers."""
         self._path, self._require_peer = path, require_peer
         text = os.environ.get(SECRETS_ENV_VAR)
+        if text == "":
+            raise ConfigError(f"{SECRETS_ENV_VAR} is empty: set it to the contents of {path.name}")
         self._is_from_environment = text is not None
         self._fingerprint = _file_fingerprint(path)  # before reading, so that a concurrent change triggers a reload
         self._accounts = self._require_peer_account(

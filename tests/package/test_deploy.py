@@ -63,7 +63,7 @@ def test_systemd_unit_does_not_restart_node_that_needs_an_operator() -> None:
 def test_containers_start_again_after_a_reboot() -> None:
     """A node exits with 0 when its host shuts down, so `on-failure` would leave it stopped."""
     services = (DEPLOY / "compose.yaml").read_text(encoding="utf-8")
-    assert re.findall(r"^ +restart: (.*)", services, re.MULTILINE) == ["unless-stopped"]
+    assert re.findall(r"^ +restart: (.*)", services, re.MULTILINE) == ["unless-stopped"] * 2  # nodes and worker
 
 
 def test_only_one_service_builds_the_image() -> None:

@@ -190,7 +190,13 @@ def test_deployment(site: Site) -> None:
     host.write("/etc/glassraft/worker.env", variables.replace("THE-SECRET", secret))
     host.run(*page.block("--now glassraft-worker"))
     check_running_job_survives_crash_and_shutdown(host)
-    page.check_all_blocks_were_run({"docker compose": "it needs Docker; test_deploy.py checks the Compose file"})
+    page.check_all_blocks_were_run(
+        {
+            "docker compose": "it needs Docker",
+            ">> .env": "test_compose.py runs it",
+            "submit greet": "test_compose.py runs it",
+        }
+    )
 
 
 def test_damaged_disk(site: Site) -> None:
