@@ -127,6 +127,14 @@ plant(
     *("self.persist()  # The leader will not", "# The leader will not"),
 )
 plant(
+    "An installed snapshot is saved before the conflicting entries after it are deleted",
+    PAPER,
+    "replace-log",
+    "are saved before",
+    *(" if is_prefix else [])", ")"),
+    *("# The leader will not send these entries again.", "\n        if not is_prefix: del self.log[index + 1 :]"),
+)
+plant(
     "A snapshot always replaces the whole log",
     PAPER,
     "keep-later-entries",

@@ -4,13 +4,16 @@ from itertools import product
 
 import pytest
 
-from glassraft.lab import Entry, Log, Snapshot
+from glassraft.lab import AppendEntries, Entry, InstallSnapshot, Log, Snapshot
 from glassraft.lab.checks import find_check, list_checks, run_check
 from glassraft.lab.loading import default_stages, load_source
-from glassraft.lab.runs.rules import Rule
+from glassraft.lab.runs.history import ObservedNode, snapshot_of
+from glassraft.lab.runs.log_checks import LogChecks
+from glassraft.lab.runs.rules import Rule, Violation
 from glassraft.lab.snapshot_interface import EntryDiscarded
 from glassraft.lab.verdict import ALL_STAGES, STAGES
 from tests.lab.snapshot_mistakes import IS_NEW, LATER_ENTRIES, SNAPSHOT_MISTAKES
+from tests.lab.solution_styles import DELETE_ON_REJECTION_AND_APPLY_LATE
 from tests.lab.test_grader import report_for
 from tests.lab.variants import REFERENCE, SNAPSHOT_REFERENCE
 
@@ -102,6 +105,31 @@ def test_handler_test_finds_a_side_effect_on_other_state(check, handler, side_ef
     failure, _ = run_check(load_source(source), find_check(f"snapshots/{check}"))
     assert failure.rule == rule.text
     assert failure.line_text
+
+
+def check_follower(source, *requests):
+    """Give a follower three entries of term 1 and then the requests, and check its log after each call."""
+    node = ObservedNode([], load_source(source), 1, [2, 3])
+    checks = LogChecks({1: node}, 2, restricts_commits=True)
+    checks.check(node.last_call)
+    for request in (AppendEntries(1, 2, 0, 0, [Entry(1, command) for command in "abc"], 1), *requests):
+        node.call("on_append_entries" if isinstance(request, AppendEntries) else "on_install_snapshot", request)
+        checks.check(node.last_call)
+    return node
+
+
+def test_ignored_snapshot_does_not_require_saving_an_earlier_deletion():
+    source = f"{SNAPSHOT_REFERENCE}\nBase = Raft\nclass Raft(Base):{DELETE_ON_REJECTION_AND_APPLY_LATE}"
+    rejected = AppendEntries(2, 3, 3, 2, [], 1)
+    node = check_follower(source, rejected, InstallSnapshot(2, 3, snapshot_of([Entry(1, "a")])))
+    assert len(node.saved_log) > len(node.log)
+
+
+def test_obsolete_entries_on_disk_are_also_found_after_append_entries():
+    source = REFERENCE.replace("self.persist()  # The leader counts", "if prev == 0: self.persist()  #")
+    source = source.replace("del self.log[index:]", "self.log[index] = entry; self.persist(); del self.log[index:]")
+    with pytest.raises(Violation, match="obsolete entries after index 2"):
+        check_follower(source, AppendEntries(2, 3, 1, 1, [Entry(2, "x")], 1))
 
 
 @pytest.mark.thorough

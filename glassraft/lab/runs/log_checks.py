@@ -94,8 +94,14 @@ class LogChecks:
         """Record that a follower has confirmed its log up to `index`, and check that it has saved the log."""
         key, node = (call.node, call.after.term), self._nodes[call.node]
         self._accepted[key] = max(self._accepted[key], index)
-        if node.saved_log != node.log and whole_log(node.saved_log)[: index + 1] != call.after.log[: index + 1]:
+        if node.saved_log == node.log:
+            return
+        saved_log = whole_log(node.saved_log)
+        if saved_log[: index + 1] != call.after.log[: index + 1]:
             raise _explain_unsaved(call, "log", "have lost entries that it has acknowledged")
+        # If this call changed nothing, the difference is an earlier deletion, on which no reply relies.
+        if call.after.log != call.before.log and saved_log != call.after.log:
+            raise _explain_unsaved(call, "log", f"have the obsolete entries after index {index} again")
 
     def _check_log_matching(self, call: Call, first: int) -> None:
         log = call.after.log
