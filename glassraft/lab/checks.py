@@ -33,6 +33,15 @@ SCENARIOS: Final = {
 }
 STAGES_WITH_SEEDS: Final = tuple(stage for stage in ALL_STAGES if stage != "budget")
 
+AGREEMENT_CHECK: Final = "replication/agreement"
+"""The scenario in which a cluster elects a leader, commits and applies on a healthy network."""
+
+LENIENT_SUFFIX: Final = "-lenient"
+LENIENT_CHECKS: Final = {
+    id: id + LENIENT_SUFFIX for id in (AGREEMENT_CHECK, *(each.id for each in budget_scenarios.SCENARIOS))
+}
+"""The IDs under which scenarios run on a lenient `Cluster`. Marks depend on these runs, but verdicts do not."""
+
 HANDLER_RULE: Final = "A handler returns without an error, and uses the types of the interface."
 LOAD_RULE: Final = "The file can be loaded, and defines `class Raft(Node)`."
 SNAPSHOT_NODE_RULE: Final = "A solution with snapshots defines `class Raft(SnapshotNode)`."
@@ -71,6 +80,8 @@ def find_check(id: str) -> Check:
     match = re.fullmatch(r"([a-z]+)/seed-(0|-?[1-9][0-9]{0,99})", id)
     if match and match[1] in STAGES_WITH_SEEDS:
         return Check(id, "seed")
+    if id in LENIENT_CHECKS.values():
+        return Check(id, "scenario")
     known = {check.id: check for stage in ALL_STAGES for check in list_checks(stage, ())}
     if id in known:
         return known[id]
@@ -186,7 +197,7 @@ def _run_handler_check(submission: Submission, id: str) -> tuple[Failure | None,
 
 
 def _simulate(submission: Submission, check: Check, size: int, script: scenarios.Script) -> Outcome:
-    cluster = Cluster(submission, check.stage, size)
+    cluster = Cluster(submission, check.stage, size, is_lenient=check.id in LENIENT_CHECKS.values())
 
     def run_script_and_heal() -> None:
         run = Simulation(cluster, check.id)
@@ -204,8 +215,9 @@ def _run_simulation(submission: Submission, check: Check, shrink: bool) -> Outco
         size, faults = draw_faults(check.stage, int(check.id.partition("/seed-")[2]))
         outcome = _simulate(submission, check, size, partial(inject_faults, faults))
     else:
-        for size in SCENARIOS[check.id].sizes:
-            outcome = _simulate(submission, check, size, SCENARIOS[check.id].script)
+        scenario = SCENARIOS[check.id.removesuffix(LENIENT_SUFFIX)]
+        for size in scenario.sizes:
+            outcome = _simulate(submission, check, size, scenario.script)
             if outcome.problem is not None:
                 break
     if outcome.problem is None or not shrink or _is_out_of_memory(outcome):

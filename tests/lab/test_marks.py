@@ -1,13 +1,24 @@
 """Partial credit, weights, the gradebook and Gradescope's results."""
 
 import json
+from functools import cache
 from pathlib import Path
 
 import pytest
 
 from glassraft.errors import BadArgument
 from glassraft.lab import cli
-from glassraft.lab.checks import HANDLER_RULE, explain_error, explain_exit, explain_timeout, find_check, run_check
+from glassraft.lab.checks import (
+    AGREEMENT_CHECK,
+    HANDLER_RULE,
+    LENIENT_CHECKS,
+    explain_error,
+    explain_exit,
+    explain_timeout,
+    explain_unfinished,
+    find_check,
+    run_check,
+)
 from glassraft.lab.class_grading import isolation
 from glassraft.lab.class_grading.gradescope import format_gradescope
 from glassraft.lab.class_grading.marks import BASIC_CHECKS_BY_STAGE, MarkingScheme
@@ -19,15 +30,30 @@ from glassraft.lab.grader import WATCHDOG_S, follow_plan, make_plan
 from glassraft.lab.loading import SKELETON_PATH, SNAPSHOT_REFERENCE_PATH, load_source
 from glassraft.lab.process_grading import open_check_runner
 from glassraft.lab.runs.rules import Rule
-from glassraft.lab.verdict import STAGES, Failure
-from tests.lab.mistakes import MISTAKES
+from glassraft.lab.verdict import ALL_STAGES, STAGES, Failure, Report
 from tests.lab.solution_styles import STYLES
 from tests.lab.test_grade_class import parse_csv, write_files
-from tests.lab.variants import REFERENCE
+from tests.lab.variants import REFERENCE, load_variant
 
 SKELETON = SKELETON_PATH.read_text("utf-8")
 PLAN = make_plan(STAGES, range(5), ())
 SCHEME = MarkingScheme(PLAN, {})
+LENIENT_AGREEMENT = LENIENT_CHECKS[AGREEMENT_CHECK]
+UNSAFE = Rule.COMMIT_CURRENT_TERM.text
+
+EDITS = {
+    "backtracks slowly": ("max(reply.conflict_index,", "max(old_next_index - 1,"),
+    "lacks Figure 8": (" and self.log[index].term == self.current_term", ""),
+    "lacks the restriction": (" and is_up_to_date", ""),
+    "misses a timer reset": ("self.reset_election_timer()  # Only", "# Only"),
+    "always truncates": ("for index, entry in", "del self.log[prev + 1 :]\n        for index, entry in"),
+    "misses a persist": ("self.persist()  # Otherwise", "# Otherwise"),
+    "never persists": ("self.persist()", "pass"),
+    "never elects": ("if len(self.votes) >= self.majority", "if False"),
+    "never commits": ("if index > self.commit_index", "if False"),
+    "never applies": ("self.apply(self.log[self.last_applied])", "pass"),
+    "applies without committing": ("self.commit_index = max(", "for entry in request.entries: self.apply(entry)  # "),
+}
 
 
 def failing(*ids, rule=Rule.RESET_TIMER.text, line=None):
@@ -96,30 +122,97 @@ def stage_marks(failures):
 
 def test_rule_is_charged_in_full_only_in_the_first_stage_that_it_fails():
     budgets = failing(*SCHEME.points["budget"])
-    assert stage_marks(failing("elections/split-vote") | budgets)[-1] == 18
+    assert stage_marks(failing("elections/split-vote") | budgets)[-1] == 16
     assert stage_marks(failing("elections/split-vote", rule="Another rule.") | budgets)[-1] == 0
 
 
 def test_repeated_flood_is_not_charged_in_full_for_the_checks_that_it_prevents():
-    assert stage_marks(failing("elections/split-vote", PLAN["budget"][0].id, rule=Rule.NO_FLOOD.text))[-1] == 18
+    assert stage_marks(failing("elections/split-vote", "safety/stale-candidate", rule=Rule.NO_FLOOD.text))[3] > 16
 
 
-@pytest.mark.parametrize(("line", "mark"), [(1, 18), (2, 0)])
+@pytest.mark.parametrize(("line", "mark"), [(1, 16), (2, 0)])
 def test_exceptions_are_one_mistake_only_on_the_same_line(line, mark):
     first = failing("elections/split-vote", rule=HANDLER_RULE, line=1)
     assert stage_marks(first | failing(*SCHEME.points["budget"], rule=HANDLER_RULE, line=line))[-1] == mark
 
 
-def test_earlier_mistake_earns_nothing_in_or_after_an_unwritten_stage():
-    basic = [f"safety/{name}" for name in BASIC_CHECKS_BY_STAGE["safety"]]
-    assert stage_marks(failing("elections/split-vote", *basic, *SCHEME.points["budget"]))[3:] == [0, 0]
+def basic_checks(*stages):
+    return [f"{stage}/{name}" for stage in stages for name in BASIC_CHECKS_BY_STAGE[stage]]
 
 
-def test_unsafe_solution_is_limited_unless_its_failed_check_is_worth_nothing():
-    result, _ = simulate_grading(failing("safety/figure-8", rule=Rule.COMMIT_CURRENT_TERM.text))
-    assert SCHEME.mark(result.outcomes) == 85
-    assert b"limited to 85%" in format_gradescope(result, SCHEME)
+@pytest.mark.parametrize(
+    ("stages", "marks"),
+    [(["persistence"], [0, 20, 16]), (["safety"], [20, 0, 16]), (["persistence", "safety"], [0, 0, 0])],
+)
+def test_unwritten_stage_earns_nothing_and_budget_needs_one_after_replication(stages, marks):
+    assert stage_marks(failing(*basic_checks(*stages), *SCHEME.points["budget"]))[2:] == marks
+
+
+def test_repeated_failure_earns_half_if_its_stage_has_a_mistake_of_its_own():
+    failures = failing("elections/split-vote", "safety/seed-0") | failing("safety/figure-8", rule=UNSAFE)
+    earned = SCHEME.earned_points(simulate_grading(failures)[0].outcomes)
+    assert earned["safety/seeds"] == pytest.approx(0.4 * SCHEME.points["safety"]["safety/seeds"])
+
+
+def test_earlier_mistake_does_not_hide_an_exceeded_budget():
+    failures = failing("elections/split-vote", "budget/backtracking", LENIENT_CHECKS["budget/backtracking"])
+    assert stage_marks(failures)[-1] == 16
+
+
+@pytest.mark.parametrize("stages", [STAGES, ("elections", "safety")])
+def test_solution_without_progress_keeps_only_the_points_of_passed_checks(stages):
+    plan = make_plan(stages, [0], ())
+    scheme = MarkingScheme(plan, {})
+    failures = failing("elections/split-vote", AGREEMENT_CHECK, "safety/seed-0")
+    working, _ = simulate_grading(failures, plan)
+    stalled, _ = simulate_grading(failures | failing(LENIENT_AGREEMENT), plan)
+    assert all(scheme.earned_points(working.outcomes)[name] for name in scheme.points["safety"])
+    for name, points in scheme.earned_points(stalled.outcomes).items():
+        assert (points > 0) == (stalled.outcomes[name] is None)
+    assert b"Failed checks earn nothing" in format_gradescope(stalled, scheme)
+
+
+def test_time_limit_in_a_lenient_run_leaves_no_mark():
+    failures = failing("elections/split-vote", AGREEMENT_CHECK) | {LENIENT_AGREEMENT: explain_unfinished("")}
+    assert simulate_grading(failures)[0].outcomes is None
+
+
+@pytest.mark.parametrize("name", ["misses a timer reset", "always truncates"])
+def test_lenient_run_passes_although_a_rule_is_broken(name):
+    submission = load_variant(EDITS[name])
+    assert run_check(submission, find_check(AGREEMENT_CHECK), shrink=False)[0]
+    assert run_check(submission, find_check(LENIENT_AGREEMENT))[0] is None
+
+
+@pytest.mark.parametrize("name", ["never elects", "never commits", "never applies", "applies without committing"])
+def test_lenient_run_fails_without_progress(name):
+    failure, _ = run_check(load_variant(EDITS[name]), find_check(LENIENT_AGREEMENT), shrink=False)
+    assert failure.rule in (Rule.LEADER_ELECTED.text, Rule.COMMANDS_APPLIED.text)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", [name for name, (_, stage) in STYLES.items() if stage != "elections"])
+def test_every_style_of_replication_passes_the_lenient_run(name):
+    assert run_check(load_source(STYLES[name][0]), find_check(LENIENT_AGREEMENT))[0] is None
+
+
+def test_unsafe_solution_has_a_deduction_unless_its_failed_check_is_worth_nothing():
+    result, _ = simulate_grading(failing("safety/figure-8", rule=UNSAFE))
+    assert SCHEME.mark(result.outcomes) == pytest.approx(90 - SCHEME.points["safety"]["safety/figure-8"] / 2, abs=0.01)
+    assert b"because a safety rule is broken" in format_gradescope(result, SCHEME)
     assert MarkingScheme(PLAN, {"safety/figure-8": 0}).mark(result.outcomes) == 100
+
+
+@pytest.mark.parametrize("stage", ["safety", "snapshots"])
+@pytest.mark.parametrize("points", [5, 20, 60])
+def test_unsafe_stage_earns_less_with_each_failure_but_more_than_an_unwritten_one(stage, points):
+    plan = make_plan(ALL_STAGES, [0], ())
+    scheme = MarkingScheme(plan, {stage: points})
+    ids = basic_checks(stage)
+    results = [simulate_grading(failing(*ids[:count], rule=UNSAFE), plan)[0] for count in range(len(ids) + 1)]
+    marks = [scheme.mark(result.outcomes) for result in results]
+    assert marks == sorted(set(marks), reverse=True)
+    assert marks[-1] == 100
 
 
 def test_checks_that_the_scheme_names_exist():
@@ -127,22 +220,45 @@ def test_checks_that_the_scheme_names_exist():
     assert all(map(find_check, [*basic, *PROGRESS_TESTS]))
 
 
-@pytest.mark.lengthy
+def mark_submission(submission):
+    def run(id):
+        return run_check(submission, find_check(id), shrink=False)[0]
+
+    return SCHEME.mark(run_remaining_checks(PLAN, Report("", ()), run))
+
+
+@cache
+def mark_variant(*names):
+    return mark_submission(load_variant(*(EDITS[name] for name in names)))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("name", "mark"), [("without a log", 20), ("without persistence", 40), ("without safety", 80)])
+def test_unfinished_solution_gets_the_mark_that_the_manual_states(name, mark):
+    assert mark_submission(load_source(STYLES[name][0])) == mark
+
+
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("name", "mark"),
     [
-        ("without a log", 20),
-        ("without persistence", 40),
-        ("without safety", 80),
-        ("A follower always truncates after `prev_log_index`", 85),
-        ("`next_index` moves back one entry per rejection", 96),
+        ("backtracks slowly", 96),
+        ("lacks Figure 8", 85),
+        ("always truncates", 82),
+        ("never persists", 66),
+        ("never commits", 43),
+        ("never elects", 23),
     ],
 )
-def test_solution_gets_the_mark_that_the_manual_states(name, mark):
-    source = STYLES[name][0] if name in STYLES else next(each.text for each in MISTAKES if each.description == name)
-    submission = load_source(source)
-    failures = {each.id: run_check(submission, each, shrink=False)[0] for checks in PLAN.values() for each in checks}
-    assert SCHEME.mark(simulate_grading(failures)[0].outcomes) == mark
+def test_mistake_gets_the_mark_that_the_manual_states(name, mark):
+    assert round(mark_variant(name)) == mark
+
+
+@pytest.mark.lengthy
+@pytest.mark.parametrize("first", ["misses a timer reset", "always truncates", "lacks Figure 8"])
+@pytest.mark.parametrize("second", ["misses a persist", "lacks the restriction", "backtracks slowly", "never persists"])
+def test_two_mistakes_score_less_than_either(first, second):
+    assert mark_variant(first, second) < min(mark_variant(first), mark_variant(second))
 
 
 def test_weight_of_a_check_changes_its_share_but_not_the_maximum():

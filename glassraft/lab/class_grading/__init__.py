@@ -2,5 +2,5 @@
 
 submissions.py finds the files with download_names.py, and isolation.py grades each in a temporary directory. A verdict
 stops at each stage's first failure, so partial_credit.py runs the remaining checks. marks.py converts their results to
-points, with a limit for unsafe_failures.py. result_files.py and gradescope.py format the results.
+points, with a deduction for unsafe_failures.py. result_files.py and gradescope.py format the results.
 """

@@ -7,10 +7,10 @@ before the deadline, so it names no private seed.
 import json
 from typing import Final
 
-from glassraft.lab.checks import add_commands
-from glassraft.lab.class_grading.marks import MAX_UNSAFE_SHARE, MarkingScheme, has_passed
-from glassraft.lab.class_grading.partial_credit import Outcomes
-from glassraft.lab.class_grading.result_files import StudentResult, format_printable_failure
+from glassraft.lab.checks import AGREEMENT_CHECK, LENIENT_CHECKS, add_commands
+from glassraft.lab.class_grading.marks import MarkingScheme
+from glassraft.lab.class_grading.partial_credit import Outcomes, has_passed
+from glassraft.lab.class_grading.result_files import StudentResult, format_printable_failure, make_printable
 from glassraft.lab.class_grading.submissions import FILE_NAME
 from glassraft.lab.grader import DEFAULT_SEEDS
 from glassraft.lab.verdict import Failure
@@ -24,8 +24,11 @@ def format_gradescope(result: StudentResult, scheme: MarkingScheme) -> bytes | N
         return None
     failures = result.report.failures
     output = _format_feedback(failures[0]) if failures else "Every check passed."
-    if scheme.unsafe_deduction(result.outcomes):
-        output = f"The mark is limited to {MAX_UNSAFE_SHARE:.0%}, because a safety rule is broken.\n\n{output}"
+    if deduction := scheme.unsafe_deduction(result.outcomes):
+        output = f"The mark is reduced by {deduction:g}, because a safety rule is broken.\n\n{output}"
+    if result.outcomes.get(LENIENT_CHECKS[AGREEMENT_CHECK]):
+        reason = "the cluster cannot elect a leader, commit and apply on a healthy network"
+        output = f"Failed checks earn nothing, because {reason}.\n\n{output}"
     earned = scheme.earned_points(result.outcomes)
     document = {
         "score": scheme.mark(result.outcomes),
@@ -49,6 +52,8 @@ def _describe_check(name: str, earned: float, points: float, outcomes: Outcomes)
         return test
     failure = outcomes.get(name)
     output = _format_feedback(failure) if failure else "This check was not run, because of an earlier failure."
+    if name in LENIENT_CHECKS and (lenient_failure := outcomes.get(LENIENT_CHECKS[name])):
+        output += f"\n\nThe run also fails if broken rules are ignored. {make_printable(lenient_failure.explanation)}"
     if earned:
         output = f"An earlier stage has already lost points for this rule, so it costs less here.\n\n{output}"
     return test | {"status": "failed", "output": output}

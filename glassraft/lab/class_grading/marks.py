@@ -1,16 +1,18 @@
 """The marking scheme: each stage is worth some points, which its checks share in proportion to their weights.
 
 A run ends at its first broken rule, so one mistake can fail every run of the later stages. Such a run says nothing
-about its own stage, so its points are estimated from the handler tests, which depend less on other rules.
+about its own stage, so its points are estimated from the handler tests, which depend less on other rules. Lenient runs,
+which ignore broken rules, show whether the solution works at all and whether it meets the budgets.
 """
 
 import difflib
 from collections.abc import Iterable, Mapping
+from statistics import fmean
 from typing import Final
 
 from glassraft.errors import BadArgument
-from glassraft.lab.checks import HANDLER_RULE
-from glassraft.lab.class_grading.partial_credit import Outcomes, marked_name
+from glassraft.lab.checks import AGREEMENT_CHECK, HANDLER_RULE, LENIENT_CHECKS
+from glassraft.lab.class_grading.partial_credit import Outcomes, has_passed, has_passed_leniently, marked_name
 from glassraft.lab.class_grading.unsafe_failures import is_unsafe
 from glassraft.lab.grader import Plan, make_plan
 from glassraft.lab.verdict import ALL_STAGES, Failure
@@ -19,11 +21,17 @@ from glassraft.util.suggested_commands import format_command
 DEFAULT_STAGE_POINTS: Final = 20
 DEFAULT_WEIGHT_BY_KIND: Final = {"handler": 1, "scenario": 2, "seed": 10}
 
-MAX_REPEATED_FAILURE_SHARE: Final = 0.9
+MAX_REPEATED_FAILURE_SHARE: Final = 0.8
 """The most that a check earns if it fails on a rule for which an earlier stage has already lost points."""
 
-MAX_UNSAFE_SHARE: Final = 0.85
-"""The share of the maximum mark that a solution can reach if it breaks a safety rule."""
+OWN_MISTAKE_FACTOR: Final = 0.5
+"""What remains of that share if the stage has a mistake of its own, on which the check might have failed too."""
+
+UNSAFE_THRESHOLD: Final = 0.8
+"""The share of the maximum mark above which an unsafe solution's points count half. Unlike a cap, this keeps order."""
+
+MAX_UNSAFE_STAGE_LOSS: Final = 0.75
+"""The most of the unsafe stages' points that is deducted, so that attempting a stage earns more than omitting it."""
 
 BASIC_CHECKS_BY_STAGE: Final = {
     "elections": ("start-election", "grant-vote", "follower-adopts-term", "heartbeat-resets-timer"),
@@ -32,7 +40,9 @@ BASIC_CHECKS_BY_STAGE: Final = {
     "safety": ("refuse-shorter-log", "refuse-longer-older-log", "figure-8"),
     "snapshots": ("compact-log", "replace-log", "restore-installed-snapshot", "send-snapshot"),
 }
-"""Checks that only a stage's own code can pass. If all fail, it is unwritten. The budgets may need no further code."""
+"""Checks that only a stage's own code can pass. If all fail, it is unwritten."""
+
+Mistake = tuple[str, int | None]
 
 
 class MarkingScheme:
@@ -66,22 +76,22 @@ class MarkingScheme:
     def earned_points(self, outcomes: Outcomes) -> dict[str, float]:
         """Return the points that each check earns, by `marked_name`."""
         earned: dict[str, float] = {}
-        charged: set[tuple[str, int | None]] = set()
-        follows_unwritten_stage = False
+        charged: set[Mistake] = set()
         for stage, checks in self.points.items():
-            if _is_unwritten(outcomes, stage):
-                earned |= dict.fromkeys(checks, 0.0)
-                follows_unwritten_stage = True
-                continue
-            # Without an earlier stage, the runs might fail even if the mistake were corrected.
-            share = 0.0 if follows_unwritten_stage else self._repeated_failure_share(outcomes, stage)
             mistakes = {name: _identify_mistake(failure) for name in checks if (failure := outcomes.get(name))}
             last_mistake = next(reversed(mistakes.values()), None)  # It is the reason why a check was not run.
+            has_own_mistake = any(checks[name] and mistake not in charged for name, mistake in mistakes.items())
+            is_unwritten = self._is_unwritten(outcomes, stage)
             for name, points in checks.items():
-                if has_passed(outcomes, name):
+                if is_unwritten:
+                    earned[name] = 0.0
+                elif has_passed(outcomes, name):
                     earned[name] = points
+                elif mistakes.get(name, last_mistake) in charged:
+                    chance = self._estimate_chance(outcomes, stage, name, has_own_mistake=has_own_mistake)
+                    earned[name] = points * MAX_REPEATED_FAILURE_SHARE * chance
                 else:
-                    earned[name] = points * share if mistakes.get(name, last_mistake) in charged else 0.0
+                    earned[name] = 0.0
             charged.update(mistakes.values())
         return earned
 
@@ -90,33 +100,39 @@ class MarkingScheme:
         return [_add(earned[name] for name in checks) for checks in self.points.values()]
 
     def unsafe_deduction(self, outcomes: Outcomes) -> float:
-        """Return the points above the limit for an unsafe solution. A check that is worth nothing does not count."""
-        failures = (outcomes.get(name) for checks in self.points.values() for name, points in checks.items() if points)
-        if not any(failure and is_unsafe(failure) for failure in failures):
-            return 0.0
-        return max(0.0, _add([*self.stage_marks(outcomes), -MAX_UNSAFE_SHARE * self.max_mark]))
+        """Return the points that broken safety rules cost in addition to their checks."""
+        marks = dict(zip(self.points, self.stage_marks(outcomes), strict=True))
+        excess = max(0.0, sum(marks.values()) - UNSAFE_THRESHOLD * self.max_mark)
+        unsafe_points = sum(mark for stage, mark in marks.items() if self._is_unsafe(outcomes, stage))
+        return round(min(excess / 2, MAX_UNSAFE_STAGE_LOSS * unsafe_points), 2)
 
     def mark(self, outcomes: Outcomes) -> float:
         """Return the stages' rounded marks less the deduction, so that the columns of a gradebook add up."""
         return _add([*self.stage_marks(outcomes), -self.unsafe_deduction(outcomes)])
 
-    def _repeated_failure_share(self, outcomes: Outcomes, stage: str) -> float:
-        """Scale the share by the stage's handler tests that pass, or by those of the earlier stages if it has none."""
-        earlier = [test for test in self._handler_tests if ALL_STAGES.index(test.stage) < ALL_STAGES.index(stage)]
-        tests = [test for test in self._handler_tests if test.stage == stage] or earlier
-        return MAX_REPEATED_FAILURE_SHARE * sum(has_passed(outcomes, test.id) for test in tests) / max(1, len(tests))
+    def _estimate_chance(self, outcomes: Outcomes, stage: str, name: str, *, has_own_mistake: bool) -> float:
+        """Estimate, from 0 to 1, whether a check would pass if the earlier stages' mistakes were corrected."""
+        if not has_passed_leniently(outcomes, AGREEMENT_CHECK):
+            return 0.0
+        if name in LENIENT_CHECKS:
+            return float(has_passed_leniently(outcomes, name))
+        pass_rate = fmean(has_passed(outcomes, test.id) for test in self._handler_tests if test.stage == stage)
+        return pass_rate * OWN_MISTAKE_FACTOR if has_own_mistake else pass_rate
+
+    def _is_unwritten(self, outcomes: Outcomes, stage: str) -> bool:
+        if stage not in self.points:
+            return False
+        if stage == "budget":  # It may need no code of its own, so any work beyond replication counts.
+            return self._is_unwritten(outcomes, "persistence") and self._is_unwritten(outcomes, "safety")
+        return not any(has_passed(outcomes, f"{stage}/{name}") for name in BASIC_CHECKS_BY_STAGE[stage])
+
+    def _is_unsafe(self, outcomes: Outcomes, stage: str) -> bool:
+        """Return whether a stage breaks a safety rule. A check that is worth nothing does not count."""
+        failures = (outcomes.get(name) for name, points in self.points[stage].items() if points)
+        return any(failure and is_unsafe(failure) for failure in failures)
 
 
-def has_passed(outcomes: Outcomes, name: str) -> bool:
-    return name in outcomes and outcomes[name] is None
-
-
-def _is_unwritten(outcomes: Outcomes, stage: str) -> bool:
-    names = BASIC_CHECKS_BY_STAGE.get(stage)
-    return names is not None and not any(has_passed(outcomes, f"{stage}/{name}") for name in names)
-
-
-def _identify_mistake(failure: Failure) -> tuple[str, int | None]:
+def _identify_mistake(failure: Failure) -> Mistake:
     """Return a value that the failures of one mistake share. All exceptions break one rule, so their line counts."""
     return failure.rule, failure.line if failure.rule == HANDLER_RULE else None
 

@@ -2,7 +2,14 @@
 
 from collections.abc import Callable, Mapping
 
-from glassraft.lab.checks import EXPLANATION_BY_EXCEPTION, Check, explain_exit, explain_timeout
+from glassraft.lab.checks import (
+    AGREEMENT_CHECK,
+    EXPLANATION_BY_EXCEPTION,
+    LENIENT_CHECKS,
+    Check,
+    explain_exit,
+    explain_timeout,
+)
 from glassraft.lab.grader import WATCHDOG_S, Plan
 from glassraft.lab.runs.rules import Rule
 from glassraft.lab.verdict import UNFINISHED_CHECK, Failure, Report
@@ -14,6 +21,15 @@ Outcomes = Mapping[str, Failure | None]
 def marked_name(check: Check) -> str:
     """Return the name under which a check earns points. A stage's seeds share one, so their number has no weight."""
     return f"{check.stage}/seeds" if check.kind == "seed" else check.id
+
+
+def has_passed(outcomes: Outcomes, name: str) -> bool:
+    return name in outcomes and outcomes[name] is None
+
+
+def has_passed_leniently(outcomes: Outcomes, id: str) -> bool:
+    """Return whether a scenario reaches its goal, even if it breaks a rule on the way."""
+    return has_passed(outcomes, id) or has_passed(outcomes, LENIENT_CHECKS[id])
 
 
 def run_remaining_checks(plan: Plan, report: Report, run: Callable[[str], Failure | None]) -> Outcomes | None:
@@ -30,7 +46,25 @@ def run_remaining_checks(plan: Plan, report: Report, run: Callable[[str], Failur
                 return None
             if check.kind == "seed" or _exhausted_resources(failure):  # The seeds are the last checks of a stage.
                 break
+    for id in _list_lenient_checks(plan, outcomes):
+        failure = outcomes[id] = run(id)
+        if failure is None:
+            continue
+        if failure.check == UNFINISHED_CHECK:
+            return None
+        if id == LENIENT_CHECKS[AGREEMENT_CHECK] or _exhausted_resources(failure):
+            break
     return outcomes
+
+
+def _list_lenient_checks(plan: Plan, outcomes: Outcomes) -> list[str]:
+    """Return the lenient runs that can affect the mark. They matter only if a mistake may span several stages."""
+    failed_stages = [stage for stage, checks in plan.items() if any(outcomes.get(marked_name(each)) for each in checks)]
+    if len(failed_stages) < 2:
+        return []
+    ids = [] if has_passed(outcomes, AGREEMENT_CHECK) else [AGREEMENT_CHECK]
+    ids += [check.id for check in plan.get("budget", ()) if outcomes.get(check.id)]
+    return [LENIENT_CHECKS[id] for id in ids]
 
 
 def _exhausted_resources(failure: Failure) -> bool:

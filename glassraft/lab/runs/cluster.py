@@ -69,11 +69,17 @@ class Step(NamedTuple):
 
 
 class Cluster:
-    """The nodes n1 to n`size`, with what `stage` requires of them. `start` starts them."""
+    """The nodes n1 to n`size`, with what `stage` requires of them. `start` starts them.
 
-    def __init__(self, submission: Submission, stage: str, size: int, *, record_lines: bool = False) -> None:
+    A lenient cluster checks no rules, so a run continues after a mistake and shows whether it makes progress.
+    """
+
+    def __init__(
+        self, submission: Submission, stage: str, size: int, *, is_lenient: bool = False, record_lines: bool = False
+    ) -> None:
         self.submission = submission
         self.stage = stage
+        self.is_lenient = is_lenient
         self.ids = tuple(range(1, size + 1))
         self.has_logs, self.has_restarts, self.has_safety = (
             ALL_STAGES.index(stage) >= ALL_STAGES.index(name) for name in ("replication", "persistence", "safety")
@@ -185,6 +191,9 @@ class Cluster:
         self._sent.append(Message(key, sender, receiver, body, request, requester, position))
 
     def _check(self, call: Call) -> None:
+        if self.is_lenient:
+            self.logs.record_applied(call)
+            return
         self.elections.check(call)
         check_election_state(call)
         if self.has_logs:

@@ -56,6 +56,12 @@ class LogChecks:
         self._check_state_machine(call)
         self._check_saved(call)
 
+    def record_applied(self, call: Call) -> None:
+        """Update `applied_counts` without checking any rule, in a run that has no restarts or snapshots."""
+        log = call.after.log
+        indexes = [log.index(entry) for entry in call.result.applied if entry in log]
+        self.applied_counts[call.node] = max([self.applied_counts.get(call.node, 0), *indexes])
+
     def _check_append_entries(self, call: Call, request: AppendEntries) -> None:
         node, old, new, prev = call.node, call.before.log, call.after.log, request.prev_log_index
         is_current = request.term == call.after.term

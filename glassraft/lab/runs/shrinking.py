@@ -59,7 +59,10 @@ def replay(
     A message that is no longer sent is skipped. With `substitute`, the latest one of its type between the same nodes
     is delivered instead, which lets the shrinker remove retries and whole terms.
     """
-    cluster = Cluster(original.submission, original.stage, len(original.ids), record_lines=record_lines)
+    size = len(original.ids)
+    cluster = Cluster(
+        original.submission, original.stage, size, is_lenient=original.is_lenient, record_lines=record_lines
+    )
 
     def perform_steps() -> None:
         by_key: dict[MessageKey, Message] = {}

@@ -20,6 +20,9 @@ MessageFilter = Callable[[Message], bool]
 ROUND_TRIP_S = 2.5 * budgets.NETWORK_DELAY_S[1]
 """A time after which a request has certainly been answered on a healthy network."""
 
+IN_ORDER_DELAY_S = (0.005, 0.005)
+"""The range of delays in a lenient run. No message overtakes another, so progress does not depend on luck."""
+
 MAX_LATE_DELAY_S = 1.5
 MAX_ELECTION_ATTEMPTS = 10
 
@@ -70,6 +73,7 @@ class Simulation:
         self.hold: MessageFilter = no_message
         self.held: list[Message] = []
         self._random = Random(seed)
+        self._delay_range_s = IN_ORDER_DELAY_S if cluster.is_lenient else budgets.NETWORK_DELAY_S
         self._in_flight: list[tuple[float, int, Message]] = []
         self._counter = count()
         self._deadlines: dict[int, float] = {}
@@ -153,9 +157,7 @@ class Simulation:
             return
         is_duplicated = random.random() < duplication and len(self._in_flight) < MAX_IN_FLIGHT_TO_DUPLICATE
         for _ in range(1 + is_duplicated):
-            delay_s = random.uniform(
-                *((0, MAX_LATE_DELAY_S) if random.random() < lateness else budgets.NETWORK_DELAY_S)
-            )
+            delay_s = random.uniform(*((0, MAX_LATE_DELAY_S) if random.random() < lateness else self._delay_range_s))
             heapq.heappush(self._in_flight, (self.now + delay_s, next(self._counter), message))
 
     def release(self, *, times: int = 1, newest_first: bool = False) -> None:
@@ -291,8 +293,13 @@ class Simulation:
         def is_deposed() -> bool:
             return not cluster.is_leader(leader) or self.term_of(leader) != term
 
+        def has_applied(id: int) -> bool:
+            if cluster.is_lenient and cluster.nodes[id].state.commit_index < index:
+                return False  # In other runs, applying an uncommitted entry breaks a rule.
+            return applied[id] >= index
+
         def is_over() -> bool:
-            return is_deposed() or all(applied[id] >= index for id in ids)
+            return is_deposed() or all(map(has_applied, ids))
 
         started_at, first_step = self.now, len(cluster.steps)
         self.run(timeout_s, lambda: is_over() or len(cluster.steps) - first_step >= budgets.MAX_STEPS_TO_RECOVER)
