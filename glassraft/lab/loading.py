@@ -125,11 +125,18 @@ def definition_line(function: object, filename: str) -> int | None:
 
 
 def _find_unavailable_imports(tree: ast.Module) -> Iterator[tuple[str, int]]:
+    """Find the imports of unavailable modules that the file may use. A leftover import cannot change a run."""
+    used = {node.id for node in ast.walk(tree) if isinstance(node, ast.Name)}
+    used |= {node.attr for node in ast.walk(tree) if isinstance(node, ast.Attribute)}
+
+    def is_used(alias: ast.alias) -> bool:
+        return alias.name == "*" or (alias.asname or alias.name.partition(".")[0]) in used
+
     for node in ast.walk(tree):
         match node:
             case ast.Import(names=names):
-                modules = [alias.name for alias in names]
-            case ast.ImportFrom(module=str(module), level=0):
+                modules = [alias.name for alias in names if is_used(alias)]
+            case ast.ImportFrom(module=str(module), names=names, level=0) if any(map(is_used, names)):
                 modules = [module]
             case _:
                 continue

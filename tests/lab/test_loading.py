@@ -25,8 +25,12 @@ from tests.lab.variants import HEADER, REFERENCE
         ),
         ("x = 1\nwhile True: pass", 2, "endless loop"),
         ("import sys\nsys.exit(0)", 2, "tried to exit"),
-        ("import os, time", 1, "Remove the import of time"),
-        ("from random import uniform", 1, "already chooses a random timeout"),
+        ("import os, time\ndef f(): time.time()", 1, "Remove the import of time"),
+        ("import time as clock\nnow = clock.time", 1, "Remove the import of time"),
+        ("import concurrent.futures\nconcurrent.futures.wait", 1, "Remove the import of concurrent"),
+        ("from time import *", 1, "Remove the import of time"),
+        (HEADER + " import time\n def f(self): self.time.time()", 3, "Remove the import of time"),
+        ("from random import choice, uniform\nuniform(1, 2)", 1, "already chooses a random timeout"),
         (HEADER + " def on_start(self):\n  self.votedFor = 1", 4, "is called self.voted_for"),
         (HEADER + " def __init__(self): pass", 3, "on_start"),
         (HEADER + " def apply(self): pass", 3, "hides the method"),
@@ -55,6 +59,10 @@ def test_file_from_a_windows_editor_loads(tmp_path):
     path = tmp_path / "my_raft.py"
     path.write_text(REFERENCE, "utf-8-sig", newline="\r\n")
     assert load_file(path).source == REFERENCE
+
+
+def test_unused_import_of_an_unavailable_module_is_harmless():
+    load_source(f"import random\nfrom time import sleep\n{REFERENCE}")
 
 
 def test_ordinary_python_features_work():
