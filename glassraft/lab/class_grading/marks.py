@@ -25,13 +25,13 @@ MAX_REPEATED_FAILURE_SHARE: Final = 0.8
 """The most that a check earns if it fails on a rule for which an earlier stage has already lost points."""
 
 OWN_MISTAKE_FACTOR: Final = 0.5
-"""What remains of that share if the stage has a mistake of its own, on which the check might have failed too."""
+"""The factor for that share if the stage has a mistake of its own, on which the check might have failed too."""
 
 UNSAFE_THRESHOLD: Final = 0.8
 """The share of the maximum mark above which an unsafe solution's points count half. Unlike a cap, this keeps order."""
 
 MAX_UNSAFE_STAGE_LOSS: Final = 0.75
-"""The most of the unsafe stages' points that is deducted, so that attempting a stage earns more than omitting it."""
+"""The largest share of the unsafe stages' points that is deducted, so that attempting a stage beats omitting it."""
 
 BASIC_CHECKS_BY_STAGE: Final = {
     "elections": ("start-election", "grant-vote", "follower-adopts-term", "heartbeat-resets-timer"),
