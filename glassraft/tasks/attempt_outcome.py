@@ -31,4 +31,4 @@ class AttemptOutcome(NamedTuple):
     """Whether the task's process died while it also ran other jobs, any of which may have been the cause."""
 
 
-TOO_LATE_OUTCOME: Final = AttemptOutcome(False, error="it was claimed but did not start in time", is_too_late=True)
+TOO_LATE_OUTCOME: Final = AttemptOutcome(False, error="it was prefetched, and its executor was busy", is_too_late=True)

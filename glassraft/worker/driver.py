@@ -2,7 +2,7 @@
 
 A thread that has an event steps the core itself, under a lock, and then performs the actions. The thread that finishes
 a job thus starts the next one, which saves a thread switch per job. Actions that can block go to one thread per kind,
-so that an outage delays no timeout, and a slow process start delays no renewal.
+so that an outage delays no timeout, and a slow executor delays no renewal.
 """
 
 import math
@@ -17,6 +17,7 @@ from typing import Any, Final
 from glassraft.errors import DamagedQueue, GlassraftError
 from glassraft.worker.core import actions, events
 from glassraft.worker.core.attempt import Attempt
+from glassraft.worker.core.settings import ProcessId
 from glassraft.worker.core.worker_core import Phase, WorkerCore
 from glassraft.worker.executors.base import JobRunner
 from glassraft.worker.executors.execution import Execution
@@ -114,6 +115,8 @@ class WorkerDriver:
                 self._answers.pop(action.attempt).put(action)
             case actions.Prepare():
                 self._prepare(action.attempt)
+            case actions.StartProcess():
+                self._start_process(action.process)
             case actions.SendClaim():
                 self._send("claim", lambda: requests.claim(action, self.describe_load()), events.ClaimFailed)
             case actions.SendRenewals():
@@ -136,6 +139,12 @@ class WorkerDriver:
             self._runner.run(execution)
         else:
             self._calls["start"].put(lambda: self._runner.run(execution))
+
+    def _start_process(self, process: ProcessId) -> None:
+        try:
+            self._runner.start_process(process, self.step)
+        except RuntimeError as error:  # A limit on processes also applies to threads.
+            self.step(events.ProcessFailed(process, f"cannot start a thread ({error})"))
 
     def _send(
         self, thread: str, request: Callable[[], events.Event], failed: Callable[[GlassraftError], events.Event]

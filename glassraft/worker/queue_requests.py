@@ -11,6 +11,7 @@ from typing import Any
 from glassraft.api_types import UnknownTaskAdvice
 from glassraft.client.outcome_sending import accepts, options_for_take, send_outcomes
 from glassraft.errors import GlassraftError
+from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.registry import Task
 from glassraft.worker.core import actions, events
 from glassraft.worker.core.prefetch_policy import MAX_PREFETCH_BYTES_PER_CLAIM
@@ -61,11 +62,15 @@ class QueueRequests:
 
     def send_known_tasks(self, action: actions.SendKnownTasks) -> events.Advised:
         advice: UnknownTaskAdvice = {"others": False, "at_once": False}
-        with suppress(GlassraftError):  # If the nodes are too old, for example, act as if this were the only worker.
+        failure = None
+        try:
             advice = self._queue.tell_unknown(self._name, action.known, action.queue, action.task)
+        except GlassraftError as error:  # Act as if this were the only worker.
+            are_nodes_too_old = isinstance(error, Fault) and error.name == "unknown_method"
+            failure = None if are_nodes_too_old else error
         file = action.task not in self._tasks and find_modified_task_file(self._tasks.values(), self._created_at)
         hint = f", which may have been added to {file}: restart this worker" if file else ""
-        return events.Advised(action.queue, action.task, advice, hint)
+        return events.Advised(action.queue, action.task, advice, hint, failure)
 
     def deregister(self) -> None:
         """Remove this worker from the leader's worker list. If that fails, the entry expires later."""

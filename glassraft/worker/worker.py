@@ -31,7 +31,7 @@ from glassraft.util.keyword_aliases import alias_of, resolve_aliases
 from glassraft.worker.core.claims import CLAIM_LONG_POLL_S
 from glassraft.worker.core.events import Ended, NotStarted
 from glassraft.worker.core.prefetch_policy import MAX_PREFETCH
-from glassraft.worker.core.settings import LEASE_S, SHUTDOWN_GRACE_PERIOD_S, WorkerSettings
+from glassraft.worker.core.settings import LEASE_S, SHUTDOWN_GRACE_PERIOD_S, PoolKind, PoolSettings, WorkerSettings
 from glassraft.worker.core.worker_core import JOB_RELEASE_TIMEOUT_S, WorkerCore
 from glassraft.worker.driver import WorkerDriver
 from glassraft.worker.executors.base import JobProcessSetup, JobRunner
@@ -201,11 +201,23 @@ class Worker:
             can_kill=executor == PROCESS_EXECUTOR,
             can_lend_slots=has_own_pool,
             may_retry_after_timeout=may_retry_after_timeout,
+            pools=self._list_pools(),
         )
         self._core = WorkerCore(settings, Random())
         self._requests = QueueRequests(queue, weighted, self._tasks, settings, self._executor_name)
-        pooled_tasks = {name for name, task in self._tasks.items() if has_own_pool and not task.is_async}
-        self._driver = WorkerDriver(self._core, self._requests, self._runner, pooled_tasks, self._lease_process)
+        non_blocking_tasks = {
+            name
+            for name, task in self._tasks.items()
+            if executor == PROCESS_EXECUTOR or (executor == THREAD_EXECUTOR and not task.is_async)
+        }
+        self._driver = WorkerDriver(self._core, self._requests, self._runner, non_blocking_tasks, self._lease_process)
+
+    def _list_pools(self) -> list[PoolSettings]:
+        if isinstance(self._runner, ProcessRunner):
+            return self._runner.pools
+        if isinstance(self._runner, ConcurrentFuturesRunner):
+            return [PoolSettings(PoolKind.EXTERNAL, self._tasks, initial_size=1)]
+        return []
 
     def _exclude_unimportable_tasks(self, unimportable: Collection[str]) -> None:
         """Drop the tasks that other processes cannot import, leaving their jobs to other workers."""
@@ -357,7 +369,7 @@ class Worker:
             attempt: The attempt that did not start. It does not count towards `max_attempts`.
             why: The reason, which is logged and sent to the queue.
         """
-        self._driver.step(NotStarted(attempt.record, why, attempt.release_delay_s))
+        self._driver.step(NotStarted(attempt.record, why))
 
     def ended(self, attempt: Execution, done: AttemptOutcome) -> None:
         """Report the outcome of a finished attempt to the queue. Called by the runner, not by applications.

@@ -12,13 +12,24 @@ from glassraft.simulation.__main__ import main
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.coverage import COVERAGE_DESCRIPTIONS, REAL_WORKER_DESCRIPTIONS
 from glassraft.simulation.multi_seed_runner import simulate_seed_batch
+from glassraft.simulation.real_workers.processes import Defect
 from glassraft.simulation.real_workers.workload import TASK
-from glassraft.simulation.real_workers.world import RealWorkerWorld, draw_settings
+from glassraft.simulation.real_workers.world import (
+    BROKEN_WORKER_CHOICES,
+    MIXED_POOLS,
+    SYNC_POOLS,
+    TASKS,
+    RealWorkerWorld,
+    draw_settings,
+)
 from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COMPONENTS
 from glassraft.simulation.world.world import make_node_in_memory
-from glassraft.worker.core import leases, outcome_reports, suspect_jobs, worker_core
+from glassraft.worker.core import leases, outcome_reports, process_pool, suspect_jobs, worker_core
 from glassraft.worker.core.attempt import Attempt, State
 from glassraft.worker.core.outbox import Outbox
+from glassraft.worker.core.readiness import Readiness
+from glassraft.worker.core.settings import PoolKind, PoolSettings
+from glassraft.worker.core.task_list import TaskList
 from glassraft.worker.core.worker_core import WorkerCore
 
 MAX_SEEDS = 200
@@ -111,6 +122,55 @@ def test_longer_separation_violates_progress(monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr(suspect_jobs, "MAX_TOTAL_WAIT_S", 65.0)
     with pytest.raises(PropertyViolation, match=PROGRESS):
         run_jobs_through_one_crash(90, max_attempts=2)
+
+
+# A broken worker next to a healthy one
+
+
+def run_next_to_broken_worker(pools: Sequence[PoolSettings], broken: Sequence[PoolKind], defect: Defect) -> None:
+    settings = replace(draw_settings(Random(0)), nodes=1, workers=1)
+    world = RealWorkerWorld(0, settings, UNMUTATED_NODE_COMPONENTS, make_node_in_memory)
+    try:
+        world.clients[0].stopped = True
+        world.run(10.0)
+        world.start_worker(dict.fromkeys(broken, defect), pools=pools, slots=8)
+        for number in range(12):
+            kwargs = {"duration_ms": 1, "behaviour": "return"}
+            jobs = [{"task": task, "args": [number, task], "kwargs": kwargs, "max_attempts": 1} for task in TASKS]
+            world.clients[0]._send_submission(jobs, world.time.now)
+            world.run(3.1)
+        assert world.queue_checks.is_all_work_finished
+    finally:
+        world.nodes[1].close()
+
+
+@pytest.mark.parametrize("defect", Defect)
+@pytest.mark.parametrize(("pools", "broken"), BROKEN_WORKER_CHOICES)
+def test_broken_worker_leaves_the_jobs_to_a_healthy_one(
+    pools: Sequence[PoolSettings], broken: Sequence[PoolKind], defect: Defect
+) -> None:
+    run_next_to_broken_worker(pools, broken, defect)
+
+
+@pytest.mark.parametrize(
+    ("owner", "rule", "replacement", "pools", "violated"),
+    [
+        (Readiness, "limit_free_slots", lambda _, count: count, SYNC_POOLS, "A worker claims only for ready slots"),
+        (TaskList, "send", lambda *_: None, MIXED_POOLS, PROGRESS),
+        (process_pool, "START_FAILURE_DELAY_S", 600, SYNC_POOLS, "A failed start is retried"),
+    ],
+)
+def test_broken_rule_for_failing_starts_is_detected(
+    monkeypatch: pytest.MonkeyPatch,
+    owner: object,
+    rule: str,
+    replacement: object,
+    pools: Sequence[PoolSettings],
+    violated: str,
+) -> None:
+    monkeypatch.setattr(owner, rule, replacement)
+    with pytest.raises(PropertyViolation, match=violated):
+        run_next_to_broken_worker(pools, [PoolKind.SYNC], Defect.FAILS)
 
 
 # Broken rules in random runs

@@ -21,8 +21,8 @@ ONE_ATTEMPT = {"max_attempts": 1}
 class SteppedWorker:
     """A core that has sent its first claim. Its actions accumulate until the test pops them."""
 
-    def __init__(self, slots=1, **settings):
-        self.core = WorkerCore(WorkerSettings("w", {"t"}, slots, **settings), Random(0))
+    def __init__(self, slots=1, tasks=("t",), **settings):
+        self.core = WorkerCore(WorkerSettings("w", tasks, slots, **settings), Random(0))
         self.now = 0.0
         self.actions, self.progress, self.waiting = [], {}, set()
         self._numbers = count(1)

@@ -101,3 +101,8 @@ async def saves_its_place_async(path: str) -> None:
 def fail_to_start_without(path: Path) -> None:
     if not path.exists():
         sys.exit(3)
+
+
+def hang_during_startup(directory: Path) -> None:
+    (directory / str(os.getpid())).touch()
+    time.sleep(600)

@@ -1,5 +1,6 @@
 """Tests, with real executors, that a job pays only for its own run and that a task can end well."""
 
+import multiprocessing
 import os
 import signal
 import sys
@@ -12,8 +13,8 @@ from unittest.mock import Mock
 import pytest
 
 from glassraft import JobQueue, Worker
-from glassraft.worker.core import claims
-from glassraft.worker.executors import async_job_process, base
+from glassraft.worker.core import claims, process_pool
+from glassraft.worker.executors import async_job_process, child_processes, sync_job_process
 from glassraft.worker.executors.child_processes import ProcessStartError
 from tests.support.live_cluster import eventually
 from tests.support.workers import running_workers, tasks_in_modules
@@ -27,7 +28,7 @@ TASKS = tasks_in_modules(lifecycle_tasks)
 @pytest.fixture
 def queue(monkeypatch):
     monkeypatch.setattr(claims, "CLAIM_LONG_POLL_S", 0.05)
-    monkeypatch.setattr(base, "START_FAILURE_DELAY_S", 0.01)
+    monkeypatch.setattr(process_pool, "START_FAILURE_DELAY_S", 0.01)
     with JobQueue.embedded() as queue:
         yield queue
 
@@ -59,18 +60,47 @@ def test_worker_whose_processes_cannot_start_says_so_and_does_not_churn_through_
     with running_workers(Worker(queue, TASKS, concurrency=1, executor="processes", initializer=initializer)):
         eventually(lambda: "tries again in 0.04 s: a job process exited during startup" in caplog.text, 60)
         claim_count = sum(events(job).count("taken") for job in jobs)
-        assert 1 <= claim_count <= (2 * caplog.text.count("tries again") + 1 if "async" in task else 1)
+        assert claim_count <= 1
         (tmp_path / "fixed").touch()
         assert all(job.result(60) for job in jobs)
     assert [job.refresh()["attempt"] for job in jobs] == [1] * 9
 
 
-def test_job_that_an_executor_rejects_uses_no_attempt(queue, caplog):
-    job, pool = queue.submit("returns_pid", max_attempts=1), ThreadPoolExecutor(1)
-    pool.shutdown()
-    with running_workers(Worker(queue, TASKS, concurrency=1, executor=pool)):
-        eventually(lambda: "tries again in 0.04 s: the executor rejected the job" in caplog.text)
-    assert (job.refresh()["failures"], job.refresh()["attempt"]) == (0, 0)
+@pytest.mark.parametrize("task", ["returns_pid", "returns_pid_async"])
+def test_failing_start_hook_is_reported_without_a_job(queue, task, tmp_path, caplog):
+    initializer = partial(lifecycle_tasks.fail_to_start_without, tmp_path / "fixed")
+    worker = Worker(queue, {task: TASKS[task]}, concurrency=1, executor="processes", initializer=initializer)
+    with running_workers(worker):
+        eventually(lambda: "a job process exited during startup (exit status 3)" in caplog.text, 60)
+
+
+@pytest.mark.parametrize("task", ["returns_pid", "returns_pid_async"])
+def test_failing_start_hook_ends_a_worker_with_threads(queue, task):
+    worker = Worker(queue, {task: TASKS[task]}, executor="threads", initializer=Mock(side_effect=KeyError))
+    with pytest.raises(KeyError):
+        worker.run()
+
+
+@pytest.mark.parametrize("task", ["returns_pid", "returns_pid_async"])
+def test_shutdown_kills_a_process_whose_start_hangs(queue, task, tmp_path, monkeypatch):
+    monkeypatch.setattr(child_processes, "ORDERLY_EXIT_TIMEOUT_S", 0.01)
+    initializer = partial(lifecycle_tasks.hang_during_startup, tmp_path)
+    worker = Worker(queue, {task: TASKS[task]}, concurrency=1, executor="processes", initializer=initializer)
+    with running_workers(worker):
+        eventually(lambda: any(tmp_path.iterdir()), 60)
+    [pid_file] = tmp_path.iterdir()
+    eventually(lambda: int(pid_file.name) not in [each.pid for each in multiprocessing.active_children()], 60)
+
+
+def test_job_that_an_executor_rejects_uses_no_attempt_and_is_not_claimed_until_it_recovers(queue, caplog):
+    job = queue.submit("returns_pid", max_attempts=1)
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit = Mock(side_effect=RuntimeError("broken"))
+        with running_workers(Worker(queue, TASKS, concurrency=1, executor=pool)):
+            eventually(lambda: "tries again in 0.04 s: the executor rejects calls" in caplog.text, 60)
+            del pool.submit
+            assert job.result(60)
+    assert (caplog.text.count("s: the executor rejected the job"), job.refresh()["attempt"]) == (1, 1)
 
 
 @pytest.mark.parametrize("executor", ["processes", "threads", "pool"])
@@ -86,13 +116,24 @@ def test_task_can_save_its_place_during_the_grace_period(queue, executor, task, 
     assert (job.refresh()["failures"], job.progress) == (0, (0.5, "cancelled: False"))
 
 
-def test_async_job_whose_process_cannot_start_leaves_the_other_slots_to_sync_jobs(queue, monkeypatch):
-    monkeypatch.setattr(base, "START_FAILURE_DELAY_S", 600)
-    monkeypatch.setattr(async_job_process, "spawn_process", Mock(side_effect=ProcessStartError("broken")))
-    job = queue.submit("returns_pid_async")
+@pytest.mark.parametrize("has_neighbour", [False, True])
+@pytest.mark.parametrize(
+    ("module", "broken", "working"),
+    [(async_job_process, "returns_pid_async", "returns_pid"), (sync_job_process, "returns_pid", "returns_pid_async")],
+)
+def test_jobs_of_one_kind_run_while_the_other_kind_of_process_cannot_start(
+    queue, monkeypatch, module, broken, working, has_neighbour
+):
+    monkeypatch.setattr(process_pool, "MAX_START_FAILURE_DELAY_S", 0.5)
+    monkeypatch.setattr(module, "spawn_process", Mock(side_effect=ProcessStartError("broken")))
+    if has_neighbour:
+        queue.take("neighbour")
+    jobs = [queue.submit(broken, max_attempts=1) for _ in range(5)]
     with running_workers(Worker(queue, TASKS, concurrency=2, executor="processes")):
-        eventually(lambda: "released" in events(job))
-        assert queue.submit("returns_pid").result(20)
+        assert queue.submit(working).result(60)
+        monkeypatch.setattr(module, "spawn_process", child_processes.spawn_process)
+        assert all(job.result(60) for job in jobs)
+    assert [job.refresh()["attempt"] for job in jobs] == [1] * 5
 
 
 def test_cancelling_an_async_job_does_not_wait_for_a_full_pipe():

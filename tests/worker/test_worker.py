@@ -22,6 +22,7 @@ from glassraft.tasks.current_job_context import NoJob, current_job
 from glassraft.worker import LEASE_S, Worker
 from glassraft.worker.core import claims
 from glassraft.worker.core.events import StopRequested
+from glassraft.worker.executors.process_executor import _SyncProcesses
 from glassraft.worker.signals import STOP_SIGNALS, stop_on_signals
 from tests.support import in_memory_queue, sample_tasks
 from tests.support.in_memory_queue import InMemoryQueue, Unreachable
@@ -136,10 +137,13 @@ def test_job_is_killed_on_timeout(queue: InMemoryQueue, start: StartWorker) -> N
     assert queue.wait_until_finished(queue.submit("double", 4))["result"] == 8
 
 
-def test_process_is_kept_if_attempt_is_withdrawn_before_it_starts(queue: InMemoryQueue) -> None:
-    process, attempt = Mock(), Mock(**{"start.return_value": False})
-    Worker(queue, TASKS, slots=1)._runner._run_when_process_has_started(process, attempt, Mock())
-    assert process.method_calls == [call.start()]
+def test_process_is_kept_if_attempt_is_withdrawn_before_it_starts() -> None:
+    process = Mock(recycle_reason="")
+    attempt = Mock(**{"start.return_value": False})
+    report = Mock()
+    _SyncProcesses(1, Mock(), Mock(), Mock())._run(process, attempt, Mock(), report)
+    assert process.method_calls == [call.clear_job_state()]
+    report.assert_not_called()
 
 
 def is_at_eof(pipe: int) -> bool:

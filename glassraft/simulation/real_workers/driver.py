@@ -1,16 +1,17 @@
 """The counterpart of worker/driver.py, which performs the actions of a real `WorkerCore` in simulated time."""
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Final
 
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.random_world import RandomWorld
 from glassraft.simulation.real_workers.executor import Executor
+from glassraft.simulation.real_workers.processes import Defect, Processes
 from glassraft.simulation.real_workers.queue_requests import QueueRequests
 from glassraft.worker.core import actions, events
-from glassraft.worker.core.settings import WorkerSettings
+from glassraft.worker.core.settings import PoolKind, WorkerSettings
 from glassraft.worker.core.worker_core import Phase, WorkerCore
 
 MAX_STOP_S: Final = 5.001
@@ -20,15 +21,24 @@ MAX_STOP_S: Final = 5.001
 class RealWorker:
     """A worker process. It calls `on_exit` when it has stopped or crashed."""
 
-    def __init__(self, world: RandomWorld, settings: WorkerSettings, on_exit: Callable[[], object]) -> None:
+    def __init__(
+        self,
+        world: RandomWorld,
+        settings: WorkerSettings,
+        defects: Mapping[PoolKind, Defect],
+        on_exit: Callable[[], object],
+    ) -> None:
         self.world = world
         self.settings = settings
         self._on_exit = on_exit
         self._core = WorkerCore(settings, world.random_stream(settings.name))
         self._requests = QueueRequests(world, settings, self.step)
+        self.processes = Processes(self, defects)
         self.executor = Executor(self)
         self.received: set[tuple[str, int]] = set()
         """The job ID and fencing token of each claim whose response arrived."""
+        self.received_while_broken: set[tuple[str, int]] = set()
+        """Those of them that arrived when it was already evident that their processes do not start."""
         self.is_stopping = self.has_exited = self._has_exited_uncleanly = False
         self._tick_at = math.inf
         self.step(events.Tick())
@@ -47,7 +57,12 @@ class RealWorker:
             return
         if isinstance(event, events.Claimed):
             self.received.update((job["id"], job["token"]) for job in event.jobs)
+            hopeless = [job for job in event.jobs if self.processes.is_known_to_be_broken_for(job["task"])]
+            self.received_while_broken.update((job["id"], job["token"]) for job in hopeless)
         for action in self._core.step(event, self.world.time.now):
+            # A claim that got no response is repeated in any case, so that its jobs can be released.
+            if isinstance(action, actions.SendClaim) and not self._requests.is_claim_in_doubt:
+                self.processes.check_claim(action)
             self.call_later(0.0, partial(self._perform, action))
         if self._core.phase is Phase.STOPPED:
             self._exit("stops", is_clean=not self.is_impaired)
@@ -72,6 +87,10 @@ class RealWorker:
                 self._requests.renew(action)
             case actions.SendOutcomes():
                 self._requests.report(action)
+            case actions.SendKnownTasks():
+                self._requests.send_known_tasks(action)
+            case actions.StartProcess():
+                self.processes.start(action.process)
             case actions.Prepare():
                 self.executor.prepare(action.attempt)
             case actions.AnswerStart():

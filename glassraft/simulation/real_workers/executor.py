@@ -1,4 +1,4 @@
-"""A simulated executor, whose processes start slowly or not at all during faults, and whose tasks may ignore signals.
+"""A simulated executor, whose tasks may ignore signals or kill their processes.
 
 It also records what really happened to each attempt, so that the checks need not trust the core's own state.
 """
@@ -14,13 +14,14 @@ from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.worker.core import actions, events
 from glassraft.worker.core.actions import Signal
 from glassraft.worker.core.attempt import Attempt
+from glassraft.worker.core.settings import ProcessId
 
 if TYPE_CHECKING:
     from glassraft.simulation.real_workers.driver import RealWorker
 
-SLOW_START_PROBABILITY: Final = 0.06
-FAILED_START_PROBABILITY: Final = 0.02
-MAX_START_S: Final = 7.0
+IDLE_DEATH_PROBABILITY: Final = 0.02
+RECYCLE_PROBABILITY: Final = 0.05
+PROCESS_POLL_INTERVAL_S: Final = 0.05
 OBEYS_SIGNAL_PROBABILITY: Final = 0.5
 
 RETURNED: Final = AttemptOutcome(True, "null")
@@ -33,6 +34,7 @@ LOST: Final = FAILED._replace(is_lost=True)
 class Execution:
     """The executor's record of an attempt."""
 
+    process: ProcessId | None = None
     awaits_answer: bool = False
     has_begun: bool = False
     was_aborted: bool = False
@@ -47,7 +49,7 @@ class Executor:
         self._worker = worker
         self._world = worker.world
         self._random = worker.world.random_stream(f"executor of {worker.settings.name}")
-        self._shares_process = worker.settings.can_kill and self._random.random() < 0.5
+        self._processes = worker.processes
         self.occupied: dict[Attempt, Execution] = {}
         self.executions: dict[tuple[str, int], Execution] = {}
         """The records of all attempts, by job ID and fencing token."""
@@ -60,28 +62,28 @@ class Executor:
         self.occupied[attempt] = self.executions[attempt.job["id"], attempt.job["token"]] = Execution()
         if len(self.occupied) == self._worker.settings.slots:
             self.free_since = math.inf
-        is_slow = self._draw_fault("slow_process_starts", SLOW_START_PROBABILITY)
-        self._start_process(attempt, self._random.uniform(0.0, MAX_START_S) if is_slow else 0.0)
+        self._ask_to_start(attempt)
 
-    def _start_process(self, attempt: Attempt, delay_s: float) -> None:
-        def ask_to_start() -> None:
-            if not self._fails_to_start(attempt):
-                self.occupied[attempt].awaits_answer = True
-                self._worker.step(events.Prepared(attempt))
+    def _ask_to_start(self, attempt: Attempt) -> None:
+        execution = self.occupied[attempt]
+        busy = [each.process for each in self.occupied.values()]
+        usable = (each for each in self._processes.ready if each.pool.is_shared or each not in busy)
+        execution.process = next((each for each in usable if each.pool is attempt.pool), None)
+        if attempt.pool is not None and execution.process is None:  # Its process has just been lost.
+            self._worker.call_later(PROCESS_POLL_INTERVAL_S, partial(self._ask_to_start, attempt))
+        else:
+            execution.awaits_answer = True
+            self._worker.step(events.Prepared(attempt))
 
-        self._worker.call_later(delay_s, ask_to_start)
-
-    def _fails_to_start(self, attempt: Attempt) -> bool:
-        """Sometimes report a failed start. Like the real executor, keep the slot and ask again after a pause."""
-        if fails := self._draw_fault("failed_process_starts", FAILED_START_PROBABILITY):
-            self._worker.step(events.NotStarted(attempt, "its process could not start"))
-            self._start_process(attempt, 1.0)
-        return fails
-
-    def _draw_fault(self, name: str, probability: float) -> bool:
-        occurs = not self._world.is_fault_free and self._random.random() < probability
-        self._world.coverage.record_hit(name, occurs)
-        return occurs
+    def _has_lost_process(self, attempt: Attempt) -> bool:
+        """Return whether a job's process has died before it received the job. An idle process sometimes does."""
+        process = self.occupied[attempt].process
+        if process is None:
+            return False
+        is_idle = process in self._processes.ready and not self._list_neighbours(attempt)
+        if is_idle and self._processes.draw_fault("idle_processes_died", IDLE_DEATH_PROBABILITY):
+            self._processes.fail(process)
+        return process not in self._processes.ready
 
     def answer(self, answer: actions.AnswerStart) -> None:
         attempt, job = answer.attempt, answer.attempt.job
@@ -91,7 +93,10 @@ class Executor:
         execution.awaits_answer = False
         if not answer.may_start:
             self._end(attempt, FAILED)
-        elif not self._fails_to_start(attempt):
+        elif self._has_lost_process(attempt):
+            self._worker.step(events.NotStarted(attempt, "its process died"))
+            self._end(attempt, FAILED)
+        else:
             execution.has_begun = True
             self._world.queue_checks.attempt_checks.on_task_started(job["id"], job["token"])
             finish = partial(self._finish_task, attempt, job["kwargs"]["behaviour"])
@@ -104,6 +109,7 @@ class Executor:
             return
         match Behaviour.RETURN if self._world.is_fault_free else behaviour:
             case Behaviour.RETURN:
+                self._sometimes_recycle(self.occupied[attempt].process)
                 self._end(attempt, RETURNED)
             case Behaviour.RAISE:
                 self._end(attempt, FAILED)
@@ -114,6 +120,13 @@ class Executor:
             case _:
                 self._world.coverage.record_hit("poison_jobs_started")
                 self._worker.crash()
+
+    def _sometimes_recycle(self, process: ProcessId | None) -> None:
+        if process is None or process not in self._processes.ready:
+            return
+        if self._processes.draw_fault("processes_recycled", RECYCLE_PROBABILITY):
+            recycle = self._processes.retire if process.pool.is_shared else self._processes.restart
+            recycle(process)
 
     def deliver(self, attempt: Attempt, signal: Signal) -> None:
         execution = self.occupied.get(attempt)
@@ -131,11 +144,15 @@ class Executor:
 
     def _list_neighbours(self, attempt: Attempt) -> list[Attempt]:
         running = [each for each, execution in self.occupied.items() if execution.has_begun]
-        return [each for each in running if self._shares_process and each is not attempt]
+        process = self.occupied[attempt].process
+        return [each for each in running if self.occupied[each].process == process and each is not attempt]
 
     def _kill_process(self, attempt: Attempt) -> None:
         neighbours = self._list_neighbours(attempt)
         self._world.coverage.record_hit("attempts_interrupted", len(neighbours))
+        process = self.occupied[attempt].process
+        if process is not None and process in self._processes.ready:
+            self._processes.retire(process)
         for each in (attempt, *neighbours):
             self._end(each, LOST if neighbours else FAILED)
 

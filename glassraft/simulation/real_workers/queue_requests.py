@@ -14,6 +14,7 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE
 from glassraft.jobqueue.commands.records import Outcome
+from glassraft.jobqueue.machine.dispatch.worker_task_matching import SupportedTasks
 from glassraft.replica import loop_inputs
 from glassraft.replica.loop_inputs import CommandApplied, CommandRequest, RequestResult, RequestResultCallback
 from glassraft.rpc.xmlrpc_faults import Fault
@@ -53,6 +54,8 @@ class QueueRequests:
         self._session = Session(world.client_random)
         self._responses_due_at: list[float] = []
         self._recovered_at = 0.0
+        self._known_tasks: SupportedTasks | None = None
+        self.is_claim_in_doubt = False
 
     @property
     def is_disrupted(self) -> bool:
@@ -72,7 +75,9 @@ class QueueRequests:
             report = CommandRequest("Complete", _encode(claim.completions), reported) if claim.completions else None
             command = make_command(node, _ClaimResponder(node, reported, callback))
             deadline = node.clock.monotonic() + claim.wait_s
-            return loop_inputs.JobClaimRequest(command, queues, claim.count, deadline, report=report)
+            return loop_inputs.JobClaimRequest(
+                command, queues, claim.count, deadline, known_tasks=lambda: self._known_tasks, report=report
+            )
 
         self._call(make_request, partial(self._on_claim_done, claim, number), claim.wait_s)
 
@@ -82,6 +87,9 @@ class QueueRequests:
         if claim.start and isinstance(error, NoQuorum | OutcomeUnknown):
             self._world.coverage.record_hit("claim_numbers_kept")
             self._session.reuse_last_number()
+            self.is_claim_in_doubt = True
+        elif not error:
+            self.is_claim_in_doubt = False
         was_logged = isinstance(error, Fault) if error else bool(outcome.value.jobs)
         self._session.finish_command(number, was_answered=was_logged)
         has_expired = isinstance(error, Fault) and error.name == "session_expired" and number > 1
@@ -99,6 +107,12 @@ class QueueRequests:
 
     def report(self, action: actions.SendOutcomes) -> None:
         self._send(action.outcomes[0].op, _encode(action.outcomes), events.Reported, events.ReportFailed)
+
+    def send_known_tasks(self, action: actions.SendKnownTasks) -> None:
+        """Apply the list at once, as if another worker could run every task."""
+        self._world.coverage.record_hit("task_lists_sent")
+        self._known_tasks = SupportedTasks(frozenset(action.known), lambda queue: None)
+        self._step(events.Advised(action.queue, action.task, {"others": True, "at_once": True}))
 
     def _send(
         self, op: str, arguments: str, succeeded: Callable[..., events.Event], failed: Callable[..., events.Event]

@@ -10,6 +10,8 @@ from glassraft.simulation.actors.clients import Client
 from glassraft.simulation.actors.retrying_client_call import ClientCall
 
 TASK: Final = "work"
+OTHER_TASK: Final = "fetch"
+"""The task that is async in a worker with both kinds of processes."""
 
 
 class Behaviour(StrEnum):
@@ -46,6 +48,7 @@ class Producer(Client):
 
     def _draw_job(self, position: int, duration_ms: int) -> dict[str, Any]:
         job = self._make_job(position)
+        job["task"] = self._random.choice((TASK, OTHER_TASK))
         job["kwargs"] = {"duration_ms": duration_ms, "behaviour": self._random.choice(BEHAVIOUR_CHOICES).value}
         if job["max_attempts"] <= 3 and self._random.random() < 0.3:
             job["timeout_ms"] = 1_000

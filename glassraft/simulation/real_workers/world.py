@@ -1,6 +1,8 @@
 """A simulated cluster with real workers, and the settings and faults that a seed draws for it."""
 
+from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 from random import Random
 from typing import Any, Final
 
@@ -13,16 +15,35 @@ from glassraft.simulation.faults.fault_schedule import FaultSchedule, draw_fault
 from glassraft.simulation.queue_model.attempts import LEASE_EXPIRED_EVENT
 from glassraft.simulation.random_world import RandomWorld
 from glassraft.simulation.real_workers.driver import RealWorker
+from glassraft.simulation.real_workers.processes import Defect
 from glassraft.simulation.real_workers.progress_check import ProgressCheck
 from glassraft.simulation.real_workers.safety_check import check_ended_claim
-from glassraft.simulation.real_workers.workload import TASK, Producer
+from glassraft.simulation.real_workers.workload import OTHER_TASK, TASK, Producer
 from glassraft.simulation.settings import Settings, choose_random_settings
 from glassraft.simulation.world.node import Node
-from glassraft.worker.core.settings import WorkerSettings
+from glassraft.worker.core.settings import PoolKind, PoolSettings, WorkerSettings
 
 PHASE_DURATIONS_S: Final = (7.0,)
 RAFT_SETTINGS: Final = RaftSettings(heartbeat_s=0.3, election_shortest_s=0.7, election_longest_s=1.4)
 """Few heartbeats and no snapshots keep these runs cheap. The other runs vary Raft's settings."""
+
+TASKS: Final = (TASK, OTHER_TASK)
+SYNC_POOLS: Final = (PoolSettings(PoolKind.SYNC, TASKS, 2),)
+ASYNC_POOLS: Final = (PoolSettings(PoolKind.ASYNC, TASKS, 1), PoolSettings(PoolKind.SUSPECT_ASYNC, TASKS))
+MIXED_POOLS: Final = (
+    PoolSettings(PoolKind.SYNC, (TASK,), 2),
+    PoolSettings(PoolKind.ASYNC, (OTHER_TASK,)),
+    PoolSettings(PoolKind.SUSPECT_ASYNC, (OTHER_TASK,)),
+)
+BROKEN_WORKER_PROBABILITY: Final = 0.4
+BROKEN_WORKER_CHOICES: Final = (
+    (SYNC_POOLS, (PoolKind.SYNC,)),
+    (ASYNC_POOLS, (PoolKind.ASYNC, PoolKind.SUSPECT_ASYNC)),
+    (MIXED_POOLS, (PoolKind.SYNC,)),
+    (MIXED_POOLS, (PoolKind.ASYNC, PoolKind.SUSPECT_ASYNC)),
+    (MIXED_POOLS, tuple(PoolKind)),
+)
+"""The pools of a broken worker, and those of them whose processes never start."""
 
 
 class RealWorkerWorld(RandomWorld):
@@ -34,26 +55,34 @@ class RealWorkerWorld(RandomWorld):
         self._progress_check = ProgressCheck(self)
         self._workers_by_name: dict[str, RealWorker] = {}
         for _ in range(settings.workers):
-            self.start_worker()
+            self.start_worker({})
+        random = self.random_stream("broken worker")
+        if random.random() < BROKEN_WORKER_PROBABILITY:
+            pools, broken = random.choice(BROKEN_WORKER_CHOICES)
+            self.start_worker(dict.fromkeys(broken, random.choice(list(Defect))), pools=pools)
 
     @property
     def live_workers(self) -> list[RealWorker]:
         return [worker for worker in self._workers_by_name.values() if not worker.has_exited]
 
-    def start_worker(self, **overrides: Any) -> RealWorker:
-        """Start a worker whose `WorkerSettings` are random, apart from the given ones."""
+    def start_worker(self, defects: Mapping[PoolKind, Defect], **overrides: Any) -> RealWorker:
+        """Start a worker whose `WorkerSettings` are random, apart from the given ones, which its replacement keeps."""
+        self.coverage.record_hit("broken_workers", bool(defects))
         name = f"w{next(self._worker_counter)}"
         random = self.random_stream(f"settings of {name}")
         settings = WorkerSettings(
             name,
-            (TASK,),
+            TASKS,
             slots=random.choice((2, 4, 8)),
             lease_s=random.choice((1.5, 3.0, 3.0, 10.0)),
             grace_s=random.choice((0.5, 3.0)),
             prefetch=random.choice((None, None, 0, 8)),
-            can_kill=random.random() < 0.8,
+            pools=random.choice(((), SYNC_POOLS, ASYNC_POOLS, MIXED_POOLS)),
         )
-        worker = self._workers_by_name[name] = RealWorker(self, replace(settings, **overrides), self.start_worker)
+        settings = replace(settings, **overrides)
+        settings.can_kill = bool(settings.pools)
+        worker = RealWorker(self, settings, defects, partial(self.start_worker, defects, **overrides))
+        self._workers_by_name[name] = worker
         return worker
 
     def replace_worker(self, index: int) -> None:

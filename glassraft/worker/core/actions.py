@@ -8,6 +8,7 @@ from typing import Final
 
 from glassraft.jobqueue.commands.records import Outcome, Renewal
 from glassraft.worker.core.attempt import Attempt
+from glassraft.worker.core.settings import ProcessId
 
 # These are the levels of the `logging` module, which the core does not import.
 INFO: Final = 20
@@ -56,7 +57,7 @@ class SendOutcomes(Action):
 
 @dataclass
 class SendKnownTasks(Action):
-    """Report that the worker claimed a job of the unknown `task`. Respond with `Advised`, even after an error."""
+    """Report the tasks that the worker can run, and ask about `task`. Respond with `Advised`, even after an error."""
 
     known: Collection[str]
     queue: str
@@ -79,8 +80,15 @@ class Signal(Enum):
 
 
 @dataclass
+class StartProcess(Action):
+    """Start a job process, and respond with `ProcessReady` or `ProcessFailed`."""
+
+    process: ProcessId
+
+
+@dataclass
 class Prepare(Action):
-    """Find a thread or a process for the attempt, and respond with `Prepared`."""
+    """Pass the attempt to a thread or to a ready process of its pool, and respond with `Prepared`."""
 
     attempt: Attempt
 
@@ -125,6 +133,9 @@ class Step:
 
     def log_job(self, level: int, attempt: Attempt, template: str, *arguments: object) -> None:
         self.log(level, f"%s %s {template}", attempt.job["id"], attempt.job["task"], *arguments)
+
+    def request_tick(self, time: float) -> None:
+        self.wake_at = min(self.wake_at, time)
 
     def has_reached(self, time: float) -> bool:
         """Return whether this time has come. If it has not, request a `Tick` for it."""

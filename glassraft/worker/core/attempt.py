@@ -10,6 +10,7 @@ from enum import Enum, StrEnum, auto
 from typing import Any, Final
 
 from glassraft.jobqueue.commands.records import ProgressReport
+from glassraft.worker.core.settings import PoolKind
 
 MAX_LEASE_RENEWAL_INTERVAL_S: Final = 10.0
 """Maximum seconds between job lease renewals. A worker learns of cancellations from the responses."""
@@ -31,7 +32,7 @@ class State(StrEnum):
     CLAIMED = auto()
     """It has no slot. Only a prefetched job stays in this state, in the buffer."""
     ASSIGNED = auto()
-    """It has a slot, and the executor is preparing a thread or a process."""
+    """It has a slot, and waits for a thread or a process."""
     READY = auto()
     """The executor can call the task. A last attempt or a suspect job waits here until its start is on record."""
     RUNNING = auto()
@@ -82,6 +83,20 @@ class AbortReason(Enum):
     SHARED_PROCESS_KILLED = "its process was killed to stop another job in the same process"
 
 
+class ReleaseReason(StrEnum):
+    """The reason why the worker returned a job unstarted, other than an abort or a failure of its executor."""
+
+    DEADLINE = "its deadline passed before it could start"
+    SLOW_PROCESS = "its process took too long to start"
+    NO_READY_SLOT = "no slot is ready, because job processes are slow to start"
+    SLOW_EXECUTOR = "the executor took too long to accept it"
+    SLOW_RECORD = "the cluster took too long to record its start"
+    PREFETCH_EXPIRED = "it was prefetched, and no slot was ready in time"
+    CLAIM_IN_DOUBT = "its claim had to be repeated, so its lease may be about to expire"
+    OUT_OF_ORDER = "it must not overtake an earlier job that was released"
+    WORKER_QUIET = "the worker is quiet"
+
+
 class Attempt:
     """One attempt at a job that this worker has claimed. Only the core changes it. Times are monotonic seconds."""
 
@@ -101,6 +116,7 @@ class Attempt:
         """
         self.job = job
         self.state = State.CLAIMED
+        self.pool: PoolKind | None = None
         self.supports_start = supports_start
         self.is_prefetched = bool(job.get("prefetched"))
         self.is_suspect = bool(job.get("suspect"))
@@ -116,13 +132,12 @@ class Attempt:
         self.timeout_s: float = math.inf if job["timeout_ms"] is None else job["timeout_ms"] / 1_000
         self.started_at = math.inf
         self.kill_at = math.inf
+        self.deadline: float = now + job.get("start_within_ms", math.inf) / 1_000
         if self.is_prefetched:
             wait_s = min(MAX_BUFFER_WAIT_S, min(MAX_PREFETCH_CLAIM_AGE_S, self.renewal_interval_s) - round_trip_s)
         else:
-            wait_s = min(
-                MAX_START_DELAY_S if supports_start else math.inf, job.get("start_within_ms", math.inf) / 1_000
-            )
-        self.start_by = now + wait_s
+            wait_s = MAX_START_DELAY_S if supports_start else math.inf
+        self.start_by = min(now + wait_s, self.deadline)
         """The time from which the job must not start. It is cleared once the core has acted on it."""
 
     def apply(self, trigger: Trigger) -> bool:

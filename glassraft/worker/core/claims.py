@@ -14,7 +14,7 @@ from typing import Final
 from glassraft.errors import NoQuorum, OutcomeUnknown
 from glassraft.jobqueue.validators import DEFAULT_COMMAND_SIZE_LIMITS
 from glassraft.worker.core.actions import INFO, SendClaim, Step
-from glassraft.worker.core.attempt import Attempt, State
+from glassraft.worker.core.attempt import Attempt, ReleaseReason, State
 from glassraft.worker.core.backoff import RetryBackoff
 from glassraft.worker.core.events import Claimed, ClaimFailed
 from glassraft.worker.core.outbox import Outbox
@@ -50,7 +50,8 @@ class Claims:
         self.is_quiet = False
         """Whether the leader has instructed this worker to stop claiming jobs for now."""
         self._returning: list[Attempt] = []
-        self._must_release_next_jobs = False
+        self._released_ids: set[str] = set()
+        """The jobs that were released during the claim in flight, and that its jobs must not overtake."""
         self.is_in_doubt = False
         """Whether a claim that records starts got no response.
 
@@ -61,8 +62,19 @@ class Claims:
         """Send no claim until this job is back in its queue."""
         self._returning.append(attempt)
 
-    def reject_jobs_in_flight(self) -> None:
-        self._must_release_next_jobs |= self.in_flight is not None
+    def preserve_order(self, attempt: Attempt) -> None:
+        """Let no claim overtake a job that is being released."""
+        self.wait_for_release(attempt)
+        if self.in_flight is not None:
+            self._released_ids.add(attempt.job["id"])
+
+    def find_reason_to_reject(self, event: Claimed) -> ReleaseReason | None:
+        """Return the reason to release all jobs of a response, if any. Call this before `on_response`."""
+        if self.is_in_doubt:
+            return ReleaseReason.CLAIM_IN_DOUBT
+        if self._released_ids and self._released_ids.difference(job["id"] for job in event.jobs):
+            return ReleaseReason.OUT_OF_ORDER
+        return None
 
     def is_claim_imminent(self) -> bool:
         """Return whether a claim will probably follow within moments, so that completions should wait for it."""
@@ -76,6 +88,8 @@ class Claims:
         count = self._slots.count_free()
         if self._settings.prefetch == 0:  # A job then keeps its slot until its outcome is committed.
             count = max(0, count - len(self._outbox.unreported))
+        if not self.is_in_doubt:  # The jobs of a repeated claim are released, so they need no process.
+            count = self._slots.readiness.limit_free_slots(count)
         count = min(count, DEFAULT_COMMAND_SIZE_LIMITS.max_items)
         is_busy = self._has_backlog or self.is_in_doubt or (self._supports_start and self._outbox.has_held_completions)
         prefetch = self._count_jobs_to_prefetch(count) if is_busy else 0
@@ -109,7 +123,7 @@ class Claims:
         return not self._step.has_reached(self._answered_at + ROUND_S)
 
     def on_response(self, event: Claimed) -> Sequence[Attempt]:
-        """Return the new attempts. Those that must be released are already overdue."""
+        """Return the new attempts."""
         assert self.in_flight is not None
         now = self._answered_at = self._step.now
         self.backoff.record_success()
@@ -124,11 +138,9 @@ class Claims:
             Attempt(job, now, self._settings.lease_s, now - self._sent_at, supports_start=event.supports_start)
             for job in event.jobs
         ]
-        if self._must_release_next_jobs or self.is_in_doubt:
-            for attempt in self._latest_claimed:
-                attempt.start_by = now
         self.in_flight = None
-        self._must_release_next_jobs = self.is_in_doubt = False
+        self.is_in_doubt = False
+        self._released_ids.clear()
         return self._latest_claimed
 
     def on_failure(self, event: ClaimFailed) -> None:

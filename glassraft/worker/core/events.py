@@ -9,6 +9,7 @@ from glassraft.errors import GlassraftError
 from glassraft.jobqueue.commands.records import ProgressReport
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.worker.core.attempt import Attempt
+from glassraft.worker.core.settings import ProcessId
 
 
 class Event:
@@ -72,9 +73,40 @@ class Advised(Event):
     task: str
     advice: UnknownTaskAdvice
     hint: str = ""
+    error: GlassraftError | None = None
+    """The error, if the leader may still have an earlier list."""
 
 
 # From the executor
+
+
+@dataclass
+class ProcessReady(Event):
+    """The process has run its start hooks."""
+
+    process: ProcessId
+
+
+@dataclass
+class ProcessFailed(Event):
+    """The process could not start, or has become unusable through no fault of a job."""
+
+    process: ProcessId
+    reason: str
+
+
+@dataclass
+class ProcessRestarting(Event):
+    """The executor is recycling the process. `ProcessReady` or `ProcessFailed` follows."""
+
+    process: ProcessId
+
+
+@dataclass
+class ProcessRetired(Event):
+    """The process accepts no more jobs, because a job has ended it, it has reached a limit, or it is surplus."""
+
+    process: ProcessId
 
 
 @dataclass
@@ -90,7 +122,6 @@ class NotStarted(Event):
 
     attempt: Attempt
     reason: str
-    delay_s: float = 0.0
 
 
 @dataclass

@@ -1,14 +1,44 @@
 """The settings of a worker's core."""
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
-from typing import Final
+from enum import StrEnum
+from typing import Final, NamedTuple
 
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 
 LEASE_S: Final = 30.0
 SHUTDOWN_GRACE_PERIOD_S: Final = 25.0
 """Seconds that a stopping worker lets jobs finish. Kubernetes kills a process after 30 s."""
+
+
+class PoolKind(StrEnum):
+    """A kind of job process. The value names its jobs in the log."""
+
+    SYNC = "sync jobs"
+    ASYNC = "async jobs"
+    SUSPECT_ASYNC = "suspect async jobs"
+    EXTERNAL = "jobs"
+    """Dask or the application's own executor, which counts as one process."""
+
+    @property
+    def is_shared(self) -> bool:
+        """Whether one process runs any number of jobs at a time."""
+        return self is not PoolKind.SYNC
+
+
+class ProcessId(NamedTuple):
+    pool: PoolKind
+    number: int
+
+
+@dataclass
+class PoolSettings:
+    """The tasks that run in one kind of process, and the number of such processes that start before any job."""
+
+    kind: PoolKind
+    tasks: Collection[str]
+    initial_size: int = 0
 
 
 @dataclass
@@ -26,3 +56,5 @@ class WorkerSettings:
     can_lend_slots: bool = True
     """Whether the executor can run an extra job in place of one that is waiting for other jobs."""
     may_retry_after_timeout: Callable[[str, AttemptOutcome], bool] = lambda task, done: True
+    pools: Sequence[PoolSettings] = ()
+    """The executor's kinds of processes. A task that is in no pool runs in a thread, which is always ready."""

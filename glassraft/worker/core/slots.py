@@ -8,6 +8,7 @@ from typing import Final
 from glassraft.worker.core.actions import WARNING, Prepare, Step
 from glassraft.worker.core.attempt import Attempt, Trigger
 from glassraft.worker.core.prefetch_policy import HORIZON_S, PrefetchPolicy
+from glassraft.worker.core.readiness import Readiness
 from glassraft.worker.core.settings import WorkerSettings
 
 MIN_EXTRA_SLOTS_FOR_WAITING_JOBS: Final = 32
@@ -31,11 +32,11 @@ _DEADLOCK_WARNING_MESSAGE: Final = (
 class Slots:
     """The attempts that are in the executor or wait for it.
 
-    A slot stays occupied until the executor frees it, even if its job has been released. A worker whose processes
-    start slowly, or not at all, therefore claims no further jobs for them.
+    Once the executor has an attempt, the slot stays occupied until the executor frees it, even if the job is released.
     """
 
-    def __init__(self, settings: WorkerSettings, step: Step) -> None:
+    def __init__(self, settings: WorkerSettings, step: Step, readiness: Readiness) -> None:
+        self.readiness = readiness
         self._step = step
         self._count = settings.slots
         self._max_lent = max(settings.slots, MIN_EXTRA_SLOTS_FOR_WAITING_JOBS) if settings.can_lend_slots else 0
@@ -50,16 +51,21 @@ class Slots:
     def assign(self, attempt: Attempt) -> None:
         attempt.apply(Trigger.ASSIGN)
         self.occupied[attempt] = self._step.now
-        self._step.emit(Prepare(attempt))
+        if pool := self.readiness.choose_pool(attempt):
+            pool.add(attempt)
+        else:
+            self._step.emit(Prepare(attempt))
 
     def fill_from_buffer(self) -> None:
         """Assign the free slots. Lent slots are for the awaited jobs, because buffered jobs might wait as well."""
-        while self.buffer and len(self.occupied) < self._count:
+        while self.buffer and self.readiness.limit_free_slots(self._count - len(self.occupied)) > 0:
             self.assign(self.buffer.popleft())
 
     def free(self, attempt: Attempt) -> None:
         self.policy.record_run_time(self._step.now - self.occupied.pop(attempt))
         self.waiting.discard(attempt)
+        if attempt.pool is not None:
+            self.readiness.pools[attempt.pool].remove(attempt)
 
     def count_free(self) -> int:
         free = self._count - len(self.occupied)
@@ -70,7 +76,8 @@ class Slots:
             return 0  # The awaited job must not queue behind a buffer.
         slow_since = self._step.now - HORIZON_S
         slow = sum([since <= slow_since for since in self.occupied.values()])
-        return self.policy.count_jobs_to_claim(self._count - slow, len(self.buffer), round_trip_s)
+        usable = self.readiness.limit_prefetching_slots(self._count) - slow
+        return self.policy.count_jobs_to_claim(usable, len(self.buffer), round_trip_s)
 
     def record_waiting(self, attempts: Iterable[Attempt]) -> None:
         """Record which tasks are waiting for other jobs, and warn if they have blocked the whole worker for a while."""

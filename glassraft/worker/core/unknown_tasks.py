@@ -3,12 +3,12 @@
 from typing import Final
 
 from glassraft.jobqueue.commands.records import ReleaseKind
-from glassraft.worker.core.actions import WARNING, SendKnownTasks, Step
+from glassraft.worker.core.actions import WARNING, Step
 from glassraft.worker.core.attempt import Attempt
 from glassraft.worker.core.events import Advised
 from glassraft.worker.core.outbox import Outbox
 from glassraft.worker.core.outcome_reports import OutcomeReport, build_release_report
-from glassraft.worker.core.settings import WorkerSettings
+from glassraft.worker.core.task_list import TaskList
 
 MAX_REQUEUE_DELAY_S: Final = 300.0
 MAX_IMMEDIATE_REQUEUES: Final = 100
@@ -21,22 +21,21 @@ This is far below the number of releases that the queue treats as an error.
 class UnknownTasks:
     """The jobs whose release waits for the leader to report whether other workers know their task."""
 
-    def __init__(self, settings: WorkerSettings, step: Step, outbox: Outbox) -> None:
+    def __init__(self, step: Step, outbox: Outbox, task_list: TaskList) -> None:
         self._step = step
         self._outbox = outbox
-        self._known = frozenset(settings.tasks)
+        self._task_list = task_list
         self.pending: dict[tuple[str, str], dict[Attempt, str]] = {}
         """The attempts and the reasons for their release, by queue and task."""
 
     def add(self, attempt: Attempt, reason: str) -> None:
         queue, task = attempt.job["queue"], attempt.job["task"]
-        self._known -= {task}  # A task can be registered here and yet be missing in a job process.
-        if (queue, task) not in self.pending:
-            self._step.emit(SendKnownTasks(self._known, queue, task))
+        self._task_list.forget(task)  # A task can be registered here and yet be missing in a job process.
+        self._task_list.send(queue, task)
         self.pending.setdefault((queue, task), {})[attempt] = reason
 
     def on_response(self, event: Advised) -> None:
-        for attempt, reason in self.pending.pop((event.queue, event.task)).items():
+        for attempt, reason in self.pending.pop((event.queue, event.task), {}).items():
             self._outbox.add(self._build_report(attempt, reason + event.hint, event))
 
     def _build_report(self, attempt: Attempt, reason: str, event: Advised) -> OutcomeReport:

@@ -6,16 +6,18 @@ from enum import IntEnum, auto
 from random import Random
 from typing import Any, Final
 
-from glassraft.tasks.attempt_outcome import TOO_LATE_OUTCOME, AttemptOutcome
+from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.worker.core import claims, events
 from glassraft.worker.core.actions import INFO, WARNING, Action, AnswerStart, Poll, SendSignal, Signal, Step
-from glassraft.worker.core.attempt import AbortReason, Attempt, State, Trigger
+from glassraft.worker.core.attempt import AbortReason, Attempt, ReleaseReason, State, Trigger
 from glassraft.worker.core.leases import Leases
 from glassraft.worker.core.outbox import Outbox
 from glassraft.worker.core.outcome_reports import build_outcome_report, build_unstarted_report
+from glassraft.worker.core.readiness import Readiness
 from glassraft.worker.core.settings import WorkerSettings
 from glassraft.worker.core.slots import Slots
 from glassraft.worker.core.suspect_jobs import SuspectJobs
+from glassraft.worker.core.task_list import TaskList
 from glassraft.worker.core.unknown_tasks import UnknownTasks
 
 POLL_INTERVAL_S: Final = 0.1
@@ -24,8 +26,6 @@ FORCE_ABORT_DELAY_S: Final = 5.0
 """Seconds that an interrupted or cancelled task may take to finish before its process is killed."""
 JOB_RELEASE_TIMEOUT_S: Final = 2.0
 """Seconds that a stopping worker spends trying to return its unfinished jobs to the queue."""
-
-_TOO_LATE: Final = TOO_LATE_OUTCOME.error
 
 
 class Phase(IntEnum):
@@ -50,12 +50,15 @@ class WorkerCore:
         self._phase_ends_at = math.inf
         self._poll_at = -math.inf
         self._step = step = Step()
-        self.slots = Slots(settings, step)
+        self._readiness = Readiness(settings, step)
+        self.slots = Slots(settings, step, self._readiness)
         self.outbox = Outbox(step)
         self.claims = claims.Claims(settings, step, self.slots, self.outbox)
         self._leases = Leases(step)
-        self._unknown_tasks = UnknownTasks(settings, step, self.outbox)
+        self._task_list = TaskList(settings, step, self._readiness)
+        self._unknown_tasks = UnknownTasks(step, self.outbox, self._task_list)
         self._suspects = SuspectJobs(random)
+        pools = self._readiness.pools
         self._handlers: dict[type[events.Event], Callable[[Any], None]] = {
             events.Tick: lambda _: None,
             events.StopRequested: self._on_stop_requested,
@@ -65,7 +68,11 @@ class WorkerCore:
             events.RenewalFailed: self._leases.on_failure,
             events.Reported: self.outbox.on_response,
             events.ReportFailed: self.outbox.on_failure,
-            events.Advised: self._unknown_tasks.on_response,
+            events.Advised: self._on_advised,
+            events.ProcessReady: lambda event: pools[event.process.pool].on_ready(event.process),
+            events.ProcessRestarting: lambda event: pools[event.process.pool].on_starting(event.process),
+            events.ProcessRetired: lambda event: pools[event.process.pool].on_retired(event.process),
+            events.ProcessFailed: self._on_process_failed,
             events.Prepared: self._on_prepared,
             events.NotStarted: self._on_not_started,
             events.Polled: self._on_polled,
@@ -85,10 +92,12 @@ class WorkerCore:
         self._handlers[type(event)](event)
         if slots.buffer and step.has_reached(slots.buffer[0].start_by):
             slots.policy.record_late_job()
-            self._withdraw_buffer(_TOO_LATE)
+            self._withdraw_buffer(ReleaseReason.PREFETCH_EXPIRED)
+        self._readiness.advance(is_stopping=self.phase is not Phase.WORKING)
         if self.phase is not Phase.WORKING:
             self._continue_shutdown()
         elif not self.outbox.is_full:
+            self._task_list.restore_if_due()
             slots.fill_from_buffer()
             self.claims.send_if_due()
         self.outbox.send_if_due(is_claim_imminent=self.claims.is_claim_imminent())
@@ -101,7 +110,11 @@ class WorkerCore:
 
     def _on_claimed(self, event: events.Claimed) -> None:
         for_slots = []
-        for attempt in self.claims.on_response(event):
+        rejection = self.claims.find_reason_to_reject(event)
+        attempts = self.claims.on_response(event)
+        if rejection is not None and any(attempt.is_prefetched for attempt in attempts):
+            self.slots.policy.record_late_job()
+        for attempt in attempts:
             if self.phase is not Phase.WORKING:
                 self._withdraw(attempt, AbortReason.WORKER_STOPPING.value)
             elif attempt.job["task"] not in self.settings.tasks:
@@ -109,10 +122,12 @@ class WorkerCore:
                 self._release_unknown(
                     attempt, f"worker {self.settings.name} does not know task {attempt.job['task']!r}"
                 )
+            elif rejection is not None:
+                self._withdraw(attempt, rejection)
             elif attempt.is_prefetched:
                 self.slots.buffer.append(attempt)
             elif self._step.now >= attempt.start_by:
-                self._withdraw(attempt, _TOO_LATE)
+                self._withdraw_late(attempt)
             else:
                 for_slots.append(attempt)
         delays = self._suspects.admit_or_postpone(for_slots, self.slots.waiting)
@@ -120,11 +135,25 @@ class WorkerCore:
             if attempt in delays:
                 self._postpone(attempt, delays[attempt])
             else:
-                self.slots.assign(attempt)
+                self._assign(attempt)
         if event.is_quiet:
-            self._withdraw_buffer("the worker is quiet")
+            self._withdraw_buffer(ReleaseReason.WORKER_QUIET)
+
+    def _assign(self, attempt: Attempt) -> None:
+        """Give a job its slot, unless its pool has become impaired since the claim was sent."""
+        pool = self._readiness.choose_pool(attempt)
+        if pool is None or not self._readiness.lacks_slot_in(pool):
+            self.slots.assign(attempt)
+        elif self._readiness.claims_despite(pool):
+            # If no other worker can run the job, it waits here, because the next claim would only return it.
+            self.slots.assign(attempt)
+            self._task_list.send(attempt.job["queue"], attempt.job["task"])
+        else:
+            self._withdraw(attempt, pool.describe_impairment())
 
     def _on_prepared(self, event: events.Prepared) -> None:
+        if self._step.now >= event.attempt.start_by:
+            self._withdraw_late(event.attempt)
         if not event.attempt.apply(Trigger.PREPARE):
             self._step.emit(AnswerStart(event.attempt, may_start=False))
         elif event.attempt.must_record_start:
@@ -134,7 +163,7 @@ class WorkerCore:
 
     def _start(self, attempt: Attempt) -> None:
         if self._step.now >= attempt.start_by:
-            self._withdraw(attempt, _TOO_LATE)
+            self._withdraw_late(attempt)
         elif attempt.apply(Trigger.START):
             attempt.started_at = self._step.now
             signals = [Signal.CANCEL] if attempt.is_cancelled else []
@@ -144,18 +173,53 @@ class WorkerCore:
 
     # Jobs that do not start
 
+    def _on_process_failed(self, event: events.ProcessFailed) -> None:
+        if self.phase is Phase.STOPPED:  # The executor kills the processes that are still starting.
+            return
+        pool = self._readiness.pools[event.process.pool]
+        pool.on_failed(event.process, event.reason)
+        for attempt in pool.list_jobs_without_process():
+            self._withdraw(attempt, event.reason)
+
+    def _on_advised(self, event: events.Advised) -> None:
+        self._task_list.on_response(event)
+        self._unknown_tasks.on_response(event)
+        if not event.advice.get("others"):
+            return
+        for pool in self._readiness.list_unusable_pools():
+            for attempt in list(pool.queued):
+                if (attempt.job["queue"], attempt.job["task"]) == (event.queue, event.task):
+                    self._withdraw(attempt, pool.describe_impairment())
+
     def _on_not_started(self, event: events.NotStarted) -> None:
         if event.attempt.apply(Trigger.END):
-            self._release_in_order(event.attempt, event.reason, event.delay_s)
+            self._release_in_order(event.attempt, event.reason)
         else:
-            self._withdraw(event.attempt, event.reason, event.delay_s)
+            self._withdraw(event.attempt, event.reason)
 
-    def _withdraw(self, attempt: Attempt, reason: str, delay_s: float = 0.0) -> None:
+    def _withdraw(self, attempt: Attempt, reason: str) -> None:
         """Release a job unless it has started."""
         if attempt.state is State.READY:
             self._step.emit(AnswerStart(attempt, may_start=False))
         if attempt.apply(Trigger.WITHDRAW):
-            self._release_in_order(attempt, reason, delay_s)
+            self._release_in_order(attempt, reason)
+        if self._readiness.find_awaited_pool(attempt):  # The executor never got the job, and sends no `Ended`.
+            self.slots.free(attempt)
+
+    def _withdraw_late(self, attempt: Attempt) -> None:
+        """Release a job whose time to start has passed, and name what it was waiting for."""
+        reason: str
+        if self._step.now >= attempt.deadline:
+            reason = ReleaseReason.DEADLINE
+        elif attempt.is_prefetched:
+            reason = ReleaseReason.PREFETCH_EXPIRED
+        elif attempt.state is State.READY:
+            reason = ReleaseReason.SLOW_RECORD
+        elif pool := self._readiness.find_awaited_pool(attempt):
+            reason = pool.failure or ReleaseReason.SLOW_PROCESS
+        else:
+            reason = ReleaseReason.SLOW_EXECUTOR
+        self._withdraw(attempt, reason)
 
     def _withdraw_buffer(self, reason: str) -> None:
         buffered = list(self.slots.buffer)
@@ -163,13 +227,12 @@ class WorkerCore:
         for attempt in buffered:
             self._withdraw(attempt, reason)
 
-    def _release_in_order(self, attempt: Attempt, reason: str, delay_s: float = 0.0) -> None:
+    def _release_in_order(self, attempt: Attempt, reason: str) -> None:
         """Undo a job's claim. No later job may overtake it, whether buffered, in flight or still in the queue."""
         log_message = "" if attempt.is_prefetched else f"was released: {reason}"
-        self.outbox.add(build_unstarted_report(attempt, reason, log_message, delay_s))
-        self._withdraw_buffer(_TOO_LATE)
-        self.claims.reject_jobs_in_flight()
-        self.claims.wait_for_release(attempt)
+        self.outbox.add(build_unstarted_report(attempt, str(reason), log_message))
+        self._withdraw_buffer(ReleaseReason.OUT_OF_ORDER)
+        self.claims.preserve_order(attempt)
 
     def _postpone(self, attempt: Attempt, delay_s: float) -> None:
         attempt.apply(Trigger.WITHDRAW)
@@ -185,7 +248,7 @@ class WorkerCore:
 
     def _on_polled(self, event: events.Polled) -> None:
         self.slots.record_waiting(event.waiting)
-        for attempt in self.slots.occupied:
+        for attempt in list(self.slots.occupied):
             attempt.progress = event.progress.get(attempt) or attempt.progress
             self._enforce_time_limits(attempt)
         self._leases.send_if_due(self.slots.occupied)
@@ -194,7 +257,7 @@ class WorkerCore:
         now = self._step.now
         if now >= attempt.start_by:
             attempt.start_by = math.inf
-            self._withdraw(attempt, _TOO_LATE)
+            self._withdraw_late(attempt)
             if attempt.is_prefetched:
                 self._step.emit(SendSignal(attempt, Signal.DROP_IF_QUEUED))
         if now >= attempt.started_at + attempt.timeout_s:
@@ -273,11 +336,15 @@ class WorkerCore:
             self._phase_ends_at = self._step.now
 
     def _continue_shutdown(self) -> None:
+        for pool in self._readiness.pools.values():
+            if pool.failure:  # A stopping worker does not retry.
+                for attempt in pool.list_jobs_without_process():
+                    self._withdraw(attempt, AbortReason.WORKER_STOPPING.value)
         if self.phase is Phase.DRAINING and self._is_phase_over():
             self._enter(Phase.ABORTING, JOB_RELEASE_TIMEOUT_S / 2)
             self.outbox.backoff.hurry()
             self.claims.backoff.hurry()
-            for attempt in self.slots.occupied:
+            for attempt in list(self.slots.occupied):
                 self._abort(attempt, AbortReason.WORKER_STOPPING)
         if self.phase is Phase.ABORTING and self._is_phase_over():
             self._enter(Phase.RELEASING, claims.CLAIM_LONG_POLL_S + JOB_RELEASE_TIMEOUT_S)

@@ -1,26 +1,32 @@
 """The child process that runs a worker's async jobs in one event loop (see also child_main.py).
 
-The process starts with the first async job and is replaced if it dies. If it dies with several jobs, or is killed
-because another job ignores an abort, those jobs are reported as lost (core/outcome_reports.py).
+If the process dies with several jobs, or is killed because another job ignores an abort, those jobs are reported as
+lost (core/outcome_reports.py).
 """
 
 import pickle
 import threading
 from contextlib import suppress
-from multiprocessing.connection import Connection
-from multiprocessing.process import BaseProcess
 from typing import Any
 
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.job_handle import Progress
+from glassraft.worker.core.events import ProcessFailed, ProcessRetired
+from glassraft.worker.core.settings import ProcessId
 from glassraft.worker.core.slots import MIN_EXTRA_SLOTS_FOR_WAITING_JOBS
 from glassraft.worker.executors import child_main
-from glassraft.worker.executors.base import ABORTED_BEFORE_START_OUTCOME, JobProcessSetup, OutcomeListener, PickledSetup
+from glassraft.worker.executors.base import (
+    ABORTED_BEFORE_START_OUTCOME,
+    EventCallback,
+    JobProcessSetup,
+    OutcomeListener,
+    PickledSetup,
+)
 from glassraft.worker.executors.child_processes import (
-    EXIT_TIMEOUT_S,
     ORDERLY_EXIT_TIMEOUT_S,
     build_idle_process_died_error,
     build_process_died_error,
+    describe_exit,
     kill_process_group,
     spawn_process,
     wait_for_exit,
@@ -34,39 +40,44 @@ from glassraft.worker.queue_client_interface import LOGGER
 class AsyncJobProcess:
     """The worker's thread-safe handle to the child process that runs async jobs."""
 
-    def __init__(self, setup: JobProcessSetup, listener: OutcomeListener, slots: int = 1) -> None:
-        self._setup = setup
+    def __init__(
+        self,
+        setup: JobProcessSetup,
+        listener: OutcomeListener,
+        slots: int,
+        process_id: ProcessId,
+        report: EventCallback,
+        closed: threading.Event,
+    ) -> None:
+        """Start the process and wait until it is ready, as `spawn_process` does. Then call `read_messages`."""
         self._listener = listener
+        self._id = process_id
+        self._report = report
         self._lock = threading.Lock()
         self._send_lock = threading.Lock()
         self._last_run_id = 0
-        self._process: BaseProcess | None = None
-        self._connection: Connection | None = None
-        """The pipe to the child. Only the reader thread closes it, since a closed descriptor may be reused."""
-        self._reader: threading.Thread | None = None
         self._runs: dict[int, tuple[Execution, _AsyncJobHandle]] = {}
-        self._capacity = slots + max(slots, MIN_EXTRA_SLOTS_FOR_WAITING_JOBS)
-        self._job_states: Any = None
-        self._free_state_indexes = list(range(self._capacity))
+        capacity = slots + max(slots, MIN_EXTRA_SLOTS_FOR_WAITING_JOBS)  # The core never assigns more.
+        self._job_states = allocate_job_states(capacity)
+        self._free_state_indexes = list(range(capacity))
         self._is_recycling = False
         self._is_exiting = False
+        self._has_exited = False
         self._blocked_loop_reporter = BlockedLoopReporter()
+        # Only the reader thread closes the connection, since a closed descriptor may be reused.
+        self._process, self._connection = spawn_process(
+            child_main.serve_async_jobs, self._job_states, PickledSetup(setup), closed=closed
+        )
 
     @property
-    def has_exited_for_recycling(self) -> bool:
-        """Whether the process reached its job or memory limit and has exited."""
-        return self._is_recycling and self._process is None
+    def accepts_jobs(self) -> bool:
+        return not (self._is_recycling or self._is_exiting or self._has_exited)
 
     def run(self, attempt: Execution) -> bool:
-        """Start an attempt at a job. Return False if the process is being replaced and accepts no more jobs.
-
-        Raise `ProcessStartError` if there is no process and none can be started.
-        """
+        """Start an attempt at a job. Return False if the process accepts no more jobs."""
         with self._lock:
-            self._is_recycling |= not self._free_state_indexes
-            if self._is_recycling or self._is_exiting:
+            if not self.accepts_jobs:
                 return False
-            self._ensure_started()
             self._last_run_id += 1
             index = self._free_state_indexes.pop()
             handle = _AsyncJobHandle(self, self._last_run_id, index, SharedJobState(self._job_states[index]))
@@ -86,56 +97,40 @@ class AsyncJobProcess:
         If it still runs jobs, it is killed at once, because those jobs have been released.
         """
         with self._lock:
-            process, reader, has_jobs = self._process, self._reader, bool(self._runs)
+            has_jobs = bool(self._runs)
             was_exiting, self._is_exiting = self._is_exiting, True
-        if process is None or reader is None:
+        if self._has_exited:
             return
         if not has_jobs:
             if not was_exiting:
                 self.send(None)
-            wait_for_exit(process, ORDERLY_EXIT_TIMEOUT_S)
-        kill_process_group(process)
-        reader.join(EXIT_TIMEOUT_S)
+            wait_for_exit(self._process, ORDERLY_EXIT_TIMEOUT_S)
+        kill_process_group(self._process)
 
     def send(self, message: Any) -> None:
         """Send a message to the child process. If the child has died, drop it; the reader thread handles the death."""
-        connection = self._connection
-        if connection is None:
-            return
         try:
             with self._send_lock:
-                connection.send_bytes(pickle.dumps(message, pickle.HIGHEST_PROTOCOL))
+                self._connection.send_bytes(pickle.dumps(message, pickle.HIGHEST_PROTOCOL))
         except OSError:
             return
 
     def force_abort(self, run_id: int) -> None:
         """Kill the process to abort one job. The other jobs in it are lost."""
         with self._lock:
-            process = self._process
             others = [attempt for number, (attempt, _) in self._runs.items() if number != run_id]
         for attempt in others:
             attempt.report_shared_process_killed()
-        if process is not None:
-            kill_process_group(process)
+        if not self._has_exited:
+            kill_process_group(self._process)
 
-    def _ensure_started(self) -> None:
-        if self._process is None:
-            self._job_states = self._job_states or allocate_job_states(self._capacity)
-            self._process, self._connection = spawn_process(
-                child_main.serve_async_jobs, self._job_states, PickledSetup(self._setup)
-            )
-            reader_args = (self._process, self._connection)
-            self._reader = threading.Thread(
-                target=self._read_messages, args=reader_args, name="async jobs", daemon=True
-            )
-            self._reader.start()
+    # Called in the reader thread
 
-    # Called in the reader thread, of which there is one per process
-
-    def _read_messages(self, process: BaseProcess, connection: Connection) -> None:
+    def read_messages(self) -> None:
+        """Handle the process's messages, and then its exit."""
         try:
             while True:
-                kind, run_id, value = pickle.loads(connection.recv_bytes())
+                kind, run_id, value = pickle.loads(self._connection.recv_bytes())
                 if kind == "blocking":
                     with self._lock:
                         attempts = {number: attempt for number, (attempt, _) in self._runs.items()}
@@ -144,21 +139,29 @@ class AsyncJobProcess:
                     LOGGER.info("replacing the process for async jobs: %s", value)
                     with self._lock:
                         self._is_recycling = True
+                    self._report(ProcessRetired(self._id))
                 else:
                     self._finish_attempt(run_id, value)
         except (EOFError, OSError):
             pass
+        self._handle_exit()
+
+    def _handle_exit(self) -> None:
+        process = self._process
         if self._is_exiting:  # the pipe closes before the `atexit` handlers run
             wait_for_exit(process, ORDERLY_EXIT_TIMEOUT_S)
         done = AttemptOutcome(False, error=str(build_process_died_error(process)))
         kill_process_group(process)  # the jobs' subprocesses may have survived
         with self._lock:
-            if self._process is process:
-                self._process = self._connection = None
+            self._has_exited = True
             remaining = tuple(self._runs.values())
         with self._send_lock:
-            connection.close()
+            self._connection.close()
         received = [handle for _, handle in remaining if handle.state.was_received()]
+        if received:
+            self._report(ProcessRetired(self._id))
+        elif not self._is_exiting:
+            self._report(ProcessFailed(self._id, f"an idle job process died ({describe_exit(process)})"))
         for attempt, handle in remaining:
             if handle not in received:
                 self._listener.not_started(attempt, str(build_idle_process_died_error(process)))

@@ -10,7 +10,6 @@ an Executor          wherever it runs them       like sync tasks                
 import os
 import pickle
 import threading
-import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
@@ -24,9 +23,10 @@ from glassraft.tasks.default_queue import set_fallback_queue_factory
 from glassraft.tasks.django_setup import DjangoSetup, is_django_set_up
 from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks, describe_hooks, warn_of_missing_hooks
 from glassraft.tasks.job_handle import Progress
+from glassraft.worker.core.events import Event
+from glassraft.worker.core.settings import ProcessId
 from glassraft.worker.executors.execution import Execution
 from glassraft.worker.executors.process_recycling import NO_RECYCLING, ProcessRecyclePolicy
-from glassraft.worker.queue_client_interface import LOGGER
 from glassraft.worker.startup_checks import mark_as_job_process
 
 if TYPE_CHECKING:
@@ -35,9 +35,8 @@ if TYPE_CHECKING:
 
 EXTRA_THREAD_IDLE_TIMEOUT_S: Final = 10.0
 """Idle seconds before a thread beyond the concurrency limit exits. Restarting its process outlasts most jobs."""
-START_FAILURE_DELAY_S: Final = 1.0
-"""Seconds that a slot pauses after its executor first fails. The pause doubles with each further failure."""
-MAX_START_FAILURE_DELAY_S: Final = 30.0
+
+EventCallback = Callable[[Event], None]
 
 
 def _describe_django() -> DjangoSetup | None:
@@ -122,48 +121,16 @@ class JobRunner(Protocol):
     """An executor backend that runs a worker's jobs, up to the worker's concurrency limit at a time."""
 
     def start(self) -> None:
-        """Start threads or processes in advance, so that the first jobs start without delay."""
+        """Prepare for the first job, or raise an exception if the worker cannot run."""
+
+    def start_process(self, process_id: ProcessId, report: EventCallback) -> None:
+        """Start a process of one of the executor's pools in the background, and report each change of its state."""
 
     def run(self, attempt: Execution) -> None:
         """Start running an attempt, without waiting for it to finish. Waiting for it to start can block."""
 
     def close(self) -> None:
         """Shut down the runner and run the stop hooks, without waiting for running jobs."""
-
-
-class StartFailureBackoff:
-    """The growing time for which a process or an executor is not tried again after it failed to start a job."""
-
-    def __init__(self, closed: threading.Event) -> None:
-        self._closed = closed
-        self._delay_s = self._retry_at = 0.0
-        self._reason = ""
-
-    @property
-    def remaining_s(self) -> float:
-        return max(0.0, self._retry_at - time.monotonic())
-
-    def record_failure(self, reason: str) -> None:
-        self._delay_s = max(START_FAILURE_DELAY_S, min(2 * self._delay_s, MAX_START_FAILURE_DELAY_S))
-        self._retry_at, self._reason = time.monotonic() + self._delay_s, reason
-        LOGGER.error("a slot cannot start jobs, and tries again in %g s: %s", self._delay_s, reason)
-
-    def postpone(self, attempt: Execution, listener: OutcomeListener) -> None:
-        """Release a job and keep its slot, both until the next try, because all slots share the part that failed."""
-        attempt.release_delay_s = self.remaining_s
-        listener.not_started(attempt, self._reason)
-        threading.Thread(target=self._free_slot_later, args=(attempt, listener), name="pause", daemon=True).start()
-
-    def _free_slot_later(self, attempt: Execution, listener: OutcomeListener) -> None:
-        self.wait()
-        listener.ended(attempt, ABORTED_BEFORE_START_OUTCOME)
-
-    def wait(self) -> None:
-        """Sleep until the next try is due, or until the runner is closed."""
-        self._closed.wait(self.remaining_s)
-
-    def reset(self) -> None:
-        self._delay_s = 0.0
 
 
 class InProcessJobHandle:
@@ -213,7 +180,7 @@ class InProcessJobHandle:
 
 
 class JobThreadPool:
-    """A thread-safe pool with one thread per running sync job, for the thread and process executors.
+    """A thread-safe pool with one thread per running sync job, for the thread executor.
 
     Each thread calls `wait_for_queued_attempt`, and then `mark_idle`.
 
@@ -229,12 +196,6 @@ class JobThreadPool:
         self._threads: list[threading.Thread] = []
         self._thread_count = 0
         self._job_count = 0
-
-    def start(self, count: int) -> None:
-        """Start `count` threads in advance."""
-        with self._lock:
-            for _ in range(count):
-                self._add_thread()
 
     def submit_attempt(self, attempt: Execution) -> None:
         """Enqueue an attempt for the next idle thread, adding a thread if all are busy. Does not block."""
@@ -266,11 +227,6 @@ class JobThreadPool:
             threads = tuple(self._threads)
         for _ in threads:
             self._pending.put(None)
-
-    def join(self, deadline: float) -> None:
-        """Wait for all threads to exit, until the monotonic time `deadline` at most."""
-        for thread in self._threads:
-            thread.join(max(0.0, deadline - time.monotonic()))
 
     def _add_thread(self) -> None:
         self._thread_count += 1

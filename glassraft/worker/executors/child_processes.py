@@ -60,16 +60,21 @@ if sys.platform != "win32":
     )
 
 
-def spawn_process(target: Any, *args: Any) -> tuple[BaseProcess, Connection]:
+def spawn_process(target: Any, *args: Any, closed: threading.Event | None = None) -> tuple[BaseProcess, Connection]:
     """Spawn a process that calls `target(connection, *args)`, and wait until it is ready.
 
-    Return the process and the parent's end of the pipe, or raise `ProcessStartError`.
+    Return the process and the parent's end of the pipe, or raise `ProcessStartError`. Once `closed` is set, the process
+    has a few more seconds to start, and is then killed.
     """
     try:
         process, connection = _start(target, args)
     except OSError as error:
         raise ProcessStartError(f"cannot start a job process ({error})") from error
     try:
+        while closed is not None and not connection.poll(LIVENESS_CHECK_INTERVAL_S):
+            if closed.is_set() and not connection.poll(ORDERLY_EXIT_TIMEOUT_S):
+                kill_process_group(process)
+                raise EOFError
         connection.recv_bytes()
     except (EOFError, OSError):
         connection.close()

@@ -49,8 +49,6 @@ class Execution:
             self.job = {**self.job, "start_by": time.time() + attempt.start_by - time.monotonic()}
         self.was_cancelled = False
         self.was_aborted = False
-        self.release_delay_s = 0.0
-        """Seconds for which the job waits in its queue if the executor cannot start it."""
         self.loop_blocker = ""
         """A description of another async job that blocked the event loop during this attempt, or "" if none did."""
         self.drop_if_queued: Callable[[], object] | None = None

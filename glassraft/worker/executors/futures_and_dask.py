@@ -24,12 +24,14 @@ from glassraft.util.dask_cluster import (
     connect_to_dask,
     set_started_flag_if_first_run,
 )
+from glassraft.worker.core.events import ProcessFailed, ProcessReady
+from glassraft.worker.core.settings import ProcessId
 from glassraft.worker.executors.base import (
     ABORTED_BEFORE_START_OUTCOME,
+    EventCallback,
     InProcessJobHandle,
     JobProcessSetup,
     OutcomeListener,
-    StartFailureBackoff,
 )
 from glassraft.worker.executors.execution import Execution
 from glassraft.worker.startup_checks import MainModule, check_main_guard
@@ -96,16 +98,31 @@ class ConcurrentFuturesRunner:
         self._setup = setup
         self._listener = listener
         self._runner_id = uuid4().hex
-        self._closed = threading.Event()
-        self._backoff = StartFailureBackoff(self._closed)
+        self._report_failure: Callable[[str], None] | None = None
 
     def start(self) -> None:
         """Do nothing, because the executor is already running."""
 
+    def start_process(self, process_id: ProcessId, report: EventCallback) -> None:
+        """Report the executor as ready. After a rejection, it must first accept a call that does nothing."""
+        if self._report_failure is None:
+            self._set_ready(process_id, report)
+        else:
+            threading.Thread(target=self._probe, args=(process_id, report), name="probe", daemon=True).start()
+
+    def _probe(self, process_id: ProcessId, report: EventCallback) -> None:
+        try:
+            self._executor.submit(bool)
+        except Exception as error:
+            report(ProcessFailed(process_id, f"the executor rejects calls: {type(error).__name__}: {error}"))
+        else:
+            self._set_ready(process_id, report)
+
+    def _set_ready(self, process_id: ProcessId, report: EventCallback) -> None:
+        self._report_failure = lambda reason: report(ProcessFailed(process_id, reason))
+        report(ProcessReady(process_id))
+
     def run(self, attempt: Execution) -> None:
-        if self._backoff.remaining_s:
-            self._backoff.postpone(attempt, self._listener)
-            return
         run_id, handle = uuid4().hex, InProcessJobHandle(self._queue)
         if not attempt.start(handle):
             attempt.detach()
@@ -117,17 +134,20 @@ class ConcurrentFuturesRunner:
             future = self._executor.submit(self._job_function, self._runner_id, run_id, self._setup, attempt.job)
         except Exception as error:  # the executor is shut down or broken; the exception type varies
             del _running_job_handles[run_id]
-            self._backoff.record_failure(f"the executor rejected the job: {type(error).__name__}: {error}")
-            self._backoff.postpone(attempt, self._listener)
+            self._on_rejected(attempt, f"the executor rejected the job: {type(error).__name__}: {error}")
         else:
-            self._backoff.reset()
             if attempt.record.is_prefetched and self._cancels_only_queued_jobs:
                 attempt.drop_if_queued = future.cancel
             future.add_done_callback(partial(self._on_future_done, attempt, run_id))
 
+    def _on_rejected(self, attempt: Execution, reason: str) -> None:
+        assert self._report_failure is not None, "start_process() must be called first"
+        self._report_failure(reason)
+        self._listener.not_started(attempt, reason)
+        self._listener.ended(attempt, ABORTED_BEFORE_START_OUTCOME)
+
     def close(self) -> None:
         """Run the stop hooks if jobs ran in this process. The caller owns the executor and its other processes."""
-        self._closed.set()
         with _initialisation_lock:
             if self._runner_id in _initialised_runner_ids:
                 _initialised_runner_ids.remove(self._runner_id)

@@ -5,6 +5,7 @@ and stop requests use shared memory. The child's side is in child_main.py.
 """
 
 import math
+import threading
 import time
 from collections.abc import Mapping
 from contextlib import suppress
@@ -52,21 +53,26 @@ class SyncJobProcess:
         self.recycle_reason = ""
         """The reason to replace the process before the next job, or "" if there is none."""
 
-    def start(self) -> None:
-        """Clear the previous job's state and start a process if there is none. May raise `ProcessStartError`."""
+    @property
+    def is_usable(self) -> bool:
+        return self._process is not None and not self.recycle_reason
+
+    def start(self, closed: threading.Event) -> None:
+        """Start a process and wait until it is ready, as `spawn_process` does."""
+        self.clear_job_state()
+        self._process, self._connection = spawn_process(
+            child_main.serve_sync_jobs, self._shared_state, PickledSetup(self._setup), closed=closed
+        )
+        self._pipe = RequestPipe(self._connection)
+
+    def clear_job_state(self) -> None:
         self._shared_state.clear()
         self._kill_at = math.inf
-        if self._process is None:
-            self._process, self._connection = spawn_process(
-                child_main.serve_sync_jobs, self._shared_state, PickledSetup(self._setup)
-            )
-            self._pipe = RequestPipe(self._connection)
 
     def run(self, job: Mapping[str, Any]) -> AttemptOutcome:
         """Run a job and return its outcome.
 
-        If the child dies, raise `ProcessDied`, or `ProcessStartError` if it had not received the job. `start` then
-        creates a new child.
+        If the child dies, raise `ProcessDied`, or `ProcessStartError` if it had not received the job.
         """
         process, pipe = self._process, self._pipe
         assert process is not None, "start() must be called first"

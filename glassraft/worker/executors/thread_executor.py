@@ -10,8 +10,10 @@ from typing import TYPE_CHECKING
 
 from glassraft.tasks import hooks, invocation
 from glassraft.tasks.attempt_outcome import AttemptOutcome
+from glassraft.worker.core.settings import ProcessId
 from glassraft.worker.executors.base import (
     ABORTED_BEFORE_START_OUTCOME,
+    EventCallback,
     InProcessJobHandle,
     JobProcessSetup,
     JobThreadPool,
@@ -52,6 +54,9 @@ class ThreadRunner:
             self._loop.start(self._setup.initializer)
         else:
             hooks.start_process(self._setup.initializer)
+
+    def start_process(self, process_id: ProcessId, report: EventCallback) -> None:
+        raise AssertionError("the thread executor has no process pools")
 
     def run(self, attempt: Execution) -> None:
         if self._is_async[attempt.job["task"]]:

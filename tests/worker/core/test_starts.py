@@ -4,6 +4,7 @@ import pytest
 
 from glassraft.tasks.attempt_outcome import TOO_LATE_OUTCOME, AttemptOutcome
 from glassraft.worker.core import actions, events
+from glassraft.worker.core.attempt import ReleaseReason
 from tests.support.stepped_worker import FAILURE, OK, ONE_ATTEMPT, PLAIN, PREFETCHED, STALE, SteppedWorker
 
 
@@ -111,6 +112,34 @@ def test_job_that_does_not_start_holds_back_the_buffer_the_claim_in_flight_and_f
     assert worker.claim is None
     assert worker.endings() == [f"j{n} NEVER_STARTED" for n in (1, 2, 3, 4)]
     assert worker.grant(PLAIN)
+
+
+@pytest.mark.parametrize(("job_id", "reasons"), [("j1", []), ("j2", [ReleaseReason.OUT_OF_ORDER])])
+def test_claim_in_flight_is_accepted_only_if_it_returns_the_job_that_was_released(job_id, reasons):
+    worker = SteppedWorker(2)
+    worker.grant(PLAIN)
+    worker.wait(5.2)
+    worker.acknowledge()
+    worker.grant({"id": job_id})
+    assert [each.reason for each in worker.acknowledge()] == reasons
+
+
+@pytest.mark.parametrize(
+    ("job", "reason"),
+    [
+        (PLAIN, ReleaseReason.SLOW_EXECUTOR),
+        (ONE_ATTEMPT, ReleaseReason.SLOW_RECORD),
+        (PREFETCHED, ReleaseReason.PREFETCH_EXPIRED),
+        ({"start_within_ms": 1_000}, ReleaseReason.DEADLINE),
+    ],
+)
+def test_release_of_a_late_job_names_its_cause(job, reason):
+    worker = SteppedWorker()
+    [attempt] = worker.grant(job)
+    if job is ONE_ATTEMPT:
+        worker.prepare(attempt)
+    worker.wait(5.2)
+    assert [each.reason for each in worker.acknowledge()] == [reason]
 
 
 def test_suspect_last_attempt_waits_until_the_outcome_of_another_suspect_job_is_committed():

@@ -1,0 +1,121 @@
+"""Simulated job processes, which start slowly or not at all during faults, or always if their worker is broken.
+
+They keep their own record of which starts have failed or are overdue, against which the core's claims are checked.
+"""
+
+import math
+from collections.abc import Mapping
+from enum import Enum, auto
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from glassraft.simulation.checks.raft_invariants import PropertyViolation
+from glassraft.worker.core import actions, events
+from glassraft.worker.core.settings import PoolKind, ProcessId
+
+if TYPE_CHECKING:
+    from glassraft.simulation.real_workers.driver import RealWorker
+
+SLOW_START_PROBABILITY: Final = 0.15
+FAILED_START_PROBABILITY: Final = 0.15
+NORMAL_START_S: Final = 0.05
+MAX_START_S: Final = 7.0
+OVERDUE_AFTER_S: Final = 5.001
+MAX_RETRY_DELAY_S: Final = 30.001
+
+
+class Defect(Enum):
+    """What happens to every start of one kind of process."""
+
+    FAILS = auto()
+    HANGS = auto()
+
+
+class Processes:
+    """The job processes of one worker."""
+
+    def __init__(self, worker: "RealWorker", defects: Mapping[PoolKind, Defect]) -> None:
+        self._worker = worker
+        self._world = worker.world
+        self._random = worker.world.random_stream(f"processes of {worker.settings.name}")
+        self._defects = defects
+        self.ready: list[ProcessId] = []
+        self._starting_since: dict[ProcessId, float] = {}
+        self._last_started_at: dict[PoolKind, float] = {}
+        self._failing: set[PoolKind] = set()
+        self._pools = [pool for pool in worker.settings.pools if pool.kind is not PoolKind.SUSPECT_ASYNC]
+
+    def draw_fault(self, name: str, probability: float) -> bool:
+        occurs = not self._world.is_fault_free and self._random.random() < probability
+        self._world.coverage.record_hit(name, occurs)
+        return occurs
+
+    def start(self, process: ProcessId) -> None:
+        self._starting_since[process] = self._world.time.now
+        self._last_started_at[process.pool] = self._world.time.now
+        is_slow = self.draw_fault("slow_process_starts", SLOW_START_PROBABILITY)
+        delay_s = self._random.uniform(0.0, MAX_START_S) if is_slow else NORMAL_START_S
+        if self._defects.get(process.pool) is not Defect.HANGS:
+            self._worker.call_later(delay_s, partial(self._finish_start, process))
+
+    def _finish_start(self, process: ProcessId) -> None:
+        del self._starting_since[process]
+        if process.pool in self._defects or self.draw_fault("failed_process_starts", FAILED_START_PROBABILITY):
+            self.fail(process)
+        else:
+            self._failing.discard(process.pool)
+            self.ready.append(process)
+            self._worker.step(events.ProcessReady(process))
+
+    def fail(self, process: ProcessId) -> None:
+        if process in self.ready:
+            self.ready.remove(process)
+        self._failing.add(process.pool)
+        self._worker.call_later(MAX_RETRY_DELAY_S, partial(self._check_retry, process.pool, self._world.time.now))
+        self._worker.step(events.ProcessFailed(process, "a job process exited"))
+
+    def retire(self, process: ProcessId) -> None:
+        self.ready.remove(process)
+        self._worker.step(events.ProcessRetired(process))
+
+    def restart(self, process: ProcessId) -> None:
+        self.ready.remove(process)
+        self.start(process)
+        self._worker.step(events.ProcessRestarting(process))
+
+    @property
+    def is_start_pending(self) -> bool:
+        return bool(self._starting_since or self._failing)
+
+    def _is_impaired(self, kind: PoolKind) -> bool:
+        starts = [since for process, since in self._starting_since.items() if process.pool is kind]
+        return kind in self._failing or min(starts, default=math.inf) + OVERDUE_AFTER_S < self._world.time.now
+
+    def _count_ready_slots(self, kind: PoolKind) -> float:
+        count = sum(process.pool is kind for process in self.ready)
+        return math.inf if count and kind.is_shared else count
+
+    def _find_claim_limit(self) -> float:
+        """Return the number of jobs that a claim may request if no job is running."""
+        impaired = [self._count_ready_slots(pool.kind) for pool in self._pools if self._is_impaired(pool.kind)]
+        if impaired and not any(self._count_ready_slots(pool.kind) for pool in self._pools):
+            return 0
+        return min((count for count in impaired if count), default=math.inf)
+
+    def is_known_to_be_broken_for(self, task: str) -> bool:
+        return any(kind in self._defects for kind in self._list_impaired_pools_of(task))
+
+    def may_leave_slots_free(self, task: str) -> bool:
+        return bool(self._list_impaired_pools_of(task)) or self._find_claim_limit() < math.inf
+
+    def _list_impaired_pools_of(self, task: str) -> list[PoolKind]:
+        return [pool.kind for pool in self._pools if task in pool.tasks and self._is_impaired(pool.kind)]
+
+    def check_claim(self, claim: actions.SendClaim) -> None:
+        if claim.count > (limit := self._find_claim_limit()):
+            details = f"{self._worker.settings.name} has {limit} ready slots, but claims {claim.count} jobs"
+            raise PropertyViolation("A worker claims only for ready slots", details)
+
+    def _check_retry(self, kind: PoolKind, failed_at: float) -> None:
+        if kind in self._failing and self._last_started_at[kind] < failed_at and not self._worker.is_stopping:
+            raise PropertyViolation("A failed start is retried", f"{self._worker.settings.name} has given up {kind}")

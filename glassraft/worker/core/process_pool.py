@@ -1,0 +1,184 @@
+"""The part of the core that decides when job processes of one kind start, and which jobs they get.
+
+A pool starts a process when a job needs one. It is *impaired* from a failure until the next successful start, and while
+any start is overdue. An impaired pool starts no process for a job, and retries on its own schedule instead.
+"""
+
+import math
+from typing import Final
+
+from glassraft.worker.core.actions import ERROR, INFO, WARNING, Prepare, StartProcess, Step
+from glassraft.worker.core.attempt import MAX_START_DELAY_S, Attempt, ReleaseReason
+from glassraft.worker.core.settings import PoolSettings, ProcessId
+
+START_FAILURE_DELAY_S: Final = 1.0
+"""Seconds from a pool's first failure to its next start. The delay doubles with each further failure."""
+MAX_START_FAILURE_DELAY_S: Final = 30.0
+BUSY_OVERDUE_RETRY_S: Final = 30.0
+"""Seconds between further starts while one is overdue and all ready processes are busy. It may never finish."""
+IDLE_OVERDUE_RETRY_S: Final = 600.0
+"""The same if no process is ready. The start hook may need minutes, and further processes would slow it down."""
+
+
+class ProcessPool:
+    """The processes of one kind, and the attempts that use them or wait for them."""
+
+    def __init__(self, settings: PoolSettings, slots: int, step: Step) -> None:
+        self.kind = settings.kind
+        self.tasks = settings.tasks
+        self._step = step
+        self._is_shared = settings.kind.is_shared
+        self._full_size = 1 if self._is_shared else slots
+        self._starts_due = settings.initial_size
+        self._last_number = 0
+        self._starting: dict[ProcessId, float] = {}
+        """The time at which each start is overdue, earliest first."""
+        self._ready: set[ProcessId] = set()
+        self._has_been_ready = False
+        self._in_executor: set[Attempt] = set()
+        self.queued: dict[Attempt, None] = {}
+        """The attempts that have a slot and wait for a process, in order."""
+        self.failure = ""
+        """The reason for the last failure, or "" if a process has started since."""
+        self._retry_delay_s = 0.0
+        self._retry_at = math.inf
+        self._is_overdue = False
+        self._overdue_wait_began_at = math.inf
+
+    @property
+    def is_impaired(self) -> bool:
+        return self._is_overdue or bool(self.failure)
+
+    @property
+    def keeps_failing(self) -> bool:
+        return bool(self.failure) and self._retry_delay_s > START_FAILURE_DELAY_S
+
+    @property
+    def size(self) -> int:
+        return len(self._ready) + len(self._starting)
+
+    def describe_impairment(self) -> str:
+        return self.failure or ReleaseReason.NO_READY_SLOT
+
+    def count_ready_slots(self) -> float:
+        return self._count_slots(len(self._ready))
+
+    def count_free_ready_slots(self) -> float:
+        return max(0, self.count_ready_slots() - len(self._in_executor) - len(self.queued))
+
+    def _count_slots(self, processes: int) -> float:
+        return math.inf if processes and self._is_shared else processes
+
+    # Jobs
+
+    def add(self, attempt: Attempt) -> None:
+        attempt.pool = self.kind
+        self.queued[attempt] = None
+        self._dispatch()
+        self._start_for_queued_jobs()
+
+    def remove(self, attempt: Attempt) -> None:
+        self.queued.pop(attempt, None)
+        self._in_executor.discard(attempt)
+        if attempt.has_started and not self.failure:  # A start alone is no proof, because the process may die idle.
+            self._retry_delay_s = 0.0
+
+    def list_jobs_without_process(self) -> list[Attempt]:
+        """Return the queued attempts for which no process is starting."""
+        expected_slots = self._count_slots(len(self._starting))
+        return [attempt for position, attempt in enumerate(self.queued) if position >= expected_slots]
+
+    def _dispatch(self) -> None:
+        while self.queued and len(self._in_executor) < self.count_ready_slots():
+            attempt = next(iter(self.queued))
+            del self.queued[attempt]
+            self._in_executor.add(attempt)
+            self._step.emit(Prepare(attempt))
+
+    # Starts
+
+    def advance(self, *, is_stopping: bool) -> None:
+        """Pass queued jobs to ready processes, and make the starts that are due."""
+        if not (self.queued or self._starting or self._starts_due or self.failure or self._is_overdue):
+            return
+        self._dispatch()
+        self._check_for_overdue_start()
+        if not is_stopping:
+            self._start_without_jobs()
+        self._start_for_queued_jobs()
+
+    def _start_for_queued_jobs(self) -> None:
+        while self.queued and not self.is_impaired and self._is_too_small():
+            self.start_process()
+
+    def _is_too_small(self) -> bool:
+        return len(self._in_executor) + len(self.queued) > self._count_slots(self.size)
+
+    def _check_for_overdue_start(self) -> None:
+        was_overdue = self._is_overdue
+        self._is_overdue = self._step.has_reached(next(iter(self._starting.values()), math.inf))
+        if self._is_overdue and not was_overdue:
+            self._overdue_wait_began_at = self._step.now
+            message = "a process for %s is taking over %g s to start; meanwhile, only ready slots get jobs"
+            self._step.log(WARNING, message, self.kind.value, MAX_START_DELAY_S)
+
+    def _start_without_jobs(self) -> None:
+        for _ in range(self._starts_due):
+            self.start_process()
+        self._starts_due = 0
+        if self._step.has_reached(self._retry_at):
+            self._retry_at = math.inf
+            self.start_process()
+        if self._is_overdue and self.size < self._full_size and not self.count_free_ready_slots():
+            delay_s = BUSY_OVERDUE_RETRY_S if self._ready else IDLE_OVERDUE_RETRY_S
+            if self._step.has_reached(self._overdue_wait_began_at + delay_s):
+                self._overdue_wait_began_at = self._step.now
+                self._step.request_tick(self._step.now + delay_s)
+                self.start_process()
+
+    def start_process(self) -> None:
+        self._last_number += 1
+        process = ProcessId(self.kind, self._last_number)
+        self.on_starting(process)
+        self._step.emit(StartProcess(process))
+
+    def on_starting(self, process: ProcessId) -> None:
+        self._ready.discard(process)
+        self._starting[process] = self._step.now + MAX_START_DELAY_S
+        self._step.request_tick(self._starting[process])
+
+    def on_ready(self, process: ProcessId) -> None:
+        if self._starting.pop(process, None) is None:  # Another thread has already reported its failure.
+            return
+        self._ready.add(process)
+        if not self._has_been_ready:  # The other initial processes are probably about to follow.
+            self._has_been_ready = True
+            self._overdue_wait_began_at = self._step.now
+        if self.failure:
+            self._step.log(INFO, "the worker can start %s again", self.kind.value)
+        self.failure = ""
+        self._retry_at = math.inf
+
+    def on_failed(self, process: ProcessId, reason: str) -> None:
+        if process not in self._starting and process not in self._ready:
+            return
+        self._starting.pop(process, None)
+        self._ready.discard(process)
+        self.failure = reason
+        if self._retry_at == math.inf:  # Processes that fail together count once.
+            self._retry_delay_s = max(START_FAILURE_DELAY_S, min(2 * self._retry_delay_s, MAX_START_FAILURE_DELAY_S))
+            self._retry_at = self._step.now + self._retry_delay_s
+            message = "the worker cannot start more %s, and tries again in %g s: %s"
+            self._step.log(ERROR, message, self.kind.value, self._retry_delay_s, reason)
+
+    def on_retired(self, process: ProcessId) -> None:
+        """Replace a slot's own process at once, and a shared one only if a job was already on its way to it."""
+        if process not in self._ready:
+            return
+        self._ready.remove(process)
+        if self._is_shared:
+            is_needed = any(not attempt.has_started for attempt in self._in_executor)
+        else:
+            is_needed = self.size < max(self._full_size, len(self._in_executor))
+        if is_needed:
+            self._starts_due += 1

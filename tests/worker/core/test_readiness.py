@@ -1,0 +1,271 @@
+"""Tests of when job processes start, and that a worker leaves the jobs to others while they do not."""
+
+import pytest
+
+from glassraft.errors import NoQuorum
+from glassraft.worker.core import actions, events
+from glassraft.worker.core.attempt import ReleaseReason
+from glassraft.worker.core.settings import PoolKind, PoolSettings
+from glassraft.worker.core.worker_core import Phase
+from tests.support.stepped_worker import FAILURE, PLAIN, PREFETCHED, SteppedWorker
+
+SYNC = [PoolSettings(PoolKind.SYNC, {"t"}, 2)]
+ASYNC = [PoolSettings(PoolKind.ASYNC, {"t"}, 1), PoolSettings(PoolKind.SUSPECT_ASYNC, {"t"})]
+EXTERNAL = [PoolSettings(PoolKind.EXTERNAL, {"t"}, 1)]
+MIXED = [*SYNC, PoolSettings(PoolKind.ASYNC, {"a"})]
+ASYNC_JOB = {"task": "a"}
+
+for_each_executor = pytest.mark.parametrize("pools", [SYNC, ASYNC, EXTERNAL], ids=["sync", "async", "external"])
+
+
+class PooledWorker(SteppedWorker):
+    def __init__(self, pools, **settings):
+        super().__init__(8, {task for pool in pools for task in pool.tasks}, pools=pools, **settings)
+
+    def pop_starts(self):
+        return [each.process for each in self.pop(actions.StartProcess)]
+
+    def finish_starts(self):
+        processes = self.pop_starts()
+        for process in processes:
+            self.step(events.ProcessReady(process))
+        return processes
+
+    def fail_starts(self):
+        processes = self.pop_starts()
+        for process in processes:
+            self.step(events.ProcessFailed(process, "the hook failed"))
+        return processes
+
+    def releases(self):
+        return [(each.reason, each.delay_ms) for each in self.acknowledge()]
+
+    def advise(self, *, others, error=None):
+        [request] = self.pop(actions.SendKnownTasks)
+        self.step(events.Advised(request.queue, request.task, {"others": others}, error=error))
+        return request.known
+
+
+# Healthy workers
+
+
+@pytest.mark.parametrize(("pools", "process_count"), [(SYNC, 8), (ASYNC, 1)])
+def test_healthy_worker_fills_all_slots_with_its_first_claim(pools, process_count):
+    worker = PooledWorker(pools)
+    assert worker.claim.count == 8
+    worker.grant(*[PLAIN] * 8)
+    worker.wait(4.9)
+    assert len(worker.finish_starts()) == process_count
+    assert [each.job["id"] for each in worker.pop_assigned()] == [f"j{n}" for n in range(1, 9)]
+    assert not worker.pop_log()
+
+
+def test_extra_process_starts_on_demand_but_its_job_takes_the_first_free_one():
+    worker = PooledWorker(SYNC)
+    worker.finish_starts()
+    first, _ = worker.start(PLAIN, PLAIN, PLAIN)
+    assert len(worker.pop_starts()) == 1
+    worker.end(first)
+    assert worker.pop_assigned()
+
+
+@pytest.mark.parametrize(("event", "start_count"), [(events.ProcessRetired, 1), (events.ProcessRestarting, 0)])
+def test_process_that_a_task_kills_or_that_is_recycled_limits_no_claim(event, start_count):
+    worker = PooledWorker(SYNC)
+    process, _ = worker.finish_starts()
+    [attempt] = worker.start(PLAIN)
+    worker.step(event(process))
+    worker.end(attempt, FAILURE)
+    assert (worker.claim.count, len(worker.pop_starts())) == (8, start_count)
+
+
+@pytest.mark.parametrize("has_started", [False, True])
+def test_shared_process_is_replaced_at_once_only_if_a_job_is_on_its_way(has_started):
+    worker = PooledWorker(ASYNC)
+    [process] = worker.finish_starts()
+    [attempt] = worker.grant(PLAIN)
+    if has_started:
+        worker.prepare(attempt)
+    worker.step(events.ProcessRetired(process))
+    assert bool(worker.pop_starts()) != has_started
+
+
+# Failed starts
+
+
+@for_each_executor
+def test_failing_worker_releases_jobs_without_delay_and_retries_without_one(pools):
+    worker = PooledWorker(pools)
+    worker.grant(*[PLAIN] * 8)
+    worker.fail_starts()
+    assert worker.releases() == [("the hook failed", 0)] * 8
+    for delay_s in (1, 2, 4, 8, 16, 30, 30):
+        assert worker.pop_log().count(f"tries again in {delay_s} s: the hook failed") == 1
+        worker.wait(delay_s - 0.5)
+        assert not worker.pop_starts()
+        worker.wait(0.5)
+        assert len(worker.fail_starts()) == 1
+        assert worker.claim is None
+    worker.wait(30)
+    worker.finish_starts()
+    assert worker.claim.count == 8
+
+
+@for_each_executor
+def test_job_of_a_claim_that_preceded_the_failure_is_released_at_once(pools):
+    worker = PooledWorker(pools)
+    worker.fail_starts()
+    worker.grant(PLAIN)
+    assert (worker.releases(), worker.claim, worker.pop_starts()) == ([("the hook failed", 0)], None, [])
+
+
+def worker_with_one_ready_slot(**settings):
+    worker = PooledWorker(SYNC, **settings)
+    ready, failed = worker.pop_starts()
+    worker.step(events.ProcessReady(ready))
+    worker.step(events.ProcessFailed(failed, "too many connections"))
+    worker.grant()
+    return worker
+
+
+def test_single_failure_limits_claims_to_the_ready_slots_for_a_second():
+    worker = worker_with_one_ready_slot()
+    assert worker.claim.count == 1
+    worker.start(PLAIN)
+    worker.wait(1)
+    assert worker.claim is None
+    worker.finish_starts()
+    assert worker.claim.count == 7
+
+
+def test_ready_slots_keep_prefetching():
+    worker = worker_with_one_ready_slot(prefetch=4)
+    worker.end(*worker.start(PLAIN))
+    assert (worker.claim.count, worker.claim.prefetch) == (1, 4)
+    worker.grant(PLAIN, PREFETCHED)
+    assert len(worker.core.slots.buffer) == 1
+
+
+@pytest.mark.parametrize(("runs_job", "delay_s"), [(False, 2), (True, 1)])
+def test_only_a_job_that_has_run_resets_the_backoff(runs_job, delay_s):
+    worker = PooledWorker(ASYNC)
+    worker.fail_starts()
+    worker.wait(1)
+    [process] = worker.finish_starts()
+    if runs_job:
+        worker.end(*worker.start(PLAIN))
+    worker.step(events.ProcessFailed(process, "it died"))
+    assert f"tries again in {delay_s} s: it died" in worker.pop_log()
+
+
+def test_claim_in_doubt_is_repeated_although_no_slot_is_ready():
+    worker = PooledWorker(ASYNC)
+    [process] = worker.finish_starts()
+    worker.end(*worker.start(PLAIN))
+    worker.step(events.ProcessFailed(process, "it died"))
+    worker.step(events.ClaimFailed(NoQuorum("no leader")))
+    worker.acknowledge()
+    worker.wait(0.5)
+    worker.grant(PLAIN)
+    assert (worker.releases(), worker.claim) == ([(ReleaseReason.CLAIM_IN_DOUBT, 0)], None)
+
+
+def test_suspect_async_job_shares_a_process_only_if_its_own_keeps_failing():
+    worker = PooledWorker(ASYNC)
+    worker.finish_starts()
+    for _ in range(2):
+        assert not worker.grant({"id": "j", "suspect": True})
+        worker.wait(1)
+        assert [each.pool for each in worker.fail_starts()] == [PoolKind.SUSPECT_ASYNC]
+        worker.acknowledge()
+    assert [each.pool for each in worker.grant({"id": "j", "suspect": True})] == [PoolKind.ASYNC]
+
+
+# Overdue starts
+
+
+@pytest.mark.parametrize("pools", [SYNC, ASYNC, MIXED], ids=["sync", "async", "mixed"])
+def test_slow_start_hook_causes_no_further_claim_or_process(pools):
+    worker = PooledWorker(pools)
+    processes = worker.pop_starts()
+    worker.grant(PLAIN)
+    worker.wait(5.2)
+    assert worker.releases() == [(ReleaseReason.SLOW_PROCESS, 0)]
+    worker.grant({"id": "j1"})
+    assert worker.releases() == [(ReleaseReason.NO_READY_SLOT, 0)]
+    worker.wait(300)
+    assert worker.claim is None
+    worker.step(events.ProcessReady(processes[0]))
+    assert worker.start(PLAIN)
+    assert not worker.pop_starts()
+    assert worker.pop_log().count("is taking over 5 s to start") == 1
+
+
+@pytest.mark.parametrize("is_busy", [False, True])
+def test_start_that_hangs_does_not_keep_a_busy_worker_from_growing(is_busy):
+    worker = PooledWorker(SYNC)
+    worker.step(events.ProcessReady(worker.pop_starts()[0]))
+    if is_busy:
+        worker.start(PLAIN)
+    worker.wait(40)
+    assert len(worker.pop_starts()) == is_busy
+
+
+def test_starts_that_all_hang_are_retried_up_to_the_concurrency():
+    worker = PooledWorker(SYNC)
+    worker.wait(86_400)
+    assert len(worker.pop_starts()) == 8
+
+
+# Workers with sync and async tasks
+
+
+def worker_that_holds_a_job_of_its_broken_pool():
+    worker = PooledWorker(MIXED)
+    worker.finish_starts()
+    worker.grant(ASYNC_JOB)
+    worker.fail_starts()
+    worker.acknowledge()
+    worker.grant(ASYNC_JOB)
+    return worker
+
+
+@pytest.mark.parametrize("others", [False, True])
+def test_tasks_of_a_broken_pool_are_left_to_other_workers_while_the_other_pool_works(others):
+    worker = worker_that_holds_a_job_of_its_broken_pool()
+    assert worker.advise(others=others) == {"t"}
+    assert worker.releases() == ([("the hook failed", 0)] if others else [])
+    worker.wait(0.1)
+    assert worker.start(PLAIN)
+
+
+def test_full_list_of_tasks_follows_the_partial_one_and_is_repeated_until_it_arrives():
+    worker = worker_that_holds_a_job_of_its_broken_pool()
+    worker.wait(1)
+    worker.finish_starts()
+    assert worker.advise(others=True) == {"t"}
+    assert worker.advise(others=False, error=NoQuorum("no leader")) == {"t", "a"}
+    worker.wait(1)
+    assert worker.advise(others=True) == {"t", "a"}
+    worker.wait(60)
+    assert not worker.pop(actions.SendKnownTasks)
+
+
+def test_async_process_is_tried_without_a_job_if_sync_ones_keep_failing():
+    worker = PooledWorker(MIXED)
+    worker.fail_starts()
+    worker.grant()
+    worker.wait(1)
+    assert [each.pool for each in worker.fail_starts()] == [PoolKind.SYNC]
+    assert worker.claim is None
+    worker.finish_starts()
+    assert worker.start(ASYNC_JOB)
+
+
+def test_shutdown_during_the_backoff_neither_waits_nor_retries():
+    worker = worker_that_holds_a_job_of_its_broken_pool()
+    worker.step(events.StopRequested())
+    assert worker.endings() == ["j2 NEVER_STARTED"]
+    assert worker.core.phase is Phase.STOPPED
+    worker.wait(60)
+    assert not worker.pop_starts()
