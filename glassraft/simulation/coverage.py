@@ -218,6 +218,7 @@ REAL_WORKER_DESCRIPTIONS: Final[Mapping[str, str]] = {
     "shutdowns_requested": "requests to stop a worker, gracefully or immediately",
     "slow_process_starts": "job processes that started slowly",
     "failed_process_starts": "job processes that failed to start",
+    "jobs_accepted_slowly": "jobs that their executor was slow to accept",
     "idle_processes_died": "job processes that died before they received their job",
     "processes_recycled": "job processes that were replaced after a job",
     "broken_workers": "workers whose processes never start, next to healthy ones",

@@ -1,7 +1,8 @@
 """The real worker's core holds in the simulator, and the checks detect a core whose rules are broken."""
 
 import math
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from random import Random
 from typing import Any
@@ -12,6 +13,7 @@ from glassraft.simulation.__main__ import main
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.coverage import COVERAGE_DESCRIPTIONS, REAL_WORKER_DESCRIPTIONS
 from glassraft.simulation.multi_seed_runner import simulate_seed_batch
+from glassraft.simulation.real_workers import executor
 from glassraft.simulation.real_workers.processes import Defect
 from glassraft.simulation.real_workers.workload import TASK
 from glassraft.simulation.real_workers.world import (
@@ -58,6 +60,19 @@ def test_seeds_reach_every_situation(capsys: pytest.CaptureFixture[str]) -> None
     assert "   never" not in capsys.readouterr().out
 
 
+@contextmanager
+def idle_world() -> Iterator[RealWorkerWorld]:
+    """Yield a world with one node and a healthy worker, and without faults or a producer."""
+    settings = replace(draw_settings(Random(0)), nodes=1, workers=1)
+    world = RealWorkerWorld(0, settings, UNMUTATED_NODE_COMPONENTS, make_node_in_memory)
+    try:
+        world.clients[0].stopped = True
+        world.run(10.0)
+        yield world
+    finally:
+        world.nodes[1].close()
+
+
 # The separation of suspect jobs
 
 
@@ -88,19 +103,13 @@ class OneSuspectAtATime:
 
 def run_jobs_through_one_crash(duration_s: int, max_attempts: int) -> RealWorkerWorld:
     """Crash a worker while it runs two healthy jobs, and let its replacement finish them."""
-    settings = replace(draw_settings(Random(0)), nodes=1, workers=1)
-    world = RealWorkerWorld(0, settings, UNMUTATED_NODE_COMPONENTS, make_node_in_memory)
-    try:
-        world.clients[0].stopped = True
-        world.run(10.0)
+    with idle_world() as world:
         kwargs = {"duration_ms": 1_000 * duration_s, "behaviour": "return"}
         job = {"task": TASK, "kwargs": kwargs, "max_attempts": max_attempts, "lease_ms": 10_000}
         world.clients[0]._send_submission([job | {"args": [number]} for number in range(2)], world.time.now)
         world.run(2.0)
         world.live_workers[0].crash()
         assert world.run(300.0, lambda: world.queue_checks.is_all_work_finished)
-    finally:
-        world.nodes[1].close()
     return world
 
 
@@ -128,11 +137,7 @@ def test_longer_separation_violates_progress(monkeypatch: pytest.MonkeyPatch) ->
 
 
 def run_next_to_broken_worker(pools: Sequence[PoolSettings], broken: Sequence[PoolKind], defect: Defect) -> None:
-    settings = replace(draw_settings(Random(0)), nodes=1, workers=1)
-    world = RealWorkerWorld(0, settings, UNMUTATED_NODE_COMPONENTS, make_node_in_memory)
-    try:
-        world.clients[0].stopped = True
-        world.run(10.0)
+    with idle_world() as world:
         world.start_worker(dict.fromkeys(broken, defect), pools=pools, slots=8)
         for number in range(12):
             kwargs = {"duration_ms": 1, "behaviour": "return"}
@@ -140,8 +145,6 @@ def run_next_to_broken_worker(pools: Sequence[PoolSettings], broken: Sequence[Po
             world.clients[0]._send_submission(jobs, world.time.now)
             world.run(3.1)
         assert world.queue_checks.is_all_work_finished
-    finally:
-        world.nodes[1].close()
 
 
 @pytest.mark.parametrize("defect", Defect)
@@ -206,7 +209,6 @@ def ignore_withdrawn_job(core: WorkerCore, event: Any) -> None:
         (Outbox, "pop_held_completions", drop_later_completions, "A live worker's outcome is not lost"),
         (leases, "_due_at", lambda attempt: math.inf, "A live worker keeps its leases"),
         (WorkerCore, "_on_prepared", ignore_withdrawn_job, "Each start is answered once"),
-        (WorkerCore, "_enter", enter_phase_without_time_limit, "A worker stops in time"),
     ],
 )
 def test_broken_rule_is_detected(
@@ -215,3 +217,15 @@ def test_broken_rule_is_detected(
     monkeypatch.setattr(owner, rule, broken)
     failures = (simulate_seed_batch([seed], real_workers=True).failures.get(seed) for seed in range(MAX_SEEDS))
     assert violated in (failure.property for failure in failures if failure)
+
+
+def test_shutdown_without_time_limits_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(WorkerCore, "_enter", enter_phase_without_time_limit)
+    monkeypatch.setattr(executor, "OBEYS_SIGNAL_PROBABILITY", 0.0)
+    with idle_world() as world:
+        job = {"task": TASK, "args": [0], "kwargs": {"duration_ms": 60_000, "behaviour": "return"}}
+        world.clients[0]._send_submission([job], world.time.now)
+        world.run(2.0)
+        world.live_workers[0].stop(immediately=False)
+        with pytest.raises(PropertyViolation, match="A worker stops in time"):
+            world.run(10.0)

@@ -19,6 +19,8 @@ from glassraft.worker.core.settings import ProcessId
 if TYPE_CHECKING:
     from glassraft.simulation.real_workers.driver import RealWorker
 
+SLOW_ACCEPTANCE_PROBABILITY: Final = 0.04
+MAX_ACCEPTANCE_S: Final = 7.0
 IDLE_DEATH_PROBABILITY: Final = 0.02
 RECYCLE_PROBABILITY: Final = 0.05
 PROCESS_POLL_INTERVAL_S: Final = 0.05
@@ -62,7 +64,9 @@ class Executor:
         self.occupied[attempt] = self.executions[attempt.job["id"], attempt.job["token"]] = Execution()
         if len(self.occupied) == self._worker.settings.slots:
             self.free_since = math.inf
-        self._ask_to_start(attempt)
+        is_slow = self._processes.draw_fault("jobs_accepted_slowly", SLOW_ACCEPTANCE_PROBABILITY)
+        delay_s = self._random.uniform(0.0, MAX_ACCEPTANCE_S) if is_slow else 0.0
+        self._worker.call_later(delay_s, partial(self._ask_to_start, attempt))
 
     def _ask_to_start(self, attempt: Attempt) -> None:
         execution = self.occupied[attempt]
