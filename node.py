@@ -26,6 +26,7 @@ from glassraft.replica import network_fault_injection, raft_loop_threads, snapsh
 from glassraft.rpc.server import RpcServer, ServerLimits
 from glassraft.service.leader_failure_detector import LeaderFailureDetector
 from glassraft.service.node_warnings import Watchdog
+from glassraft.service.queue_rpc_method_table import WORKER_METHODS
 from glassraft.service.service import NodeService
 from glassraft.storage import forced_recovery, node_files
 from glassraft.util.non_raising_logging import log_info, log_warning
@@ -43,6 +44,7 @@ def create_rpc_server(node: "Node") -> RpcServer:
         limits=ServerLimits(max_body=limits.max_body_bytes, max_connections=limits.max_connections),
         name=node.address.name,
         priority_methods=("RequestVote", "AppendEntries", "InstallSnapshot", "TimeoutNow"),
+        worker_methods=WORKER_METHODS,
         pages=node.service.http_pages(),
         access_policy=node.access_policy,
         tls=load_server_tls_context(node.config, node.id),

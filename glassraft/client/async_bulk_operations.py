@@ -20,6 +20,7 @@ from glassraft.client.batches import (
     make_bulk_timeout_error,
     parse_bulk_progress,
 )
+from glassraft.client.busy_backoff import skip_poll_if_busy
 from glassraft.client.stalled_waits import StallDetector
 from glassraft.client.wait_for_jobs import convert_no_quorum_to_timeout, timeout_to_seconds
 from glassraft.tasks.job_specs import Duration, JobSpec
@@ -93,9 +94,10 @@ class AsyncBatch(str):
         stall_detector = StallDetector(self._queue.sync, timeout)
         with convert_no_quorum_to_timeout(f"batch {self.name} has finished", timeout):
             for call_timeout_s, pause_s in iter_poll_timeouts_and_pauses(timeout):
-                status = await self.refresh(call_timeout_s)
-                if status["is_finished"]:
-                    return status["counts"]
+                with skip_poll_if_busy(is_last=not pause_s):
+                    status = await self.refresh(call_timeout_s)
+                    if status["is_finished"]:
+                        return status["counts"]
                 await self._queue.call(lambda: stall_detector.check([self]))
                 await asyncio.sleep(pause_s)  # Sleeping on a pool thread would block other calls.
         raise make_batch_timeout_error(self, timeout)
@@ -134,9 +136,10 @@ class AsyncBulk(str):
         timeout = timeout_to_seconds(timeout)
         with convert_no_quorum_to_timeout(f"bulk operation {self} has finished", timeout):
             for call_timeout_s, pause_s in iter_poll_timeouts_and_pauses(timeout):
-                status = await self.refresh(call_timeout_s)
-                if status["is_done"]:
-                    return parse_bulk_progress(status)
+                with skip_poll_if_busy(is_last=not pause_s):
+                    status = await self.refresh(call_timeout_s)
+                    if status["is_done"]:
+                        return parse_bulk_progress(status)
                 await asyncio.sleep(pause_s)
         raise make_bulk_timeout_error(self, timeout)
 

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, ParamSpec, TypeVar, overload
 
 from glassraft.api_types import BatchDetails, BulkDetails
+from glassraft.client.busy_backoff import skip_poll_if_busy
 from glassraft.client.stalled_waits import StallDetector
 from glassraft.client.wait_for_jobs import MIN_POLL_TIMEOUT_S, convert_no_quorum_to_timeout, timeout_to_seconds
 from glassraft.errors import NotFinished
@@ -254,7 +255,8 @@ def make_bulk_timeout_error(bulk: str, timeout: float | None) -> NotFinished:
 def poll_with_backoff(fetch: Callable[[float], T], timeout: float | None) -> Iterator[T]:
     """Yield the result of `fetch(call_timeout_s)` at increasing intervals until the timeout expires."""
     for call_timeout_s, pause_s in iter_poll_timeouts_and_pauses(timeout):
-        yield fetch(call_timeout_s)
+        with skip_poll_if_busy(is_last=not pause_s):
+            yield fetch(call_timeout_s)
         time.sleep(pause_s)
 
 

@@ -239,6 +239,7 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
 
     def close(self) -> None:
         """Close the connections of all threads, or the file of an embedded queue. Calls in progress fail."""
+        self._close_count += 1
         self._transport.close()
 
     # Submitting jobs

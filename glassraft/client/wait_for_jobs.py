@@ -1,7 +1,7 @@
 """The `JobQueue` methods that wait for jobs to finish.
 
 They use long polls, so they return as soon as a job finishes. They honour their timeout even if the cluster does
-not respond.
+not respond. If the leader has no connection to spare, they poll with pauses instead.
 """
 
 import json
@@ -9,9 +9,11 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 
 from glassraft.api_types import JobDetails, JobOutcome
+from glassraft.client.busy_backoff import BusyBackoff
 from glassraft.client.stalled_waits import StallDetector
 from glassraft.client.transport import Transport
 from glassraft.errors import GlassraftError, JobFailed, NoQuorum, NotFinished
@@ -47,6 +49,7 @@ class WaitMixin:
     """The methods of `JobQueue` that wait for jobs to finish."""
 
     _transport: Transport
+    _close_count = 0
     _call_in_session: Callable[..., dict[str, Any]]
 
     @resolve_aliases
@@ -118,6 +121,7 @@ class WaitMixin:
         to_boost = record_awaited_jobs(waiting) if timeout_s != 0 else ()
         rotation = deque(waiting)
         final_checks = 0
+        backoff = BusyBackoff(lambda: self._close_count)
         stall_detector = StallDetector(cast("JobQueue", self), timeout_s)
         while waiting:
             remaining_s = max(0.0, deadline - time.monotonic())
@@ -128,9 +132,10 @@ class WaitMixin:
                 wait_s = min(wait_s, POLL_ALL_JOBS_INTERVAL_S * len(polled) / len(waiting))
             else:
                 wait_s = min(wait_s, poll_s() if callable(poll_s) else poll_s)
-            outcomes = self._poll_outcomes(
-                polled, 0.0 if to_boost else min(wait_s, stall_detector.interval_s), remaining_s
-            )
+            wait_s = 0.0 if to_boost else min(wait_s, stall_detector.interval_s)
+            poll = partial(self._poll_outcomes, polled, wait_s, remaining_s)
+            with free_worker_slot_while_waiting() if wait_s else nullcontext():
+                outcomes = backoff.poll_or_pause(poll, wait_s) if remaining_s else poll()
             for outcome in outcomes:
                 del waiting[outcome["id"]]
             rotation.extend(job for job in polled if job in waiting)
@@ -164,10 +169,9 @@ class WaitMixin:
         The call's timeout lets a new leader repeat the full `wait_s`, even if that exceeds `remaining_s`.
         """
         timeout_s = max(min(self._transport.timeout_s, remaining_s - wait_s), wait_s, MIN_POLL_TIMEOUT_S)
-        with free_worker_slot_while_waiting() if wait_s else nullcontext():
-            response = self._transport.call(
-                "Wait", canonical(jobs), duration_to_ms(wait_s), timeout_s=timeout_s, wait_s=wait_s, changes=False
-            )
+        response = self._transport.call(
+            "Wait", canonical(jobs), duration_to_ms(wait_s), timeout_s=timeout_s, wait_s=wait_s, changes=False
+        )
         outcomes: Sequence[JobOutcome] = json.loads(response["jobs"])
         return outcomes
 

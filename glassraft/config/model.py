@@ -104,7 +104,7 @@ class Limits:
 
     Args:
         max_body_bytes: Maximum size of a request body. A larger request gets HTTP 413 before it is read.
-        max_connections: Maximum number of concurrent client connections per node. Peers can connect beyond it.
+        max_connections: Maximum number of concurrent client connections per node. Peers and workers have reserves.
         max_batch_entries: Maximum number of entries in one AppendEntries.
         max_batch_bytes: Maximum size of the commands in one AppendEntries. A single larger command is still sent.
         kept_log_entries: Number of entries that log compaction retains for followers that are slightly behind.

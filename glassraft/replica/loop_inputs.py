@@ -175,6 +175,10 @@ class JobClaimRequest:
     report: CommandRequest | None = None
     """A command that completes the worker's previous jobs. It is proposed first so that both commit together."""
 
+    def expire(self) -> None:
+        """Stop waiting for jobs in the Raft loop's next iteration. Any thread may call this."""
+        self.deadline = 0.0
+
 
 class ReadRequest(NamedTuple):
     """A client's request to perform a linearizable read (diss. §6.4)."""

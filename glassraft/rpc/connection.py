@@ -9,7 +9,7 @@ import math
 import socket
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final
@@ -18,12 +18,15 @@ from glassraft.rpc import sockets
 from glassraft.rpc.call_context import CURRENT_CALLER, Caller
 from glassraft.rpc.fast_http import MAX_BODY_BYTES, build_error_response, build_response
 from glassraft.rpc.response_future import ResponseFuture
+from glassraft.rpc.xmlrpc_faults import Fault
 
 DEADLINE_CHECK_INTERVAL_S: Final = 0.1
 """Seconds between deadline checks, which bounds the delay in aborting a connection or stopping the server."""
 
 MIN_IDLE_S: Final = 0.1
 """Seconds without a call before a connection may be closed to make room. By then, client.py checks it before reuse."""
+
+CONNECTION_LIMIT_REMEDY: Final = "raise limits.max_connections in config.json, or use fewer client threads"
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,21 +40,32 @@ class ServerLimits:
     max_body: int = MAX_BODY_BYTES
     max_connections: int = 256
     reserved_connections: int = 32
-    """Connections beyond the limit that may call only priority RPCs, so that clients cannot lock out Raft peers."""
+    """Connections beyond the limit for Raft peers, and as many again for workers. Clients cannot use them."""
     header_timeout_s: float = 10.0
     idle_timeout_s: float = 600.0
     min_bytes_per_s: int = 16 * 1024
+
+
+def describe_connection_limit(limits: ServerLimits) -> str:
+    """Return the error message for a caller that a full server has rejected or evicted."""
+    limit = limits.max_connections
+    return f"this node has reached its limit of {limit} connections; try again later, {CONNECTION_LIMIT_REMEDY}"
 
 
 class ServerConnection(Caller):
     """An accepted socket, its I/O deadline (in monotonic seconds) and the thread that serves it."""
 
     def __init__(self, sock: socket.socket, limits: ServerLimits, *, is_reserved: bool) -> None:
-        """Start the idle timeout. With `is_reserved`, the connection is over the limit and only for priority RPCs."""
+        """Start the idle timeout. With `is_reserved`, the connection is over the limit and not for clients."""
         self.socket = sock
         self.is_reserved = is_reserved
         self.is_peer = False
         """True once the connection has carried a priority RPC."""
+        self.is_worker = False
+        """True once the connection has carried a worker's RPC."""
+        self.is_evicted = False
+        self._retry_after_s = 0.0
+        self._end_long_poll: Callable[[], None] | None = None
         self.idle_since = time.monotonic()
         self._idle_lock = threading.Lock()
         self.host = ""
@@ -81,10 +95,14 @@ class ServerConnection(Caller):
         self.deadline = self._idle_deadline = self.idle_since + self.idle_timeout_s
 
     def begin_request(self) -> bool:
-        """Protect the connection from `close_if_idle_client`. Return False if it has already been closed."""
+        """Protect the connection from `evict_unless_working`. Return False if it has already been closed."""
         with self._idle_lock:
             self.idle_since = math.inf
             return not self.is_aborted
+
+    @property
+    def is_in_long_poll(self) -> bool:
+        return self._end_long_poll is not None
 
     def is_idle_client(self) -> bool:
         """Return True if this is a regular client's connection that has had no call in progress for `MIN_IDLE_S`."""
@@ -92,13 +110,34 @@ class ServerConnection(Caller):
             return False
         return self._is_idle() and time.monotonic() - self.idle_since >= MIN_IDLE_S
 
-    def close_if_idle_client(self) -> bool:
-        """Close an idle client's connection unless a request has just arrived. Return True if it was closed."""
+    def evict_unless_working(self, schedule_return: Callable[[], float]) -> bool:
+        """Close an idle connection now, or end its long poll and close it after the response. Return True if so.
+
+        `schedule_return` returns the seconds after which a waiting client should poll again.
+        """
         with self._idle_lock, contextlib.suppress(OSError, ValueError):  # its thread may have closed the socket
-            if self.is_idle_client() and not sockets.is_readable(self.socket):
+            if self._end_long_poll is not None:
+                self._retry_after_s = 0.0 if self.is_worker else schedule_return()
+                self.is_evicted = self.is_closing = True
+                self._end_long_poll()
+            elif self.is_idle_client() and not sockets.is_readable(self.socket):
+                self.is_evicted = True
                 self.abort()
-                return True
-        return False
+        return self.is_evicted
+
+    @contextlib.contextmanager
+    def long_poll(self, end_early: Callable[[], None]) -> Iterator[None]:
+        self._end_long_poll = end_early
+        try:
+            yield
+        finally:
+            with self._idle_lock:
+                self._end_long_poll = None
+
+    def raise_if_evicted(self) -> None:
+        if self.is_evicted:
+            detail = {"retry_after_ms": round(1000 * self._retry_after_s)}
+            raise Fault.named("busy", describe_connection_limit(self._limits), detail)
 
     def set_request_deadline(self, length: int = 0) -> None:
         """Set the deadline for receiving a request whose body has `length` bytes."""

@@ -179,7 +179,7 @@ class RpcRequestHandler(SimpleXMLRPCRequestHandler):
 
     def end_headers(self) -> None:
         """Finish the headers, announcing the last response (RFC 9112 §9.6) or keep-alive for an HTTP/1.0 client."""
-        if self.close_connection or self.rpc_server.stopping:
+        if self.close_connection or self.server_connection.is_closing or self.rpc_server.stopping:
             super().send_header("Connection", "close")
         elif self.request_version == "HTTP/1.0":
             super().send_header("Connection", "keep-alive")

@@ -95,6 +95,8 @@ class LeaderClient:
                 raise search.make_error("the client was closed")
             node = search.next_node(now)
             if node is None:
+                if method == "Wait" and wait_s:
+                    search.raise_if_busy(now)  # Its caller backs off for longer, which leaves the node to other calls.
                 time.sleep(search.start_next_round(now))
                 continue
             attempt_timeout_s = min(max(deadline - now, MIN_ATTEMPT_TIMEOUT_S), self.try_timeout_s + wait_s)

@@ -9,7 +9,7 @@ import random
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from itertools import starmap
-from typing import Any
+from typing import Any, NamedTuple
 
 from glassraft.errors import GlassraftError, NoCluster, NoQuorum, OutcomeUnknown
 from glassraft.rpc.xmlrpc_faults import Fault
@@ -29,6 +29,9 @@ connections is cheap to retry and is not avoided.
 CLUSTER_DOWN_TIMEOUT_S = 1.0
 """Seconds after which a call fails early if all nodes refuse connections and none has ever responded."""
 
+OVERLOAD_MEMORY_S = 60.0
+"""Seconds after an eviction during which a wait attributes failures to overload. Such a leader may not even accept."""
+
 MAX_KNOWN_NODES = 256
 
 NO_EFFECT_FAULTS = frozenset({"not_leader", "no_quorum", "busy"})
@@ -44,6 +47,22 @@ FAULTS_AMBIGUOUS_AFTER_RETRY = frozenset(
 """Faults that reject a retried call but leave open whether an earlier, unanswered try took effect."""
 
 
+class ClusterBusy(NoQuorum):
+    """A node is running but had no room for the call, which had no effect. A wait for jobs outlasts this error."""
+
+    def __init__(self, message: str, retry_after_s: float = 0.0) -> None:
+        super().__init__(message)
+        self.retry_after_s = retry_after_s
+
+
+class Eviction(NamedTuple):
+    """A leader's report that it has ended a long poll to admit another connection."""
+
+    at: float
+    message: str
+    retry_after_s: float
+
+
 class KnownNodes:
     """The node addresses and leader hint shared by a client's threads. A node is identified by its index in `nodes`."""
 
@@ -51,6 +70,7 @@ class KnownNodes:
         self.nodes = list(nodes)  # append-only, so that indexes stay valid
         self.leader: int | None = None
         self.has_responded = False
+        self.last_eviction: Eviction | None = None
         self.avoid_until = [0.0] * len(nodes)
         self.init_fork_unsafe_state()
 
@@ -109,6 +129,7 @@ class LeaderSearch:
         self._last_error = ""
         self._connection_errors: dict[int, str] = {}  # failures other than a refused connection, newest last
         self._busy_message = ""  # from an overloaded node, usually the leader that all others redirect to
+        self._is_evicted = False  # by the leader in this round, so the other nodes need not be tried
         self._voter_count = len(known.nodes)  # an estimate until a node reports the number of voters
         self._voter_ids: list[int] | None = None  # older versions report neither these nor their own IDs
         self._configuration_index = 0
@@ -123,6 +144,8 @@ class LeaderSearch:
 
     def next_node(self, now: float) -> int | None:
         """Return the index of the next node to try, or None if all have been tried since the last backoff."""
+        if self._is_evicted:
+            return None
         node = self._preferred_node if self._preferred_node is not None else self._find_untried_node(now)
         if node is None and not self._tried:  # every node is being avoided, so try the best of them
             node = min(range(len(self._known_nodes.nodes)), key=lambda index: self._known_nodes.avoid_until[index])
@@ -136,6 +159,7 @@ class LeaderSearch:
         pause_s = self._backoff_s * self._rng.uniform(0.5, 1.5)
         self._backoff_s = min(self._backoff_s * 2, MAX_BACKOFF_S)
         self._tried.clear()
+        self._is_evicted = False
         return max(0.0, min(pause_s, self._deadline - now))
 
     def _find_untried_node(self, now: float) -> int | None:
@@ -184,6 +208,11 @@ class LeaderSearch:
         self._known_nodes.add_addresses_from_rpc_error(fault)
         if fault.name == "busy":
             self._busy_message = fault.message
+        if isinstance(retry_after_ms := fault.detail.get("retry_after_ms"), int):
+            self._is_evicted = True
+            self._known_nodes.last_eviction = Eviction(now, fault.message, retry_after_ms / 1000)
+            self._known_nodes.leader = self._preferred_node = node
+            return
         self._record_membership(node, fault.detail)
         if fault.name in UNKNOWN_OUTCOME_FAULTS:
             self.in_doubt = self.in_doubt or self._is_write
@@ -221,6 +250,14 @@ class LeaderSearch:
 
     # Reporting failure
 
+    def raise_if_busy(self, now: float) -> None:
+        """Raise `ClusterBusy` if a node has had no room for this read, or has recently evicted any of the threads."""
+        eviction = self._known_nodes.last_eviction
+        if eviction is not None and now - eviction.at < OVERLOAD_MEMORY_S:
+            raise ClusterBusy(eviction.message, eviction.retry_after_s)
+        if self._busy_message:
+            raise ClusterBusy(self._busy_message)
+
     def diagnose_failure(self, probe: Callable[[int], bool]) -> GlassraftError:
         """Return the exception for a call that failed on all nodes. `probe(node)` tests if a silent node is up."""
         nodes = self._known_nodes.nodes
@@ -239,18 +276,18 @@ class LeaderSearch:
         elif reachable_voters < needed:
             message = f"no quorum: {summary}, {needed} needed"
         elif self._busy_message:
-            message = self._busy_message
+            return self.make_error(self._busy_message, ClusterBusy)
         else:
             message = f"no leader: {summary}, but none accepted the request"
             message += f" ({self._last_error})" if self._last_error else ""
         return NoCluster(message) if not reachable and not self.in_doubt else self.make_error(message)
 
-    def make_error(self, message: str) -> GlassraftError:
-        """Return `OutcomeUnknown` if the call may have taken effect, and `NoQuorum` otherwise."""
+    def make_error(self, message: str, kind: type[NoQuorum] = NoQuorum) -> GlassraftError:
+        """Return `OutcomeUnknown` if the call may have taken effect, and an error of this `kind` otherwise."""
         if self.in_doubt:
             return OutcomeUnknown(f"the outcome of {self._method} is unknown: {message}; it may still take effect")
         done = "submitted" if self._method.startswith("Submit") else "done" if self._is_write else "read"
-        return NoQuorum(f"{message}; nothing was {done}")
+        return kind(f"{message}; nothing was {done}")
 
     def _count_voters(self, nodes: Sequence[int]) -> int:
         """Return the number of distinct voters among `nodes`. A node that has not reported its ID counts as a voter."""

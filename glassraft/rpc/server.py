@@ -26,7 +26,14 @@ from glassraft.rpc import sockets
 from glassraft.rpc.authorization import AccessPolicy
 from glassraft.rpc.call_context import CURRENT_CALLER
 from glassraft.rpc.codec import MalformedMessage, decode_call, encode_fault, encode_reply
-from glassraft.rpc.connection import DEADLINE_CHECK_INTERVAL_S, ServerConnection, ServerLimits
+from glassraft.rpc.connection import (
+    CONNECTION_LIMIT_REMEDY,
+    DEADLINE_CHECK_INTERVAL_S,
+    ServerConnection,
+    ServerLimits,
+    describe_connection_limit,
+)
+from glassraft.rpc.connection_limit import Evictor, is_near_open_file_limit
 from glassraft.rpc.fast_http import build_error_response
 from glassraft.rpc.handler import RpcRequestHandler
 from glassraft.rpc.http_get_response_types import HttpGetHandlersByPath
@@ -48,9 +55,7 @@ REJECTED_SOCKET_LINGER_S: Final = 0.25
 MAX_LINGERING_SOCKETS: Final = 64
 
 CONNECTIONS_CLOSED_IF_EXHAUSTED: Final = 32
-"""Idle connections to close when the process runs out of descriptors or threads, which its own work needs too."""
-
-CONNECTION_LIMIT_REMEDY: Final = "raise limits.max_connections in config.json, or use fewer client threads"
+"""Connections to evict when the process runs out of descriptors or threads, which its own work needs too."""
 
 LARGE_CALL_THRESHOLD_BYTES: Final = 1024 * 1024
 MAX_CONCURRENT_LARGE_CALLS: Final = 3
@@ -65,9 +70,9 @@ RESOURCE_EXHAUSTED_ERRNOS: Final = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, e
 class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
     """A threaded XML-RPC server that listens at all addresses of a host.
 
-    At the limit, a new connection replaces the client connection that has been idle longest. If none is idle, it may
-    call only `priority_methods`. An exception other than `Fault` or `BadArgument` is a bug: the caller gets a fault,
-    and the traceback is written to standard error.
+    At the limit, a new connection replaces one that is idle or in a long poll (connection_limit.py). If there is none,
+    it may call only `priority_methods` and `worker_methods`. An exception other than `Fault` or `BadArgument` is a bug:
+    the caller gets a fault, and the traceback is written to standard error.
     """
 
     daemon_threads = True  # a hung method must not prevent the process from exiting
@@ -83,6 +88,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         limits: ServerLimits | None = None,
         name: str = "rpc",
         priority_methods: Collection[str] = (),
+        worker_methods: Collection[str] = (),
         pages: HttpGetHandlersByPath = MappingProxyType({}),
         access_policy: AccessPolicy | None = None,
         tls: ssl.SSLContext | None = None,
@@ -100,6 +106,9 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         self.pages = pages
         self.stopping = False
         self._priority_methods = priority_methods
+        self._worker_methods = worker_methods
+        self._evictor = Evictor()
+        self._admission_lock = threading.Lock()
         self._connections: dict[socket.socket, ServerConnection] = {}
         self._lingering_sockets: list[tuple[float, socket.socket]] = []
         self._large_call_semaphore = threading.Semaphore(MAX_CONCURRENT_LARGE_CALLS)
@@ -217,10 +226,18 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         connection = _current_connection()
         if method in self._priority_methods:
             connection.is_peer = True
-        elif connection.is_reserved:
-            connection.idle_timeout_s = REJECTED_SOCKET_LINGER_S
-            raise Fault.named("busy", self.connection_limit_message())
+        elif not connection.is_worker:
+            self._admit_call(connection, method)
         return find_method(self.funcs, method)(*params)
+
+    def _admit_call(self, connection: ServerConnection, method: str) -> None:
+        """Recognise a worker by its call. Beyond the limit, reject clients, and workers whose reserve is used up."""
+        if method in self._worker_methods:
+            with self._admission_lock:
+                connection.is_worker = not connection.is_reserved or self._has_reserve(for_workers=True)
+        if connection.is_reserved and not connection.is_worker:
+            connection.is_closing = True
+            raise Fault.named("busy", self.connection_limit_message())
 
     def denial_reason(self, resource: str) -> str:
         """Return the reason to deny the current caller access to a method or page, or "" if access is allowed."""
@@ -244,7 +261,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
     # Connections
 
     def _close_all_after_responding(self) -> list[ServerConnection]:
-        connections = list(self._connections.values())
+        connections = self._list_connections()
         for connection in connections:
             connection.close_after_response()
         return connections
@@ -255,47 +272,62 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
 
     def process_request(self, request: Any, client_address: Any) -> None:
         """Start a thread for a new connection, or reject the connection if there is no room for it."""
-        excess = self.connection_count - self.limits.max_connections
-        is_over_limit = excess >= 0 and not self._make_room()
-        if is_over_limit and excess >= self.limits.reserved_connections:
-            return self._reject_connection(request, self.connection_limit_message())
-        self._connections[request] = ServerConnection(request, self.limits, is_reserved=is_over_limit)
+        with self._admission_lock:
+            is_full = self._is_full()
+            if is_full and sockets.is_closed_by_peer(request):  # Callers that gave up must not prolong an overload.
+                return self._reject_connection(request, self.connection_limit_message())
+            is_over_limit = is_full and not self._make_room()
+            if is_over_limit and not self._has_reserve(for_workers=False):
+                return self._reject_connection(request, self.connection_limit_message())
+            self._connections[request] = ServerConnection(request, self.limits, is_reserved=is_over_limit)
         try:
             super().process_request(request, client_address)
         except RuntimeError:
             del self._connections[request]
             problem = "cannot start a thread: raise its limit of threads (ulimit -u, TasksMax) or of memory"
             self._on_warning("threads", problem)
-            self._close_idle_clients(CONNECTIONS_CLOSED_IF_EXHAUSTED)
+            self._evictor.evict(self._list_connections(), CONNECTIONS_CLOSED_IF_EXHAUSTED)
             self._reject_connection(request, f"this node {problem}")
 
-    def _make_room(self) -> bool:
-        """Warn about the connection limit, and close one idle client's connection. Return False if there is none."""
-        problem = f"has reached its limit of {self.limits.max_connections} connections"
-        if self._close_idle_clients(1):
-            self._on_warning("idle connections", f"{problem}, and closes idle ones: {CONNECTION_LIMIT_REMEDY}")
-            return True
-        self._on_warning("connections", f"{problem} and none is idle, so it rejects clients: {CONNECTION_LIMIT_REMEDY}")
-        return False
+    def _list_connections(self) -> list[ServerConnection]:
+        return list(self._connections.copy().values())
 
-    def _close_idle_clients(self, count: int) -> int:
-        """Close up to `count` client connections, the longest idle first, and return how many were closed."""
-        closed = 0
-        for connection in sorted(self._connections.copy().values(), key=lambda each: each.idle_since):
-            closed += connection.close_if_idle_client()
-            if closed == count:
-                break
-        return closed
+    def _is_full(self) -> bool:
+        limit = self.limits.max_connections
+        if self.connection_count < limit:
+            return False
+        counted = [each for each in self._list_connections() if not (each.is_reserved or each.is_evicted)]
+        return len(counted) >= limit
+
+    def _has_reserve(self, *, for_workers: bool) -> bool:
+        """Return True if the workers' or the peers' reserve has room. Until its first call, a caller may be a peer."""
+        used = sum(each.is_reserved and each.is_worker == for_workers for each in self._list_connections())
+        return used < self.limits.reserved_connections
+
+    def _make_room(self) -> bool:
+        """Warn about the connection limit, and evict one connection. Return False if none can be evicted."""
+        evicted = self._evictor.evict(self._list_connections(), 1)
+        problem = f"has reached its limit of {self.limits.max_connections} connections"
+        if not evicted:
+            subject, consequence = "connections", "rejects clients because none is idle"
+        elif evicted[0].is_aborted:
+            subject, consequence = "idle connections", "closes idle ones"
+        else:
+            subject, consequence = "waiting connections", "makes waiting callers take turns"
+        self._on_warning(subject, f"{problem}, and {consequence}: {CONNECTION_LIMIT_REMEDY}")
+        return bool(evicted)
 
     def _check_file_descriptors(self) -> None:
-        """Warn and close idle connections if no descriptor is free, because the node also needs some for its files."""
+        """Warn and evict connections if few descriptors are free, because the node also needs some for its files."""
         try:
-            socket.socket(self.address_family).close()
+            with socket.socket(self.address_family) as probe:
+                is_exhausted = is_near_open_file_limit(probe.fileno())
         except OSError as error:
-            if error.errno in RESOURCE_EXHAUSTED_ERRNOS:
-                remedy = "raise its open file limit (ulimit -n, LimitNOFILE), or lower limits.max_connections"
-                self._on_warning("file descriptors", f"has run out of file descriptors ({error.strerror}): {remedy}")
-                self._close_idle_clients(CONNECTIONS_CLOSED_IF_EXHAUSTED)
+            is_exhausted = error.errno in RESOURCE_EXHAUSTED_ERRNOS
+        if is_exhausted:
+            remedy = "raise its open file limit (ulimit -n, LimitNOFILE), or lower limits.max_connections"
+            self._on_warning("file descriptors", f"has run out of file descriptors for connections: {remedy}")
+            self._evictor.evict(self._list_connections(), CONNECTIONS_CLOSED_IF_EXHAUSTED)
 
     def finish_request(self, request: Any, client_address: Any) -> None:
         """Serve a connection on its own thread, after a TLS handshake if the client starts one."""
@@ -324,15 +356,14 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         """Close the connections whose deadline has passed. `serve_forever` calls this in every iteration."""
         self._check_file_descriptors()
         now = time.monotonic()
-        for connection in list(self._connections.values()):
+        for connection in self._list_connections():
             if connection.deadline < now:
                 connection.abort_on_timeout()
         while self._lingering_sockets and self._lingering_sockets[0][0] < now:
             self._lingering_sockets.pop(0)[1].close()
 
     def connection_limit_message(self) -> str:
-        limit = self.limits.max_connections
-        return f"this node has reached its limit of {limit} connections; try again later, {CONNECTION_LIMIT_REMEDY}"
+        return describe_connection_limit(self.limits)
 
     def _reject_connection(self, request: socket.socket, reason: str) -> None:
         """Send HTTP 503 and keep the socket open briefly, because closing it at once could discard the response."""

@@ -64,7 +64,10 @@ _FAULT_KINDS = (
     FaultKind(14, "timeout", "The request timed out on the node. Its outcome is unknown."),
     FaultKind(15, "internal", "An unexpected error occurred on the node. This is a bug; see the node's error log."),
     FaultKind(
-        16, "busy", "The node has too many pending requests or connections. The request had no effect; try again later."
+        16,
+        "busy",
+        "The node has too many pending requests or connections. The request had no effect; try again later.",
+        "retry_after_ms, if the leader ended a long poll to admit another connection",
     ),
     FaultKind(
         17,

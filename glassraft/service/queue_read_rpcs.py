@@ -5,6 +5,7 @@ read arrived (diss. §6.4), then queries the queue file on its own thread. With 
 from its local state. The queries are in jobqueue/queries/reader.py.
 """
 
+import threading
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import asdict
@@ -88,6 +89,17 @@ def await_read_barrier(backend: QueueBackend, completion: Completion) -> None:
         raise backend.make_no_quorum_rpc_error("no_quorum", "nothing was read")
     if isinstance(result, RequestNotServed):
         raise backend.make_rpc_error_for_unserved_request(result)
+
+
+def _long_poll(event: threading.Event, deadline: float) -> None:
+    """Wait for an event until a monotonic deadline or until the caller disconnects. Raise `busy` on eviction."""
+    caller = CURRENT_CALLER.get()
+    with caller.long_poll(end_early=event.set):
+        while caller.is_connected():
+            remaining_s = deadline - time.monotonic()
+            if remaining_s <= 0 or event.wait(min(remaining_s, 1.0)):
+                break
+    caller.raise_if_evicted()
 
 
 class QueueReadRpcHandlers:
@@ -237,10 +249,8 @@ class QueueReadRpcHandlers:
         with self._backend.job_waiters.watch_for_finish(numbers) as one_finished:
             self._await_read_index_unless_stale_ok(stale=False)
             finished = self._read_finished_jobs(job_ids)
-            while not finished and CURRENT_CALLER.get().is_connected():
-                remaining_s = deadline - time.monotonic()
-                if remaining_s <= 0 or one_finished.wait(min(remaining_s, 1.0)):
-                    break
+            if not finished and timeout_ms > 0:
+                _long_poll(one_finished, deadline)
             finished = finished or self._read_finished_jobs(job_ids)
             return {"jobs": "[" + ",".join(finished) + "]"}
 

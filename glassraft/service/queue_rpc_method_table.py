@@ -5,7 +5,7 @@ A node serves the table over XML-RPC (docs/wire.md), and an embedded queue calls
 
 import time
 from collections.abc import Callable
-from typing import Any
+from typing import Any, Final
 
 from glassraft.jobqueue.canonical_json import encode_json_without_validation
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
@@ -15,6 +15,11 @@ from glassraft.service.queue_read_rpcs import QueueReadRpcHandlers, WaitingJobEx
 from glassraft.service.queue_write_rpcs import QueueWriteRpcHandlers
 from glassraft.service.replica_access import QueueBackend, parse_json_param, require_leader
 from glassraft.service.worker_registry import check_task_names
+
+WORKER_METHODS: Final = frozenset(
+    {"Take", "Extend", "Complete", "CompleteMany", "Fail", "FailMany", "Release", "ReleaseMany", "TellTasks", "TellEnd"}
+)
+"""The calls by which a node recognises a worker's connection."""
 
 
 def queue_rpc_handlers(backend: QueueBackend) -> dict[str, Callable[..., Any]]:

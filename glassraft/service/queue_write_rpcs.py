@@ -7,7 +7,7 @@ command's sequence number, and the lowest number that still awaits a response. S
 import random
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Any, Final
 
@@ -225,19 +225,21 @@ class QueueWriteRpcHandlers:
         completion = ClaimedJobsFuture(self._backend.queue)
         caller, workers = CURRENT_CALLER.get(), self._backend.workers
         wait_s = min(max(wait_ms, 0) / 1000, MAX_LONG_POLL_S) if count else 0.0
-        self._backend.enqueue_loop_input(
-            JobClaimRequest(
-                CommandRequest("Take", arguments, completion, session, number, low),
-                tuple(dict.fromkeys(names)),
-                count,
-                time.monotonic() + wait_s,
-                lambda: caller.is_connected() and not workers.is_paused(worker),
-                partial(workers.known_tasks, worker),
-                report,
-            )
+        request = JobClaimRequest(
+            CommandRequest("Take", arguments, completion, session, number, low),
+            tuple(dict.fromkeys(names)),
+            count,
+            time.monotonic() + wait_s,
+            lambda: caller.is_connected() and not workers.is_paused(worker),
+            partial(workers.known_tasks, worker),
+            report,
         )
-        result = completion.wait(wait_s + 2 * COMMIT_OR_READ_TIMEOUT_S)
+        self._backend.enqueue_loop_input(request)
+        with caller.long_poll(end_early=request.expire) if wait_s else nullcontext():
+            result = completion.wait(wait_s + 2 * COMMIT_OR_READ_TIMEOUT_S)
         if isinstance(result, NoJobsReady):
+            if report is None:
+                caller.raise_if_evicted()
             response: dict[str, Any] = {"jobs": "[]", "quiet": True} if workers.is_paused(worker) else {"jobs": "[]"}
         else:
             unwrap_command_result(self._backend, result)
