@@ -25,7 +25,7 @@ MAX_RETRY_DELAY_S: Final = 30.001
 
 
 class Defect(Enum):
-    """What happens to every start of one kind of process."""
+    """The outcome of every start of one kind of process."""
 
     FAILS = auto()
     HANGS = auto()

@@ -80,7 +80,7 @@ class ProcessPool:
     def remove(self, attempt: Attempt) -> None:
         self.queued.pop(attempt, None)
         self._in_executor.discard(attempt)
-        if attempt.has_started and not self.failure:  # A start alone is no proof, because the process may die idle.
+        if attempt.has_started and not self.failure:  # Not at a start, because the process may then die idle.
             self._retry_delay_s = 0.0
 
     def list_jobs_without_process(self) -> list[Attempt]:
@@ -119,7 +119,7 @@ class ProcessPool:
         self._is_overdue = self._step.has_reached(next(iter(self._starting.values()), math.inf))
         if self._is_overdue and not was_overdue:
             self._overdue_wait_began_at = self._step.now
-            message = "a process for %s is taking over %g s to start; meanwhile, only ready slots get jobs"
+            message = "a process for %s is taking over %g s to start, so only ready slots get jobs"
             self._step.log(WARNING, message, self.kind.value, MAX_START_DELAY_S)
 
     def _start_without_jobs(self) -> None:
