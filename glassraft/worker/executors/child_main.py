@@ -146,7 +146,7 @@ class _AsyncJobChildLoop:
             try:
                 self._connection.send_bytes(pickle.dumps(message, pickle.HIGHEST_PROTOCOL))
             except OSError:
-                os._exit(1)  # the worker has exited
+                _kill_own_process_group()  # the worker has exited
 
 
 def detach_from_worker() -> None:
