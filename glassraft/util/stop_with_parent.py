@@ -13,13 +13,13 @@ from glassraft.util.console import ensure_standard_streams, redirect_to_devnull
 
 
 def ignore_hangup_without_terminal() -> None:
-    """Ignore SIGHUP, as nohup does, if this process has no controlling terminal. Call this at startup.
+    """Ignore SIGHUP if this process has no controlling terminal. Call this at startup.
 
     To a service, the signal is a request to reload, as from logrotate. systemd would not restart one that exited.
     """
     if threading.current_thread() is threading.main_thread() and not _has_controlling_terminal():
         for number in hangup_signals_to_handle():
-            signal.signal(number, signal.SIG_IGN)
+            signal.signal(number, lambda *_: None)  # The programs that tasks start would inherit SIG_IGN.
 
 
 def _has_controlling_terminal() -> bool:

@@ -93,3 +93,14 @@ def test_sighup_stops_worker_only_in_terminal(
                 queue.submit("primes", 1, 100, delay=0.5).result(60)
         finally:
             worker.terminate()
+
+
+def test_programs_that_a_service_starts_can_still_be_hung_up() -> None:
+    code = (
+        "import subprocess\n"
+        "from glassraft.util.stop_with_parent import ignore_hangup_without_terminal\n"
+        "ignore_hangup_without_terminal()\n"
+        "print(subprocess.call('kill -HUP $$', shell=True))"
+    )
+    status = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, preexec_fn=detach)
+    assert int(status) == -signal.SIGHUP

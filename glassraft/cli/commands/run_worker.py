@@ -167,7 +167,7 @@ def _supervise_if_needed(options: argparse.Namespace) -> bool:
 
     If this process has PID 1, it first leaves that PID to an init process.
     """
-    ignore_hangup_without_terminal()  # first, so that every process of the worker inherits it
+    ignore_hangup_without_terminal()
     fork_init_if_pid_1()
     if not options.reload or is_reloaded_worker():
         return False
