@@ -27,7 +27,7 @@ def format_gradescope(result: StudentResult, scheme: MarkingScheme) -> bytes | N
     if deduction := scheme.unsafe_deduction(result.outcomes):
         output = f"The mark is reduced by {deduction:g}, because a safety rule is broken.\n\n{output}"
     if result.outcomes.get(LENIENT_CHECKS[AGREEMENT_CHECK]):
-        reason = "the cluster cannot elect a leader, commit and apply on a healthy network"
+        reason = "not every node applies the commands even on a healthy network"
         output = f"Failed checks earn nothing, because {reason}.\n\n{output}"
     earned = scheme.earned_points(result.outcomes)
     document = {
