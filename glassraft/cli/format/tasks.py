@@ -1,7 +1,8 @@
 """Pure functions that format the statistics by task."""
 
-from glassraft.api_types import TaskStats
+from glassraft.api_types import TaskError, TaskStats
 from glassraft.cli.format.jobs import format_table, format_timestamp
+from glassraft.jobqueue.error_patterns.rule_sets import remove_label
 from glassraft.jobqueue.figures import format_duration_ms, format_failure_rate
 from glassraft.jobqueue.states import STATES
 
@@ -28,9 +29,13 @@ def format_task_stats(stats: TaskStats) -> str:
         sections.append("a sample of the succeeded jobs:\n" + format_table(headers, rows))
     if tasks and (errors := tasks[0].get("errors")):
         rows = [
-            [str(each["jobs"]), str(each["dead"]), str(each.get("recovered", "")), each.get("pattern", each["text"])]
+            [str(each["jobs"]), str(each["dead"]), str(each.get("recovered", "")), _format_error(each)]
             for each in errors
         ]
         table = format_table(["JOBS", "DEAD", "RECOVERED", "ERROR"], rows)
         sections.append(f"a sample of the newest dead and retrying jobs, and of failures before a success:\n{table}")
     return "\n\n".join(sections) or "no jobs"
+
+
+def _format_error(error: TaskError) -> str:
+    return remove_label(error["pattern"]) if "pattern" in error else error["text"]
