@@ -53,7 +53,7 @@ def main(arguments: Sequence[str]) -> int:
         print(f"tests: {error}", file=sys.stderr)
         return EXIT_SETUP_FAILED
     prepare_system_packages()
-    processes = min(MAX_PROCESSES, 2 * (os.cpu_count() or 1))  # Tests spend half of their time waiting.
+    processes = min(MAX_PROCESSES, (os.cpu_count() or 1) + 1)  # The extra process runs while another one waits.
     command = [str(PYTHON), "-m", "pytest", "-n", str(processes), "--dist", "worksteal", *arguments]
     print_status("pytest " + " ".join(command[3:]))
     try:

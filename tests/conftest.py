@@ -1,5 +1,6 @@
 """Fixtures for all tests: ports, real clusters, and a check for leaked threads and processes."""
 
+import gc
 import os
 import shutil
 import subprocess
@@ -23,6 +24,9 @@ LEAK_GRACE_S = 5.0
 MULTIPROCESSING_HELPERS = ("multiprocessing.resource_tracker", "multiprocessing.forkserver")
 """Helper processes of `multiprocessing`, which run until their parent exits and do not count as leaks."""
 
+GC_THRESHOLD = 20_000
+"""Allocations between two runs of the garbage collector. Python's default wastes time on the collected tests."""
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add the options here rather than in tests/raft, because only this conftest is loaded before argument parsing."""
@@ -39,6 +43,16 @@ def pytest_configure(config: pytest.Config) -> None:
     hypothesis.settings.register_profile("seeded", derandomize=True, deadline=None, suppress_health_check=untimed)
     hypothesis.settings.register_profile("search", deadline=None, print_blob=True)
     hypothesis.settings.load_profile("search" if config.getoption("--new-seeds") else "seeded")
+
+
+def pytest_sessionstart() -> None:
+    os.environ.pop("PYTHONUNBUFFERED", None)  # Users do not set it, and it would hide a missing flush in a subprocess.
+    gc.set_threshold(GC_THRESHOLD)
+
+
+def pytest_collection_finish() -> None:
+    """Exempt the modules and the collected tests from garbage collection, since they live until the end."""
+    gc.freeze()
 
 
 @pytest.fixture(scope="session", autouse=True)

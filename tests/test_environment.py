@@ -58,3 +58,8 @@ def test_workflow_and_lock_cover_the_oldest_and_the_newest_python() -> None:
 def test_missing_extension_module_of_tk_is_noticed() -> None:
     code = "import sys; sys.modules['_tkinter'] = None; import tests.__main__ as runner; print(runner.has_tk())"
     assert subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, text=True) == "False\n"
+
+
+def test_subprocesses_buffer_their_output_as_they_do_for_users() -> None:
+    code = "import sys; print(sys.stdout.write_through)"
+    assert subprocess.check_output([sys.executable, "-c", code], text=True) == "False\n"

@@ -39,11 +39,11 @@ TIMEOUT_S = 60.0
 
 TASKS = tasks_in_modules(tasks)
 
-not_inline = pytest.mark.parametrize("queue", ["cluster", "embedded"], indirect=True, scope="session")
+not_inline = pytest.mark.parametrize("queue", ["cluster", "embedded"], indirect=True, scope="module")
 """Mark for tests of waiting jobs, which do not apply to an inline queue because it runs each job immediately."""
 
 
-@pytest.fixture(scope="session", params=["cluster", "embedded", "inline"])
+@pytest.fixture(scope="module", params=["cluster", "embedded", "inline"])
 def queue(
     request: pytest.FixtureRequest, ports: PortAllocator, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[JobQueue]:

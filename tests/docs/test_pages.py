@@ -56,6 +56,9 @@ def test_pages_mentioned_in_source_exist() -> None:
             assert (ROOT / page).exists(), f"{file}: {page}"
 
 
+GLASSRAFT_PARSER = build_parser()
+
+
 def parse_glassraft_command(arguments: list[str]) -> object:
     """Parse the arguments of `glassraft`, which passes some commands on to node.py and cluster.py."""
     match arguments:
@@ -69,7 +72,7 @@ def parse_glassraft_command(arguments: list[str]) -> object:
         case ["cluster", "members" | "lead" | "add" | "remove", *_]:
             sys.argv[1:] = arguments[1:]
             return cluster.parse_arguments()
-    return build_parser().parse_args(arguments)
+    return GLASSRAFT_PARSER.parse_args(arguments)
 
 
 PARSERS: dict[str, Callable[[list[str]], object]] = {

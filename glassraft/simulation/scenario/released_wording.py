@@ -5,6 +5,7 @@ wording, so every change to the wording of a transcript line needs a rule here.
 """
 
 import re
+from functools import lru_cache
 from typing import Final
 
 _MAX_LINE_LENGTH: Final = 2_000
@@ -162,6 +163,7 @@ _RULES: Final = (
 """Pairs of a regular expression and its replacement, in the order in which they are applied."""
 
 
+@lru_cache(maxsize=1024)  # The course is read for every lesson that opens, and this is most of the cost.
 def to_current_wording(line: str) -> str:
     """Return a transcript line in the current wording. A line that already has that wording is returned unchanged."""
     if len(line) > _MAX_LINE_LENGTH:
