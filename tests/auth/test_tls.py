@@ -100,6 +100,7 @@ def server(tls_dir: Path) -> Iterator[RpcServer]:
     server.stop()
 
 
+@pytest.mark.thorough
 def test_concurrent_small_and_large_calls_succeed_over_tls(server: RpcServer, tls_dir: Path) -> None:
     access, results = ClientCredentials(uses_tls=True, ca_file=tls_dir / CA_FILE_NAME), []
 

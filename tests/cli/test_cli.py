@@ -157,6 +157,7 @@ def test_tasks_command_lists_signatures_and_summaries(call: Any) -> None:
     assert "mandelbrot" in [each["task"] for each in json.loads(call("tasks", "--json").out)]
 
 
+@pytest.mark.thorough
 def test_submit_validates_arguments_against_tasks_file(tmp_path: Path) -> None:
     """Runs in a subprocess, because the task module would stay imported."""
     (tmp_path / "reports.py").write_text("from glassraft import task\n\n@task\ndef weekly(year: int): ...\n")
@@ -193,6 +194,7 @@ def test_task_module_import_error_is_reported_in_one_line(tmp_path: Path, text: 
     assert process.stderr == f"jobs.py: --tasks {file}: {complaint.format(folder=tmp_path)}\n"
 
 
+@pytest.mark.thorough
 def test_help_lists_exit_statuses() -> None:
     for arguments in (["--help"], ["submit", "--help"]):
         process = subprocess.run(
@@ -228,6 +230,7 @@ def test_stats_output_shows_totals_rates_and_warnings() -> None:
     assert lines[4] == "the oldest ready job in queue a has waited 5 s"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("text", "nodes"),
     [

@@ -314,6 +314,7 @@ def test_caller_without_job_from_coalesced_take_polls_individually(is_quiet: boo
     assert expired == waiting == ([] if is_quiet else None)
 
 
+@pytest.mark.thorough
 def test_concurrent_takes_claim_each_job_once(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1)
     with JobQueue(cluster.config.path) as queue, ThreadPoolExecutor(8) as threads:

@@ -44,6 +44,7 @@ def test_list_returns_details_only_if_asked(queue, caller, keyword, value):
     assert ("history" in job) is value
 
 
+@pytest.mark.thorough
 def test_backup_reports_progress(make_cluster, caller, tmp_path):
     reports = []
 

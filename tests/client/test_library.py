@@ -39,11 +39,12 @@ TIMEOUT_S = 60.0
 
 TASKS = tasks_in_modules(tasks)
 
-not_inline = pytest.mark.parametrize("queue", ["cluster", "embedded"], indirect=True, scope="module")
+ON_CLUSTER = pytest.param("cluster", marks=pytest.mark.thorough)
+not_inline = pytest.mark.parametrize("queue", [ON_CLUSTER, "embedded"], indirect=True, scope="module")
 """Mark for tests of waiting jobs, which do not apply to an inline queue because it runs each job immediately."""
 
 
-@pytest.fixture(scope="module", params=["cluster", "embedded", "inline"])
+@pytest.fixture(scope="module", params=[ON_CLUSTER, "embedded", "inline"])
 def queue(
     request: pytest.FixtureRequest, ports: PortAllocator, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[JobQueue]:

@@ -87,6 +87,7 @@ def test_repeated_outcome_does_not_affect_next_attempt(queue: JobQueue) -> None:
     assert queue.job(outcome.job).progress is None
 
 
+@pytest.mark.thorough
 def test_long_notes_do_not_make_request_too_large(queue: JobQueue) -> None:
     queue.submit_many([{"task": "task"}] * 1_000)
     jobs, note = queue.take("w", count=1_000), "\N{ROCKET}" * 200

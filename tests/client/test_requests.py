@@ -54,6 +54,7 @@ def test_submit_many_splits_jobs_into_several_commands(cluster: FakeCluster, que
     assert [number for _, number, _ in cluster.commands] == [1, 2, 3]
 
 
+@pytest.mark.thorough
 def test_commands_stay_below_4_mib(cluster: FakeCluster, queue: JobQueue) -> None:
     """This holds even though nested JSON doubles quotes and XML expands markup up to five times."""
     queue.submit_many([("t", ['"<&>' * 20_000]) for _ in range(40)])

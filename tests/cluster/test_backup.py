@@ -212,6 +212,7 @@ def test_new_once_with_backup_works_for_first_start_and_restart(
         assert node.stop() == 0
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("words", [["--from", "b"], ["--from", "b", "--join", "127.0.0.1:1"]])
 def test_from_option_requires_new(ports: PortAllocator, tmp_path: Path, words: list[str], run_node: RunNode) -> None:
     status, errors = run_node(write_config(tmp_path, ports.take(1)), *words).wait_for_status_and_errors()

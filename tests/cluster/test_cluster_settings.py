@@ -28,6 +28,7 @@ def test_payload_limit_follows_cluster_setting(make_cluster: MakeCluster) -> Non
             queue.submit("t", large)
 
 
+@pytest.mark.thorough
 def test_cli_sets_shows_and_validates_cluster_settings(
     make_cluster: MakeCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -78,6 +78,7 @@ def test_killed_node_catches_up_after_restart(make_cluster: MakeCluster) -> None
     assert len({state["digest"] for state in states.values()}) == 1
 
 
+@pytest.mark.thorough
 def test_jobs_survive_killing_all_nodes(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     submitter = Submitter(cluster)
@@ -105,6 +106,7 @@ def test_submit_fails_without_quorum_and_succeeds_once_restored(make_cluster: Ma
     assert submitter.submit()
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows cannot pause a process")
 def test_paused_leader_is_replaced_and_steps_down_on_resume(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
@@ -117,6 +119,7 @@ def test_paused_leader_is_replaced_and_steps_down_on_resume(make_cluster: MakeCl
     cluster.wait_until_caught_up()
 
 
+@pytest.mark.thorough
 def test_stopped_node_exits_with_0(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     cluster.leader()

@@ -107,6 +107,7 @@ def test_only_most_up_to_date_survivor_can_recover(make_cluster: MakeCluster, ru
     assert other.wait_for_exit() == EXIT_REJECTED  # the other survivor is retired, since n1 has all its entries
 
 
+@pytest.mark.thorough
 def test_second_recovery_is_rejected(ports: PortAllocator, tmp_path: Path) -> None:
     config = write_config(tmp_path, ports.take(3))
     node_files.create(config.raft_file(2), config.queue_file(2), node_identity_from_config(config, 2, "old"))
@@ -131,6 +132,7 @@ def test_recovery_moves_node_to_new_address(ports: PortAllocator, tmp_path: Path
     assert read_latest_members(old.raft_file(2))[1] == {2: (moved.node(2).host, moved.node(2).port)}
 
 
+@pytest.mark.thorough
 def test_damaged_survivor_is_not_recovered(ports: PortAllocator, tmp_path: Path) -> None:
     config = write_config(tmp_path, ports.take(3))
     identity = node_identity_from_config(config, 2, "old")

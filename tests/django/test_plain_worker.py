@@ -35,6 +35,7 @@ def test_task_module_that_imports_models_is_loaded(tmp_path: Path) -> None:
     assert "shop.tasks.add(a, b)" in process.stdout, process.stderr
 
 
+@pytest.mark.thorough
 def test_modules_without_django_ignore_the_settings_of_another_program(tmp_path: Path) -> None:
     (tmp_path / "only_hooks.py").write_text("import glassraft\n@glassraft.before_job\ndef hook(job): pass\n")
     (tmp_path / "plain.py").write_text("import glassraft\n@glassraft.task\ndef plain(): pass\n")
@@ -43,6 +44,7 @@ def test_modules_without_django_ignore_the_settings_of_another_program(tmp_path:
     assert "plain()" in process.stdout, process.stderr
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("settings", ["", "misspelt.settings"])
 def test_missing_settings_are_reported_in_one_line(settings: str, tmp_path: Path) -> None:
     environment = project_environment(DJANGO_SETTINGS_MODULE=settings)

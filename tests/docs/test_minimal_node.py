@@ -124,6 +124,7 @@ def test_tutorial_works_as_printed(minimal_cluster: MakeCluster) -> None:
     assert "applied index=1 " in cluster.output(leader)
 
 
+@pytest.mark.thorough
 def test_job_text_is_unchanged_after_a_restart(minimal_cluster: MakeCluster) -> None:
     cluster, text = minimal_cluster(1), "<a>&amp; ]]> \x1b\r\n'\" %s \uffff"
     cluster.start(1)
@@ -134,6 +135,7 @@ def test_job_text_is_unchanged_after_a_restart(minimal_cluster: MakeCluster) -> 
     assert ast.literal_eval(cluster.run("python examples/minimal_client.py list").stdout) == {job_id: text}
 
 
+@pytest.mark.thorough
 def test_node_remembers_its_vote_after_a_kill(minimal_cluster: MakeCluster, tmp_path: Path) -> None:
     cluster = minimal_cluster(3)
     (tmp_path / "voter.py").write_text(
@@ -182,6 +184,7 @@ def test_node_does_not_start_with_a_damaged_state_file(minimal_cluster: MakeClus
     assert cluster.state_file(1).read_text() == "[7, nu"
 
 
+@pytest.mark.thorough
 def test_second_copy_of_a_node_reports_its_port(minimal_cluster: MakeCluster) -> None:
     cluster = minimal_cluster(1)
     cluster.start(1)

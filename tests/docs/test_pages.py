@@ -47,6 +47,7 @@ def test_relative_links_and_anchors_resolve(page: Path) -> None:
         assert not anchor or anchor in anchors(linked_file), target
 
 
+@pytest.mark.thorough
 def test_pages_mentioned_in_source_exist() -> None:
     directories = (".ci", "deploy", "docs", "examples", "glassraft", "tests")
     for file in [*ROOT.glob("*.py"), *(file for each in directories for file in (ROOT / each).rglob("*.py"))]:

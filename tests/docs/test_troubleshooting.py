@@ -45,6 +45,7 @@ def test_message_headings_are_unique_and_in_backticks() -> None:
     assert [heading for heading in HEADINGS if not re.fullmatch(r"`[^`]+`", heading)] == []
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("heading", HEADINGS)
 def test_quoted_message_occurs_in_a_string_literal(heading: str, source_literals: set[str]) -> None:
     found = any(is_quoted_from(heading.strip("`"), literal) for literal in source_literals)

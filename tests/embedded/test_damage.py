@@ -137,6 +137,7 @@ def test_acknowledged_job_in_the_log_of_a_killed_process_is_not_lost_silently(fi
     assert list_accounts(killed / "queue.db") == ["account-1000", "account-2000"][: 1 if damage else 2]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("was_damaged", [False, True])
 @pytest.mark.parametrize("copy", ["latest", "earlier", "another queue"])
 def test_file_can_be_replaced_without_its_checksums(file: Path, copy: str, was_damaged: bool) -> None:
@@ -259,6 +260,7 @@ def test_no_job_is_acknowledged_into_a_deleted_wal(file: Path) -> None:
     assert list_accounts(file)[:2] == ["account-1000", "account-2000"]
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform != "linux", reason="needs open file description locks")
 def test_queue_stays_locked_after_its_own_process_has_copied_it(file: Path, tmp_path_factory) -> None:
     with JobQueue.embedded(file) as queue:

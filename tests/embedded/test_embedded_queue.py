@@ -74,6 +74,7 @@ def test_submitted_job_survives_restart(tmp_path: Path) -> None:
         assert queue.result(job) == 2
 
 
+@pytest.mark.thorough
 def test_submitted_job_survives_sigkill(tmp_path: Path) -> None:
     program = (
         "import os, sys; from glassraft import JobQueue; queue = JobQueue.embedded(sys.argv[1]);"
@@ -447,6 +448,7 @@ def test_drain_skips_paused_queue(queue: JobQueue) -> None:
     assert drain() == []
 
 
+@pytest.mark.thorough
 def test_pytest_plugin_provides_queue_and_clock_fixtures(tmp_path: Path) -> None:
     (tmp_path / "test_mine.py").write_text(
         "from glassraft.testing import assert_submitted, drain\n"
@@ -479,6 +481,7 @@ def modules_loaded_by(program: str) -> set[str]:
     return set(run.stdout.split())
 
 
+@pytest.mark.thorough
 def test_package_imports_modules_lazily() -> None:
     assert modules_loaded_by("import glassraft") == {"glassraft", "glassraft._compat"}
     loaded = modules_loaded_by("from glassraft import JobQueue, task, Worker; JobQueue([('localhost', 1)])")
@@ -536,6 +539,7 @@ def test_wait_for_many_jobs_stays_within_timeout(queue: JobQueue, monkeypatch: p
     assert len(waits_ms) <= 30
 
 
+@pytest.mark.thorough
 def test_as_finished_yields_finished_jobs_even_if_consumer_is_slow(queue: JobQueue) -> None:
     jobs = [queue.submit("t") for _ in range(250)]
     for job in queue.take("w", count=250):

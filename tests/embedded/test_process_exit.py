@@ -48,6 +48,7 @@ def count_jobs_in_closed_file(directory: Path) -> int:
     return count_jobs(shutil.copy(directory / "queue.db", directory / "copy.db"))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("ending", ["", "sys.exit()", "del queue; gc.collect()", "atexit.register(queue.close)"])
 def test_script_without_close_leaves_a_closed_file(tmp_path: Path, ending: str) -> None:
     run_silent_script(tmp_path, OPEN_QUEUE, ending)
@@ -59,11 +60,13 @@ def test_exit_handler_that_precedes_the_import_can_use_the_queue_and_its_worker(
     assert count_jobs_in_closed_file(tmp_path) == 3
 
 
+@pytest.mark.thorough
 def test_stop_hook_can_use_the_queue(tmp_path: Path) -> None:
     run_silent_script(tmp_path, OPEN_QUEUE, "on_process_stop(lambda: queue.submit(double, 3))", START_WORKER)
     assert count_jobs_in_closed_file(tmp_path) == 3
 
 
+@pytest.mark.thorough
 def test_daemon_threads_report_no_error_at_exit(tmp_path: Path) -> None:
     threads = """
         def submit_forever():
@@ -77,6 +80,7 @@ def test_daemon_threads_report_no_error_at_exit(tmp_path: Path) -> None:
     assert count_jobs_in_closed_file(tmp_path) == 2
 
 
+@pytest.mark.thorough
 def test_temporary_queue_outlasts_the_exit_handlers_and_is_then_deleted(tmp_path: Path) -> None:
     script = """
         atexit.register(lambda: queue.submit("double", 1))
@@ -88,6 +92,7 @@ def test_temporary_queue_outlasts_the_exit_handlers_and_is_then_deleted(tmp_path
     assert [path.name for path in tmp_path.iterdir()] == ["script.py"]
 
 
+@pytest.mark.thorough
 @needs_fork
 @pytest.mark.parametrize("path", ["queue.db", None])
 def test_exit_of_forked_child_does_not_affect_the_parent(tmp_path: Path, path: str | None) -> None:
@@ -109,6 +114,7 @@ def test_exit_of_forked_child_does_not_affect_the_parent(tmp_path: Path, path: s
     assert path is None or count_jobs_in_closed_file(tmp_path) == 2
 
 
+@pytest.mark.thorough
 @needs_fork
 def test_child_that_outlives_its_parent_does_not_touch_the_files(tmp_path: Path) -> None:
     """If the child closed its copy of the connection, SQLite would delete the log of the queue's next owner."""

@@ -40,6 +40,7 @@ def test_damage_changes_only_the_chosen_file(tmp_path: Path, damage: Damage) -> 
     assert [name for name in before if before[name] != directory.copy().get(name)] == ["node-1.queue.70.db"]
 
 
+@pytest.mark.thorough
 def test_one_fault_is_replayed_by_its_seed(capsys: pytest.CaptureFixture[str]) -> None:
     [seed] = seeds_with(1, file=File.RAFT, damage=Damage.LOSS, moment=Moment.AFTER_KILL, peers=Peers.DOWN)
     assert main(["disk-faults", "--faults", "1", "--seed", str(seed)]) == 0
@@ -52,6 +53,7 @@ def test_short_sweep_loses_and_changes_nothing(capsys: pytest.CaptureFixture[str
     assert main(["disk-faults", "--faults", "25"]) == 0, capsys.readouterr().out
 
 
+@pytest.mark.thorough
 def test_sweep_fails_without_the_transaction_count(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(raft_store, "describe_lost_writes", lambda *arguments: "")
     monkeypatch.setattr(QueueStore, "check_matches_log", lambda queue, log: None)
@@ -59,6 +61,7 @@ def test_sweep_fails_without_the_transaction_count(monkeypatch: pytest.MonkeyPat
     assert any(run_trial(seed).outcome is Outcome.FAILED for seed in seeds)
 
 
+@pytest.mark.thorough
 def test_sweep_fails_without_the_queue_checksums(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(payload_checksums, "crc32", lambda data: 0)
     monkeypatch.setattr(page_checksums, "_compare_pages", lambda *arguments: "")

@@ -107,6 +107,7 @@ def test_longest_pause_is_longest_gap_between_responses():
     assert catch_up.longest_response_gap_ms([]) == catch_up.max_latency_ms([]) == 0
 
 
+@pytest.mark.thorough
 def test_local_cluster_removes_its_files_and_processes():
     with LocalCluster(1) as cluster:
         directory = cluster.directory

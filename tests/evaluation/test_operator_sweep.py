@@ -38,6 +38,7 @@ def test_second_pass_swaps_complete_and_compacted_logs() -> None:
     assert first.is_log_compacted != second.is_log_compacted
 
 
+@pytest.mark.thorough
 def test_one_combination_is_replayed_by_its_seed(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["disk-faults", "--operator", "--faults", "1", "--seed", "5"]) == 0
     assert f"{select_operator_case(5)}\n" in capsys.readouterr().out
@@ -48,6 +49,7 @@ def test_short_sweep_keeps_all_three_properties(capsys: pytest.CaptureFixture[st
     assert main(["disk-faults", "--operator", "--faults", "108"]) == 0, capsys.readouterr().out
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("layout", [Layout.EMBEDDED, Layout.ONE_NODE])
 def test_sweep_reports_a_silent_loss_without_the_open_mark(layout: Layout, monkeypatch: pytest.MonkeyPatch) -> None:
     # With this seed, no checkpoint follows the last acknowledged command.
@@ -60,6 +62,7 @@ def test_sweep_reports_a_silent_loss_without_the_open_mark(layout: Layout, monke
     assert "has lost the acknowledged" in result.detail
 
 
+@pytest.mark.thorough
 def test_sweep_fails_if_the_documented_command_does_not_restore_service(monkeypatch: pytest.MonkeyPatch) -> None:
     assert run_operator_trial(VACUUM_OF_ALL_QUEUES).outcome is OperatorOutcome.RESTORED
     monkeypatch.setattr(salvage, "accept_queue_file", lambda queue_file: None)

@@ -34,6 +34,7 @@ def test_unwritable_report_is_reported_before_measuring(monkeypatch, tmp_path, c
     assert "report.html" in capsys.readouterr().err
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", ["missing/plot.png", "plot.foo", "folder.png"])
 def test_invalid_plot_path_is_rejected(monkeypatch, tmp_path, capsys, name):
     pytest.importorskip("matplotlib")

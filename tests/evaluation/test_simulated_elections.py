@@ -23,12 +23,14 @@ def test_fixed_timeout_splits_votes_forever() -> None:
     )
 
 
+@pytest.mark.thorough
 def test_more_random_and_shorter_timeouts_reduce_downtime() -> None:
     # The downtime is at least half of the minimum timeout.
     assert median_downtime_s(TimeoutRange(150, 155)) > median_downtime_s(TimeoutRange(150, 200)) > 0.075
     assert median_downtime_s(TimeoutRange(50, 100)) < median_downtime_s(TimeoutRange(150, 300)) < 0.3
 
 
+@pytest.mark.thorough
 def test_pre_vote_reduces_downtime_with_narrow_timeout_range() -> None:
     random, timeouts = Random(1), TimeoutRange(150, 155)
     downtimes = sorted(

@@ -127,6 +127,7 @@ def test_system_that_failed_in_a_later_round_is_left_out():
     assert list(cli.select_measured(measured)) == [Glassraft]
 
 
+@pytest.mark.thorough
 def test_plot_is_written(tmp_path):
     pytest.importorskip("matplotlib")
     cli.plot_drain_rates(make_results(dict.fromkeys(TASK_QUEUES, (400, 500))), tmp_path / "plot.png")

@@ -19,6 +19,7 @@ def logs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
+@pytest.mark.thorough
 def test_background_reader_matches_foreground_reader(logs: Path) -> None:
     foreground_warnings, background_warnings = list[str](), list[str]()
     events = list(read_all(logs, merge_by_time, foreground_warnings))
@@ -28,6 +29,7 @@ def test_background_reader_matches_foreground_reader(logs: Path) -> None:
     assert not multiprocessing.active_children()
 
 
+@pytest.mark.thorough
 def test_closing_iterator_stops_reader_process(logs: Path) -> None:
     events = background_reader.read_events_in_background(logs, merge_by_time, [])
     next(events)
@@ -43,6 +45,7 @@ def test_read_error_is_raised_in_calling_process(logs: Path) -> None:
         list(background_reader.read_events_in_background(logs, merge_by_time, []))
 
 
+@pytest.mark.thorough
 def test_killed_reader_process_is_reported_as_unread_events(logs: Path) -> None:
     unread = list[str]()
     events = background_reader.read_events_in_background(logs, merge_by_time, unread)

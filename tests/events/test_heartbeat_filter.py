@@ -27,6 +27,7 @@ def directories(request, tmp_path_factory):
     return found
 
 
+@pytest.mark.thorough
 def test_replay_gives_the_same_states_and_checks_every_event(directories):
     states = []
     for directory in directories:
@@ -49,6 +50,7 @@ def test_logs_command_prints_the_same_elections_and_jobs_without_a_warning(direc
     assert texts[0] == texts[1]
 
 
+@pytest.mark.thorough
 def test_window_shows_the_same_nodes_as_running_at_the_end(directories):
     states = []
     for directory in directories:
@@ -89,6 +91,7 @@ class IdleLeader:
             self.writer.flush()
 
 
+@pytest.mark.thorough
 def test_idle_leader_with_a_dead_follower_writes_about_one_line_in_ten_seconds(tmp_path):
     leader = IdleLeader(tmp_path / "node-1.jsonl")
     leader.run(600)

@@ -137,6 +137,7 @@ def test_compacted_log_violates_log_matching_only_if_base_term_differs() -> None
     )
 
 
+@pytest.mark.thorough
 def test_command_line_check_reports_violations_and_exit_status(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

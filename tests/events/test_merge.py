@@ -24,6 +24,7 @@ def open_writer(directory: pathlib.Path, node: int) -> EventWriter:
     )  # fmt: skip
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("merged_by", [merge, merge_by_time])
 @settings(deadline=None)
 @given(actions=ACTIONS)
@@ -98,6 +99,7 @@ def random_run(seed: int, *, has_wrong_clocks: bool) -> dict[int, list[Event]]:
     return logs
 
 
+@pytest.mark.thorough
 def test_events_are_in_time_order_if_clocks_agree_even_if_crashes_lost_sends():
     for seed in range(200):
         logs = random_run(seed, has_wrong_clocks=False)
@@ -105,6 +107,7 @@ def test_events_are_in_time_order_if_clocks_agree_even_if_crashes_lost_sends():
         assert list(merge_by_time(logs.values())) == expected, f"seed {seed}"
 
 
+@pytest.mark.thorough
 def test_causes_precede_effects_even_if_clocks_are_skewed_and_stepped():
     for seed in range(200):
         logs = random_run(seed, has_wrong_clocks=True)

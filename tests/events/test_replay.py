@@ -3,6 +3,7 @@
 import pathlib
 import tempfile
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -21,6 +22,7 @@ STEPS = st.one_of(
 )
 
 
+@pytest.mark.thorough
 @settings(deadline=None)
 @given(steps=st.lists(STEPS, max_size=60), max_bytes=st.sampled_from([600, 3000, 10**6]), ring=st.sampled_from([4, 50]))
 def test_replay_from_any_state_event_matches_full_replay_and_node(steps, max_bytes, ring):

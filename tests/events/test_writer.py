@@ -60,6 +60,7 @@ def test_state_event_is_written_first_and_after_start(make_node):
     assert [event["event"] for event in read_events(node.path)] == ["state", "start", "state"]
 
 
+@pytest.mark.thorough
 @given(why=st.text(), what=st.text(), number=st.integers(-(2**70), 2**70))
 def test_any_string_and_integer_round_trips(why, what, number):
     writer = EventWriter(1, None, max_bytes=1, keep=0, ring=10, whole_state=dict)
@@ -146,6 +147,7 @@ def last_written_seq(path):
     return 0
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(not hasattr(signal, "SIGKILL"), reason="the platform has no SIGKILL")
 def test_seq_stays_contiguous_across_sigkill(tmp_path):
     script = textwrap.dedent(

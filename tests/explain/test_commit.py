@@ -55,6 +55,7 @@ def test_old_term_is_reason_even_before_leader_knows_of_majority(make_cluster_fr
     assert answer.section == "§5.4.2"
 
 
+@pytest.mark.thorough
 def test_figure_7_entry_waits_for_leader_then_for_current_term_entry(make_cluster_from: MakeHarness) -> None:
     script = lesson_script("05_six_followers.txt", 1)
     answer = why_not_committed(make_cluster_from(script).cluster_state(), 10, 6)

@@ -21,6 +21,7 @@ from glassraft.simulation.scenario.released_wording import to_current_wording
 LENGTH = 1_000_000
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("parse", "start", "repeated"),
     [

@@ -36,6 +36,7 @@ def test_valid_input_is_accepted(name: str) -> None:
             parser.run(data)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", PARSERS)
 def test_mutated_input_raises_only_expected_errors(name: str) -> None:
     rng = random.Random(name)

@@ -240,6 +240,7 @@ def test_commit_latency_is_measured_from_append_to_commit_on_leader() -> None:
     assert build_model(script).metrics.median_commit_latency_ms() == pytest.approx(2.0, abs=0.01)
 
 
+@pytest.mark.thorough
 def test_event_flood_is_fully_applied_with_bounded_animations() -> None:
     script = EventScript(members=[1, 2, 3])
     script.start(1, 2, 3)

@@ -28,6 +28,7 @@ from tests.gui import drawn_state
 from tests.gui.drawn_messages import MessageChecker
 from tests.gui.drawn_state import fold_events, shapes_by_key
 from tests.gui.simulated_viewing import FAULTY_NETWORK_RECORDING, JOB_RECORDING, watch_submission
+from tests.support.sampling import mostly_thorough
 
 ROOT = Path(__file__).parents[2]
 LESSONS = {each.number: each.parts for chapter in read_course(ROOT / "lessons") for each in chapter.lessons}
@@ -35,10 +36,6 @@ LESSONS["quiz"] = read_quiz(ROOT / "lessons")
 RULES = {rule.name: rule for rule in read_broken_rule_lessons(ROOT / "lessons")}
 
 FRAMES_PER_ANIMATION = 4
-
-
-def mostly_thorough(values, *quick):
-    return [pytest.param(each, marks=() if each in quick else pytest.mark.thorough) for each in values]
 
 
 @pytest.fixture
@@ -85,7 +82,7 @@ def press(window, key: str) -> None:
     check_next_frame(window)
 
 
-@pytest.mark.parametrize("number", mostly_thorough(LESSONS, 6, 16, 85))
+@pytest.mark.parametrize("number", mostly_thorough(LESSONS, 16))
 def test_lesson(number, surface):
     window = open_lesson(LESSONS[number], surface)
     while not window.guide.is_finished:
@@ -167,6 +164,7 @@ def test_random_run_with_skip_back_and_rewind(seed, surface):
                 press(window, random.choice("krpts"))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("file", ["16_the_paused_leader.txt", "06_an_old_entry_on_a_majority.txt"])
 def test_played_scenario(file, surface, tmp_path):
     windows = SimulatedWindows(ROOT, LearnerProgress(tmp_path / "progress.json"))
@@ -180,6 +178,7 @@ def test_played_scenario(file, surface, tmp_path):
         check_next_frame(window, events)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("recording", [JOB_RECORDING, FAULTY_NETWORK_RECORDING], ids=lambda p: p.name)
 def test_real_nodes_played_as_the_live_window_plays_them(recording):
     viewing = watch_submission(0.5, recording)
@@ -194,6 +193,7 @@ def test_real_nodes_played_as_the_live_window_plays_them(recording):
     assert not checker.marked & checker.receipts.keys()
 
 
+@pytest.mark.thorough
 def test_dropped_messages_of_a_crashed_leader_stop_with_a_mark(surface):
     script = ["# Lesson 1: Loss", "cluster 3 leader=n1", "hold n1 -> *", "# One.", "propose n1 z", "# = Held."]
     window = open_lesson(
@@ -236,6 +236,7 @@ def test_timer_runs_down_while_the_script_waits(surface):
     assert after["n2 timer"].fraction >= 0.5
 
 
+@pytest.mark.thorough
 def test_text_card_and_history_do_not_run_ahead_of_the_animation(surface):
     script = ["# Lesson 1: Order", "cluster 3", "# First.", "timeout n1", "propose n1 a", "# Second.", "crash n1"]
     window = open_lesson([parse_lesson_part(script)], surface)
@@ -261,6 +262,7 @@ def test_damaged_entry_is_marked_before_its_node_notices(surface):
     assert "n2 damage" not in drawn(window, "cluster")
 
 
+@pytest.mark.thorough
 def test_real_node_reads_starting_between_its_restart_and_its_first_event(live_window, fake_controls):
     driver, source = live_window
     fake_controls.rejections.clear()

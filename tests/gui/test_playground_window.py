@@ -219,6 +219,7 @@ def test_loss_scenario_is_added_as_branch_and_can_be_stepped_through(driver: Pla
     driver.wait_until(lambda: len(driver.playground.current.path_from_root) == steps + 2)
 
 
+@pytest.mark.thorough
 def test_figure_8_can_be_reproduced_with_mouse(driver: PlaygroundDriver, tmp_path: Path) -> None:
     """An old entry on a majority is overwritten (§5.4.2). The saved script replays to the same result."""
     driver.elect(3, 1, 2)

@@ -50,6 +50,7 @@ def test_rule_is_marked_once_applied():
         playground.close()
 
 
+@pytest.mark.thorough
 def test_every_rule_has_documented_source_function():
     for rule in FIGURE_2_RULES:
         source = find_function_source(rule.function_name or rule.name)

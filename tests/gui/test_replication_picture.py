@@ -31,6 +31,7 @@ def without_repeats(values):
     return [value for value, _ in groupby(values)]
 
 
+@pytest.mark.thorough
 def test_submission_plays_in_causal_order_with_a_count_up_to_the_majority():
     viewing = watch_submission(0.5)
     leader_id = viewing.present.leader.id
@@ -60,6 +61,7 @@ def test_request_stays_inside_the_panel_from_the_first_frame():
     assert all(0 < dot.x < 700 and 0 < dot.y < 800 for dot in dots)
 
 
+@pytest.mark.thorough
 def test_picture_returns_to_the_present_within_seconds():
     viewing = watch_submission(0.0)
     viewing.wait(8.5)
@@ -85,6 +87,7 @@ def test_job_moves_through_the_queue_and_the_hints_lead_through_the_kill():
     ]
 
 
+@pytest.mark.thorough
 def test_burst_of_submissions_is_not_slowed():
     viewing = watch_submission(0.0, FAULTY_NETWORK_RECORDING)
     viewing.wait(viewing.events[-1]["ts"] - viewing.now - 4)

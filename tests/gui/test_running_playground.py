@@ -57,6 +57,7 @@ def test_job_submitted_before_the_first_election_is_committed(driver: Playground
     assert sum(line.startswith("propose") for line in driver.playground.script_lines()) == 1
 
 
+@pytest.mark.thorough
 def test_every_frame_matches_the_events_while_the_leader_is_killed_and_restarted(driver: PlaygroundDriver) -> None:
     def is_leader_drawn(term: int) -> bool:
         cluster = shapes(driver)
@@ -116,6 +117,7 @@ def test_playground_that_is_left_running_pauses(driver: PlaygroundDriver, monkey
     assert any("without input" in text for text in panel_texts(driver, "cluster"))
 
 
+@pytest.mark.thorough
 def test_link_and_script_reproduce_a_session_that_has_run(driver: PlaygroundDriver, tmp_path) -> None:
     driver.press("s", "2", "c")
     driver.wait_until(lambda: driver.window.model.commit_index == 2)
@@ -181,6 +183,7 @@ def show_simple_view(driver: PlaygroundDriver) -> None:
     driver.wait_until(lambda: "queue" in driver.window.panels.display_lists)
 
 
+@pytest.mark.thorough
 def test_job_is_counted_up_to_a_majority_and_finishes_although_its_leader_is_killed(driver: PlaygroundDriver) -> None:
     show_simple_view(driver)
     leader = wait_for_leader(driver)
@@ -197,6 +200,7 @@ def test_job_is_counted_up_to_a_majority_and_finishes_although_its_leader_is_kil
     check_steps([step.line for step in driver.playground.current.path_from_root])
 
 
+@pytest.mark.thorough
 def test_job_can_be_submitted_to_a_follower_and_to_a_deposed_leader(driver: PlaygroundDriver) -> None:
     show_simple_view(driver)
     old = wait_for_leader(driver)

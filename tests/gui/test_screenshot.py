@@ -72,6 +72,7 @@ def test_missing_events_are_reported_in_svg_and_on_stderr(
     assert ElementTree.parse(file).findtext(f"{SVG}title", "").endswith(" (incomplete)")
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("png_fonts")
 def test_png_has_requested_size_and_theme(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     write_logs(tmp_path)
@@ -83,6 +84,7 @@ def test_png_has_requested_size_and_theme(tmp_path: Path, monkeypatch: pytest.Mo
         assert colours.get(bytes.fromhex(colour[1:]), 0) >= minimum, colour
 
 
+@pytest.mark.thorough
 def test_scenario_is_exported_without_window(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     lesson = visualizer.ROOT / "lessons" / "classic" / "06_an_old_entry_on_a_majority.txt"
     assert run_visualizer(monkeypatch, "--play", lesson, "--part", 3, "--svg", tmp_path / "end.svg") == 0

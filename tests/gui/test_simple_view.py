@@ -124,6 +124,7 @@ def test_click_in_a_read_only_window_opens_the_menu(simple_window, fake_controls
     driver.wait_until(lambda: "Click" not in summary_text(driver))
 
 
+@pytest.mark.thorough
 def test_lost_quorum_inverts_the_summary(simple_window):
     driver, source = simple_window
     for id in (1, 2, 3):
@@ -149,6 +150,7 @@ def test_pause_shows_the_timeline_without_moving_the_nodes_and_resume_returns_to
     assert "time" not in window.panels.boxes
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("key", "[, .]")
 def test_help_for_a_playback_button_overprints_nothing(simple_window, monkeypatch, key):
     driver, _ = simple_window

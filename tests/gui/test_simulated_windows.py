@@ -31,6 +31,7 @@ def surface():
     return surface
 
 
+@pytest.mark.thorough
 def test_windows_take_turns_on_one_surface_without_threads_or_processes(windows, surface, monkeypatch):
     monkeypatch.setattr(threading.Thread, "start", lambda thread: pytest.fail(f"{thread.name} was started"))
     monkeypatch.setattr(subprocess, "Popen", lambda *arguments, **options: pytest.fail("a process was started"))
@@ -77,6 +78,7 @@ def test_panels_that_a_layout_leaves_out_are_removed(windows, surface):
         assert list(surface.panels) == ["cluster"]
 
 
+@pytest.mark.thorough
 def test_simulated_windows_import_neither_tk_nor_the_code_of_real_clusters():
     program = "import sys, glassraft.gui.scenario_files, glassraft.gui.windows.course; print(*sys.modules)"
     imported = subprocess.run([sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True, check=True)

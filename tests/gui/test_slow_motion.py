@@ -125,10 +125,12 @@ def leader_kill() -> tuple[list[Frame], int]:
     return frames, viewing.present.leader.id
 
 
+@pytest.mark.thorough
 def test_real_election_is_drawn_in_causal_order(leader_kill: tuple[list[Frame], int]) -> None:
     assert_stages(*leader_kill)
 
 
+@pytest.mark.thorough
 def test_real_election_with_pre_vote_is_drawn_in_causal_order_and_the_legend_names_it(leader_kill) -> None:
     viewing = watch_leader_kill(0.0, PRE_VOTE_RECORDING)
     frames = watch(viewing, 14.0)
@@ -153,6 +155,7 @@ def test_term_and_log_change_only_when_a_drawn_message_arrives(leader_kill: tupl
     assert len(changes) == 6
 
 
+@pytest.mark.thorough
 def test_badge_shows_slow_motion_and_catching_up_and_then_disappears() -> None:
     frames = watch(watch_leader_kill(0.5, JOB_RECORDING), 10.0)
     badges = [frame.texts.get("slow motion text", "").partition(" · ")[0] for frame in frames]
@@ -271,6 +274,7 @@ def test_lag_is_bounded_while_leaders_keep_changing() -> None:
     assert viewing.playback.model is viewing.present
 
 
+@pytest.mark.thorough
 def test_busy_cluster_is_skipped_instead_of_replayed_after_the_election() -> None:
     script = make_script()
     elect(script, 2)

@@ -17,6 +17,7 @@ json_values = st.recursive(
 )
 
 
+@pytest.mark.thorough
 @given(json_values)
 def test_json_value_round_trips(value: object) -> None:
     text = canonical(value)

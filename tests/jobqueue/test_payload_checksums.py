@@ -105,6 +105,7 @@ def fill(queue: QueueDriver) -> list[str]:
     return jobs
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("limit", ["MAX_ROWS_PER_TRANSACTION", "MAX_BYTES_PER_TRANSACTION"])
 def test_adding_checksums_resumes_after_any_interruption(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch, limit: str

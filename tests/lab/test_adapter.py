@@ -94,11 +94,13 @@ def test_correct_solution_passes_the_simulator(seed, name):
     assert find_failure(load_variant(*CORRECT_VARIANTS[name]), seed) is None
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("nodes", [1, 2, 5])
 def test_reference_passes_with_any_cluster_size(nodes):
     assert find_failure(load_variant(), 20, nodes) is None
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("old", "new", "expected"),
     [

@@ -19,6 +19,7 @@ def first_failure(*edits):
     return report_for(load_variant(*edits), seeds=()).failures[0]
 
 
+@pytest.mark.thorough
 @in_both_kinds_of_check
 @pytest.mark.parametrize("hint", ["prev + 1", "prev + 50"])
 def test_follower_is_blamed_for_a_hint_after_the_rejected_index(check_id, hint):

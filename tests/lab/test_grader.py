@@ -106,6 +106,7 @@ def test_failure_has_a_minimal_trace_and_the_students_line():
     assert "n2       leader     2     2          1             1/1 2/2" in failure.trace
 
 
+@pytest.mark.thorough
 def test_seeds_alone_find_figure_8():
     submission = load_variant(FIGURE_8)
     failures = (run_check(submission, find_check(f"safety/seed-{seed}"))[0] for seed in range(100))
@@ -140,6 +141,7 @@ def test_direct_test_is_recorded(tmp_path):
     assert events[-1]["event"] == "lab_verdict"
 
 
+@pytest.mark.thorough
 def test_verdict_ignores_the_callers_random_state_and_leaves_it_unchanged():
     submission = load_variant(("may_vote and", "(may_vote or __import__('random').random() < 0.5) and"))
     failures = set()

@@ -85,6 +85,7 @@ def test_exception_is_shown_with_the_input_that_caused_it() -> None:
     assert "n1 receives AppendEntries(term=1, leader_id=3, prev_log_index=2," in "\n".join(failure.trace)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("handler", [name for name in vars(load_variant().raft_class) if name.startswith("on_")])
 def test_every_failure_fits_a_screen_if_a_handler_is_not_written(handler: str) -> None:
     submission = load_source(f"{BASE}    {handler} = Node.{handler}\n")

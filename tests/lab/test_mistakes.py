@@ -10,16 +10,18 @@ from tests.lab import mistakes
 from tests.lab.mistakes import Mistake
 from tests.lab.public_bugs import PUBLIC_BUGS
 from tests.lab.snapshot_mistakes import SNAPSHOT_MISTAKES
+from tests.support.sampling import mostly_thorough
 
 MISTAKES = [*mistakes.MISTAKES, *PUBLIC_BUGS, *SNAPSHOT_MISTAKES]
 DIRECT_TEST_IDS = [check.id for check in CHECKS]
+DIRECT_MISTAKES = [mistake for mistake in MISTAKES if mistake.check in DIRECT_TEST_IDS]
 
 
-def each_mistake(mistakes: list[Mistake]) -> pytest.MarkDecorator:
+def each_mistake(mistakes: list) -> pytest.MarkDecorator:
     return pytest.mark.parametrize("mistake", mistakes, ids=lambda mistake: mistake.description)
 
 
-@each_mistake([mistake for mistake in MISTAKES if mistake.check in DIRECT_TEST_IDS])
+@each_mistake(mostly_thorough(DIRECT_MISTAKES, *DIRECT_MISTAKES[::15]))
 def test_first_failing_direct_test_names_the_broken_rule(mistake: Mistake) -> None:
     submission = mistake.load()
     failures = (run_check(submission, find_check(id))[0] for id in DIRECT_TEST_IDS)

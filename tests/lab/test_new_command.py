@@ -19,6 +19,7 @@ from tests.support.scripts import ROOT
 HANDOUT = " ".join(HANDOUT_PATH.read_text("utf-8").split())
 
 
+@pytest.mark.thorough
 def test_new_writes_skeleton_and_handout_from_any_directory(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "glassraft.lab", "new", "my lab/part 1"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}

@@ -31,6 +31,7 @@ def handler(statement):
     return f"{HEADER}  def on_election_timeout(self):\n    {statement}\n"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("source", "line", "text"),
     [
@@ -101,6 +102,7 @@ def test_report_is_the_same_for_any_number_of_processes_and_hash_seed(write, mon
     assert reports[0].failures
 
 
+@pytest.mark.thorough
 def test_recording_gives_the_failure_or_the_reason_why_there_is_no_run(write, tmp_path):
     assert "Figure 8" in record_file(write(FIGURE_8), "safety/earlier-term-entry", tmp_path / "run").section
     assert (tmp_path / "run" / "node-1.jsonl").exists()
@@ -118,6 +120,7 @@ def test_command_explains_a_failure_and_shows_prints_without_control_characters(
     assert "lab replay" in output
 
 
+@pytest.mark.thorough
 def test_command_prints_json_for_the_chosen_stage_and_seeds(write, capsys):
     assert main(["test", write(REFERENCE), "--stage", "elections", "--seeds", "2", "--first-seed", "7", "--json"]) == 0
     (stage,) = json.loads(capsys.readouterr().out)["stages"]
@@ -131,6 +134,7 @@ def test_command_lists_checks_and_rejects_a_missing_file(tmp_path, capsys):
     assert "is not a file" in capsys.readouterr().err
 
 
+@pytest.mark.thorough
 def test_main_command_line_passes_lab_commands_on(write):
     command = [sys.executable, SCRIPTS_DIR / "jobs.py", "lab", "test", write("def")]
     result = subprocess.run(command, capture_output=True, encoding="utf-8", check=False)

@@ -103,6 +103,7 @@ def test_correct_solution_installs_snapshots_in_the_simulator(seed, name):
     assert result.coverage["snapshots_installed"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", CORRECT_VARIANTS)
 @pytest.mark.parametrize("setup", [N3_IS_BEHIND, N3_HAS_PREFIX], ids=["behind", "prefix"])
 def test_follower_receives_a_snapshot_and_restarts(play, setup, name):
@@ -125,6 +126,7 @@ def test_entries_after_an_installed_snapshot_stay_on_disk(play):
     assert (node.first_log_index, node.last_index) == (2, 4)
 
 
+@pytest.mark.thorough
 def test_long_transfer_neither_restarts_nor_causes_an_election(play):
     playground = play(load(), f"{N3_IS_BEHIND}; play 15", "leader=n1 chunk=4000 kept=2")
     offsets = [event["offset"] for event in events_of(playground, "send") if event["kind"] == "InstallSnapshot"]

@@ -46,11 +46,13 @@ def test_always_choosing_one_letter_scores_about_as_well_as_chance(questions):
         assert sum(displayed_position(result) == position for result in offered) < by_chance + margin, position
 
 
+@pytest.mark.thorough
 def test_no_long_lesson_has_one_letter_for_all_answers(questions):
     letters = {name: Counter(map(displayed_position, each)) for name, each in questions.items() if len(each) >= 5}
     assert {name: each for name, each in letters.items() if len(each) == 1} == {}
 
 
+@pytest.mark.thorough
 @LANGUAGES
 @pytest.mark.parametrize("pick", [min, max])
 def test_always_choosing_the_shortest_or_longest_scores_about_as_well_as_chance(questions, say, pick):
@@ -62,6 +64,7 @@ def test_always_choosing_the_shortest_or_longest_scores_about_as_well_as_chance(
     assert score < 1.15 * by_chance
 
 
+@pytest.mark.thorough
 @LANGUAGES
 def test_no_correct_choice_stands_out_by_its_length(questions, say):
     for step, _, correct in (result for each in questions.values() for result in each):

@@ -81,6 +81,7 @@ def test_search_question_finds_its_step_in_translation_and_is_not_part_of_its_te
     assert (match.step, match.excerpt, part.steps[0].text) == (0, "Wer gewinnt?", "n1 is first.")
 
 
+@pytest.mark.thorough
 def test_four_in_five_questions_of_learners_are_answered_by_the_first_three_results():
     index = LessonIndex(read_lessons_by_id(Path(__file__).parents[2] / "lessons").values())
     lines = Path(__file__).with_name("learner_questions.txt").read_text("utf-8").splitlines()

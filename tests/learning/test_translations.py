@@ -96,6 +96,7 @@ def test_untranslated_texts_are_listed(capsys):
     assert output.count("\n= \n") == len(all_translatable_texts(LESSONS))
 
 
+@pytest.mark.thorough
 def test_listing_works_as_template_for_new_language(tmp_path, capsys, monkeypatch):
     """Empty translations fall back to English, even if an editor strips the trailing spaces."""
     shutil.copytree(LESSONS, tmp_path / "lessons")
@@ -115,6 +116,7 @@ def test_listing_works_as_template_for_new_language(tmp_path, capsys, monkeypatc
     assert "Français" in [translator.language for translator in load_translators(tmp_path / "lessons")]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("said", ["{nombre} règles", "{} règles", "{count règles", "{count} } règles", "règles"])
 def test_invalid_placeholder_is_reported_and_falls_back_to_english(said, tmp_path, capsys, monkeypatch):
     shutil.copytree(LESSONS, tmp_path / "lessons")

@@ -349,6 +349,7 @@ def test_bad_request_exits_with_one_line(tmp_path, monkeypatch, capsys, options,
     assert error in line
 
 
+@pytest.mark.thorough
 def test_closed_pipe_ends_the_command_quietly(failover):
     reader, writer = os.pipe()
     os.close(reader)
@@ -358,6 +359,7 @@ def test_closed_pipe_ends_the_command_quietly(failover):
     assert (result.returncode, result.stderr) == (0, b"")
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="needs SIGINT")
 def test_ctrl_c_ends_follow_without_a_traceback(failover):
     command = [sys.executable, "cluster.py", "logs", "-f", "--directory", failover]

@@ -68,6 +68,7 @@ def node(tmp_path):
     return Node(tmp_path)
 
 
+@pytest.mark.thorough
 def test_logs_of_real_nodes_tell_the_elections_and_the_job_without_routine(tmp_path):
     events, stories = list(read_all(JOB_RECORDING)), {}
     for id in range(1, 6):
@@ -97,6 +98,7 @@ def test_entry_is_written_at_once_and_bookkeeping_is_not(node):
     ]
 
 
+@pytest.mark.thorough
 def test_busy_node_summarises_every_ten_seconds_and_loses_no_job(node):
     for _ in range(6000):
         node.now += 0.01

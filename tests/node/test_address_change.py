@@ -165,6 +165,7 @@ def test_recovery_fences_the_new_addresses_and_then_forgets_them(new: Config, po
     assert addresses_in_use(new) == {1: ("127.0.0.1", port)}
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(not shutil.which("openssl"), reason="needs openssl")
 def test_certificate_for_the_old_host_is_rejected(new: Config) -> None:
     new.path.write_text(json.dumps(json.loads(new.path.read_text().replace(".0.1", ".0.2")) | {"tls": "tls"}))

@@ -96,6 +96,7 @@ def test_node_that_lost_its_files_cannot_vote_as_new_node(
         assert {job["id"] for job in queue.list(limit=2 * JOB_COUNT)["jobs"]} == jobs
 
 
+@pytest.mark.thorough
 def test_new_node_rejects_calls_until_bootstrap_completes(
     ports: PortAllocator, tmp_path: Path, run_node: RunNode
 ) -> None:

@@ -45,6 +45,7 @@ def test_failure_that_is_not_damage_ends_process(stopped_node: node.Node, error:
     assert stopped_node.repair.status.list_damaged_copies() == []
 
 
+@pytest.mark.thorough
 def test_restarts_for_damage_that_is_not_confirmed_are_bounded(stopped_node: node.Node) -> None:
     for _ in range(MAX_UNEXPLAINED_RESTARTS):
         files = stopped_node.repair.open_files(DamagedQueueFile("page 7"))

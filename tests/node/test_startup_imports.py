@@ -34,6 +34,7 @@ UNUSED_BY_SCRIPT = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("script", UNUSED_BY_SCRIPT)
 def test_script_does_not_import_packages_that_startup_does_not_use(script: str) -> None:
     command = [sys.executable, "-c", f"import sys, {script}; print(*sys.modules)"]

@@ -63,6 +63,7 @@ def test_old_path_passes_on_its_arguments_and_exit_status(tmp_path):
     assert str(tmp_path) in result.stderr
 
 
+@pytest.mark.thorough
 def test_benchmark_that_spawns_a_process_runs_once_under_its_old_path():
     result = run_module("evaluation.floors")
     assert (result.returncode, result.stdout.count("p50")) == (0, 1), result.stderr
@@ -74,6 +75,7 @@ def test_event_documentation_is_regenerated(tmp_path):
     assert result.returncode == 0, result.stderr
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("command", "error"),
     [

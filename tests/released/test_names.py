@@ -81,6 +81,7 @@ def test_released_names_of_the_node_script_can_be_imported():
     assert set(names.split()) <= set(dir(importlib.import_module("node")))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("old", MODULES)
 def test_old_path_is_the_same_module_object(old):
     current = import_or_skip(f"glassraft.{MODULES[old]}")
@@ -108,6 +109,7 @@ def test_no_alias_hides_a_current_module():
         assert attribute == new or attribute not in current, old
 
 
+@pytest.mark.thorough
 def test_old_submodule_can_be_imported_from_its_package_in_a_new_process():
     program = (
         "from glassraft.window import tape\n"

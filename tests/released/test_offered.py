@@ -99,6 +99,7 @@ def test_offered_parameters_keep_their_names_positions_and_defaults(release):
     assert {path: names for path, names in broken.items() if names} == CONFLICTS[release]
 
 
+@pytest.mark.thorough
 def test_every_alias_of_a_member_names_an_existing_one():
     pattern = re.compile(r"^(\w+)\.\w+ (?:=|->) (\w+)[\w.]*\r?$", re.M)
     targets = [

@@ -122,6 +122,7 @@ def released_mutants(tmp_path_factory):
         return dict(MUTANT_REGISTRY)
 
 
+@pytest.mark.thorough
 def test_released_broken_rules_play_their_scenarios_like_the_current_ones(released_mutants):
     assert len(released_mutants) == 66
     different = []

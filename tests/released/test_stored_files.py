@@ -49,6 +49,7 @@ from tests.narration.test_node_log import Node, read_lines
 from tests.released.test_ef30842 import assert_all_there
 from tests.support.examples import run_examples
 from tests.support.live_cluster import Cluster, PortAllocator, eventually, reserve_released_block
+from tests.support.sampling import mostly_thorough
 from tests.support.scripts import ROOT
 
 ENVIRONMENT = {"PYTHONPATH": str(ROOT)}
@@ -66,7 +67,7 @@ def extract(archive: str, directory: Path) -> Path:
     return directory / re.split(r"[_.]", archive)[0]
 
 
-@pytest.fixture(params=["56c858f", "2968de2a", "22dfa11b", "23dd1dc7"])
+@pytest.fixture(params=mostly_thorough(["56c858f", "2968de2a", "22dfa11b", "23dd1dc7"], "23dd1dc7"))
 def stored(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     return extract(f"{request.param}.tar.xz", tmp_path)
 
@@ -123,6 +124,7 @@ def test_cluster_opens_with_all_its_data_and_continues(stored: Path, ports: Port
         assert len({state["digest"] for state in cluster.wait_until_caught_up().values()}) == 1
 
 
+@pytest.mark.thorough
 def test_embedded_queue_opens_with_all_its_data_and_continues(stored: Path) -> None:
     expected = read_json(stored / "expected-embedded.json")
     with JobQueue.embedded(stored / "embedded.db") as queue:
@@ -133,6 +135,7 @@ def test_embedded_queue_opens_with_all_its_data_and_continues(stored: Path) -> N
         assert queue.get(new)["state"] == "ready"
 
 
+@pytest.mark.thorough
 def test_backup_is_restored_as_a_paused_cluster_that_continues(stored: Path, make_cluster: MakeCluster) -> None:
     expected = read_json(stored / "expected.json")
     cluster = make_cluster(3, backup=stored / "queue.backup")
@@ -151,6 +154,7 @@ def test_backup_is_restored_as_a_paused_cluster_that_continues(stored: Path, mak
 # Recorded runs
 
 
+@pytest.mark.thorough
 def test_every_line_of_the_event_files_is_replayed(stored: Path) -> None:
     events, fold = list(read_all(stored / "logs")), Fold()
     assert len(events) == sum(len(file.read_bytes().splitlines()) for file in (stored / "logs").glob("*.jsonl*"))
@@ -161,6 +165,7 @@ def test_every_line_of_the_event_files_is_replayed(stored: Path) -> None:
     assert {id: node.commit_index for id, node in fold.nodes.items()} == last_commits
 
 
+@pytest.mark.thorough
 def test_readable_log_is_continued_with_the_same_keys(tmp_path: Path) -> None:
     logs = extract("23dd1dc7.tar.xz", tmp_path) / "logs"
     released_lines = read_lines(logs / "node-1.log")
@@ -172,6 +177,7 @@ def test_readable_log_is_continued_with_the_same_keys(tmp_path: Path) -> None:
     assert len(lines) > len(released_lines) > 0
 
 
+@pytest.mark.thorough
 def test_packed_run_opens_with_the_logs_option(stored: Path, tmp_path: Path) -> None:
     expected = list(RecordedEventSource(stored / "logs").events())
     packed = RecordedEventSource(stored / "run.pyz")
@@ -186,6 +192,7 @@ def test_packed_run_opens_with_the_logs_option(stored: Path, tmp_path: Path) -> 
 # Lessons and scripts
 
 
+@pytest.mark.thorough
 def test_teachers_lesson_marks_the_same_answers_as_correct(stored: Path) -> None:
     lesson = read_lesson(stored / "own_lesson.txt")
     assert (lesson.number, lesson.title) == (24, "Two of five")
@@ -199,6 +206,7 @@ def test_teachers_lesson_marks_the_same_answers_as_correct(stored: Path) -> None
     assert answers == [f"{nobody}: three votes are needed", "Term 2"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", SCRIPTS)
 def test_script_plays_to_the_same_state(stored: Path, name: str) -> None:
     """Only the states are compared, so the rest of a transcript may be reworded."""
@@ -262,6 +270,7 @@ def test_secrets_file_has_the_same_accounts_and_rights(samples: Path) -> None:
     }
 
 
+@pytest.mark.thorough
 def test_cluster_authenticates_with_the_secrets_file(
     samples: Path, make_cluster: MakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:

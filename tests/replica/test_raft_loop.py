@@ -480,6 +480,7 @@ def test_new_leader_resumes_from_last_timestamp_in_log() -> None:
     assert commands.parse_timestamp_ms(harness.disk.entries[1].command) >= ahead_ms
 
 
+@pytest.mark.thorough
 def test_large_backlog_is_applied_in_batches() -> None:
     """A node that is far behind can then process new inputs between batches."""
     entries = [noop_entry(1, 1), *(submit_entry(index, 1) for index in range(2, 2502))]

@@ -97,6 +97,7 @@ def test_cluster_stays_available_during_rolling_upgrade(world: RandomWorld) -> N
     assert count_acknowledged_jobs(world) > before + 10
 
 
+@pytest.mark.thorough
 def test_version_is_not_raised_while_one_member_is_outdated(world: RandomWorld) -> None:
     for id in (1, 2):
         restart_with(world, world.nodes[id], NEXT_CAPABILITIES)
@@ -112,6 +113,7 @@ def test_version_is_not_raised_while_one_member_is_down(world: RandomWorld) -> N
     assert versions(world) == {LATEST_STATE_MACHINE_VERSION}
 
 
+@pytest.mark.thorough
 def test_old_version_fails_to_start_on_upgraded_files(world: RandomWorld) -> None:
     for node in world.nodes.values():
         restart_with(world, node, NEXT_CAPABILITIES)

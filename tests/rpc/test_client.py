@@ -90,6 +90,7 @@ def test_silence_check_uses_shorter_interval_after_first_delay(listener: socket.
     assert timeouts == [0.2, 0.01, 0.01]
 
 
+@pytest.mark.thorough
 def test_large_call_times_out_if_server_does_not_read(listener: socket.socket, connect: Connect) -> None:
     connection = connect(listener.getsockname()[1])
     with pytest.raises(ConnectionFailed, match="timed out waiting for a response") as caught:

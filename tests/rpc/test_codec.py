@@ -45,11 +45,13 @@ def test_call_round_trips(params: list[Any]) -> None:
     assert strictly_equal(read, params)
 
 
+@pytest.mark.thorough
 @given(values)
 def test_reply_round_trips(value: Any) -> None:
     assert strictly_equal(decode_reply(encode_reply(value)), value)
 
 
+@pytest.mark.thorough
 @given(st.lists(values, max_size=4))
 def test_stdlib_decodes_encoded_call(params: list[Any]) -> None:
     read, method = xmlrpc.client.loads(encode_call("Submit", params), use_builtin_types=True)
@@ -65,6 +67,7 @@ stdlib_values = st.recursive(
 )
 
 
+@pytest.mark.thorough
 @given(st.lists(stdlib_values, max_size=4))
 def test_call_encoded_by_stdlib_is_decoded(params: list[Any]) -> None:
     assert strictly_equal(decode_call(xmlrpc.client.dumps(tuple(params), "Take").encode()), ("Take", params))

@@ -64,6 +64,7 @@ def corrupt(body: bytes, rng: random.Random) -> bytes:
     return bytes(data)
 
 
+@pytest.mark.thorough
 @given(calls)
 def test_decoded_call_matches_parser(call: tuple[str, tuple[Any, ...]]) -> None:
     method, params = call

@@ -111,6 +111,7 @@ append_successes = st.builds(
 )
 
 
+@pytest.mark.thorough
 @given(votes | pre_votes | appends() | installs() | timeout_now_requests, contexts(), st.booleans())
 def test_request_round_trips(message: Request, context: RaftMessageHeader, as_they_are: bool) -> None:
     method, params = decode_call(encode_call(*encode_request(message, context, raw_commands=as_they_are)))

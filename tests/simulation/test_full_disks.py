@@ -1,5 +1,7 @@
 """Simulations with full disks: the cluster keeps accepting jobs as long as a majority has free space."""
 
+import pytest
+
 from glassraft.simulation.faults.fault_schedule import FaultSchedulePhase
 from glassraft.simulation.faults.kinds import FillDisk
 from glassraft.simulation.single_run import Result, draw_run_inputs, simulate
@@ -15,6 +17,7 @@ def simulate_full_disks(*nodes: str, seed: int = THREE_NODE_SEEDS[0]) -> Result:
     return result
 
 
+@pytest.mark.thorough
 def test_leader_with_full_disk_transfers_leadership_and_rejects_no_submissions() -> None:
     coverage = simulate_full_disks("leader").coverage
     assert coverage["submissions_refused_for_room"] == 0

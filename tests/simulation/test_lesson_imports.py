@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+import pytest
+
 from tests.support.scripts import ROOT
 
 
@@ -20,6 +22,7 @@ def test_scenario_loads_no_actors_faults_or_mutants():
     assert not modules & {f"glassraft.simulation.{name}" for name in ("actors", "faults", "mutants", "single_run")}
 
 
+@pytest.mark.thorough
 def test_override_is_undone_in_a_module_that_it_caused_to_be_imported():
     name = "MAX_PENDING_COMMANDS_PER_SESSION"
     statements = f"from glassraft.simulation.actors.clients import {name}; print({name} > 1)"

@@ -135,6 +135,7 @@ def test_keys_are_checked_independently() -> None:
     assert violation.key == "y"
 
 
+@pytest.mark.thorough
 def test_long_concurrent_history_is_checked_quickly() -> None:
     """Six concurrent clients for a thousand rounds. The cost per operation must not grow with the history."""
     history = [

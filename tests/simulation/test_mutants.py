@@ -53,6 +53,7 @@ def test_mutant_is_caught_by_external_check(name: str) -> None:
     assert detection.failure.from_outside
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("number", range(SAMPLED_MUTANTS))
 def test_sampled_mutant_is_caught_from_other_seeds(number: int) -> None:
     """Detection must not depend on the known seeds. Set GLASSRAFT_DAY to choose other mutants and seeds."""

@@ -65,6 +65,7 @@ def test_every_numeric_constant_is_tunable_or_explicitly_excluded() -> None:
     assert excluded <= found | {path.rpartition(".")[0] for path in found}
 
 
+@pytest.mark.thorough
 def test_tunables_are_not_evaluated_at_import_time() -> None:
     """A default argument or a derived constant is evaluated on import, and would ignore an override."""
     names = {tunable.name for tunable in OVERRIDABLE_CONSTANTS.values()}

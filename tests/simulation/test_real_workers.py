@@ -33,18 +33,20 @@ from glassraft.worker.core.readiness import Readiness
 from glassraft.worker.core.settings import PoolKind, PoolSettings
 from glassraft.worker.core.task_list import TaskList
 from glassraft.worker.core.worker_core import WorkerCore
+from tests.support.sampling import mostly_thorough
 
 MAX_SEEDS = 200
 PROGRESS = "No slot stays free while a job waits"
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", mostly_thorough(range(8), 0, 1))
 def test_every_property_holds(seed: int) -> None:
     summary = simulate_seed_batch([seed], real_workers=True)
     assert not summary.failures
     assert set(summary.coverage) <= {*COVERAGE_DESCRIPTIONS, *REAL_WORKER_DESCRIPTIONS}
 
 
+@pytest.mark.thorough
 def test_same_seed_prints_same_transcript(capsys: pytest.CaptureFixture[str]) -> None:
     transcripts = []
     for _ in range(2):
@@ -123,6 +125,7 @@ def test_restarting_one_suspect_at_a_time_violates_progress(monkeypatch: pytest.
         run_jobs_through_one_crash(15, max_attempts=10)
 
 
+@pytest.mark.thorough
 def test_last_attempts_may_be_separated_for_a_minute() -> None:
     assert run_jobs_through_one_crash(90, max_attempts=2).coverage["jobs_postponed"]
 
@@ -147,6 +150,7 @@ def run_next_to_broken_worker(pools: Sequence[PoolSettings], broken: Sequence[Po
         assert world.queue_checks.is_all_work_finished
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("defect", Defect)
 @pytest.mark.parametrize(("pools", "broken"), BROKEN_WORKER_CHOICES)
 def test_broken_worker_leaves_the_jobs_to_a_healthy_one(

@@ -24,6 +24,7 @@ def count_faults(case: SimulationCase) -> int:
     return sum(len(phase.faults) for phase in case.schedule)
 
 
+@pytest.mark.thorough
 def test_shrink_removes_all_faults_if_failure_needs_none() -> None:
     case = find_failing_case("applies-before-commit", first=1)  # The clusters of seed 0 fail only with a fault.
     shrunk = shrink(case, max_runs=60)
@@ -54,6 +55,7 @@ def test_transcript_ends_with_violated_property() -> None:
     assert any("RequestVote last=" in line for line in lines)
 
 
+@pytest.mark.thorough
 def test_shrink_returns_none_for_passing_seed() -> None:
     plan = draw_run_inputs(0)
     assert shrink(SimulationCase(0, plan.settings, plan.schedule)) is None

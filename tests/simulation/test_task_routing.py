@@ -28,6 +28,7 @@ def test_specialised_workers_finish_all_jobs() -> None:
     assert left_to_others
 
 
+@pytest.mark.thorough
 def test_leader_that_skips_newly_ready_jobs_is_detected() -> None:
     """The mutated leader resumes at its cursor and ignores jobs that became ready before that position."""
     with (

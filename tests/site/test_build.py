@@ -74,6 +74,7 @@ def test_first_pictures_are_reproducible_and_show_a_leader() -> None:
     assert all(b"leader" in picture.lower() for picture in pictures.values())
 
 
+@pytest.mark.thorough
 def test_recorded_steps_have_the_texts_that_their_links_open_and_four_pictures() -> None:
     files = render_lesson_pictures([1])
     recorded = json.loads(files["1.json"])

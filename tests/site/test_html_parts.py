@@ -81,6 +81,7 @@ def test_html_has_the_words_of_the_drawn_tab_at_every_step(visit):
     assert page.lesson["next_label"] == "Next lesson"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("size", [PHONE, DESKTOP])
 @pytest.mark.parametrize("fragment", ["", "lesson=1", "lesson=6&step=4", "playground"])
 def test_hints_on_a_touch_screen_mention_neither_mouse_nor_keys(visit, fragment, size):
@@ -163,6 +164,7 @@ def test_unchanged_content_is_not_sent_again(visit):
     assert len(page.received("lesson")) == len(page.received("picture_text")) == 1
 
 
+@pytest.mark.thorough
 def test_leaving_a_lesson_hides_it_and_a_late_click_does_nothing(visit):
     page = visit("lesson=1")
     page.act("next")
@@ -174,6 +176,7 @@ def test_leaving_a_lesson_hides_it_and_a_late_click_does_nothing(visit):
     assert (cards["#lesson=1"]["state"], cards["#lesson=2"]["state"]) == ("resume", "")
 
 
+@pytest.mark.thorough
 def test_language_is_declared_for_the_contents_and_the_lesson(visit):
     page = visit("lessons")
     assert page.contents["language"] == "en"
@@ -268,6 +271,7 @@ def test_picture_is_described_in_words(visit):
     assert crashed.startswith("n2 is killed.")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("tab", "line"),
     [
@@ -315,6 +319,7 @@ def test_page_follows_a_theme_that_was_switched_by_key(visit):
     assert page.window.theme.name == "dark"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("keys", ["", "z"], ids=["simple", "details"])
 @pytest.mark.parametrize("fragment", ["lesson=1", "lesson=6", "playground", "game=1"])
 def test_no_text_leaves_its_panel_on_a_phone(visit, fragment, keys):
@@ -377,11 +382,13 @@ def test_picture_grows_with_the_page_without_undoing_the_zoom_of_the_browser(vis
     assert page.window.panels.boxes["header"].width * zoom == pytest.approx(size[0])
 
 
+@pytest.mark.thorough
 def test_phone_shows_the_logs_if_a_step_asks_about_them_and_otherwise_the_cluster(visit):
     assert visit("lesson=6&step=5", PHONE).lesson["panel"] == "logs"
     assert visit("lesson=2&step=2", PHONE).lesson["panel"] == "cluster"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("rule", ["votes-twice", "half-is-a-majority", "votes-counted-twice"])
 def test_clusters_and_logs_of_a_broken_rule_fit_beside_the_text_on_a_laptop(visit, rule):
     page = visit(f"rule={rule}", (1366, 616))

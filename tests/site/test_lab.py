@@ -39,6 +39,7 @@ def page():
     page.router.close_window()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("source", "check"),
     [(SKELETON, ""), (PRINTS_AND_RAISES, ""), ("class Raft(:", ""), ("", ""), (COMMITS_OLD_TERMS, "safety/figure-8")],
@@ -82,6 +83,7 @@ def test_watchdog_has_its_verdict_before_the_students_code_runs(grader):
     assert grader.last("progress")["on_exit"]["summary"] == "The file cannot be loaded."
 
 
+@pytest.mark.thorough
 def test_long_run_keeps_the_watchdog_quiet_and_is_left_to_the_desktop_to_replay(grader, monkeypatch):
     monkeypatch.setattr(lab_grading, "HEARTBEAT_INTERVAL_S", 0)
     grader.send("grade", source=REFERENCE, check="budget/idle-messages")
@@ -104,6 +106,7 @@ def test_worker_is_replaced_after_it_ran_out_of_memory(grader):
     assert grader.last("verdict")["needs_new_worker"]
 
 
+@pytest.mark.thorough
 def test_replay_opens_at_the_failing_step_and_keeps_the_address(grader, page):
     grader.send("record", source=COMMITS_OLD_TERMS, check="safety/figure-8")
     page.send("lab_replay", files=grader.last("recording")["files"], check="safety/figure-8")

@@ -44,6 +44,7 @@ def test_first_frame_has_a_leader_like_the_picture_that_it_replaces():
         assert visitor.window.playback.model.leader is not None
 
 
+@pytest.mark.thorough
 def test_click_kills_the_leader_and_another_click_restarts_it():
     with open_landing() as landing:
         model = landing.window.model

@@ -20,6 +20,7 @@ from tests.gui.text_fit import find_text_problems, measure_widest_font
 from tests.site.visitor import Visitor, visit
 from tests.support.browser import open_page
 from tests.support.fake_page import FakePage
+from tests.support.sampling import mostly_thorough
 from tests.support.scripts import ROOT
 
 LAPTOP, PROJECTOR, PHONE = (1366, 660), (1920, 1080), (390, 700)
@@ -132,7 +133,7 @@ def find_problems_on_desktop(visitor: Visitor, size: tuple[int, int]) -> Iterato
         yield f"the text fits only at {FONTS[font].size * zoom:g} px; shorten it"
 
 
-@pytest.mark.parametrize("fragment", LESSONS)
+@pytest.mark.parametrize("fragment", mostly_thorough(LESSONS, "lesson=1"))
 def test_no_drawn_text_is_clipped_or_overlapped(fragment: str) -> None:
     problems = []
     for visitor, step in play(fragment):

@@ -20,6 +20,7 @@ def test_commands_parse() -> None:
     assert [create_parser().parse_args(shlex.split(command)).command for command in commands] == ["build", "serve"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("fragment", re.findall(r"^\| `#(.+?)` \|", MANUAL, re.MULTILINE))
 def test_link_opens(fragment: str) -> None:
     page = FakePage()

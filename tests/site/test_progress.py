@@ -28,6 +28,7 @@ def test_progress_lasts_for_the_tab_if_the_page_stores_nothing():
         assert visitor.fragment == "lesson=1&step=2"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "text",
     [

@@ -16,6 +16,7 @@ def wait_until_loaded(visitor: Visitor) -> None:
     visitor.page.run_frames(lambda: visitor.window.frame_count and visitor.window._unloaded_events is None)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("fragment", "view", "window"),
     [
@@ -99,6 +100,7 @@ def test_bad_link_is_explained_on_the_landing_page_and_stays_in_the_address_bar(
         assert (visitor.page.last("route")["view"], visitor.history_actions) == ("landing", ["keep"])
 
 
+@pytest.mark.thorough
 def test_steps_replace_the_history_entry_and_other_pages_add_one():
     with visit("lessons") as visitor:
         visitor.navigate("rules")
@@ -136,6 +138,7 @@ def test_every_moment_of_a_lesson_opens_again_from_its_link(number):
         assert not visitor.app.router.progress.is_lesson_done(f"lesson {number}")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("keys", ["2t", ",", ",3t"], ids=["moves", "undo", "both"])
 def test_link_holds_the_learners_own_moves_in_a_lesson(keys):
     with visit("lesson=6&step=3") as sender:
@@ -145,6 +148,7 @@ def test_link_holds_the_learners_own_moves_in_a_lesson(keys):
             assert lesson_state(receiver) == lesson_state(sender)
 
 
+@pytest.mark.thorough
 def test_language_of_a_link_is_used_but_not_saved():
     with visit("lesson=1&lang=Deutsch") as visitor:
         assert visitor.window.guide.translate.language == "Deutsch"
@@ -205,6 +209,7 @@ def solve_game(visitor: Visitor) -> None:
     visitor.wait_for_frame()
 
 
+@pytest.mark.thorough
 def test_game_saves_its_best_score_and_its_link_holds_the_moves():
     with visit("lessons") as visitor:
         visitor.navigate("game", 3)

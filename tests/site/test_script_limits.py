@@ -105,6 +105,7 @@ def test_script_is_stopped_within_a_command_even_if_it_is_quiet(monkeypatch, lim
         create_playground(["cluster 9 leader=n1", "quiet", "run 120"])
 
 
+@pytest.mark.thorough
 def test_limits_apply_to_the_moves_in_a_lesson_but_not_to_later_clicks():
     with visit(f"lesson=6&moves={encode_steps(['machine'] * 5)}") as visitor:
         assert "more than 9 nodes" in visitor.message

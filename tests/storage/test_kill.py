@@ -94,6 +94,7 @@ def test_installation_is_atomic_if_killed_after_any_step(new_node: NodeDirectory
     assert_snapshot_installed(new_node.open(), tmp_path, started[1] if is_done else started[0])
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", ["a", "b"])
 def test_installation_is_atomic_if_killed_at_random_time(new_node: NodeDirectory, tmp_path: Path, seed: str) -> None:
     """The kill may come at any time, not only between two steps."""

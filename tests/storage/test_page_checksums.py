@@ -27,6 +27,7 @@ from tests.storage.samples import (
     restore_files,
     submit_entries,
 )
+from tests.support.sampling import mostly_thorough
 
 
 def commit(store, count=1, text="x"):
@@ -60,6 +61,7 @@ def store(path):
         yield opened
 
 
+@pytest.mark.thorough
 def test_any_flipped_bit_is_detected_at_startup(path):
     files, random = read_files(path.parent), Random(1)
     size = len(files[path.name])
@@ -336,7 +338,7 @@ def test_torn_checkpoint_is_completed_from_wal(store, path, monkeypatch):
             assert reopened.machine.applied_index == 500
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", mostly_thorough(range(4), 0))
 def test_random_use_with_readers_rollbacks_and_kills_reports_no_damage(path, monkeypatch, seed):
     monkeypatch.setattr(queue_store, "CHECKPOINT_PAGES", 40)
     random, store = Random(seed), QueueStore(path, IDENTITY)
@@ -363,6 +365,7 @@ def test_random_use_with_readers_rollbacks_and_kills_reports_no_damage(path, mon
     QueueStore(path, IDENTITY, thorough=True).close()
 
 
+@pytest.mark.thorough
 def test_scrub_during_writes_and_checkpoints_reports_no_damage(store, monkeypatch):
     monkeypatch.setattr(queue_store, "CHECKPOINT_PAGES", 30)
     found, stop = [], threading.Event()

@@ -230,6 +230,7 @@ def test_tail_is_bounded_by_count_and_older_entries_are_read_from_disk(new_node:
     assert reads == [(3, 6)]
 
 
+@pytest.mark.thorough
 def test_tail_is_bounded_by_bytes(new_node: NodeDirectory) -> None:
     store = new_node.open_raft()
     command = "x" * (1 << 20)
@@ -240,6 +241,7 @@ def test_tail_is_bounded_by_bytes(new_node: NodeDirectory) -> None:
     assert len(log._tail) == fit
 
 
+@pytest.mark.thorough
 def test_entry_larger_than_tail_is_read_from_disk(new_node: NodeDirectory) -> None:
     store = new_node.open_raft()
     save_entries(store, [Entry(1, 1, "command", "x" * (MAX_BYTES_IN_MEMORY + 1))])
@@ -270,6 +272,7 @@ term_increments = st.lists(st.integers(0, 2), max_size=6)
 steps = st.lists(st.tuples(st.integers(0, 12), term_increments), min_size=1, max_size=12)
 
 
+@pytest.mark.thorough
 @settings(max_examples=60, deadline=None)
 @given(steps=steps)
 def test_truncation_and_append_match_list_model(steps: list[tuple[int, list[int]]]) -> None:

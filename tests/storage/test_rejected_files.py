@@ -146,6 +146,7 @@ def test_damaged_pages_are_detected_at_startup(node_dir: NodeDirectory) -> None:
         node_dir.open()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("which", ["raft", "queue"])
 @pytest.mark.parametrize("kept", [100, 4096, 0.5, 0.9])
 def test_truncated_file_is_rejected(node_dir: NodeDirectory, which: str, kept: float) -> None:
@@ -351,6 +352,7 @@ def test_file_in_use_by_same_process_is_rejected(new_node: NodeDirectory) -> Non
     assert first.raft.load_log().last_index == 1
 
 
+@pytest.mark.thorough
 def test_file_in_use_by_another_process_is_rejected(new_node: NodeDirectory) -> None:
     script = (
         "import sys\n"

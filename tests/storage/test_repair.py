@@ -143,6 +143,7 @@ def test_copy_that_fills_disk_is_deleted(node_dir, monkeypatch):
     assert list(node_dir.raft.parent.glob("damaged/*/*")) == []
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("file", "compacted"), [("queue", False), ("raft", False)])
 def test_local_repair_can_be_killed_at_any_step(node_dir, monkeypatch, file, compacted):
     fill(node_dir, compacted=compacted)

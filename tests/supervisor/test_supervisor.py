@@ -346,6 +346,7 @@ def test_exits_are_detected_if_sigchld_is_ignored(make_supervisor: MakeSuperviso
         signal.signal(signal.SIGCHLD, before)
 
 
+@pytest.mark.thorough
 @posix_only
 def test_stop_signals_restores_child_exit_statuses_if_sigchld_is_ignored() -> None:
     code = (

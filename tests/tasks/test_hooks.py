@@ -268,6 +268,7 @@ def test_start_hook_can_submit_to_an_inline_queue() -> None:
     assert sorted(seen) == ["hook", "test"]
 
 
+@pytest.mark.thorough
 def test_stop_hook_runs_at_exit_in_the_loop_of_the_inline_jobs(tmp_path: Path) -> None:
     source = """
 import asyncio, glassraft
@@ -373,6 +374,7 @@ def test_exit_in_a_decorated_async_task_fails_only_its_job() -> None:
     assert run_sync(as_async(int)).ok
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="the platform has no fork")
 def test_forked_child_gets_its_own_loop_and_leaves_the_parents_intact() -> None:
     async def wait_for_thread() -> str:

@@ -74,6 +74,7 @@ def test_ctrl_c_prints_one_line_and_returns_130(
     assert capsys.readouterr().err == "interrupted\n"
 
 
+@pytest.mark.thorough
 def test_ctrl_c_stays_silent_if_loading_hook_is_installed() -> None:
     process = subprocess.run(
         [sys.executable, "-c", "import glassraft.startup_guard; from tests.util.test_console import *; interrupted()"],
@@ -84,6 +85,7 @@ def test_ctrl_c_stays_silent_if_loading_hook_is_installed() -> None:
     assert process.stderr == b""
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "program",
     [
@@ -123,6 +125,7 @@ def run_with_broken_stdout(program: list[str], **variables: str) -> subprocess.C
         os.close(write)
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="the test closes a stream with a POSIX shell")
 @pytest.mark.parametrize("number", [0, 1, 2])
 def test_command_succeeds_with_closed_standard_stream(number: int) -> None:

@@ -62,6 +62,7 @@ def find_message_texts(node: ast.AST) -> Iterator[str]:
         yield from find_message_texts(child)
 
 
+@pytest.mark.thorough
 def test_no_message_suggests_a_script_that_an_installed_server_lacks() -> None:
     package = ROOT / "glassraft"
     files = [file for file in package.rglob("*.py") if file.relative_to(package).parts[0] not in CHECKOUT_ONLY]

@@ -25,6 +25,7 @@ def command(ports: PortAllocator, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     return ["web", "--cluster", f"127.0.0.1:{ports.take(1)[0]}"]
 
 
+@pytest.mark.thorough
 def test_command_serves_pages_to_this_host_only(make_cluster: MakeCluster, tmp_path: Path) -> None:
     cluster = make_cluster(1)
     cluster.leader()

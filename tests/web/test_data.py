@@ -112,6 +112,7 @@ def submit_private_jobs(queue: JobQueue) -> list[str]:
     return jobs
 
 
+@pytest.mark.thorough
 def test_hidden_arguments_are_absent_from_data_and_pages(queue: JobQueue) -> None:
     jobs = submit_private_jobs(queue)
     app = make_app(queue, hide_arguments=True)

@@ -3,6 +3,8 @@
 from contextlib import closing
 from typing import cast
 
+import pytest
+
 from glassraft import JobQueue
 from glassraft.api_types import Stats
 from glassraft.web import create_app
@@ -33,6 +35,7 @@ def test_dropped_queue_does_not_make_rates_negative() -> None:
     assert history.samples(None, 900)[-1] == Sample(5_000, 0, 0, 0, 0.0, 0.0, 0.0)
 
 
+@pytest.mark.thorough
 def test_history_is_bounded_and_covers_each_window() -> None:
     history = History()
     for seconds in range(0, 90_000, 5):

@@ -25,6 +25,7 @@ def queue(clock: ManualClock) -> Iterator[JobQueue]:
         yield embedded
 
 
+@pytest.mark.thorough
 def test_error_of_task_leads_to_retry_with_real_count(queue: JobQueue, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(reader, "MAX_ROWS_SCANNED_PER_PAGE", 7)
     add_dead_job(queue, "charge", error="OSError: down")

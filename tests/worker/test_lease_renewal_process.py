@@ -90,6 +90,7 @@ def start_lease_process() -> subprocess.Popen[bytes]:
     )
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux reports a process's ignored signals")
 def test_lease_process_ignores_stop_signals() -> None:
     """Ctrl-C and a closed terminal signal all of the worker's processes."""
@@ -104,6 +105,7 @@ def test_lease_process_ignores_stop_signals() -> None:
         process.kill()
 
 
+@pytest.mark.thorough
 def test_lease_process_exits_cleanly_while_its_pipe_is_open() -> None:
     with start_lease_process() as process:
         assert process.stdin is not None

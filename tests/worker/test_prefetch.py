@@ -71,6 +71,7 @@ def wait_for_event(jobs: Sequence[Job[Any]], event: str) -> None:
     eventually(lambda: all(event in events(job) for job in jobs))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("executor", ["processes", "threads", "futures"])
 @pytest.mark.parametrize("task", ["double", "leaks_none"], ids=["sync", "async"])
 @pytest.mark.usefixtures("no_expiry")
@@ -180,6 +181,7 @@ def test_quiet_worker_releases_its_buffer(queue: JobQueue, gate: Path, monkeypat
         gate.touch()
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("no_expiry")
 def test_crashing_job_does_not_use_up_the_attempts_of_its_neighbours(queue: JobQueue) -> None:
     queue.submit("double", 1)
@@ -204,6 +206,7 @@ def test_job_that_must_not_wait_is_not_prefetched(queue: JobQueue, gate: Path, o
         assert special.result(30) == 4
 
 
+@pytest.mark.thorough
 def test_tasks_that_wait_for_other_jobs_do_not_deadlock(queue: JobQueue) -> None:
     """More waiting tasks are prefetched than slots can be lent."""
     jobs = [queue.submit(library_tasks.sums_below, 0 if n < 5 else 1) for n in range(45)]

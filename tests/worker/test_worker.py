@@ -58,6 +58,7 @@ def start(queue: InMemoryQueue, monkeypatch: pytest.MonkeyPatch) -> Iterator[Sta
         queue.outage.clear()
 
 
+@pytest.mark.thorough
 def test_jobs_run_in_child_process_and_results_are_stored(queue: InMemoryQueue, start: StartWorker) -> None:
     jobs = [queue.submit("double", n) for n in (1, 2.5, "ab")] + [queue.submit("named.otherwise")]
     start()
@@ -65,6 +66,7 @@ def test_jobs_run_in_child_process_and_results_are_stored(queue: InMemoryQueue, 
     assert queue.wait_until_finished(jobs[3])["result"] != os.getpid()
 
 
+@pytest.mark.thorough
 def test_worker_without_prefetch_claims_no_more_jobs_than_it_has_free_slots(
     queue: InMemoryQueue, start: StartWorker
 ) -> None:
@@ -78,6 +80,7 @@ def test_worker_without_prefetch_claims_no_more_jobs_than_it_has_free_slots(
         assert spans[n + 2][0] >= min(spans[n][1], spans[n + 1][1])
 
 
+@pytest.mark.thorough
 def test_exception_fails_job_with_traceback(
     queue: InMemoryQueue, start: StartWorker, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -92,18 +95,21 @@ def test_exception_fails_job_with_traceback(
     eventually(lambda: traceback.rstrip() in caplog.text)  # It is logged only after the queue has recorded it.
 
 
+@pytest.mark.thorough
 def test_failed_job_is_retried(queue: InMemoryQueue, start: StartWorker) -> None:
     job = queue.submit("fails", max_attempts=3, backoff=NO_BACKOFF)
     start()
     assert queue.wait_until_finished(job)["attempt"] == 3
 
 
+@pytest.mark.thorough
 def test_system_exit_in_task_fails_job(queue: InMemoryQueue, start: StartWorker) -> None:
     job = queue.submit("exits", max_attempts=1)
     start()
     assert queue.wait_until_finished(job)["error"] == "SystemExit: enough"
 
 
+@pytest.mark.thorough
 def test_non_json_result_fails_job_with_clear_error(queue: InMemoryQueue, start: StartWorker) -> None:
     job = queue.submit("strange", max_attempts=1)
     start()
@@ -112,6 +118,7 @@ def test_non_json_result_fails_job_with_clear_error(queue: InMemoryQueue, start:
     )
 
 
+@pytest.mark.thorough
 def test_wrong_arguments_fail_job_with_clear_error(queue: InMemoryQueue, start: StartWorker) -> None:
     job = queue.submit("double", 1, 2, max_attempts=1)
     start()
@@ -197,6 +204,7 @@ def test_short_job_lease_is_renewed_despite_long_worker_lease(
     assert queue.wait_until_finished(job)["attempt"] == 1
 
 
+@pytest.mark.thorough
 def test_job_is_killed_if_lease_is_lost(queue: InMemoryQueue, start: StartWorker, tmp_path: Path) -> None:
     flag = tmp_path / "go on"
     job = queue.submit("waits_for", str(flag), max_attempts=1)
@@ -206,6 +214,7 @@ def test_job_is_killed_if_lease_is_lost(queue: InMemoryQueue, start: StartWorker
     assert queue.wait_until_finished(queue.submit("double", 4))["result"] == 8  # The slot is free again.
 
 
+@pytest.mark.thorough
 def test_task_sees_cancellation_of_its_own_job_only(queue: InMemoryQueue, start: StartWorker, tmp_path: Path) -> None:
     flag = tmp_path / "begun"
     job = queue.submit("stops_when_told", str(flag))
@@ -221,6 +230,7 @@ def test_task_sees_cancellation_of_its_own_job_only(queue: InMemoryQueue, start:
     queue.wait_until_finished(again)
 
 
+@pytest.mark.thorough
 def test_job_that_times_out_after_cancel_is_cancelled(queue: InMemoryQueue, start: StartWorker, tmp_path: Path) -> None:
     job = queue.submit("slow", 60, timeout_ms=1_000)
     start(lease_s=3.0)
@@ -244,6 +254,7 @@ def test_job_that_ignores_cancel_is_killed_after_grace_period(
     assert queue.wait_until_finished(queue.submit("double", 4))["result"] == 8  # The only slot is free again.
 
 
+@pytest.mark.thorough
 def test_follow_up_job_is_submitted_only_on_success(queue: InMemoryQueue, start: StartWorker) -> None:
     failing = queue.submit("hands_on", -5, max_attempts=1)
     job = queue.submit("hands_on", 4)
@@ -255,6 +266,7 @@ def test_follow_up_job_is_submitted_only_on_success(queue: InMemoryQueue, start:
     assert queue.wait_until_finished(follow_up["id"])["result"] == 10
 
 
+@pytest.mark.thorough
 def test_job_fails_immediately_if_follow_up_depends_on_missing_job(queue: InMemoryQueue, start: StartWorker) -> None:
     """If this were treated as a lost lease, the job would rerun after every lease expiry."""
     gone = ids.format_job_id(ids.make_job_id(9_999, 0))
@@ -270,6 +282,7 @@ def test_current_job_raises_outside_job() -> None:
         current_job()
 
 
+@pytest.mark.thorough
 def test_worker_retries_complete_until_outage_ends(queue: InMemoryQueue, start: StartWorker, tmp_path: Path) -> None:
     flag = tmp_path / "go on"
     job = queue.submit("waits_for", str(flag))
@@ -284,6 +297,7 @@ def test_worker_retries_complete_until_outage_ends(queue: InMemoryQueue, start: 
     assert queue.wait_until_finished(later)["result"] == 8
 
 
+@pytest.mark.thorough
 def test_job_with_unknown_task_is_released_with_reason(queue: InMemoryQueue, start: StartWorker) -> None:
     job = queue.submit("unheard of")
     start()
@@ -293,6 +307,7 @@ def test_job_with_unknown_task_is_released_with_reason(queue: InMemoryQueue, sta
     assert info["at_ms"] - info["history"][-1]["ms"] == 1_000
 
 
+@pytest.mark.thorough
 def test_job_running_longer_than_a_second_sends_one_early_extend(
     queue: InMemoryQueue, start: StartWorker, tmp_path: Path
 ) -> None:
@@ -351,6 +366,7 @@ def test_sighup_stays_ignored_under_nohup(sighup: signal.Signals) -> None:
         assert signal.getsignal(sighup) is signal.SIG_IGN
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no SIGINT to send")
 def test_worker_in_user_script_stops_gracefully_on_first_signal(tmp_path: Path) -> None:
     """The script ends with `Worker(queue).run()` and installs no signal handlers itself."""
@@ -381,6 +397,7 @@ def test_worker_in_user_script_stops_gracefully_on_first_signal(tmp_path: Path) 
     assert (process.returncode, out) == (0, "done\n"), err
 
 
+@pytest.mark.thorough
 def test_stop_lets_running_jobs_finish_and_claims_no_more(
     queue: InMemoryQueue, start: StartWorker, tmp_path: Path
 ) -> None:
@@ -396,6 +413,7 @@ def test_stop_lets_running_jobs_finish_and_claims_no_more(
     assert queue.get(more)["state"] == "ready"
 
 
+@pytest.mark.thorough
 def test_stop_releases_jobs_that_exceed_grace_period(queue: InMemoryQueue, start: StartWorker) -> None:
     job = queue.submit("slow", 60)
     worker = start(grace_s=0.3)
@@ -441,6 +459,7 @@ def test_check_call_validates_arguments_against_signature() -> None:
         registry.TASKS["double"].check_call([1, 2], {})
 
 
+@pytest.mark.thorough
 def test_last_attempt_sends_extend_before_it_starts(queue: InMemoryQueue, start: StartWorker) -> None:
     """This ensures that a job with `max_attempts=1` never runs twice, whatever happens to its worker."""
     start()
@@ -450,6 +469,7 @@ def test_last_attempt_sends_extend_before_it_starts(queue: InMemoryQueue, start:
     assert queue.extend_count == 1
 
 
+@pytest.mark.thorough
 def test_last_attempt_starts_after_a_failed_initial_extend_is_repeated(
     queue: InMemoryQueue, start: StartWorker, monkeypatch: pytest.MonkeyPatch
 ) -> None:

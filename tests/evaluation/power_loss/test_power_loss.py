@@ -64,13 +64,14 @@ def without_syncs(recording: DiskRecording, ending: str) -> DiskRecording:
     return replace(recording, steps=steps)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("ending", "seen"),
     [
         ("raft.db-wal", "expected the synced state"),
-        pytest.param("queue.db-wal", "is an older copy: it has applied", marks=pytest.mark.thorough),
-        pytest.param("raft.db.new", "does not start", marks=pytest.mark.thorough),
-        pytest.param("", "does not exist", marks=pytest.mark.thorough),
+        ("queue.db-wal", "is an older copy: it has applied"),
+        ("raft.db.new", "does not start"),
+        ("", "does not exist"),
     ],
 )
 def test_missing_sync_is_detected(recordings: RecordingsByNode, work_dir: Path, ending: str, seen: str) -> None:

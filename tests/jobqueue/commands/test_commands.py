@@ -209,6 +209,7 @@ def test_long_error_traceback_and_note_are_truncated() -> None:
     assert (fraction, note) == (500, "n" * 200)
 
 
+@pytest.mark.thorough
 @given(st.text(st.characters(), max_size=50), st.integers(1, 40))
 def test_truncated_string_is_prefix_or_suffix_within_byte_limit(text: str, limit: int) -> None:
     clean = validators.replace_surrogates(text)

@@ -205,6 +205,7 @@ def test_release_does_not_count_as_failure(queue: QueueDriver) -> None:
     assert queue.get(job)["history"][-2]["error"] == "no worker knows task 'x'"
 
 
+@pytest.mark.thorough
 def test_job_released_1000_times_in_a_row_is_dead(queue: QueueDriver) -> None:
     job = queue.submit()
     for n in range(1_000):

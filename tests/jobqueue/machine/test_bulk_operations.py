@@ -200,6 +200,7 @@ def test_bulk_operation_is_rejected_at_operation_limit(queue: QueueDriver, monke
     assert rejection.code_name == "full"
 
 
+@pytest.mark.thorough
 def test_bulk_operations_are_deterministic_across_restarts(queue: QueueDriver) -> None:
     make_dead_jobs(queue, 300, tags=["x"])
     finish_bulk(queue, start_bulk(queue, "Retry", tag="x"))

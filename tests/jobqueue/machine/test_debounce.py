@@ -11,6 +11,7 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands import commands, schedule_options
 from glassraft.jobqueue.states import UNFINISHED_STATES
 from tests.jobqueue.machine.model_driver import ModelDriver
+from tests.support.sampling import mostly_thorough
 
 
 @pytest.fixture
@@ -148,7 +149,7 @@ def test_schedule_cannot_be_debounced() -> None:
         schedule_options.check_set_schedule_command("s", {"every_ms": 1_000, "job": edit_of(1)})
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", mostly_thorough(range(20), 0, 1, 2))
 def test_versions_run_in_order_one_at_a_time_and_the_last_one_succeeds(queue: ModelDriver, seed: int) -> None:
     random = Random(seed)
     version, started = 0, [0]

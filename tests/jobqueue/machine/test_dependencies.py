@@ -45,6 +45,7 @@ def test_job_waits_for_all_its_dependencies(queue: QueueDriver) -> None:
     assert queue.state(last) == "ready"
 
 
+@pytest.mark.thorough
 def test_shared_dependencies_are_looked_up_in_few_queries(queue: QueueDriver) -> None:
     """Looking up each dependency separately for each job would take longer than an election timeout."""
     thousand = queue.submit_many([{"task": "t"}] * 1_000)
@@ -56,6 +57,7 @@ def test_shared_dependencies_are_looked_up_in_few_queries(queue: QueueDriver) ->
     assert {queue.get(job)["waits_for"] for job in later} == {1_000}
 
 
+@pytest.mark.thorough
 def test_long_chain_is_cancelled_in_few_commands(queue: QueueDriver) -> None:
     chain = queue.submit_many([{"task": "t"}, *({"task": "t", "after": [n]} for n in range(999))])
     index = queue.machine.applied_index

@@ -56,6 +56,7 @@ def run_life_cycle(life_cycle, upgrade_at):
     return seen
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("kept", [50, 2])
 @pytest.mark.parametrize("life", LIFE_CYCLES)
 def test_history_is_unchanged_by_upgrade_to_v3_at_any_step(monkeypatch, life, kept):

@@ -91,6 +91,7 @@ def test_open_batch_reuses_open_batch_and_rejects_closed_one(queue: QueueDriver)
     assert unnamed["name"] == unnamed["batch"]
 
 
+@pytest.mark.thorough
 def test_dependency_on_large_batch_uses_one_link_and_waits_for_close(queue: QueueDriver) -> None:
     batch = open_batch(queue)
     queue.submit_many([{"task": "t", "batch": "b"}] * 500)
@@ -317,6 +318,7 @@ STEPS = st.lists(
 )
 
 
+@pytest.mark.thorough
 @given(STEPS)
 @settings(max_examples=60, deadline=None)
 def test_batch_counts_match_job_scan_after_random_operations(steps: list[tuple[str, Any]]) -> None:

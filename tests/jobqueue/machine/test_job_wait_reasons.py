@@ -338,6 +338,7 @@ def test_explains_purged_or_foreign_job_id(queue: QueueDriver) -> None:
     assert missing("m2d17bgg7esc00").endswith("so it may belong to another cluster")
 
 
+@pytest.mark.thorough
 def test_explanation_agrees_with_take_under_random_operations() -> None:
     """With random queue settings, a Take claims exactly the jobs that are reported as not blocked."""
     rng = random.Random(7)

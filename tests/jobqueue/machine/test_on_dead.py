@@ -95,6 +95,7 @@ def test_on_dead_job_can_use_queue_capacity_freed_by_dead_job(queue: QueueDriver
     assert get_alert_job(queue)["state"] == "ready"
 
 
+@pytest.mark.thorough
 def test_on_dead_ids_are_unique_if_failures_and_expiries_share_a_command(queue: QueueDriver) -> None:
     item = {"task": "t", "on_dead": "alert", "max_attempts": 1}
     queue.submit_many([item] * 1_000)

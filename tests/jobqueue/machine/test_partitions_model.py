@@ -8,6 +8,7 @@ from typing import Any
 from unittest.mock import patch
 
 import hypothesis.strategies as st
+import pytest
 from hypothesis import settings
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
@@ -192,7 +193,7 @@ class PartitionsAgainstModel(RuleBasedStateMachine):
                 assert self.queue.machine.count_claimable_jobs([queue]) == len(self.startable_jobs(queue))
 
 
-TestPartitionsAgainstModel = PartitionsAgainstModel.TestCase
+TestPartitionsAgainstModel = pytest.mark.thorough(PartitionsAgainstModel.TestCase)
 TestPartitionsAgainstModel.settings = settings(max_examples=60, stateful_step_count=30, deadline=None)
 
 

@@ -15,6 +15,7 @@ from glassraft.jobqueue.machine.jobs import attempts, releases
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V4
 from tests.jobqueue.machine.model_driver import ModelDriver
 from tests.support.queue_driver import SESSION, QueueDriver, new_queue
+from tests.support.sampling import mostly_thorough
 
 
 @pytest.fixture
@@ -261,7 +262,7 @@ def test_extra_jobs_are_charged_to_rate_and_refunded_once(queue: QueueDriver, li
 
 
 @pytest.mark.parametrize("limit", ["rate", "partition_rate"])
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", mostly_thorough(range(3), 0))
 def test_refunds_never_let_starts_exceed_rate(queue: QueueDriver, limit: str, seed: int) -> None:
     random, claimed_ms = Random(seed), {}
     queue.set_queue(fair=True, **{limit: [5, 1_000]})

@@ -98,6 +98,7 @@ steps = st.lists(
 )
 
 
+@pytest.mark.thorough
 @settings(max_examples=60, deadline=None)
 @given(fair=st.booleans(), most=st.integers(1, 3), ada=st.integers(1, 5), steps=steps)
 def test_running_jobs_never_exceed_queue_or_partition_limits(
@@ -268,6 +269,7 @@ def test_take_cost_is_independent_of_number_of_blocked_jobs(fair: bool) -> None:
     assert costs[1] <= 2 * costs[0]
 
 
+@pytest.mark.thorough
 def test_take_cost_is_independent_of_number_of_blocked_partitions(queue: QueueDriver) -> None:
     queue.set_queue(partition_max_running=1)
     names = [f"p{n}" for n in range(2_000)]

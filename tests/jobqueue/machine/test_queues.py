@@ -96,6 +96,7 @@ def test_rate_limit_survives_restart_and_can_be_removed(queue: QueueDriver) -> N
     assert len(queue.take(count=3)) == 1
 
 
+@pytest.mark.thorough
 @given(
     starts=st.integers(1, 50),
     per_ms=st.integers(1, 100_000),

@@ -19,6 +19,7 @@ def test_rate_is_averaged_over_last_minute() -> None:
     assert recent.per_second(start_ms + 2 * MINUTE_MS) == 0
 
 
+@pytest.mark.thorough
 @given(st.lists(st.tuples(st.integers(0, 70_000), st.integers(1, 9)), min_size=1, max_size=60), st.integers(0, 200_000))
 def test_rate_estimate_is_bounded_by_counts_of_last_two_minutes(steps: list[tuple[int, int]], later_ms: int) -> None:
     """The estimate covers at least the current minute's jobs, and at most those of the previous minute as well."""

@@ -132,6 +132,7 @@ def test_oldest_surplus_jobs_are_pruned_per_queue(queue: QueueDriver, monkeypatc
     assert prune_and_list_deleted(queue, *jobs, *others) == jobs[:2]
 
 
+@pytest.mark.thorough
 def test_command_prunes_bounded_number_of_jobs(queue: QueueDriver) -> None:
 
     def cancel_2_000() -> None:

@@ -18,6 +18,7 @@ from glassraft.service.prometheus import format_metrics
 from tests.jobqueue.machine.test_bulk_operations import start_bulk
 from tests.jobqueue.queries.test_job_search import list_all
 from tests.support.queue_driver import START_MS, QueueDriver
+from tests.support.sampling import mostly_thorough
 
 TEXTS = ["Müller", 'a "b"', "100%", "x[*]?", "C:\\tmp"]
 
@@ -46,7 +47,7 @@ def assert_task_counts_are_exact(queue: QueueDriver) -> None:
 
 
 @pytest.mark.parametrize("op", JOB_STATES_BY_BULK_OPERATION)
-@pytest.mark.parametrize("seed", range(36))
+@pytest.mark.parametrize("seed", mostly_thorough(range(36), 0, 13, 26))
 def test_list_count_and_bulk_operation_select_same_jobs(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch, op: str, seed: int
 ) -> None:
