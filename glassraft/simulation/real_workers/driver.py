@@ -59,7 +59,11 @@ class RealWorker:
             self.received.update((job["id"], job["token"]) for job in event.jobs)
             hopeless = [job for job in event.jobs if self.processes.is_known_to_be_broken_for(job["task"])]
             self.received_while_broken.update((job["id"], job["token"]) for job in hopeless)
+        elif isinstance(event, events.Ended):
+            self.processes.attempts.discard(event.attempt)
         for action in self._core.step(event, self.world.time.now):
+            if isinstance(action, actions.Prepare):
+                self.processes.attempts.add(action.attempt)
             # A claim that got no response is repeated in any case, so that its jobs can be released.
             if isinstance(action, actions.SendClaim) and not self._requests.is_claim_in_doubt:
                 self.processes.check_claim(action)

@@ -4,13 +4,14 @@ They keep their own record of which starts have failed or are overdue, against w
 """
 
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from enum import Enum, auto
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.worker.core import actions, events
+from glassraft.worker.core.attempt import Attempt
 from glassraft.worker.core.settings import PoolKind, ProcessId
 
 if TYPE_CHECKING:
@@ -40,6 +41,8 @@ class Processes:
         self._random = worker.world.random_stream(f"processes of {worker.settings.name}")
         self._defects = defects
         self.ready: list[ProcessId] = []
+        self.attempts: set[Attempt] = set()
+        """The attempts that the core has passed to the executor, and that have not ended."""
         self._starting_since: dict[ProcessId, float] = {}
         self._last_started_at: dict[PoolKind, float] = {}
         self._failing: set[PoolKind] = set()
@@ -95,10 +98,14 @@ class Processes:
         count = sum(process.pool is kind for process in self.ready)
         return math.inf if count and kind.is_shared else count
 
-    def _find_claim_limit(self) -> float:
-        """Return the number of jobs that a claim may request if no job is running."""
-        impaired = [self._count_ready_slots(pool.kind) for pool in self._pools if self._is_impaired(pool.kind)]
-        if impaired and not any(self._count_ready_slots(pool.kind) for pool in self._pools):
+    def _count_free_slots(self, kind: PoolKind) -> float:
+        return max(0, self._count_ready_slots(kind) - sum(attempt.pool is kind for attempt in self.attempts))
+
+    def _find_claim_limit(self, count_slots: Callable[[PoolKind], float]) -> float:
+        """Return the number of jobs that a claim may request, given the slots of each impaired pool."""
+        impaired = [count_slots(pool.kind) for pool in self._pools if self._is_impaired(pool.kind)]
+        healthy = [self._count_ready_slots(pool.kind) for pool in self._pools if not self._is_impaired(pool.kind)]
+        if impaired and not any(impaired + healthy):
             return 0
         return min((count for count in impaired if count), default=math.inf)
 
@@ -106,14 +113,14 @@ class Processes:
         return any(kind in self._defects for kind in self._list_impaired_pools_of(task))
 
     def may_leave_slots_free(self, task: str) -> bool:
-        return bool(self._list_impaired_pools_of(task)) or self._find_claim_limit() < math.inf
+        return bool(self._list_impaired_pools_of(task)) or self._find_claim_limit(self._count_ready_slots) < math.inf
 
     def _list_impaired_pools_of(self, task: str) -> list[PoolKind]:
         return [pool.kind for pool in self._pools if task in pool.tasks and self._is_impaired(pool.kind)]
 
     def check_claim(self, claim: actions.SendClaim) -> None:
-        if claim.count > (limit := self._find_claim_limit()):
-            details = f"{self._worker.settings.name} has {limit} ready slots, but claims {claim.count} jobs"
+        if claim.count > (limit := self._find_claim_limit(self._count_free_slots)):
+            details = f"{self._worker.settings.name} has {limit} free ready slots, but claims {claim.count} jobs"
             raise PropertyViolation("A worker claims only for ready slots", details)
 
     def _check_retry(self, kind: PoolKind, failed_at: float) -> None:

@@ -97,7 +97,10 @@ class ProcessFailed(Event):
 
 @dataclass
 class ProcessRestarting(Event):
-    """The executor is recycling the process. `ProcessReady` or `ProcessFailed` follows."""
+    """The executor is recycling the process. `ProcessReady` or `ProcessFailed` follows.
+
+    It is sent again when the old process has exited, so that its stop hooks do not count as start time.
+    """
 
     process: ProcessId
 

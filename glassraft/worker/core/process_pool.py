@@ -5,6 +5,7 @@ any start is overdue. An impaired pool starts no process for a job, and retries 
 """
 
 import math
+from collections.abc import Set
 from typing import Final
 
 from glassraft.worker.core.actions import ERROR, INFO, WARNING, Prepare, StartProcess, Step
@@ -14,10 +15,14 @@ from glassraft.worker.core.settings import PoolSettings, ProcessId
 START_FAILURE_DELAY_S: Final = 1.0
 """Seconds from a pool's first failure to its next start. The delay doubles with each further failure."""
 MAX_START_FAILURE_DELAY_S: Final = 30.0
-BUSY_OVERDUE_RETRY_S: Final = 30.0
-"""Seconds between further starts while one is overdue and all ready processes are busy. It may never finish."""
-IDLE_OVERDUE_RETRY_S: Final = 600.0
-"""The same if no process is ready. The start hook may need minutes, and further processes would slow it down."""
+OVERDUE_RETRY_DELAY_S: Final = 30.0
+"""Seconds from an overdue start, which may never finish, to a further one.
+
+The delay doubles until a start succeeds, because the hook may need minutes, and further processes slow it down.
+"""
+MAX_OVERDUE_RETRY_DELAY_S: Final = 600.0
+BACKLOG_GAP_S: Final = 1.0
+"""A job that follows the end of another within this many seconds indicates a backlog."""
 
 
 class ProcessPool:
@@ -44,6 +49,9 @@ class ProcessPool:
         self._retry_at = math.inf
         self._is_overdue = False
         self._overdue_wait_began_at = math.inf
+        self._overdue_retry_delay_s = OVERDUE_RETRY_DELAY_S
+        self._last_job_ended_at = -math.inf
+        self._backlog_stalls_at = -math.inf
 
     @property
     def is_impaired(self) -> bool:
@@ -52,6 +60,10 @@ class ProcessPool:
     @property
     def keeps_failing(self) -> bool:
         return bool(self.failure) and self._retry_delay_s > START_FAILURE_DELAY_S
+
+    @property
+    def has_lasting_impairment(self) -> bool:
+        return self._is_overdue or self.keeps_failing
 
     @property
     def size(self) -> int:
@@ -66,6 +78,12 @@ class ProcessPool:
     def count_free_ready_slots(self) -> float:
         return max(0, self.count_ready_slots() - len(self._in_executor) - len(self.queued))
 
+    def expects_free_slot(self) -> bool:
+        """Return whether a ready slot is free, or the ready processes are moving through a backlog."""
+        if self.count_free_ready_slots():
+            return True
+        return bool(self._ready) and not self._step.has_reached(self._backlog_stalls_at)
+
     def _count_slots(self, processes: int) -> float:
         return math.inf if processes and self._is_shared else processes
 
@@ -79,7 +97,9 @@ class ProcessPool:
 
     def remove(self, attempt: Attempt) -> None:
         self.queued.pop(attempt, None)
-        self._in_executor.discard(attempt)
+        if attempt in self._in_executor:
+            self._in_executor.remove(attempt)
+            self._last_job_ended_at = self._step.now
         if attempt.has_started and not self.failure:  # Not at a start, because the process may then die idle.
             self._retry_delay_s = 0.0
 
@@ -94,17 +114,20 @@ class ProcessPool:
             del self.queued[attempt]
             self._in_executor.add(attempt)
             self._step.emit(Prepare(attempt))
+            if self._step.now < self._last_job_ended_at + BACKLOG_GAP_S:
+                self._backlog_stalls_at = self._step.now + MAX_START_DELAY_S
 
     # Starts
 
-    def advance(self, *, is_stopping: bool) -> None:
-        """Pass queued jobs to ready processes, and make the starts that are due."""
+    def advance(self, waiting: Set[Attempt], *, is_stopping: bool) -> None:
+        """Pass queued jobs to ready processes, and make the starts that are due. `waiting` jobs lend their slots."""
         if not (self.queued or self._starting or self._starts_due or self.failure or self._is_overdue):
             return
         self._dispatch()
         self._check_for_overdue_start()
         if not is_stopping:
             self._start_without_jobs()
+            self._retry_overdue_start(waiting)
         self._start_for_queued_jobs()
 
     def _start_for_queued_jobs(self) -> None:
@@ -129,12 +152,19 @@ class ProcessPool:
         if self._step.has_reached(self._retry_at):
             self._retry_at = math.inf
             self.start_process()
-        if self._is_overdue and self.size < self._full_size and not self.count_free_ready_slots():
-            delay_s = BUSY_OVERDUE_RETRY_S if self._ready else IDLE_OVERDUE_RETRY_S
-            if self._step.has_reached(self._overdue_wait_began_at + delay_s):
-                self._overdue_wait_began_at = self._step.now
-                self._step.request_tick(self._step.now + delay_s)
-                self.start_process()
+
+    def _retry_overdue_start(self, waiting: Set[Attempt]) -> None:
+        """Start a further process, up to one per slot. An overdue one counts, because it may use as much memory."""
+        if not self._is_overdue or self.count_free_ready_slots():
+            return
+        lent_slots = 0 if self._is_shared else len(self._in_executor & waiting)
+        if self.size >= self._full_size + lent_slots:
+            return
+        if self._step.has_reached(self._overdue_wait_began_at + self._overdue_retry_delay_s):
+            self._overdue_wait_began_at = self._step.now
+            self._overdue_retry_delay_s = min(2 * self._overdue_retry_delay_s, MAX_OVERDUE_RETRY_DELAY_S)
+            self._step.request_tick(self._step.now + self._overdue_retry_delay_s)
+            self.start_process()
 
     def start_process(self) -> None:
         self._last_number += 1
@@ -144,6 +174,7 @@ class ProcessPool:
 
     def on_starting(self, process: ProcessId) -> None:
         self._ready.discard(process)
+        self._starting.pop(process, None)  # A repeated report moves it to the end.
         self._starting[process] = self._step.now + MAX_START_DELAY_S
         self._step.request_tick(self._starting[process])
 
@@ -151,6 +182,7 @@ class ProcessPool:
         if self._starting.pop(process, None) is None:  # Another thread has already reported its failure.
             return
         self._ready.add(process)
+        self._overdue_retry_delay_s = OVERDUE_RETRY_DELAY_S
         if not self._has_been_ready:  # The other initial processes are probably about to follow.
             self._has_been_ready = True
             self._overdue_wait_began_at = self._step.now

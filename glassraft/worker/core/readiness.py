@@ -1,10 +1,11 @@
 """The rule that a worker whose processes fail to start, or are overdue, claims jobs only for its ready slots.
 
-A claim can return a job of any pool, so the pool with the fewest free ready slots limits it. A pool with no ready
-process would then stop the others too. The leader is asked to withhold its tasks instead (task_list.py).
+A claim can return a job of any pool, so the impaired pool with the fewest free ready slots limits it. One that expects
+no free slot would then stop the others too. It is *unusable*, and the leader is asked to withhold its tasks instead
+(task_list.py). A pool that is moving through a backlog stays usable, or the list would change twice per job.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Set
 
 from glassraft.worker.core.actions import Step
 from glassraft.worker.core.attempt import Attempt
@@ -37,45 +38,48 @@ class Readiness:
         """Return the pool in which an attempt waits for a process, if it does."""
         return next((pool for pool in self.pools.values() if attempt in pool.queued), None)
 
-    def advance(self, *, is_stopping: bool) -> None:
+    def advance(self, waiting: Set[Attempt], *, is_stopping: bool) -> None:
         for pool in self.pools.values():
-            pool.advance(is_stopping=is_stopping)
+            pool.advance(waiting, is_stopping=is_stopping)
         self._impaired = [pool for pool in self._main_pools if pool.is_impaired]
         if self._impaired and not is_stopping:
             self._try_unused_pools()
 
     def _try_unused_pools(self) -> None:
-        """Start the pools that wait for their first job, if another pool's failures prevent all claims."""
-        if self._has_ready_process() or not any(pool.keeps_failing for pool in self._impaired):
+        """Start the pools that wait for their first job, if another pool's impairment prevents all claims."""
+        if self._has_usable_process() or not any(pool.has_lasting_impairment for pool in self._impaired):
             return
         for pool in self._main_pools:
             if not pool.size and not pool.is_impaired:
                 pool.start_process()
 
-    def _has_ready_process(self) -> bool:
-        return any(pool.count_ready_slots() for pool in self._main_pools)
+    def _has_usable_process(self) -> bool:
+        unusable = self.list_unusable_pools()
+        return any(pool.count_ready_slots() for pool in self._main_pools if pool not in unusable)
 
     def limit_free_slots(self, count: int) -> int:
         """Return how many of `count` free slots may get a job."""
         if not self._impaired:
             return count
-        if not self._has_ready_process():
+        if not self._has_usable_process():
             return 0
-        limits = [pool.count_free_ready_slots() for pool in self._impaired if pool.count_ready_slots()]
+        limits = [pool.count_free_ready_slots() for pool in self._impaired if pool.expects_free_slot()]
         return int(min([count, *limits]))
 
     def limit_prefetching_slots(self, count: int) -> int:
         """Return for how many of `count` slots the worker may prefetch jobs."""
         for pool in self._impaired:
+            if self.claims_despite(pool):
+                return 0
             count = int(min(count, pool.count_ready_slots()))
         return count
 
     def list_unusable_pools(self) -> Collection[ProcessPool]:
-        return [pool for pool in self._impaired if not pool.count_ready_slots()]
+        return [pool for pool in self._impaired if not pool.expects_free_slot()]
 
     def lacks_slot_in(self, pool: ProcessPool) -> bool:
         return pool in self._impaired and not pool.count_free_ready_slots()
 
     def claims_despite(self, pool: ProcessPool) -> bool:
         """Return whether the worker keeps claiming for other pools, although this one is unusable."""
-        return pool in self.list_unusable_pools() and self._has_ready_process()
+        return pool in self.list_unusable_pools() and self._has_usable_process()

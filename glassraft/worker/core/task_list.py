@@ -1,7 +1,7 @@
 """The list of tasks that a worker sends to the leader after it has claimed a job that it cannot run.
 
 The leader then withholds the jobs of other tasks, unless no worker can run them. The list omits the tasks of pools that
-have no ready process, so it must be sent again when such a pool recovers.
+are unusable (readiness.py), so it must be sent again when such a pool recovers.
 """
 
 from glassraft.worker.core.actions import SendKnownTasks, Step

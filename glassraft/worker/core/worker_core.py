@@ -93,7 +93,7 @@ class WorkerCore:
         if slots.buffer and step.has_reached(slots.buffer[0].start_by):
             slots.policy.record_late_job()
             self._withdraw_buffer(ReleaseReason.PREFETCH_EXPIRED)
-        self._readiness.advance(is_stopping=self.phase is not Phase.WORKING)
+        self._readiness.advance(slots.waiting, is_stopping=self.phase is not Phase.WORKING)
         if self.phase is not Phase.WORKING:
             self._continue_shutdown()
         elif not self.outbox.is_full:
@@ -186,7 +186,7 @@ class WorkerCore:
         self._unknown_tasks.on_response(event)
         if not event.advice.get("others"):
             return
-        for pool in self._readiness.list_unusable_pools():
+        for pool in filter(self._readiness.lacks_slot_in, self._readiness.pools.values()):
             for attempt in list(pool.queued):
                 if (attempt.job["queue"], attempt.job["task"]) == (event.queue, event.task):
                     self._withdraw(attempt, pool.describe_impairment())

@@ -121,6 +121,7 @@ class _SyncProcesses:
                     break
                 LOGGER.info("replacing a job process: %s", process.recycle_reason)
                 process.close()
+                report(ProcessRestarting(process_id))
         finally:
             self._live.discard(process_id)
             process.close()

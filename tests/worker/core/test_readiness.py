@@ -19,8 +19,8 @@ for_each_executor = pytest.mark.parametrize("pools", [SYNC, ASYNC, EXTERNAL], id
 
 
 class PooledWorker(SteppedWorker):
-    def __init__(self, pools, **settings):
-        super().__init__(8, {task for pool in pools for task in pool.tasks}, pools=pools, **settings)
+    def __init__(self, pools, slots=8, **settings):
+        super().__init__(slots, {task for pool in pools for task in pool.tasks}, pools=pools, **settings)
 
     def pop_starts(self):
         return [each.process for each in self.pop(actions.StartProcess)]
@@ -184,8 +184,8 @@ def test_suspect_async_job_shares_a_process_only_if_its_own_keeps_failing():
 # Overdue starts
 
 
-@pytest.mark.parametrize("pools", [SYNC, ASYNC, MIXED], ids=["sync", "async", "mixed"])
-def test_slow_start_hook_causes_no_further_claim_or_process(pools):
+@pytest.mark.parametrize(("pools", "duration_s"), [(SYNC, 29), (ASYNC, 300)], ids=["sync", "async"])
+def test_slow_start_hook_causes_no_further_claim_or_process(pools, duration_s):
     worker = PooledWorker(pools)
     processes = worker.pop_starts()
     worker.grant(PLAIN)
@@ -193,7 +193,7 @@ def test_slow_start_hook_causes_no_further_claim_or_process(pools):
     assert worker.releases() == [(ReleaseReason.SLOW_PROCESS, 0)]
     worker.grant({"id": "j1"})
     assert worker.releases() == [(ReleaseReason.NO_READY_SLOT, 0)]
-    worker.wait(300)
+    worker.wait(duration_s)
     assert worker.claim is None
     worker.step(events.ProcessReady(processes[0]))
     assert worker.start(PLAIN)
@@ -213,11 +213,92 @@ def test_start_that_hangs_does_not_keep_a_busy_worker_from_growing(is_busy):
 
 def test_starts_that_all_hang_are_retried_up_to_the_concurrency():
     worker = PooledWorker(SYNC)
+    worker.wait(5)
+    worker.pop_starts()
+    for delay_s in (30, 60, 120, 240, 480, 600):
+        worker.wait(delay_s - 1)
+        assert not worker.pop_starts()
+        worker.wait(1)
+        assert len(worker.pop_starts()) == 1
     worker.wait(86_400)
-    assert len(worker.pop_starts()) == 8
+    assert not worker.pop_starts()
+
+
+@pytest.mark.parametrize("is_waiting", [False, True])
+def test_lent_slots_get_processes_although_a_start_hangs(is_waiting):
+    worker = PooledWorker(SYNC, slots=2, can_lend_slots=True)
+    worker.step(events.ProcessReady(worker.pop_starts()[0]))
+    worker.wait(6)
+    for _ in range(3 if is_waiting else 1):
+        attempts = worker.start(PLAIN)
+        if is_waiting:
+            worker.waiting.update(attempts)
+        worker.wait(31)
+        assert len(worker.finish_starts()) == is_waiting
+
+
+@pytest.mark.parametrize("stopped_count", [1, 2])
+def test_start_of_a_recycled_process_is_timed_from_the_end_of_its_stop_hooks(stopped_count):
+    worker = PooledWorker(SYNC)
+    processes = worker.finish_starts()
+    for restarting in (processes, processes[:stopped_count]):
+        for process in restarting:
+            worker.step(events.ProcessRestarting(process))
+        worker.wait(4)
+    assert ("is taking over 5 s" in worker.pop_log()) == (stopped_count == 1)
 
 
 # Workers with sync and async tasks
+
+
+def worker_whose_only_ready_sync_process_is_busy():
+    worker = PooledWorker(MIXED)
+    worker.step(events.ProcessReady(worker.pop_starts()[0]))
+    worker.wait(6)
+    assert not worker.pop_starts()
+    [attempt] = worker.start(PLAIN)
+    assert [each.pool for each in worker.finish_starts()] == [PoolKind.ASYNC]
+    worker.wait(0.1)
+    return worker, attempt
+
+
+def test_busy_impaired_pool_does_not_stop_the_healthy_one():
+    worker, _ = worker_whose_only_ready_sync_process_is_busy()
+    assert (worker.claim.count, worker.claim.prefetch) == (7, 0)
+    assert worker.start(ASYNC_JOB)
+    assert not worker.pop(actions.SendKnownTasks)
+
+
+def test_busy_impaired_pool_leaves_its_jobs_to_others_until_a_process_is_free():
+    worker, attempt = worker_whose_only_ready_sync_process_is_busy()
+    worker.grant(PLAIN)
+    assert worker.advise(others=True) == {"a"}
+    assert worker.releases() == [(ReleaseReason.NO_READY_SLOT, 0)]
+    worker.end(attempt)
+    assert worker.advise(others=True) == {"t", "a"}
+
+
+def test_impaired_pool_with_a_backlog_limits_claims_while_its_jobs_keep_ending():
+    worker, attempt = worker_whose_only_ready_sync_process_is_busy()
+    for _ in range(5):
+        worker.end(attempt)
+        [attempt] = worker.start(PLAIN)
+        worker.wait(4)
+        worker.acknowledge()
+        assert worker.claim is None
+    assert not worker.pop(actions.SendKnownTasks)
+    worker.wait(1.1)
+    assert worker.start(ASYNC_JOB)
+
+
+def test_async_process_is_tried_without_a_job_if_sync_ones_hang():
+    worker = PooledWorker(MIXED)
+    worker.pop_starts()
+    worker.wait(5)
+    worker.grant()
+    assert worker.claim is None
+    assert [each.pool for each in worker.finish_starts()] == [PoolKind.ASYNC]
+    assert worker.start(ASYNC_JOB)
 
 
 def worker_that_holds_a_job_of_its_broken_pool():
