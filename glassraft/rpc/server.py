@@ -293,11 +293,13 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         return list(self._connections.copy().values())
 
     def _is_full(self) -> bool:
+        """Return True at the connection limit. Peers are exempt only up to an allowance, which bounds the total."""
         limit = self.limits.max_connections
         if self.connection_count < limit:
             return False
         counted = [each for each in self._list_connections() if not (each.is_reserved or each.is_evicted)]
-        return len(counted) >= limit
+        exempt_peers = min(sum(each.is_peer for each in counted), self.limits.reserved_connections)
+        return len(counted) - exempt_peers >= limit
 
     def _has_reserve(self, *, for_workers: bool) -> bool:
         """Return True if the workers' or the peers' reserve has room. Until its first call, a caller may be a peer."""

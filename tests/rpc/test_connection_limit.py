@@ -53,7 +53,8 @@ def test_longest_idle_client_is_closed_and_reconnects(limited: Any, connect: Any
     assert "limits.max_connections" in warnings["idle connections"]
 
 
-def test_standard_client_reconnects_and_older_peer_stays(limited: Any, connect: Any) -> None:
+def test_standard_client_reconnects_and_older_peer_stays(serve: Any, connect: Any) -> None:
+    limited = serve(max_connections=1)
     peer = echo(connect(limited.port), "Vital")
     with xmlrpc.client.ServerProxy(f"http://127.0.0.1:{limited.port}") as proxy:
         assert proxy.Echo("a") == "a"
@@ -74,7 +75,8 @@ def test_calls_in_progress_are_not_closed(serve: Any, connect: Any, connect_raw:
     assert served.gate.entered.acquire(timeout=TIMEOUT_S)
     assert served.deferred_method.entered.acquire(timeout=TIMEOUT_S)
     eventually(lambda: [each.is_idle_client() for each in list(served.server._connections.values())][3:] == [True])
-    echo(connect(served.port), "Vital")
+    connect_raw(served.port).send(build_request("host", encode_call("Gate", [])))
+    assert served.gate.entered.acquire(timeout=TIMEOUT_S)
     assert silent.read_all() == b""
     with pytest.raises(Fault, match="limit of 4 connections"):
         echo(connect(served.port))
@@ -214,6 +216,17 @@ def test_workers_and_peers_have_separate_reserves(polling: Any) -> None:
         assert not rejected.is_open
         eventually(lambda: node.served.server.connection_count == 1)
     echo(node.connect(), "Vital")
+
+
+def test_peers_count_as_clients_only_beyond_their_allowance(polling: Any) -> None:
+    node = polling(max_connections=1, reserved_connections=2)
+    peers = [echo(node.connect(), "Vital") for _ in range(2)]
+    echo(node.connect())
+    wait_until_idle(node.served, 1)
+    peers.append(echo(node.connect(), "Vital"))
+    with pytest.raises(Fault, match="limit of 1 connections"):
+        echo(node.connect())
+    assert not any(peer.wait_for_close(0) for peer in peers)
 
 
 def test_unauthorised_caller_does_not_count_as_worker(serve: Any, connect: Any) -> None:

@@ -311,8 +311,8 @@ def test_connection_over_limit_is_rejected_as_busy(serve: Serve, connect: Connec
 
 def test_priority_method_uses_reserved_connection_at_limit(serve: Serve, connect: Connect, connect_raw: Any) -> None:
     served = serve(max_connections=1, reserved_connections=1)
-    client = connect(served.port)
-    assert client.call("Vital", "a", timeout_s=TIMEOUT_S) == "a"
+    connect_raw(served.port).send(build_request("host", encode_call("Gate", [])))
+    assert served.gate.entered.acquire(timeout=TIMEOUT_S)
     with pytest.raises(Fault) as caught:
         connect(served.port).call("Echo", "a", timeout_s=TIMEOUT_S)
     assert caught.value.name == "busy"
@@ -324,8 +324,9 @@ def test_priority_method_uses_reserved_connection_at_limit(serve: Serve, connect
 
 
 def test_silent_reserved_connection_is_closed(serve: Serve, connect: Connect, connect_raw: Any) -> None:
-    served = serve(max_connections=1)
-    client = connect(served.port)
+    served = serve(max_connections=1, reserved_connections=1)
+    peer, client = connect(served.port), connect(served.port)
+    assert peer.call("Vital", "a", timeout_s=TIMEOUT_S) == "a"  # uses up the peers' allowance
     assert client.call("Vital", "a", timeout_s=TIMEOUT_S) == "a"
     served.server.limits = replace(served.server.limits, header_timeout_s=0.2)  # applies to new connections
     assert connect_raw(served.port).read_all() == b""
