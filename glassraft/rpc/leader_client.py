@@ -42,6 +42,9 @@ LEADER_CHECK_TIMEOUT_S = 0.25
 MEMBER_REFRESH_INTERVAL_S = 10.0
 """Seconds between an active client's requests for the current member list."""
 
+TAKE_WAIT_INDEX = 7
+"""Position of `wait_ms` among the parameters of Take."""
+
 
 class LeaderClient:
     """A thread-safe RPC client for a cluster's leader. Threads have separate connections but share the leader hint."""
@@ -99,6 +102,8 @@ class LeaderClient:
                     search.raise_if_busy(now)  # Its caller backs off for longer, which leaves the node to other calls.
                 time.sleep(search.start_next_round(now))
                 continue
+            if method == "Take" and wait_s and search.has_found_busy_node:
+                params = _shorten_claim_wait(params, remaining_s=started_at + wait_s - now)
             attempt_timeout_s = min(max(deadline - now, MIN_ATTEMPT_TIMEOUT_S), self.try_timeout_s + wait_s)
             try:
                 silence = KeepWaitingPolicy(
@@ -178,6 +183,15 @@ class LeaderClient:
             all_connections = list(self._all_connections)
         for connections in all_connections:
             connections.close()
+
+
+def _shorten_claim_wait(params: tuple[Any, ...], remaining_s: float) -> tuple[Any, ...]:
+    """Return the parameters of a Take with only the rest of its wait, since a full node may end every long poll early.
+
+    The wait is not part of the logged command, so the session still recognises the retry.
+    """
+    wait_ms = max(0, round(1000 * remaining_s))
+    return (*params[:TAKE_WAIT_INDEX], wait_ms, *params[TAKE_WAIT_INDEX + 1 :])
 
 
 def _add_node_upgrade_hint(fault: Fault, method: str) -> Fault:

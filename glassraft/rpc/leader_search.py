@@ -58,6 +58,7 @@ class ClusterBusy(NoQuorum):
 class Eviction(NamedTuple):
     """A leader's report that it has ended a long poll to admit another connection."""
 
+    node: int
     at: float
     message: str
     retry_after_s: float
@@ -191,7 +192,9 @@ class LeaderSearch:
         self._responded[node] = False
         self._last_error = reason
         self._connection_errors.pop(node, None)
-        if not is_refused:
+        if is_refused:
+            self._forget_eviction(node)  # The node has stopped, so it is no longer overloaded.
+        else:
             self._connection_errors[node] = reason
         if timed_out:
             self._down_nodes.discard(node)
@@ -210,7 +213,7 @@ class LeaderSearch:
             self._busy_message = fault.message
         if isinstance(retry_after_ms := fault.detail.get("retry_after_ms"), int):
             self._is_evicted = True
-            self._known_nodes.last_eviction = Eviction(now, fault.message, retry_after_ms / 1000)
+            self._known_nodes.last_eviction = Eviction(node, now, fault.message, retry_after_ms / 1000)
             self._known_nodes.leader = self._preferred_node = node
             return
         self._record_membership(node, fault.detail)
@@ -248,7 +251,16 @@ class LeaderSearch:
         if self._known_nodes.leader == node:
             self._known_nodes.leader = None
 
+    def _forget_eviction(self, node: int) -> None:
+        eviction = self._known_nodes.last_eviction
+        if eviction is not None and eviction.node == node:
+            self._known_nodes.last_eviction = None
+
     # Reporting failure
+
+    @property
+    def has_found_busy_node(self) -> bool:
+        return bool(self._busy_message)
 
     def raise_if_busy(self, now: float) -> None:
         """Raise `ClusterBusy` if a node has had no room for this read, or has recently evicted any of the threads."""

@@ -20,6 +20,8 @@ JOB = ids.format_job_id(ids.make_job_id(1, 0))
 EVICTED = Fault.named("busy", "no room", {"retry_after_ms": 30_000})
 REJECTED = Fault.named("busy", "no room")
 SILENT = ConnectionFailed("timed out", sent=False, timed_out=True)
+REFUSED = ConnectionFailed("refused", sent=False, timed_out=False)
+REFUSED.__cause__ = ConnectionRefusedError()
 
 
 class FullCluster:
@@ -109,6 +111,42 @@ def test_silence_after_eviction_counts_as_overload_only_for_a_while(full: FullCl
     with pytest.raises(NoCluster):
         full.queue.result(JOB)
     assert 60 < full.now < 150
+
+
+def test_refusal_by_node_that_evicted_is_not_overload(full: FullCluster) -> None:
+    full.errors = [EVICTED, REFUSED]
+    with pytest.raises(NoCluster):
+        full.queue.result(JOB)
+    assert full.now < 45
+
+
+def test_refusal_by_other_nodes_does_not_end_overload(full: FullCluster) -> None:
+    full.errors = [EVICTED, SILENT, REFUSED, REFUSED, SILENT]
+    full.full_until = 55
+    assert full.queue.result(JOB) == 42
+
+
+@pytest.mark.parametrize(
+    ("error", "expected_waits_s"), [(EVICTED, [10, 4, 0]), (REJECTED, [10, 4, 0]), (REFUSED, [10, 10, 10])]
+)
+def test_claim_at_full_node_is_retried_with_rest_of_its_wait(
+    full: FullCluster, monkeypatch: pytest.MonkeyPatch, error: Exception, expected_waits_s: list[int]
+) -> None:
+    calls: list[tuple[Any, ...]] = []
+
+    def call(method: str, *params: Any, **_: object) -> dict[str, str]:
+        if method == "Take":
+            calls.append(params)
+        if len(calls) < 3:
+            full.sleep(6)
+            raise error
+        return {"jobs": "[]"}
+
+    monkeypatch.setattr(full, "call", call)
+    queue = JobQueue([("127.0.0.1", port) for port in (1, 2, 3)], timeout_s=600)
+    assert not queue.take("worker", ["default"], 2, wait=10)
+    assert [round(params[-1] / 1000) for params in calls] == expected_waits_s
+    assert len({params[:-1] for params in calls}) == 1, "a retry keeps its session and sequence number"
 
 
 def test_closing_client_ends_paused_wait(full: FullCluster) -> None:
