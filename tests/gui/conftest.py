@@ -7,6 +7,7 @@ input, fonts, painting, native menus and dialogs.
 import os
 import shutil
 import subprocess
+import time
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -25,6 +26,13 @@ from tests.gui.screens import RecordingScreen, Screen, TkScreen
 from tests.support.requirements import import_tkinter_or_skip
 
 SCREEN_SIZE = (1440, 960)
+
+
+@pytest.fixture(autouse=True)
+def align_window_clock(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make the window's clock agree with the system's, which may have jumped since the import, as after a suspend."""
+    offset_s = time.time() - time.monotonic()
+    monkeypatch.setattr("glassraft.gui.event_sources.base._MONOTONIC_TO_WALL_OFFSET_S", offset_s)
 
 
 @pytest.fixture(scope="session")
