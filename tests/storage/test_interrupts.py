@@ -29,6 +29,8 @@ def interrupt_each_call(operation: Callable[[], object]) -> Iterator[KeyboardInt
 
     def count_down(frame: FrameType, event: str, argument: object) -> None:
         nonlocal calls_left
+        if event == "c_return" and getattr(argument, "__name__", "") == "__enter__":
+            return  # Python must not deliver a signal between acquiring a lock and entering its `with` block.
         if event in ("call", "c_return") and not frame.f_code.co_flags & inspect.CO_GENERATOR:
             calls_left -= 1
             if calls_left == 0:
