@@ -235,6 +235,8 @@ class Peer:
 
     def _read_replies(self) -> int:
         """Read replies on the connection for small messages until it breaks, and return how many were read."""
+        if self._stopping.is_set():  # stop() may have run before this connection existed
+            return 0
         with contextlib.suppress(Fault, ConnectionFailed):
             self._control.receive()  # the response to the greeting
         replies = 0

@@ -518,6 +518,26 @@ def test_stop_ends_all_threads_promptly_if_peer_is_silent(
         silent.close()
 
 
+def test_stop_during_control_connect_does_not_wait_for_the_greeting(
+    inputs: RecordedInputs, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    silent = SilentServer()
+    try:
+        peer = Peer(2, "127.0.0.1", silent.port, node=1, cluster_id=CLUSTER_ID, enqueue=inputs.append)
+        connect_control = peer._control.connect
+
+        def stop_and_connect(*timeout: float) -> None:
+            peer.stop()
+            connect_control(*timeout)
+
+        monkeypatch.setattr(peer._control, "connect", stop_and_connect)
+        monkeypatch.setattr(peer._control, "receive", lambda: pytest.fail("nothing would end this wait"))
+        peer._run_small_message_thread()
+        assert peer._control.wait_for_close(0)
+    finally:
+        silent.close()
+
+
 def test_stop_during_bulk_connect_ends_all_threads(inputs: RecordedInputs, monkeypatch: pytest.MonkeyPatch) -> None:
     silent = SilentServer()
     connecting, proceed = threading.Event(), threading.Event()
