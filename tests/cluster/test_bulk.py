@@ -63,7 +63,7 @@ def test_large_command_replicates_despite_encoding_overhead(make_cluster: MakeCl
     cluster = make_cluster(3, election_timeout_ms=(2_000, 4_000))  # parsing is slow on a loaded host
     arguments = ['<r n="7"><v>1</v></r>' * 8_700]
     jobs = json.dumps([{"task": "t", "args": arguments}] * 17)
-    client = LeaderClient(list(cluster.config.addresses().values()))
+    client = LeaderClient(list(cluster.config.addresses().values()), try_timeout_s=TIMEOUT_S)
     with closing(client), JobQueue(str(cluster.config.path)) as queue:
         submitted = json.loads(client.call("SubmitMany", "", 0, 0, jobs, timeout_s=TIMEOUT_S)["jobs"])
         assert queue.get(submitted[16])["args"] == arguments
