@@ -326,10 +326,11 @@ def test_closed_window_releases_tk_images_and_fonts(open_window: OpenWindow) -> 
     """Regression: each Tk image that another thread garbage-collected blocked it for a second, so leases expired."""
     kinds = (tkinter.Image, tkinter.font.Font)
     gc.collect()
-    before = {id(each) for each in gc.get_objects() if isinstance(each, kinds)}
+    # `isinstance` would evaluate the lazy objects that other tests leave behind, such as the settings of Django.
+    before = {id(each) for each in gc.get_objects() if issubclass(type(each), kinds)}
     driver = open_window(FakeClusterSource(), MEMBERS)
     driver.window.close()
-    left = [each for each in gc.get_objects() if isinstance(each, kinds) and id(each) not in before]
+    left = [each for each in gc.get_objects() if issubclass(type(each), kinds) and id(each) not in before]
     assert left == []
 
 
