@@ -136,7 +136,10 @@ class MemoryDisk:
         self.effects.record(f"compact {base.index}")
 
     def log(self) -> Log:
-        return Log(terms=term_runs(self.entries), tail=self.entries)
+        return Log(terms=term_runs(self.entries), tail=self.entries, read=self.read_entries)
+
+    def read_entries(self, first: int, last: int) -> Sequence[Entry]:
+        return self.entries[first - 1 : last]
 
 
 class MemoryQueue:
