@@ -119,6 +119,9 @@ FIELD_VALIDATORS_BY_TYPE_NAME: Mapping[str, FieldValueType] = {
         "[[index, number of job state changes, cause, name], ...]",
         _make_list_validator(_make_tuple_validator(_is_int, _is_int, _is_string, _is_string)),
     ),
+    "attempts": FieldValueType(
+        "[[position in `jobs`, attempt number], ...]", _make_list_validator(_make_tuple_validator(_is_int, _is_int))
+    ),
     "moves": FieldValueType(
         "[[job ID, old state, new state], ...]",
         _make_list_validator(
@@ -393,6 +396,7 @@ EVENT_TYPES: Mapping[str, EventType] = _index_event_types_by_name(
                 "the entry and cause of each run of `jobs`; the name is a submission's task or a claim's worker",
                 optional=True,
             ),
+            "attempts": Field("attempts", "the latest attempt of each job that is past its first", optional=True),
         },
         "The node applied committed entries to its state machine, the job queue.",
     ),

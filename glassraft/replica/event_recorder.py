@@ -181,7 +181,9 @@ class EventRecorder:
         )
         jobs = ",".join(_encode_job_transitions(outcomes))
         causes = ",".join(_encode_causes(entries, outcomes))
-        encoded = f'{{"first":{entries[0].index},"last":{entries[-1].index},"jobs":[{jobs}],"causes":[{causes}]}}'
+        attempts = ",".join(_encode_later_attempts(outcomes))
+        indexes = f'"first":{entries[0].index},"last":{entries[-1].index}'
+        encoded = f'{{{indexes},"jobs":[{jobs}],"causes":[{causes}],"attempts":[{attempts}]}}'
         self.writer.write_encoded("apply", self._term(), encoded)
         for outcome in outcomes:
             for name, due_ms, action, job, reason in outcome.schedule_events:
@@ -221,6 +223,19 @@ def _encode_causes(entries: Sequence[Entry], outcomes: Sequence[EntryApplyResult
             fragments.append(f'[{entry.index},{count},"{cause}",{encode_basestring_ascii(name)}]')
         for _, numbers in outcome.removed:
             fragments.append(f'[{entry.index},{len(numbers)},"deleted",""]')
+    return fragments
+
+
+def _encode_later_attempts(outcomes: Sequence[EntryApplyResult]) -> list[str]:
+    """Return the attempt numbers above 1 as JSON fragments, each with the position of its job state change."""
+    fragments = []
+    start = 0
+    for outcome in outcomes:
+        for position, attempt in outcome.later_attempts:
+            fragments.append(f"[{start + position},{attempt}]")
+        start += len(outcome.transitions)
+        for _, numbers in outcome.removed:
+            start += len(numbers)
     return fragments
 
 

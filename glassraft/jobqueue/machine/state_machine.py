@@ -79,6 +79,8 @@ class EntryApplyResult:
     """The cause of each run of `transitions`: (length, job event, a submission's task or a claim's worker or "")."""
     limit_reached: Rejection | None = None
     """The `full` rejection of the command, or of one of its jobs."""
+    later_attempts: Sequence[tuple[int, int]] = ()
+    """(Position in `transitions`, number of the job's latest attempt), for the jobs that are past their first."""
 
 
 def _count_job_ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
@@ -251,9 +253,18 @@ class StateMachine:
         rejection = response if isinstance(response, Rejection) else None
         response = None if isinstance(response, Rejection) else response
         limit = rejection if rejection and rejection.code_name == "full" else store.limit_reached
-        effects = (store.transitions, store.schedule_events, store.events)
         return EntryApplyResult(
-            response, rejection, *effects, store.rows_read, store.executed_index, store.removed, store.causes, limit
+            response,
+            rejection,
+            store.transitions,
+            store.schedule_events,
+            store.events,
+            store.rows_read,
+            store.executed_index,
+            store.removed,
+            store.causes,
+            limit,
+            store.later_attempts,
         )
 
     def flush(self) -> None:

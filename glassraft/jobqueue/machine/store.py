@@ -222,6 +222,7 @@ class Store:
         self._last_position = ids.IDS_PER_LOG_ENTRY
         self.transitions: list[tuple[int, str, str]] = []
         self.causes: list[tuple[int, str, str]] = []
+        self.later_attempts: list[tuple[int, int]] = []
         self.removed: list[tuple[str, Sequence[int]]] = []
         self.events: list[tuple[str, dict[str, Any]]] = []
         self.schedule_events: list[PeriodicScheduleEvent] = []
@@ -261,6 +262,7 @@ class Store:
         self.term = term
         self.transitions = []
         self.causes = []
+        self.later_attempts = []
         self.removed = []
         self.schedule_events = []
         self.events = []
@@ -353,6 +355,9 @@ class Store:
                     self.record_job_batch_transition(job.batch, before, after)
                 if job.partition is not None or queue in partitioned:
                     self.partitions.record_job_transition(queue, job.partition, before, after)
+                attempt = job.attempt if token is None else job.attempt + 1
+                if attempt > 1:
+                    self.later_attempts.append((len(self.transitions), attempt))
                 self.transitions.append((job.id, before, after))
                 numbers.append(job.history_n + 1)
         self._count_by_task(jobs, event, after)

@@ -1,0 +1,34 @@
+"""The statements about the entries that a leader commits and a lagging follower appends."""
+
+from dataclasses import dataclass
+from typing import Self
+
+from glassraft.events import ReplayedNode
+from glassraft.narration.node_and_job_wording import format_entry_range, format_nodes
+from glassraft.narration.records import EntriesCommitted
+from glassraft.narration.statement import Statement
+
+
+@dataclass(frozen=True, slots=True)
+class LeaderCommitted(Statement):
+    """A leader committed the entries `first` to `last`, and knew that the `holders` store them."""
+
+    leader: int
+    first: int
+    last: int
+    holders: tuple[int, ...] | None
+    voter_count: int | None
+
+    @classmethod
+    def from_record(cls, commit: EntriesCommitted, leader: ReplayedNode) -> Self:
+        # A student's matchIndex, from which the holders come, may be wrong.
+        holders = None if leader.runs_student_code else commit.holders
+        return cls(leader.id, commit.first, commit.last, holders, len(leader.members) or None)
+
+    @property
+    def text(self) -> str:
+        text = f"commits {format_entry_range(self.first, self.last)}"
+        if not self.holders:
+            return text
+        text += f", stored on {format_nodes(self.holders, self.leader)}"
+        return text if self.voter_count is None else f"{text} ({len(self.holders)} of {self.voter_count})"

@@ -1,0 +1,123 @@
+"""The statements about the changes that a node makes to jobs when it applies entries."""
+
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Final, NamedTuple, assert_never
+
+from glassraft.narration.node_and_job_wording import format_entry_range
+from glassraft.narration.records import JobChange, JobState
+from glassraft.narration.statement import Statement
+from glassraft.util.plurals import format_count
+
+CAUSE_PHRASES: Final[Mapping[str | None, str]] = {
+    "failed": "its worker reported an error",
+    "released": "its worker released it",
+    "lease_expired": "its lease expired",
+    "never_started": "its lease expired without a renewal",
+    "timed_out": "the attempt timed out",
+    "deadline_passed": "its deadline passed",
+    "dependency_ended": "a dependency did not succeed",
+    "updated": "at a client's request",
+}
+"""The words for each cause that the change of state does not imply."""
+
+
+@dataclass(frozen=True, slots=True)
+class JobChanged(Statement):
+    """A node applied the entries `first` to `last`, one of which changed the job that the window calls `name`."""
+
+    first: int
+    last: int
+    change: JobChange
+    name: str
+
+    @property
+    def text(self) -> str:
+        change = self.change
+        job = self.name if self.name == change.job else f"{self.name} ({change.job})"
+        return f"applies {format_entry_range(self.first, self.last)}: job {job} {describe_change(change)}"
+
+
+@dataclass(frozen=True, slots=True)
+class JobsChanged(Statement):
+    """A node applied the entries `first` to `last`. `counts` has all their changes, by (old state, new state)."""
+
+    first: int
+    last: int
+    counts: Mapping[tuple[JobState, JobState], int]
+
+    @property
+    def text(self) -> str:
+        totals: Counter[str] = Counter()
+        for (before, after), count in self.counts.items():
+            totals[_choose_wording(before, after).for_many] += count
+        (first_label, first_count), *others = totals.most_common()
+        parts = [f"{format_count(first_count, 'job')} {first_label}"]
+        parts += [f"{count:,} {label}" for label, count in others]
+        return f"applies {format_entry_range(self.first, self.last)}: {', '.join(parts)}"
+
+
+def describe_change(change: JobChange) -> str:
+    """Return the words that follow a job's name, such as "is dead (attempt 3, its lease expired)"."""
+    predicate = _choose_wording(change.before, change.after).for_one
+    if change.worker is not None:
+        predicate += f" by worker {change.worker}"
+    details = []
+    if change.task is not None:
+        details.append(f"task {change.task}")
+    if change.attempt is not None and (change.attempt > 1 or change.cause in CAUSE_PHRASES):
+        details.append(f"attempt {change.attempt}")
+    if change.cause in CAUSE_PHRASES:
+        details.append(CAUSE_PHRASES[change.cause])
+    return f"{predicate} ({', '.join(details)})" if details else predicate
+
+
+class _Wording(NamedTuple):
+    for_one: str
+    for_many: str
+
+
+def _choose_wording(before: JobState, after: JobState) -> _Wording:
+    match after:
+        case "waiting" | "scheduled" | "ready":
+            return _choose_queued_wording(before, after)
+        case "running" if before == "running":
+            return _Wording("is asked to stop", "asked to stop")
+        case "running":
+            return _Wording("is claimed", "claimed")
+        case "succeeded":
+            return _Wording("has succeeded", "succeeded")
+        case "dead":
+            return _Wording("is dead", "dead")
+        case "cancelled":
+            return _Wording("is cancelled", "cancelled")
+        case "":
+            return _Wording("is removed", "removed")
+        case _:
+            assert_never(after)
+
+
+def _choose_queued_wording(before: JobState, after: JobState) -> _Wording:
+    """Choose the words for a job that has yet to run after the change."""
+    match before:
+        case "" if after == "waiting":
+            return _Wording("is submitted and waits for other jobs", "submitted with dependencies")
+        case "" if after == "scheduled":
+            return _Wording("is submitted and scheduled for later", "submitted for later")
+        case "":
+            return _Wording("is submitted", "submitted")
+        case "running" if after == "scheduled":
+            return _Wording("is scheduled for a retry", "to be retried")
+        case "running":
+            return _Wording("is returned to the queue", "returned to the queue")
+        case "waiting" if after != "waiting":
+            return _Wording("no longer waits for other jobs", "no longer waiting")
+        case "scheduled" if after == "ready":
+            return _Wording("is due", "due")
+        case "waiting" | "scheduled" | "ready":
+            return _Wording("is edited", "edited")
+        case "succeeded" | "dead" | "cancelled":
+            return _Wording("is retried on request", "retried on request")
+        case _:
+            assert_never(before)

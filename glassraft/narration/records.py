@@ -1,0 +1,116 @@
+"""The decoder that turns events into typed records of what happened to log entries and jobs.
+
+Only this module knows the positional lists of an `apply` event, and what the events of older releases lack.
+A fact that an event does not record is None.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from operator import itemgetter
+from typing import Any, Final, Literal, NamedTuple
+
+from glassraft.jobqueue.ids import format_job_id
+
+EventFields = Mapping[str, Any]
+"""A parsed event. The fields that all events have in common may be missing."""
+
+JobState = Literal["", "waiting", "scheduled", "ready", "running", "succeeded", "dead", "cancelled"]
+"""The state of a job, which is "" before its submission and after its deletion."""
+
+JobChangeCounts = Counter[tuple[JobState, JobState]]
+"""The number of changes for each (old state, new state)."""
+
+FAILURE_CAUSES: Final = frozenset(("failed", "lease_expired", "timed_out"))
+"""The causes that end an attempt as a failure."""
+
+_ATTEMPT_CAUSES: Final = FAILURE_CAUSES | {"taken", "completed"}
+
+_get_states: Final = itemgetter(1, 2)
+
+
+class AppendedEntry(NamedTuple):
+    """An entry that a node appended. `operation` is the name of its command, "Noop" or "Configuration"."""
+
+    log_index: int
+    term: int
+    operation: str
+
+
+class EntriesCommitted(NamedTuple):
+    """An advance of a node's commitIndex. Only a leader knows the `holders`, which store the last entry."""
+
+    first: int
+    last: int
+    holders: tuple[int, ...] | None
+
+
+class JobChange(NamedTuple):
+    """A change that an applied entry made to one job."""
+
+    job: str
+    """The job's ID, or its name in a scenario."""
+    before: JobState
+    after: JobState
+    cause: str | None = None
+    """A key of `jobqueue.states.TRANSITIONS`, or "deleted"."""
+    log_index: int | None = None
+    """The index of the entry that made the change."""
+    task: str | None = None
+    """The job's task, if the change is its submission."""
+    worker: str | None = None
+    """The worker, if the change is its claim."""
+    attempt: int | None = None
+    """The number of the attempt that starts, succeeds or fails."""
+
+
+class EntriesApplied(NamedTuple):
+    """The entries that a node applied in one step, and their changes to jobs in order."""
+
+    first: int
+    last: int
+    changes: Sequence[JobChange]
+
+
+def decode_append(event: EventFields) -> list[AppendedEntry]:
+    return [
+        AppendedEntry(index, term, "Noop" if kind == "noop" else operation)
+        for index, term, kind, operation in event["entries"]
+    ]
+
+
+def decode_commit(event: EventFields) -> EntriesCommitted:
+    holders = event.get("holders")
+    return EntriesCommitted(event["was"] + 1, event["index"], None if holders is None else tuple(holders))
+
+
+def decode_apply(event: EventFields) -> EntriesApplied:
+    return EntriesApplied(event["first"], event["last"], list(_decode_job_changes(event)))
+
+
+def count_job_changes(event: EventFields) -> JobChangeCounts:
+    """Count the changes of an `apply` event. This is much cheaper than a record per job."""
+    return Counter(map(_get_states, event["jobs"]))
+
+
+def _decode_job_changes(event: EventFields) -> Iterator[JobChange]:
+    rows = event["jobs"]
+    later_attempts = dict(event.get("attempts", ()))
+    start = 0
+    for index, count, cause, name in _read_causes(event):
+        task = name if cause == "submitted" else None
+        worker = name if cause == "taken" else None
+        has_attempt = cause in _ATTEMPT_CAUSES and "attempts" in event
+        for position, (job, before, after) in enumerate(rows[start : start + count], start):
+            id = format_job_id(job) if isinstance(job, int) else job  # Older releases record a number.
+            attempt = later_attempts.get(position, 1) if has_attempt else None
+            yield JobChange(id, before, after, cause, index, task, worker, attempt)
+        start += count
+
+
+def _read_causes(event: EventFields) -> Sequence[tuple[int | None, int, str | None, str]]:
+    """Return (log index, number of changes, cause, task or worker) for each run of an event's changes.
+
+    Older releases record no causes. The index is then known only if the event covers a single entry.
+    """
+    index = event["last"] if event["first"] == event["last"] else None
+    return event.get("causes") or [(index, len(event["jobs"]), None, "")]
