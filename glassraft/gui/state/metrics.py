@@ -51,7 +51,7 @@ def record_entry_jobs(known: dict[tuple[int, int], EntryJobs], event: Event, nod
     Any entry can also fire timers, such as the expiry of a lease. Only its operation's own effect counts.
     """
     changes: defaultdict[int | None, list[Any]] = defaultdict(list)
-    for index, _, run in _split_changes_by_cause(event):
+    for index, _, _, run in _split_changes_by_cause(event):
         changes[index] += run
     if "counted" in event or None in changes:
         return  # Some events were skipped, or it is unknown which entry caused which change.
@@ -64,17 +64,17 @@ def record_entry_jobs(known: dict[tuple[int, int], EntryJobs], event: Event, nod
     _discard_oldest(known, MAX_REMEMBERED_ENTRIES)
 
 
-def _split_changes_by_cause(event: Event) -> Iterator[tuple[int | None, str, Sequence[Any]]]:
-    """Yield the runs of an `apply` event's job state changes as (log index, task if they are submissions, changes).
+def _split_changes_by_cause(event: Event) -> Iterator[tuple[int | None, str | None, str, Sequence[Any]]]:
+    """Yield the runs of an `apply` event's job state changes as (log index, cause, submitted task, changes).
 
     Older releases record no causes, so the index is None if the event covers several entries.
     """
     position = 0
     for index, count, cause, name in event.get("causes", ()):
-        yield index, name if cause == "submitted" else "", event["jobs"][position : position + count]
+        yield index, cause, name if cause == "submitted" else "", event["jobs"][position : position + count]
         position += count
     if position < len(event["jobs"]):
-        yield event["last"] if event["first"] == event["last"] else None, "", event["jobs"][position:]
+        yield event["last"] if event["first"] == event["last"] else None, None, "", event["jobs"][position:]
 
 
 def _discard_oldest(items: dict[Any, Any], limit: int) -> None:
@@ -102,6 +102,13 @@ class RecentJob:
     """The name that the window shows, such as "2"."""
     result: str = ""
     """One short line with the result of a succeeded job or the error of a dead one, or "" if that is unknown."""
+    cause: str | None = None
+    """The cause of the latest change, such as "failed". This and the following fields are None if unknown."""
+    attempt: int | None = None
+    """The number of the running or latest attempt, or 0 before the first."""
+    entry_index: int | None = None
+    """The index of the log entry that submitted the job."""
+    entry_term: int | None = None
 
 
 @dataclass(slots=True)
@@ -242,14 +249,14 @@ class ClusterMetrics:
             return
         overlaps = event["first"] <= self._last_applied
         transitions: Counter[tuple[str, str]] = Counter(() if overlaps else event.get("counted", ()))
-        for index, task, changes in _split_changes_by_cause(event):
+        for index, cause, task, changes in _split_changes_by_cause(event):
             if index is None and overlaps:
                 states = {id: job.state for id, job in self._changed_jobs.items()}
                 changes = [change for change in changes if states.get(_format_id(change[0])) != change[2]]
             if index is None or index > self._last_applied:
                 transitions.update((before, after) for _, before, after in changes)
                 for job, before, after in changes[-MAX_RECENT_JOBS:]:
-                    self._update_recent_job(_format_id(job), before, after, event["ts"], node, task)
+                    self._update_recent_job(_format_id(job), before, after, event["ts"], node, task, cause)
         self._last_applied = event["last"]
         submitted = finished = 0
         for (before, after), count in transitions.items():
@@ -263,7 +270,9 @@ class ClusterMetrics:
             self.finished += finished
             self._throughput_samples.append((event["ts"], submitted, finished))
 
-    def _update_recent_job(self, id: str, before: str, after: str, ts: float, node: ReplayedNode, task: str) -> None:
+    def _update_recent_job(
+        self, id: str, before: str, after: str, ts: float, node: ReplayedNode, task: str, cause: str | None
+    ) -> None:
         if not after and id not in self._changed_jobs and id not in self.catalog.earlier_jobs:
             return  # The deletion of old jobs must not displace recent ones.
         job = self._changed_jobs.pop(id, None)
@@ -271,9 +280,12 @@ class ClusterMetrics:
             job = RecentJob(
                 id, before, ts, None if before else ts, escape_to_single_line(task), name=shorten_job_id(id, node)
             )
+            _locate_submission(job, node)
             if before and self._remembers_every_change:
                 job = replace(self.catalog.earlier_jobs.setdefault(id, job))
         job.state, job.changed_at = after, ts
+        job.cause = cause
+        job.attempt = None if before else 0
         job.finished_at = ts if after in FINISHED_JOB_STATES else None
         self._changed_jobs[id] = job
         _discard_oldest(self._changed_jobs, MAX_RECENT_JOBS)
@@ -287,7 +299,7 @@ def _format_id(job: int | str) -> str:
 def _make_listed_job(row: Mapping[str, Any], node: ReplayedNode) -> RecentJob:
     changed_at = max(row.get(name, 0) for name in ("submitted_ms", "taken_ms", "finished_ms")) / 1000
     finished_at = changed_at if row["state"] in FINISHED_JOB_STATES else None
-    return RecentJob(
+    job = RecentJob(
         row["id"],
         row["state"],
         changed_at,
@@ -295,7 +307,16 @@ def _make_listed_job(row: Mapping[str, Any], node: ReplayedNode) -> RecentJob:
         "",
         finished_at,
         shorten_job_id(row["id"], node),
+        attempt=row.get("attempt"),
     )
+    _locate_submission(job, node)
+    return job
+
+
+def _locate_submission(job: RecentJob, node: ReplayedNode) -> None:
+    if job.name != job.id:
+        job.entry_index = int(job.name.partition(".")[0])
+        job.entry_term = node.term_at(job.entry_index) or None
 
 
 def format_duration(seconds: float) -> str:
