@@ -15,6 +15,8 @@ from glassraft.errors import GlassraftError
 from glassraft.events.merge import read_all
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_offset
+from glassraft.narration.node_and_job_wording import format_entry_range
+from glassraft.narration.records import decode_append, decode_apply
 
 APPLIED_LINE_PREFIX: Final = "applied"
 
@@ -54,19 +56,19 @@ def trace_job(events: Iterable[Mapping[str, Any]], job: str) -> Iterator[TraceLi
 def _describe_event(event: Mapping[str, Any], job: str, entry: int) -> Iterator[str]:
     kind = event["event"]
     if kind == "append":
-        for index, term, _, op in event["entries"]:
+        for index, term, operation in decode_append(event):
             if index == entry:
-                yield f"appended {index}@{term} {op}"
+                yield f"appended {index}@{term} {operation}"
     elif kind == "commit" and event["was"] < entry <= event["index"]:
         yield f"committed {entry}"
     elif kind == "answer" and event.get("index") == entry:
         yield f"responded to {event['method']} after {event['ms']:.2f} ms: {event['outcome']}"
     elif kind == "apply":
-        first, last = event["first"], event["last"]
-        entries = f"entry {first}" if first == last else f"entries {first} to {last}"
-        for changed_job, before, after in event["jobs"]:
-            if changed_job == job:
-                yield f"{APPLIED_LINE_PREFIX} {entries}: {before or '(new)'} -> {after or '(gone)'}"
+        applied = decode_apply(event)
+        entries = format_entry_range(applied.first, applied.last)
+        for change in applied.changes:
+            if change.job == job:
+                yield f"{APPLIED_LINE_PREFIX} {entries}: {change.before or '(new)'} -> {change.after or '(gone)'}"
 
 
 def format_trace(lines: Sequence[TraceLine]) -> str:

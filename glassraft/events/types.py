@@ -396,7 +396,7 @@ EVENT_TYPES: Mapping[str, EventType] = _index_event_types_by_name(
                 "the entry and cause of each run of `jobs`; the name is a submission's task or a claim's worker",
                 optional=True,
             ),
-            "attempts": Field("attempts", "the latest attempt of each job that is past its first", optional=True),
+            "attempts": Field("attempts", "the attempt of each job that had failed before", optional=True),
         },
         "The node applied committed entries to its state machine, the job queue.",
     ),

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple, assert_never
 from glassraft.narration.node_and_job_wording import format_entry_range
 from glassraft.narration.records import JobChange, JobState
 from glassraft.narration.statement import Statement
-from glassraft.util.plurals import format_count
+from glassraft.util.plurals import format_count, format_list
 
 CAUSE_PHRASES: Final[Mapping[str | None, str]] = {
     "failed": "its worker reported an error",
@@ -31,12 +31,16 @@ class JobChanged(Statement):
     last: int
     change: JobChange
     name: str
+    earlier_changes: tuple[JobChange, ...] = ()
+    """The changes that those entries made to the same job before `change`."""
+    shows_id: bool = True
 
     @property
     def text(self) -> str:
-        change = self.change
-        job = self.name if self.name == change.job else f"{self.name} ({change.job})"
-        return f"applies {format_entry_range(self.first, self.last)}: job {job} {describe_change(change)}"
+        id = self.change.job
+        job = f"{self.name} ({id})" if self.shows_id and self.name != id else self.name
+        predicates = [describe_change(change) for change in (*self.earlier_changes, self.change)]
+        return f"applies {format_entry_range(self.first, self.last)}: job {job} {format_list(predicates)}"
 
 
 @dataclass(frozen=True, slots=True)

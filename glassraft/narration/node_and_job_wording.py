@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 
 from glassraft.errors import BadArgument
 from glassraft.events import ReplayedNode
-from glassraft.jobqueue.ids import IDS_PER_LOG_ENTRY, format_job_id, make_job_id, parse_job_id
+from glassraft.jobqueue.ids import IDS_PER_LOG_ENTRY, MAX_LOG_INDEX, format_job_id, make_job_id, parse_job_id
 from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_offset
 from glassraft.util.plurals import format_count, format_list
 
@@ -155,7 +155,12 @@ def describe_job_change_with_cause(job: str, before: str, after: str, cause: str
 
 
 def shorten_job_id(job: int | str, node: ReplayedNode) -> str:
-    """Return the short name of a job in one of the node's events. A name from a script is returned unchanged.
+    """Return the short name of a job in one of the node's events."""
+    return name_job(job, node.cluster_id, node.last_index)
+
+
+def name_job(job: int | str, cluster_id: str, last_index: int = MAX_LOG_INDEX) -> str:
+    """Return the short name of a job from an entry up to `last_index`. A name from a script is returned unchanged.
 
     A job is named after the log entry that submitted it. Entry 7 submits job 7, and any further jobs are 7.1, 7.2 and
     so on. The name is derived from the ID alone, so every window gives a job the same name, however late it opens.
@@ -163,10 +168,10 @@ def shorten_job_id(job: int | str, node: ReplayedNode) -> str:
     try:
         number = job if isinstance(job, int) else parse_job_id(job)
         entry, position = divmod(number, IDS_PER_LOG_ENTRY)
-        index = entry - derive_log_index_to_job_id_offset(node.cluster_id)
+        index = entry - derive_log_index_to_job_id_offset(cluster_id)
     except (BadArgument, ValueError):
         return str(job)
-    if not 0 < index <= node.last_index:  # A name such as "bread" only looks like an ID.
+    if not 0 < index <= last_index:  # A name such as "bread" only looks like an ID.
         return str(job)
     return f"{index}.{position}" if position else str(index)
 
@@ -178,6 +183,6 @@ def is_job_name(text: str) -> bool:
 
 
 def parse_job_name(name: str, cluster_id: str) -> int:
-    """Return the numeric ID that a short name has in a cluster. This is the inverse of `shorten_job_id`."""
+    """Return the numeric ID that a short name has in a cluster. This is the inverse of `name_job`."""
     index, _, position = name.partition(".")
     return make_job_id(derive_log_index_to_job_id_offset(cluster_id) + int(index), int(position or 0))

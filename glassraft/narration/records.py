@@ -60,7 +60,7 @@ class JobChange(NamedTuple):
     worker: str | None = None
     """The worker, if the change is its claim."""
     attempt: int | None = None
-    """The number of the attempt that starts, succeeds or fails."""
+    """The number of the attempt that starts, succeeds or fails. A release does not use up an attempt."""
 
 
 class EntriesApplied(NamedTuple):
@@ -83,8 +83,10 @@ def decode_commit(event: EventFields) -> EntriesCommitted:
     return EntriesCommitted(event["was"] + 1, event["index"], None if holders is None else tuple(holders))
 
 
-def decode_apply(event: EventFields) -> EntriesApplied:
-    return EntriesApplied(event["first"], event["last"], list(_decode_job_changes(event)))
+def decode_apply(event: EventFields, *, last_changes: int | None = None) -> EntriesApplied:
+    """Decode an `apply` event. With `last_changes`, decode only that many of its final changes."""
+    skipped = 0 if last_changes is None else len(event["jobs"]) - last_changes
+    return EntriesApplied(event["first"], event["last"], list(_decode_job_changes(event, skipped)))
 
 
 def count_job_changes(event: EventFields) -> JobChangeCounts:
@@ -92,7 +94,20 @@ def count_job_changes(event: EventFields) -> JobChangeCounts:
     return Counter(map(_get_states, event["jobs"]))
 
 
-def _decode_job_changes(event: EventFields) -> Iterator[JobChange]:
+def merge_apply_events(events: Sequence[EventFields]) -> dict[str, Any]:
+    """Return one `apply` event that is equivalent to a node's consecutive `events`."""
+    merged = {**events[-1], "first": events[0]["first"], "jobs": [], "causes": []}
+    attempts = []
+    for event in events:
+        attempts += [(len(merged["jobs"]) + position, attempt) for position, attempt in event.get("attempts", ())]
+        merged["jobs"] += event["jobs"]
+        merged["causes"] += _read_causes(event)
+    if "attempts" in merged:
+        merged["attempts"] = attempts
+    return merged
+
+
+def _decode_job_changes(event: EventFields, skipped: int) -> Iterator[JobChange]:
     rows = event["jobs"]
     later_attempts = dict(event.get("attempts", ()))
     start = 0
@@ -100,7 +115,8 @@ def _decode_job_changes(event: EventFields) -> Iterator[JobChange]:
         task = name if cause == "submitted" else None
         worker = name if cause == "taken" else None
         has_attempt = cause in _ATTEMPT_CAUSES and "attempts" in event
-        for position, (job, before, after) in enumerate(rows[start : start + count], start):
+        for position in range(max(start, skipped), start + count):
+            job, before, after = rows[position]
             id = format_job_id(job) if isinstance(job, int) else job  # Older releases record a number.
             attempt = later_attempts.get(position, 1) if has_attempt else None
             yield JobChange(id, before, after, cause, index, task, worker, attempt)

@@ -22,12 +22,8 @@ from glassraft.gui.event_sources.adaptive_poll_rate import (
     has_too_few_cpus,
 )
 from glassraft.gui.event_sources.base import EventBatch
-from glassraft.gui.event_sources.lazy_event_batch_parsing import (
-    UnparsedEventBatch,
-    find_kinds_if_replication_only,
-    make_unparsed_event_batch,
-)
 from glassraft.gui.event_sources.live_cluster import LiveClusterEventSource
+from glassraft.gui.event_sources.routine_batches import RoutineBatch, are_routine, make_routine_batch
 from glassraft.gui.scene.playback_controls import SLOW_POLLING_NOTICE
 from glassraft.gui.state import event_history
 from glassraft.gui.state.cluster_model import ClusterModel
@@ -54,10 +50,11 @@ def to_json_array(lines: list[str]) -> str:
     return f"[{','.join(lines)}]"
 
 
-def scan_lines(lines: list[str], until: float = float("inf")) -> UnparsedEventBatch | None:
+def scan_lines(lines: list[str], until: float = float("inf")) -> RoutineBatch | None:
     """Scan the lines as a poller does. Return None unless they are all routine events."""
-    rare = find_kinds_if_replication_only(to_json_array(lines), len(lines))
-    return None if rare is None else make_unparsed_event_batch(to_json_array(lines), rare, until)
+    text = to_json_array(lines)
+    events = json.loads(text)
+    return make_routine_batch(text, events, until) if are_routine(events, len(lines)) else None
 
 
 def node_snapshot(model: ClusterModel, id: int) -> object:
@@ -161,7 +158,7 @@ def test_scan_stops_at_given_timestamp(busy_run: Path) -> None:
     events: list[Event] = [json.loads(line) for line in lines]
     part = scan_lines(lines, until=events[29]["ts"])
     assert part is not None
-    assert json.loads(part.text) == events[:30]
+    assert json.loads(part.text)[: part.count] == events[:30]
     assert (part.count, part.seq, part.first_ts, part.last_ts) == (
         30,
         events[29]["seq"],
@@ -191,17 +188,16 @@ def test_only_normal_replication_events_are_routine(tmp_path: Path) -> None:
     assert all(non_routine_counts[name] for name in ("role", "vote", "send", "append", "links"))
 
 
-@pytest.mark.parametrize(("outcome", "is_routine"), [("ok", True), ("key_held", True), ("no_quorum", False)])
-def test_response_is_routine_only_if_client_was_served(outcome: str, is_routine: bool) -> None:
+@pytest.mark.parametrize(("outcome", "expected"), [("ok", True), ("key_held", True), ("no_quorum", False)])
+def test_response_is_routine_only_if_client_was_served(outcome: str, expected: bool) -> None:
     line = '{"ts":1.0,"mono":1.0,"clock":1,"node":1,"seq":1,"event":"answer","term":1,"method":"Submit","ms":1.5,'
-    assert (scan_lines([f'{line}"outcome":"{outcome}"}}']) is not None) == is_routine
+    assert (scan_lines([f'{line}"outcome":"{outcome}"}}']) is not None) == expected
 
 
-def test_batch_with_gap_or_other_json_format_is_not_routine(busy_run: Path) -> None:
-    lines = read_event_lines(busy_run, 1)[-20:]
-    assert find_kinds_if_replication_only(to_json_array(lines), 20) is not None
-    assert find_kinds_if_replication_only(to_json_array(lines), 21) is None
-    assert find_kinds_if_replication_only(json.dumps([json.loads(line) for line in lines]), 20) is None
+def test_batch_with_gap_is_not_routine(busy_run: Path) -> None:
+    events = list(read_node(busy_run, 1))[-20:]
+    assert are_routine(events, 20)
+    assert not are_routine(events, 21)
 
 
 # Polling policy

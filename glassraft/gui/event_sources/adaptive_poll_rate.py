@@ -2,7 +2,7 @@
 
 Following a busy cluster costs a third of a core. If the nodes share the window's host and no core is free, that
 slows them down. The window then updates every two seconds for as long as all events are routine and the user is
-idle. No events are lost, so any point in time can still be replayed. `lazy_event_batch_parsing.py` reads the
+idle. No events are lost, so any point in time can still be replayed. `routine_batches.py` reads the
 events in this mode.
 
 A lower priority would not help: on a small host, any process that uses a third of a core slows clients by a fifth.

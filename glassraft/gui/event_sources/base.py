@@ -15,8 +15,8 @@ from glassraft.events import Event, read_file
 from glassraft.events.background_reader import read_events_in_background
 from glassraft.events.launcher_log import merge_with_launcher_events
 from glassraft.events.rotating_log_files import find_event_files
-from glassraft.gui.event_sources.lazy_event_batch_parsing import UnparsedEventBatch
 from glassraft.gui.event_sources.recorded_runs import align_send_times, unpack_run_archive
+from glassraft.gui.event_sources.routine_batches import RoutineBatch
 from glassraft.util.non_raising_logging import log_warning
 
 ConnectionState = Literal["running", "closed", "refusing", "silent", "unreachable"]
@@ -87,7 +87,7 @@ class JobQueueOverview:
     """The newest log entries of the nodes that have started to respond since the previous overview."""
 
 
-EventBatchOrStatusUpdate = EventBatch | UnparsedEventBatch | NodeConnectionStatus | JobQueueOverview
+EventBatchOrStatusUpdate = EventBatch | RoutineBatch | NodeConnectionStatus | JobQueueOverview
 
 _MONOTONIC_TO_WALL_OFFSET_S: Final = time.time() - time.monotonic()
 

@@ -35,12 +35,9 @@ from glassraft.gui.event_sources.base import (
     wall_clock,
 )
 from glassraft.gui.event_sources.job_details import JobDetailsFetcher
-from glassraft.gui.event_sources.lazy_event_batch_parsing import (
-    UnparsedEventBatch,
-    find_kinds_if_replication_only,
-    make_unparsed_event_batch,
-)
+from glassraft.gui.event_sources.routine_batches import RoutineBatch, are_routine, make_routine_batch
 from glassraft.jobqueue.states import FINISHED_STATES
+from glassraft.narration.records import decode_apply
 from glassraft.rpc.client import Connection, ConnectionFailed
 from glassraft.rpc.client_credentials import NO_CREDENTIALS, ClientCredentials
 from glassraft.rpc.xmlrpc_faults import Fault
@@ -241,21 +238,18 @@ class _NodeEventPoller(threading.Thread):
         response = self._connection.call("Events", self._last_seq, timeout_s=timeout_s)
         text, newest_seq = response["events"], int(response["next"])
         policy.record_event_bytes(self.node.id, len(text))
-        rare_kinds = (
-            find_kinds_if_replication_only(text, newest_seq - self._last_seq) if policy.allow_low_rate else None
-        )
-        if rare_kinds is None:
+        events = json.loads(text)
+        if not policy.allow_low_rate or not are_routine(events, newest_seq - self._last_seq):
             policy.request_full_rate_polling()
         elif (until := policy.align_timestamp_if_polling_slowly(polled_at, LOW_RATE_POLL_INTERVAL_S)) is not None:
-            return self._enqueue_unparsed_events(make_unparsed_event_batch(text, rare_kinds, until), newest_seq, until)
-        events = json.loads(text)
+            return self._enqueue_routine_batch(make_routine_batch(text, events, until), newest_seq, until)
         self._last_seq = newest_seq
         more = len(events) >= MIN_EVENTS_FOR_IMMEDIATE_REPOLL
         self._enqueue_events(events, caught_up=not more)
         return more
 
-    def _enqueue_unparsed_events(self, batch: UnparsedEventBatch | None, newest_seq: int, until: float) -> bool:
-        """Queue an unparsed event batch for the window. Return True if the node may have more events before `until`."""
+    def _enqueue_routine_batch(self, batch: RoutineBatch | None, newest_seq: int, until: float) -> bool:
+        """Queue a batch for the window. Return True if the node may have more events before `until`."""
         if batch is not None:
             self._last_seq = batch.seq
             self._items.put(batch)
@@ -268,8 +262,9 @@ class _NodeEventPoller(threading.Thread):
         changed_jobs: list[str] = []
         for event in events:
             if event["event"] == "apply":
-                self.last_applied = event["last"]
-                changed_jobs += [job for job, _, state in event["jobs"][-MAX_JOBS_IN_QUEUE_OVERVIEW:] if state]
+                applied = decode_apply(event, last_changes=MAX_JOBS_IN_QUEUE_OVERVIEW)
+                self.last_applied = applied.last
+                changed_jobs += [change.job for change in applied.changes if change.after]
             elif event["event"] == "state":  # A node writes one after each start.
                 self.last_applied = event.get("last_applied", 0)
                 self.pid, self.is_under_repair = event.get("pid", 0), bool(event.get("repair"))

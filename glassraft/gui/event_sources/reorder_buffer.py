@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from glassraft.events import Event
 from glassraft.gui.event_sources.base import EventBatch, NodeConnectionStatus
-from glassraft.gui.event_sources.lazy_event_batch_parsing import UnparsedEventBatch
+from glassraft.gui.event_sources.routine_batches import RoutineBatch
 
 CLOCK_SKEW_TOLERANCE_S = 1.0
 MAX_EVENT_DELIVERY_DELAY_S = 10.0
@@ -21,7 +21,7 @@ class BufferedItem(NamedTuple):
     """A buffered event, batch of events or node status, with its wall-clock time in seconds."""
 
     at: float
-    item: Event | UnparsedEventBatch | NodeConnectionStatus
+    item: Event | RoutineBatch | NodeConnectionStatus
 
 
 class ReorderBuffer:
@@ -40,12 +40,12 @@ class ReorderBuffer:
         """The time of the oldest buffered item, or None if the buffer is empty."""
         return self._heap[0][0] if self._heap else None
 
-    def put(self, item: EventBatch | UnparsedEventBatch | NodeConnectionStatus) -> None:
+    def put(self, item: EventBatch | RoutineBatch | NodeConnectionStatus) -> None:
         rows = self._queues.setdefault(item.node, deque())
         was_waiting = bool(rows)
         if isinstance(item, NodeConnectionStatus):
             rows.append(BufferedItem(item.since, item))
-        elif isinstance(item, UnparsedEventBatch):
+        elif isinstance(item, RoutineBatch):
             rows.append(BufferedItem(item.last_ts, item))
         elif item.events:
             self._update_clock_offset(item)

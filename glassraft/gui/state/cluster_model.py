@@ -24,9 +24,9 @@ from glassraft.gui.event_sources.base import (
     JobQueueOverview,
     NodeConnectionStatus,
 )
-from glassraft.gui.event_sources.lazy_event_batch_parsing import UnparsedEventBatch, summarise_event_batch
 from glassraft.gui.event_sources.recorded_runs import DownNodeDetector
 from glassraft.gui.event_sources.reorder_buffer import ReorderBuffer
+from glassraft.gui.event_sources.routine_batches import RoutineBatch, select_events_to_replay
 from glassraft.gui.state.client_latency import ClientLatencyTracker
 from glassraft.gui.state.elections import DISRUPTION_RULE, DisruptionDetector, ElectionLog
 from glassraft.gui.state.event_history import position_after_time
@@ -338,7 +338,7 @@ class ClusterModel:
         self._add_event_descriptions(self._narrator.report_pending_commits())
         self.stop_merging_event_descriptions()
 
-    def apply_history_item(self, at: float, item: "HistoryRecord | UnparsedEventBatch", *, animate: bool) -> None:
+    def apply_history_item(self, at: float, item: "HistoryRecord | RoutineBatch", *, animate: bool) -> None:
         """Add an event or status from time `at` to the history and apply it. `animate` enables message animation."""
         # There is no state to return to before the first timestamp.
         if self._history is not None and self.now:
@@ -348,16 +348,16 @@ class ClusterModel:
         elif isinstance(item, JobQueueOverview):
             self.metrics.record_queue_overview(item)
             self.version += 1
-        elif isinstance(item, UnparsedEventBatch):
-            self._apply_unparsed_event_batch(item)
+        elif isinstance(item, RoutineBatch):
+            self._apply_routine_batch(item)
         else:
             self._apply_event(item, at, animate=animate)
 
-    def _apply_unparsed_event_batch(self, batch: UnparsedEventBatch) -> None:
-        self.traffic.animations.clear()  # The scan does not reveal whether these messages arrived.
+    def _apply_routine_batch(self, batch: RoutineBatch) -> None:
+        self.traffic.animations.clear()  # The summary does not reveal whether these messages arrived.
         if self.invariants is not None:
             self.invariants.go_on_at(batch.node, batch.seq)
-        for event in summarise_event_batch(batch, self.node(batch.node)):
+        for event in select_events_to_replay(batch, self.node(batch.node)):
             self._apply_event(event, batch.last_ts, animate=True)
 
     def set_displayed_time(self, timestamp: float) -> None:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from glassraft.events import Event, Fold
 from glassraft.gui.event_sources.base import JobQueueOverview, NodeConnectionStatus
-from glassraft.gui.event_sources.lazy_event_batch_parsing import UnparsedEventBatch
+from glassraft.gui.event_sources.routine_batches import RoutineBatch
 from glassraft.gui.state.metrics import JobCatalog
 from glassraft.narration.history_position import HISTORY_START_POSITION, HistoryPosition
 
@@ -57,7 +57,7 @@ class TimestampedHistoryRecord(NamedTuple):
 
 NumberedHistoryRecord = tuple[float, int, HistoryRecord]
 
-StoredHistoryRecord = tuple[float, int, HistoryRecord | UnparsedEventBatch]
+StoredHistoryRecord = tuple[float, int, HistoryRecord | RoutineBatch]
 """An item as a chunk stores it: (time, arrival number, item). A batch of events stays unparsed until it is read."""
 
 
@@ -97,13 +97,14 @@ class EventHistory:
         """The earliest time that can be replayed, or None if the history is empty."""
         return self.first.at if self._chunks else None
 
-    def add(self, at: float, item: HistoryRecord | UnparsedEventBatch, model: "ClusterModel") -> HistoryPosition:
+    def add(self, at: float, item: HistoryRecord | RoutineBatch, model: "ClusterModel") -> HistoryPosition:
         """Store an event or status before it is applied to `model`, and return its position in the history."""
         if not self._current_rows or self._length - self._current_chunk_offset >= HISTORY_RECORDS_PER_CHUNK:
             self._start_new_chunk(max(at, self.last.at), model)
         position = end = HistoryPosition(at, self._length + 1)
-        if isinstance(item, UnparsedEventBatch):
+        if isinstance(item, RoutineBatch):
             position, end = (position._replace(at=item.first_ts), position._replace(number=self._length + item.count))
+            item = replace(item, summary=())  # A replay parses the text, which needs much less memory.
         self._length = end.number
         if position.number == 1 or (position < self.first and not self._is_truncated):
             self.first = position
@@ -195,8 +196,9 @@ def _without_numbers(rows: list[NumberedHistoryRecord]) -> list[TimestampedHisto
 def _parse_event_batches(stored: list[StoredHistoryRecord]) -> list[NumberedHistoryRecord]:
     rows: list[NumberedHistoryRecord] = []
     for at, first, item in stored:
-        if isinstance(item, UnparsedEventBatch):
-            rows += [(event["ts"], number, event) for number, event in enumerate(json.loads(item.text), first)]
+        if isinstance(item, RoutineBatch):
+            events = json.loads(item.text)[: item.count]
+            rows += [(event["ts"], number, event) for number, event in enumerate(events, first)]
         else:
             rows.append((at, first, item))
     return sorted(rows)

@@ -80,7 +80,7 @@ class EntryApplyResult:
     limit_reached: Rejection | None = None
     """The `full` rejection of the command, or of one of its jobs."""
     later_attempts: Sequence[tuple[int, int]] = ()
-    """(Position in `transitions`, number of the job's latest attempt), for the jobs that are past their first."""
+    """(Position in `transitions`, number of the current or next attempt), for the jobs that had failed before."""
 
 
 def _count_job_ids_needed(op: str, arguments: Mapping[str, Any]) -> int:

@@ -355,9 +355,8 @@ class Store:
                     self.record_job_batch_transition(job.batch, before, after)
                 if job.partition is not None or queue in partitioned:
                     self.partitions.record_job_transition(queue, job.partition, before, after)
-                attempt = job.attempt if token is None else job.attempt + 1
-                if attempt > 1:
-                    self.later_attempts.append((len(self.transitions), attempt))
+                if job.failures:
+                    self.later_attempts.append((len(self.transitions), job.failures + 1))
                 self.transitions.append((job.id, before, after))
                 numbers.append(job.history_n + 1)
         self._count_by_task(jobs, event, after)
