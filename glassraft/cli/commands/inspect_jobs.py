@@ -24,6 +24,7 @@ from glassraft.client.wait_for_jobs import describe_wait_reason, recheck_job_aft
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands.job_filters import FILTER_DESCRIPTIONS, TEXT_FILTERS
 from glassraft.jobqueue.states import READY, SCHEDULED, STATES, SUCCEEDED, WAITING
+from glassraft.narration.node_and_job_wording import name_job
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.util import console
 from glassraft.util.argparse_types import int_at_least
@@ -140,7 +141,8 @@ def _fetch_page_of_job_details(queue: JobQueue, *, stale: bool, **filters: Any) 
 def _show_job_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         job = queue.get(find_job_id(queue, options.id, stale=options.stale), stale=options.stale)
-    print_as_json_or_text(options, job, display.format_job_details)
+        name = name_job(job["id"], queue.cluster_id())
+    print_as_json_or_text(options, job, lambda _: display.format_job_details(job, name))
 
 
 def _explain_waiting_job_command(options: argparse.Namespace) -> None:

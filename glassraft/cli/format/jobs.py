@@ -90,11 +90,13 @@ def _truncate(text: str, width: int = _MAX_CELL_WIDTH) -> str:
     return console.truncate_to_width(console.escape_to_single_line(text), width)
 
 
-def format_job_details(details: JobDetails) -> str:
-    """Format all fields of a job, with its history and last traceback."""
+def format_job_details(details: JobDetails, name: str | None = None) -> str:
+    """Format all fields of a job, with its history and last traceback. `name` is its name in the window and logs."""
     history = details["history"]
     fields: Mapping[str, Any] = details
     lines = [f"{details['id']}  {details['state']}"]
+    if name is not None:
+        lines.append(format_labelled_line("name", f"job {name}"))
     for key in (*sorted({*details, "attempts"} - _SPECIALLY_FORMATTED_FIELDS), "result", "error"):
         if key == "attempts":
             lines.append(format_labelled_line(key, wording.format_attempts_used(details)))
