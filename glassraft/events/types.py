@@ -222,8 +222,14 @@ EVENT_TYPES: Mapping[str, EventType] = _index_event_types_by_name(
             "members": Field("ids", "the voters"),
             "names": Field("names", "the voters' addresses"),
             "reason": Field("str", "why the node started"),
+            "last_run": Field(
+                "str",
+                'how the previous run ended, if known: "clean", "failed", "abrupt" (it logged no `stop`) or "repair" '
+                "(the same process continues)",
+                optional=True,
+            ),
         },
-        "The node's process started. If the previous process logged no `stop`, it crashed or was killed.",
+        "The node's process started, or resumed serving after a repair.",
     ),
     EventType(
         "state",
@@ -302,7 +308,14 @@ EVENT_TYPES: Mapping[str, EventType] = _index_event_types_by_name(
         },
         "The lab found that a student's Raft broke a rule on this node. It is the last event of the run.",
     ),
-    EventType("stop", {"reason": Field("str", "what requested the shutdown")}, "The node shut down cleanly."),
+    EventType(
+        "stop",
+        {
+            "reason": Field("str", "what requested the shutdown, or the error"),
+            "failed": Field("bool", "whether an error ended the node; absent before version 0.5.0", optional=True),
+        },
+        "The node's process is about to exit.",
+    ),
     EventType(
         "role",
         {

@@ -12,6 +12,7 @@ from glassraft.events import INVARIANTS, Event, Fold, ReplayedNode
 from glassraft.events.invariants import Violation
 from glassraft.narration import node_and_job_wording
 from glassraft.narration.history_position import HISTORY_START_POSITION, HistoryPosition
+from glassraft.narration.node_records import InvariantViolated, Verbatim
 from glassraft.narration.repeated_event_summaries import (
     CatchUpSummariser,
     EventTimeAndHistoryPosition,
@@ -19,6 +20,7 @@ from glassraft.narration.repeated_event_summaries import (
     SummarySentenceUpdate,
 )
 from glassraft.narration.single_event_descriptions import EventDescriber
+from glassraft.narration.statement import Statement
 from glassraft.narration.student_event_descriptions import StudentEventDescriber, is_student_event
 from glassraft.narration.why_question_for_event import (
     EventExplainer,
@@ -44,7 +46,7 @@ class EventSentence:
     ts: float
     node: int
     term: int
-    text: str
+    statement: Statement
     section: str
     is_major_event: bool = False
     """Whether the sentence reports a major event, such as an election or a node that starts or stops."""
@@ -58,6 +60,10 @@ class EventSentence:
     """A function that explains why the described event happened, or None if it cannot be explained."""
     summary_topic: str = ""
     """For a summary that later versions may replace: "commit", "apply" or "catch up". Otherwise ""."""
+
+    @property
+    def text(self) -> str:
+        return self.statement.text
 
 
 def insert_sentence(sentences: deque[EventSentence], sentence: EventSentence) -> None:
@@ -115,7 +121,8 @@ class Narrator:
             time.ts,
             subject,
             event["term"],
-            *description,
+            description,
+            description.rule,
             is_major_event=name in MAJOR_EVENT_TYPES,
             position=position,
             explain=explain,
@@ -169,7 +176,7 @@ class Narrator:
         ts: float,
         node: int,
         term: int,
-        text: str,
+        statement: Statement | str,
         rule: str = "",
         *,
         is_major_event: bool = False,
@@ -181,16 +188,17 @@ class Narrator:
         """Create a sentence that cites the Raft paper's section for `rule`. Pass `serial` to replace an earlier one."""
         if not serial:
             self._last_serial = serial = self._last_serial + 1
+        if isinstance(statement, str):
+            statement = Verbatim(node, statement)
         section = node_and_job_wording.PAPER_SECTIONS_BY_RULE.get(rule, "")
         return EventSentence(
-            serial, ts, node, term, text, section, is_major_event, "", position, rule, explain, summary_topic
+            serial, ts, node, term, statement, section, is_major_event, "", position, rule, explain, summary_topic
         )
 
     def describe_violation(self, event: Event, violation: Violation, local_ts: float | None = None) -> EventSentence:
         name, ts = violation.invariant, event["ts"] if local_ts is None else local_ts
-        sentence = self.create_sentence(
-            ts, event["node"], event["term"], f"violates {name}: it {violation.text}", is_major_event=True
-        )
+        statement = InvariantViolated(event["node"], name, violation.text)
+        sentence = self.create_sentence(ts, event["node"], event["term"], statement, is_major_event=True)
         return replace(sentence, section=INVARIANTS[name].section, violated_invariant=name)
 
     def _summaries_to_sentences(self, updates: Iterable[SummarySentenceUpdate]) -> list[EventSentence]:

@@ -2,9 +2,11 @@
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 
 from glassraft.events.network_fault_types import NO_LINK_FAULT, LinkFault
 from glassraft.narration import node_and_job_wording
+from glassraft.narration.node_records import NodeRecord
 
 FaultsByDirection = Mapping[tuple[int, int], LinkFault]
 """The injected network fault for each (sender ID, receiver ID)."""
@@ -28,14 +30,29 @@ def summarise_faults(links: Iterable[tuple[LinkFault, LinkFault]]) -> str:
     return ", ".join(f"{count} {kind}" for kind, count in counts.items() if count)
 
 
+@dataclass(frozen=True)
+class LinksChanged(NodeRecord):
+    links: tuple[tuple[int, LinkFault, LinkFault], ...]
+    """The peer, the outgoing fault and the incoming fault of each link that has changed."""
+
+    @property
+    def text(self) -> str:
+        peers_by_faults: dict[tuple[LinkFault, LinkFault], list[int]] = {}
+        for peer, outgoing, incoming in self.links:
+            peers_by_faults.setdefault((outgoing, incoming), []).append(peer)
+        return "; ".join(
+            _describe_faults_to_peers(outgoing, incoming, ids) for (outgoing, incoming), ids in peers_by_faults.items()
+        )
+
+
 class FaultChangeDescriber:
     """Describes changes to injected network faults. Both affected nodes report a change, but it is described once."""
 
     def __init__(self) -> None:
         self._described_faults: dict[tuple[int, int], LinkFault] = {}
 
-    def describe(self, id: int, before: FaultsByDirection, after: FaultsByDirection) -> str:
-        """Describe how the network faults around node `id` changed, or return "" if that was already described."""
+    def describe(self, id: int, before: FaultsByDirection, after: FaultsByDirection) -> LinksChanged | None:
+        """Describe how the network faults around node `id` changed, or return None if that was already described."""
         current = {direction: after.get(direction, NO_LINK_FAULT) for direction in {*before, *after}}
         peers = {
             next(peer for peer in direction if peer != id)
@@ -43,14 +60,10 @@ class FaultChangeDescriber:
             if current[direction] != self._described_faults.get(direction, NO_LINK_FAULT)
         }
         self._described_faults |= current
-        peers_by_faults: dict[tuple[LinkFault, LinkFault], list[int]] = {}
-        for peer in sorted(peers):
-            peers_by_faults.setdefault(
-                (after.get((id, peer), NO_LINK_FAULT), after.get((peer, id), NO_LINK_FAULT)), []
-            ).append(peer)
-        return "; ".join(
-            _describe_faults_to_peers(outgoing, incoming, ids) for (outgoing, incoming), ids in peers_by_faults.items()
+        links = tuple(
+            (peer, after.get((id, peer), NO_LINK_FAULT), after.get((peer, id), NO_LINK_FAULT)) for peer in sorted(peers)
         )
+        return LinksChanged(id, links) if links else None
 
 
 def _describe_faults_to_peers(outgoing: LinkFault, incoming: LinkFault, peers: list[int]) -> str:

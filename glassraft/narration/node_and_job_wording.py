@@ -48,6 +48,7 @@ PAPER_SECTIONS_BY_RULE: Mapping[str, str] = {
     "leader_wants_it": "diss. §3.10",
     "hands_over": "diss. §3.10",
     "changes_one_server": "diss. §4",
+    "removed_leader_steps_down": "diss. §4.2.2",
     "is_majority": "§5.2",
     "heard_leader_of_its_term": "§5.2",
     "candidate_log_is_up_to_date": "§5.4.1",
@@ -69,12 +70,12 @@ PAPER_SECTIONS_BY_RULE: Mapping[str, str] = {
 """The section of the Raft paper or dissertation that states each rule, by the name that events use for the rule."""
 
 VOTE_DENIAL_TEMPLATES: Mapping[str, str] = {
-    "term_is_stale": "denies n{candidate} its vote: the request's term is below {term}",
-    "may_grant_vote": "denies n{candidate} its vote: it voted for {voted} in term {term}",
-    "candidate_log_is_up_to_date": "denies n{candidate} its vote: its own log is more up to date",
-    "leader_is_alive": "denies n{candidate} its vote: it still has a leader",
-    "knows_its_cluster": "denies n{candidate} its vote: it does not know the membership yet",
-    "log_reaches_joining": "denies n{candidate} its vote: it has not caught up since it joined",
+    "term_is_stale": "denies n{candidate}'s RequestVote: the request's term is below {term}",
+    "may_grant_vote": "denies n{candidate}'s RequestVote: it voted for {voted} in term {term}",
+    "candidate_log_is_up_to_date": "denies n{candidate}'s RequestVote: its own log is more up to date",
+    "leader_is_alive": "denies n{candidate}'s RequestVote: it still has a leader",
+    "knows_its_cluster": "denies n{candidate}'s RequestVote: it does not know the membership yet",
+    "log_reaches_joining": "denies n{candidate}'s RequestVote: it has not caught up since it joined",
 }
 
 PRE_VOTE_DENIAL_REASONS: Mapping[str, str] = {

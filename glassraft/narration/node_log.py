@@ -16,6 +16,7 @@ from glassraft.events.heartbeat_filter import BufferedEvent
 from glassraft.events.rotating_log_files import RotatingFile
 from glassraft.narration.entry_narrator import EntryNarrator
 from glassraft.narration.log_filter import kind_of_event
+from glassraft.narration.replication_records import PeerReached, PeerUnreachable
 from glassraft.narration.single_event_descriptions import EventDescriber
 from glassraft.util.console import escape_to_single_line
 from glassraft.util.non_raising_logging import log_warning
@@ -24,8 +25,6 @@ MAX_BURST_LINES, SUSTAINED_LINES_PER_S = 60.0, 0.2
 """The allowance of each kind of line: the size of a burst that is written in full, and its rate of recovery."""
 
 SUMMARY_INTERVAL_S: Final = 10.0
-
-_WARNING_EVENT_TYPES: Final = frozenset(("lost", "truncate", "trouble", "answer", "damage", "repair", "doubt"))
 
 
 class Line(NamedTuple):
@@ -120,17 +119,17 @@ class NodeLog:
         if event["event"] == "state" and not self._entries.last_notable_index:
             self._entries.last_notable_index = node.last_index
         if description is not None:
-            self._unreachable.update([event["to"]] if event["event"] == "lost" else ())
-            level = "warning" if event["event"] in _WARNING_EVENT_TYPES and not event.get("over") else "info"
-            self._add(Line(event["ts"], node.role, event["term"], kind_of_event(event), description[0], level), event)
+            if isinstance(description, PeerUnreachable):
+                self._unreachable.add(description.peer)
+            kind = kind_of_event(event)
+            self._add(Line(event["ts"], node.role, event["term"], kind, description.text, description.level), event)
 
     def _report_reconnection(self, buffered: BufferedEvent) -> None:
         event = self._to_event(buffered)
         self._unreachable.remove(event["from"])
         self._describer.on_message_received(event)
-        self._add(
-            Line(event["ts"], self._node.role, event["term"], "network", f"reaches n{event['from']} again"), event
-        )
+        reached = PeerReached(self._node.id, event["from"])
+        self._add(Line(event["ts"], self._node.role, event["term"], "network", reached.text), event)
 
     def _to_event(self, buffered: BufferedEvent) -> Event:
         seq, _, ts, now, name, term, why, fields = buffered

@@ -11,7 +11,8 @@ from glassraft.events.types import STUDENT_REASON
 from glassraft.explain.node_id_formatting import format_node_set
 from glassraft.explain.observations import format_message_arguments
 from glassraft.narration.node_and_job_wording import format_entry_range
-from glassraft.narration.single_event_descriptions import EventDescriber, EventTextAndRaftRule
+from glassraft.narration.node_records import NodeRecord, Verbatim
+from glassraft.narration.single_event_descriptions import EventDescriber
 
 EVENTS_OUTSIDE_RAFT: Final = frozenset(("start", "stop", "links", "remark", "trouble", "damage"))
 """The events that Glassraft causes even if a student's code makes the Raft decisions."""
@@ -32,11 +33,11 @@ class StudentEventDescriber:
         self._is_in_omitted_call = False
         """Whether the last message received was omitted, and has changed nothing that was described."""
 
-    def describe(self, event: Event, node: ReplayedNode, fold: Fold) -> EventTextAndRaftRule | None:
+    def describe(self, event: Event, node: ReplayedNode, fold: Fold) -> NodeRecord | None:
         """Return the description of an event, whose rule is always "", or None if it is not worth reporting."""
         name = event["event"]
         if name == "stop" and event.get("reason") == "crashed":
-            return "crashes, and keeps only what it has persisted", ""
+            return Verbatim(node.id, "crashes, and keeps only what it has persisted")
         if name in EVENTS_OUTSIDE_RAFT or (name == "lost" and not node.is_simulated):
             return self._general_describer.describe(event, node)
         if name in ("send", "receive", "lost"):
@@ -47,7 +48,7 @@ class StudentEventDescriber:
             text = _describe_change(event, node) or (_describe_detail(event, node) if node.is_simulated else "")
         if text or name == "receive":
             self._is_in_omitted_call = not text
-        return (text, "") if text else None
+        return Verbatim(node.id, text) if text else None
 
     def _describe_message(self, event: Event, node: ReplayedNode, fold: Fold) -> str:
         name, kind, peer = event["event"], event["kind"], event.get("to", event.get("from"))

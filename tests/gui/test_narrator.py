@@ -36,7 +36,7 @@ def test_election_is_narrated_for_candidate_and_voters() -> None:
         ("becomes leader of term 1, elected by n1, n2 and itself (3 of 5)", "§5.2"),
         ("appends a no-op entry for term 1 at index 1", "§8"),
     ]
-    votes = ("votes for n3, whose log is at least as up to date", "§5.4.1")
+    votes = ("votes for n3, whose RequestVote shows an up-to-date log", "§5.4.1")
     assert node_sentences(script, 1)[1:] == [("sees term 1 and updates currentTerm", "§5.1"), votes]
     assert node_sentences(script, 2)[1:] == [votes], "a new term is reported only for the first follower"
 
@@ -57,9 +57,9 @@ def test_denied_vote_includes_reason() -> None:
     for why in ("may_grant_vote", "candidate_log_is_up_to_date", "term_is_stale"):
         script.write(2, "vote", why, candidate=1, granted=False)
     assert node_sentences(script, 2)[1:] == [
-        ("denies n1 its vote: it voted for itself in term 0", "§5.2"),
-        ("denies n1 its vote: its own log is more up to date", "§5.4.1"),
-        ("denies n1 its vote: the request's term is below 0", "§5.1"),
+        ("denies n1's RequestVote: it voted for itself in term 0", "§5.2"),
+        ("denies n1's RequestVote: its own log is more up to date", "§5.4.1"),
+        ("denies n1's RequestVote: the request's term is below 0", "§5.1"),
     ]
 
 

@@ -73,7 +73,7 @@ def test_vote_follows_its_request_even_if_the_voters_clock_is_behind(tmp_path, l
     for event in script.events:
         event["ts"] -= 60 * (event["node"] == 2)
     lines = logs(save(script, tmp_path))
-    vote = lines.index("n2 votes for n1, whose log is at least as up to date")
+    vote = lines.index("n2 votes for n1, whose RequestVote shows an up-to-date log")
     assert lines.index("n1 sends RequestVote to n2 and n3") < vote
 
 
@@ -102,7 +102,7 @@ def test_launchers_events_are_listed_in_time_order(tmp_path, logs):
         "n1 cannot reach n3 (not connected) and keeps retrying",
         "n3 exits: exit status 3: port in use",
         "n2 is resumed by the launcher",
-        "n3 restarts after a crash as process 78",
+        "n3 restarts as process 78; its last run logged no shutdown, as after a crash or a kill",
         "n3 is killed by the launcher",
     ]
 
@@ -115,7 +115,7 @@ def test_kill_keeps_its_place_if_the_clock_is_set_back(tmp_path, logs, restart):
     assert logs(save(script, tmp_path), "--node", "1")[-3:] == [
         "n1 appends a no-op entry for term 1 at index 1",
         "n1 is killed by the launcher",
-        "n1 restarts after a crash as process 78",
+        "n1 restarts as process 78; its last run logged no shutdown, as after a crash or a kill",
     ]
 
 
@@ -177,7 +177,7 @@ def test_burst_of_commits_is_printed_once_with_its_final_range(tmp_path, logs):
         script.elapsed_s += 0.01
         script.commit(1, index, index - 1, [1, 2])
         script.apply(1, index, index, ("a100", "", "ready"))
-    script.write(1, "stop", reason="SIGTERM")
+    script.write(1, "stop", reason="SIGTERM", failed=False)
     assert logs(save(script, tmp_path))[-3:] == [
         "n1 commits entries 2 to 49, stored on n2 and itself (2 of 3)",
         "n1 applies entries 2 to 49: 48 jobs submitted",
@@ -299,7 +299,7 @@ def test_malformed_event_does_not_hide_later_ones(tmp_path, logs, name, fields):
     script.write(1, name, **fields)
     for node in (2, 1):
         script.elapsed_s += 1
-        script.write(node, "stop", reason="SIGTERM")
+        script.write(node, "stop", reason="SIGTERM", failed=False)
     assert "n1 shuts down cleanly (SIGTERM)" in logs(save(script, tmp_path))
 
 
@@ -323,7 +323,8 @@ def test_polling_prints_the_same_lines_as_reading_at_once(tmp_path, logs):
 def test_json_output_has_one_object_per_sentence(tmp_path, capsys):
     assert main(["logs", "--json", "--directory", str(save(elected_script(), tmp_path))]) == 0
     first = json.loads(capsys.readouterr().out.splitlines()[0])
-    assert first == {"ts": 1000.0, "node": 1, "term": 0, "kind": "node", "text": "starts as process 1001"}
+    text = "starts as process 1001 (version 0)"
+    assert first == {"ts": 1000.0, "node": 1, "term": 0, "kind": "node", "text": text}
 
 
 def test_window_opens_a_file_with_the_commands_sentences(tmp_path, logs, monkeypatch):

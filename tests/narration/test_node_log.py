@@ -83,7 +83,7 @@ def test_logs_of_real_nodes_tell_the_elections_and_the_job_without_routine(tmp_p
         stories[second],
     )
     voter = min(set(stories) - {first, second})
-    assert f"votes for n{second}, whose log is at least as up to date" in stories[voter]
+    assert f"votes for n{second}, whose RequestVote shows an up-to-date log" in stories[voter]
     assert not any(word in story for story in stories.values() for word in ("Tick", "Extend", "heartbeat"))
 
 
