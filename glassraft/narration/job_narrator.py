@@ -6,31 +6,29 @@ lines after them, are therefore held back until some node has applied it.
 
 import math
 from collections import deque
-from typing import NamedTuple
+from dataclasses import replace
 
 from glassraft.events import Event, ReplayedNode
 from glassraft.jobqueue.ids import format_job_id
 from glassraft.jobqueue.states import UNFINISHED_STATES
+from glassraft.narration.entry_statements import LeaderAppended, LeaderCommitted
+from glassraft.narration.job_statements import JobChanged
 from glassraft.narration.log_filter import LogFilter
 from glassraft.narration.log_narrator import LogLine, describe_fault
-from glassraft.narration.node_and_job_wording import describe_job_change_with_cause, format_entry_range, format_nodes
-
-
-class _HeldLine(NamedTuple):
-    line: LogLine
-    entries: range = range(0)
-    """For replication, the indexes concerned. The line is printed for each of the job's, in place of "{}"."""
-    term: int | None = None
-    """The term that those entries must have. An entry of another term was overwritten."""
+from glassraft.narration.node_and_job_wording import name_job
+from glassraft.narration.printed_log_statements import LeadershipBegan
+from glassraft.narration.records import decode_append, decode_apply, decode_commit
+from glassraft.narration.statement import Statement
 
 
 class JobNarrator:
     """Turns causally ordered events into the log lines about one job. It has the methods of `LogNarrator`."""
 
     def __init__(self, selection: LogFilter, job: int) -> None:
-        self._selection, self._job = selection, job
+        self._selection = selection
+        self._job = format_job_id(job)
         self._nodes: dict[int, ReplayedNode] = {}
-        self._held: deque[_HeldLine] = deque()
+        self._held: deque[LogLine] = deque()
         self._entry_terms: dict[int, int] = {}
         """The term of each entry that changed the job, by index."""
         self._state, self._reported_up_to, self._has_begun = "", 0, False
@@ -55,47 +53,63 @@ class JobNarrator:
     def _hold_leader_event(self, event: Event, node: ReplayedNode) -> None:
         name, is_unfinished = event["event"], self._state in UNFINISHED_STATES or not self._reported_up_to
         if name == "append":
-            entries = range(event["entries"][0][0], event["entries"][-1][0] + 1)
-            self._hold(event, "replication", "appends entry {} and starts to replicate it", entries, node.term)
-        elif name == "commit" and (holders := event.get("holders")):
-            stored = f"stored on {format_nodes(holders, node.id)} ({len(holders)} of {len(node.members)})"
-            self._hold(event, "replication", "commits entry {}, " + stored, range(event["was"] + 1, event["index"] + 1))
+            for entry in decode_append(event):
+                self._hold(event, "replication", LeaderAppended(entry))
+        elif name == "commit" and (commit := decode_commit(event)).holders:
+            self._hold(event, "replication", LeaderCommitted.from_record(commit, node))
         elif name == "role" and is_unfinished:
-            self._hold(event, "election", f"becomes leader of term {node.term}")
+            self._hold(event, "election", LeadershipBegan(node.term))
         elif name == "fault" and is_unfinished:
-            self._held.append(_HeldLine(describe_fault(event)))
+            self._held.append(describe_fault(event))
 
     def _hold_state_changes(self, event: Event, node: ReplayedNode) -> None:
         """Describe each of the job's state changes once, for the first node that applies it."""
-        job, position = format_job_id(self._job), 0
-        # Older releases record no causes, so any of the applied entries may have caused a change.
-        for last, count, cause, name in event.get("causes", [(event["last"], len(event["jobs"]), "", "")]):
-            first, changes = last if cause else event["first"], event["jobs"][position : position + count]
-            position += count
-            for id, before, after in changes:
-                if id not in (job, self._job) or last <= self._reported_up_to:
-                    continue
-                if first <= self._reported_up_to and before != self._state:
-                    continue  # Nodes apply the same entries in different batches.
-                self._state = after
-                if first == last:
-                    self._entry_terms[last] = node.term_at(last)
-                text = describe_job_change_with_cause(job, before, after, cause, name)
-                self._hold(event, "job", f"applies {format_entry_range(first, last)}: {text}")
-        if any(row[0] in (job, self._job) for row in event["jobs"]):
-            self._reported_up_to = max(self._reported_up_to, event["last"])
+        applied = decode_apply(event)
+        changes = [change for change in applied.changes if change.job == self._job]
+        for change in changes:
+            first = change.log_index or applied.first
+            last = change.log_index or applied.last
+            if last <= self._reported_up_to:
+                continue
+            if first <= self._reported_up_to and change.before != self._state:
+                continue  # Nodes apply the same entries in different batches.
+            self._state = change.after
+            if first == last:
+                self._entry_terms[last] = node.term_at(last)
+            self._hold(event, "job", JobChanged(first, last, change, name_job(self._job, node.cluster_id, last)))
+        if changes:
+            self._reported_up_to = max(self._reported_up_to, applied.last)
 
-    def _hold(self, event: Event, kind: str, text: str, entries: range = range(0), term: int | None = None) -> None:
-        self._held.append(_HeldLine(LogLine(event["ts"], event["node"], event["term"], kind, text), entries, term))
+    def _hold(self, event: Event, kind: str, statement: Statement) -> None:
+        self._held.append(LogLine(event["ts"], event["node"], event["term"], kind, statement))
 
     def _release(self, last_applied: float) -> list[LogLine]:
         lines = []
-        while self._held and self._held[0].entries.stop <= last_applied + 1:
-            line, entries, term = self._held.popleft()
-            if line.kind == "replication":
-                indexes = [i for i, actual in self._entry_terms.items() if i in entries and term in (None, actual)]
-                lines += [line._replace(text=line.text.format(index)) for index in indexes]
-            elif line.kind == "job" or self._has_begun:
-                lines.append(line)
+        while self._held and _find_awaited_index(self._held[0].statement) <= last_applied:
+            line = self._held.popleft()
+            lines += [line._replace(statement=each) for each in self._narrow_to_job(line.statement)]
             self._has_begun |= bool(lines)
         return [line for line in lines if self._selection.accepts(line.term, line.kind)]
+
+    def _narrow_to_job(self, statement: Statement) -> list[Statement]:
+        """Return the parts of a statement that concern the job."""
+        match statement:
+            case LeaderAppended(entry):  # An entry of another term was overwritten.
+                return [statement] if self._entry_terms.get(entry.log_index) == entry.term else []
+            case LeaderCommitted(first=first, last=last):
+                return [replace(statement, first=i, last=i) for i in self._entry_terms if first <= i <= last]
+            case JobChanged():
+                return [statement]
+            case _:
+                return [statement] if self._has_begun else []
+
+
+def _find_awaited_index(statement: Statement) -> int:
+    """Return the index that must be applied before it is known whether a statement concerns the job."""
+    match statement:
+        case LeaderAppended(entry):
+            return entry.log_index
+        case LeaderCommitted(last=last):
+            return last
+        case _:
+            return 0

@@ -13,21 +13,21 @@ from glassraft.events.reader import seq_before
 from glassraft.narration.history_position import HISTORY_START_POSITION
 from glassraft.narration.log_filter import LogFilter, kind_of_event, term_of_event
 from glassraft.narration.narrator import EventSentence, Narrator
+from glassraft.narration.printed_log_statements import FaultOccurred, FirstKnownState
 from glassraft.narration.repeated_event_summaries import EventTimeAndHistoryPosition, LogCommitSummariser
+from glassraft.narration.statement import Statement
 
 SUMMARY_INTERVAL_S: Final = 1.0
 
-_FAULT_PARTICIPLES: Final = {"kill": "killed", "pause": "paused", "resume": "resumed", "damage": "damaged"}
-
 
 class LogLine(NamedTuple):
-    """One sentence of a printed log. `text` follows the node's name, and `node` is 0 for a scenario's comment."""
+    """One sentence of a printed log. It follows the node's name, and `node` is 0 for a scenario's comment."""
 
     ts: float
     node: int
     term: int
     kind: str
-    text: str
+    statement: Statement
 
 
 class LogNarrator:
@@ -77,7 +77,7 @@ class LogNarrator:
             elif sentence.serial_number > self._last_serial:  # Otherwise only its history position has changed.
                 self._last_serial = sentence.serial_number
                 if self._selection.accepts(term_of_event(event), kind := kind_of_event(event)):
-                    lines.append(LogLine(sentence.ts, sentence.node, sentence.term, kind, sentence.text))
+                    lines.append(LogLine(sentence.ts, sentence.node, sentence.term, kind, sentence.statement))
         if name == "state":
             if (node is None or not node.last_seq) and event["seq"] > 1:
                 lines += self._accepted([_describe_first_state(event)])
@@ -97,12 +97,14 @@ class LogNarrator:
     def _summarise_follower_apply(self, event: Event, node: ReplayedNode) -> None:
         time = EventTimeAndHistoryPosition(event["ts"], HISTORY_START_POSITION)
         for update in self._follower_summarisers[node.id].on_apply(event, node, time):
-            self._hold_summary((node.id, update.summary_id), LogLine(time.ts, node.id, update.term, "job", update.text))
+            self._hold_summary(
+                (node.id, update.summary_id), LogLine(time.ts, node.id, update.term, "job", update.statement)
+            )
 
     def _hold_summary_sentence(self, sentence: EventSentence) -> None:
         kind = "job" if sentence.summary_topic == "apply" else "replication"
         self._hold_summary(
-            sentence.serial_number, LogLine(sentence.ts, sentence.node, sentence.term, kind, sentence.text)
+            sentence.serial_number, LogLine(sentence.ts, sentence.node, sentence.term, kind, sentence.statement)
         )
 
     def _hold_summary(self, key: object, line: LogLine) -> None:
@@ -120,17 +122,9 @@ class LogNarrator:
 
 
 def describe_fault(event: Event) -> LogLine:
-    """Describe what the launcher or a scenario's script did to a node, or an exit that the launcher observed."""
-    text = f"is {_FAULT_PARTICIPLES[event['kind']]} by the {'launcher' if 'process' in event else 'script'}"
-    if event["kind"] == "kill" and event.get("text"):
-        text = f"exits: {event['text']}"
-    return LogLine(event["ts"], event["node"], event["term"], "node", text)
+    return LogLine(event["ts"], event["node"], event["term"], "node", FaultOccurred.decode(event))
 
 
 def _describe_first_state(event: Event) -> LogLine:
-    """Describe a node whose earlier events were rotated away or not read."""
-    role = "the leader" if event["role"] == "leader" else f"a {event['role']}"
-    kind, text = "node", f"is {role} with commitIndex {event['commit_index']}"
-    if repair := event.get("repair"):
-        kind, text = "repair", f"is under repair: {repair['detail']}"
-    return LogLine(event["ts"], event["node"], event["term"], kind, f"{text} (earlier events not shown)")
+    state = FirstKnownState.decode(event)
+    return LogLine(event["ts"], event["node"], event["term"], "node" if state.repair is None else "repair", state)

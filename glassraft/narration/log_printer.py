@@ -16,7 +16,7 @@ from glassraft.util.console import escape_to_single_line
 
 POLL_INTERVAL_S: Final = 0.2
 
-_MALFORMED_EVENT_ERRORS: Final = (LookupError, TypeError, ValueError, AttributeError, ArithmeticError)
+_MALFORMED_EVENT_ERRORS: Final = (LookupError, TypeError, ValueError, AttributeError, ArithmeticError, AssertionError)
 
 
 class LogPrinter:
@@ -82,7 +82,7 @@ class LogPrinter:
     def _print_events(self, events: Iterable[Event]) -> None:
         for event in events:
             try:
-                lines = self._narrator.narrate(event)
+                lines = self._render(self._narrator.narrate(event))
             except _MALFORMED_EVENT_ERRORS:
                 self._skip_malformed_event(f"at seq {event['seq']} of n{event['node']}")
                 continue
@@ -91,7 +91,7 @@ class LogPrinter:
 
     def _print_summaries(self) -> None:
         try:
-            lines = self._narrator.finish_summaries()
+            lines = self._render(self._narrator.finish_summaries())
         except _MALFORMED_EVENT_ERRORS:
             self._skip_malformed_event("near the end of the logs")
         else:
@@ -103,13 +103,18 @@ class LogPrinter:
             self._has_seen_malformed_event = True
             self._warn(f"skipping malformed events, first noticed {location}")
 
-    def _print_lines(self, lines: Iterable[LogLine]) -> None:
+    def _render(self, lines: Iterable[LogLine]) -> list[str]:
+        return [_format_as_json(line) if self._as_json else self._format(line) for line in lines]
+
+    def _print_lines(self, lines: Iterable[str]) -> None:
         for line in lines:
-            print(json.dumps(line._asdict()) if self._as_json else self._format(line), file=self._output, flush=True)
+            print(line, file=self._output, flush=True)
             self.line_count += 1
 
     def _format(self, line: LogLine) -> str:
         """Format a line with its local time, preceded by a heading if it is the first of its day."""
+        subject = f"n{line.node}" if line.node else "#"
+        sentence = f"{subject} {line.statement.text}"
         try:
             moment = datetime.fromtimestamp(line.ts)
         except (ValueError, OverflowError, OSError):
@@ -117,8 +122,13 @@ class LogPrinter:
         else:
             heading = "" if moment.date() == self._day else f"-- {moment.date()} --\n"
             self._day, clock = moment.date(), moment.time().isoformat("milliseconds")
-        subject = f"n{line.node}" if line.node else "#"
-        return heading + escape_to_single_line(f"{clock} term {line.term}  {subject} {line.text}")
+        return heading + escape_to_single_line(f"{clock} term {line.term}  {sentence}")
+
+
+def _format_as_json(line: LogLine) -> str:
+    return json.dumps(
+        {"ts": line.ts, "node": line.node, "term": line.term, "kind": line.kind, "text": line.statement.text}
+    )
 
 
 def write_readable_log(event_file: Path, node: int) -> Path:

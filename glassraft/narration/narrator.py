@@ -204,13 +204,13 @@ class Narrator:
     def _summaries_to_sentences(self, updates: Iterable[SummarySentenceUpdate]) -> list[EventSentence]:
         """Convert summaries of events to sentences. A new version of a summary keeps the earlier sentence's ID."""
         sentences = []
-        for (topic, node_id, summary_number), time, node, term, text, rule, entry in updates:
+        for (topic, node_id, summary_number), time, node, term, statement, rule, entry in updates:
             last_summary_number, serial = self._sentence_ids_by_summary.get((topic, node_id), (summary_number, 0))
             sentence = self.create_sentence(
                 time.ts,
                 node.id,
                 term,
-                text,
+                statement,
                 "" if node.runs_student_code else rule,
                 position=time.position,
                 explain=make_log_entry_commit_explainer(node.id, entry),

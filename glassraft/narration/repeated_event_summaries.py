@@ -5,13 +5,26 @@ latest. After an interval, a new sentence starts. The interval grows while the c
 """
 
 from collections import Counter, deque
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from glassraft.events import Event, ReplayedNode
-from glassraft.narration import node_and_job_wording
+from glassraft.narration.entry_statements import FollowerCatchesUp, LeaderCommitted
 from glassraft.narration.history_position import HistoryPosition
-from glassraft.narration.node_and_job_wording import shorten_job_id
+from glassraft.narration.job_statements import JobChanged, JobsChanged
+from glassraft.narration.node_and_job_wording import name_job
+from glassraft.narration.records import (
+    JobChange,
+    JobChangeCounts,
+    count_job_changes,
+    decode_append,
+    decode_apply,
+    decode_commit,
+)
+from glassraft.narration.statement import Statement
+
+MAX_LISTED_CHANGES = 3
+"""The most changes of one job that a sentence lists individually."""
 
 MIN_SUMMARY_INTERVAL_S = 1.0
 MAX_SUMMARY_INTERVAL_S = 8.0
@@ -34,15 +47,15 @@ class SummarySentenceUpdate(NamedTuple):
     time: EventTimeAndHistoryPosition
     node: ReplayedNode
     term: int
-    text: str
+    statement: Statement
     rule: str
     last_log_index: int
 
 
 class _CommitEventAwaitingSummary(NamedTuple):
-    event: Event
+    statement: LeaderCommitted
     node: ReplayedNode
-    member_count: int
+    term: int
     time: EventTimeAndHistoryPosition
 
 
@@ -63,9 +76,8 @@ class LogCommitSummariser:
         )
         self._unreported_commits: deque[_CommitEventAwaitingSummary] = deque()
         self._first_committed = self._last_committed = self._first_applied = 0
-        self._job_transitions: Counter[tuple[str, str]] = Counter()
-        self._only_job_id: int | str = ""
-        """The job that all changes in the summary concern, or "" if there are several."""
+        self._change_counts: JobChangeCounts = Counter()
+        self._latest_changes: deque[JobChange] = deque(maxlen=MAX_LISTED_CHANGES)
 
     def close_current_summary(self) -> None:
         """Close the current summary of committed entries, so that the next event starts a new sentence."""
@@ -75,12 +87,13 @@ class LogCommitSummariser:
         self, event: Event, node: ReplayedNode, time: EventTimeAndHistoryPosition
     ) -> list[SummarySentenceUpdate]:
         """Handle an advance of the commit index: report it now if it starts a summary, else once it is applied."""
-        if event.get("holders") is None:
+        commit = decode_commit(event)
+        if commit.holders is None:
             return []
         updates = self._start_summary_if_due(event, node, time)
         is_first = not self._first_committed
         self._unreported_commits.append(
-            _CommitEventAwaitingSummary(event, node, len(node.members) or len(event["holders"]), time)
+            _CommitEventAwaitingSummary(LeaderCommitted.from_record(commit, node), node, event["term"], time)
         )
         return updates + (self.report_pending_commits() if is_first else [])
 
@@ -97,23 +110,28 @@ class LogCommitSummariser:
             self._extend_committed_range(covering)
         if covering is not None:
             updates.append(self._describe_commit(covering))
+        applied = decode_apply(event, last_changes=MAX_LISTED_CHANGES)
         # Entries that change no job are reported only as part of an existing sentence, like their commit.
-        if event["jobs"] or event.get("counted") or self._first_applied:
-            self._first_applied = self._first_applied or event["first"]
-            if counted := event.get("counted"):  # Low-rate polling provides counts but no job IDs.
-                self._job_transitions.update(counted)
-                self._only_job_id = ""
-            for job, before, after in event["jobs"]:
-                self._only_job_id = job if not self._job_transitions or job == self._only_job_id else ""
-                self._job_transitions[before, after] += 1
-            applied = node_and_job_wording.format_entry_range(self._first_applied, event["last"])
-            job = shorten_job_id(self._only_job_id, node) if self._shortens_job_ids else self._only_job_id
-            text = f"applies {applied}: {node_and_job_wording.describe_job_state_changes((self._job_transitions, job))}"
+        if applied.changes or self._first_applied:
+            self._first_applied = self._first_applied or applied.first
+            self._change_counts += count_job_changes(event)
+            self._latest_changes += applied.changes
+            statement = self._describe_changes(node, applied.last)
             summary_id = ("apply", 0, self._summary_number)
             updates.append(
-                SummarySentenceUpdate(summary_id, time, node, event["term"], text, "applied_in_order", event["last"])
+                SummarySentenceUpdate(
+                    summary_id, time, node, event["term"], statement, "applied_in_order", applied.last
+                )
             )
         return updates
+
+    def _describe_changes(self, node: ReplayedNode, last: int) -> Statement:
+        changes = list(self._latest_changes)
+        if self._change_counts.total() > len(changes) or len({change.job for change in changes}) > 1:
+            return JobsChanged(self._first_applied, last, self._change_counts.copy())
+        *earlier, latest = (change._replace(task=None, worker=None) for change in changes)  # This keeps it short.
+        name = name_job(latest.job, node.cluster_id, last)
+        return JobChanged(self._first_applied, last, latest, name, tuple(earlier), shows_id=not self._shortens_job_ids)
 
     def report_overdue_commits(self, now: float) -> list[SummarySentenceUpdate]:
         """Report all unreported commits if the oldest has waited longer than `MAX_COMMIT_REPORT_DELAY_S`."""
@@ -151,21 +169,20 @@ class LogCommitSummariser:
         self._summary_number += 1
         self._leader_and_term, self._summary_start, self._is_summary_open = leader, time.ts, True
         self._first_committed = self._first_applied = 0
-        self._job_transitions = Counter()
+        self._change_counts.clear()
+        self._latest_changes.clear()
         return updates
 
     def _extend_committed_range(self, commit: _CommitEventAwaitingSummary) -> None:
-        self._first_committed = self._first_committed or commit.event["was"] + 1
-        self._last_committed = commit.event["index"]
+        self._first_committed = self._first_committed or commit.statement.first
+        self._last_committed = commit.statement.last
 
     def _describe_commit(self, commit: _CommitEventAwaitingSummary) -> SummarySentenceUpdate:
-        event, node, members, time = commit
-        first, index, holders = self._first_committed, event["index"], event["holders"]
-        text = f"commits {node_and_job_wording.format_entry_range(min(first, index), index)}"
-        if not node.runs_student_code:  # A student's matchIndex, from which the holders come, may be wrong.
-            text += f", stored on {node_and_job_wording.format_nodes(holders, node.id)} ({len(holders)} of {members})"
+        statement = replace(commit.statement, first=min(self._first_committed, commit.statement.last))
         summary_id = ("commit", 0, self._summary_number)
-        return SummarySentenceUpdate(summary_id, time, node, event["term"], text, "commit_index_by_majority", index)
+        return SummarySentenceUpdate(
+            summary_id, commit.time, commit.node, commit.term, statement, "commit_index_by_majority", statement.last
+        )
 
 
 @dataclass(slots=True)
@@ -174,6 +191,7 @@ class _CatchUpProgress:
 
     summary_number: int
     is_confirmed: bool
+    term: int | None = None
     first_index: int = 0
     target_index: int | None = None
     """The index that the next AppendEntries must reach for the node to count as caught up: the earlier commit index."""
@@ -198,17 +216,24 @@ class CatchUpSummariser:
     ) -> list[SummarySentenceUpdate]:
         """Report the entries that a follower appended, if it is catching up."""
         progress = self._lagging_nodes.get(node.id)
-        if progress is None or not event["entries"] or leader is None:
+        if progress is None or leader is None or not (entries := decode_append(event)):
             return []
-        first, last = event["entries"][0][0], event["entries"][-1][0]
+        first, last = entries[0].log_index, entries[-1].log_index
         if not progress.is_confirmed and first > leader.commit_index:
             del self._lagging_nodes[node.id]  # The node had not missed any entries.
             return []
-        progress.first_index, progress.is_confirmed = progress.first_index or first, True
-        text = f"appends {node_and_job_wording.format_entry_range(progress.first_index, last)} from n{leader.id}"
-        if last >= (leader.commit_index if progress.target_index is None else progress.target_index):
-            text += " and has caught up"
+        if progress.term not in (None, node.term):  # The earlier entries came from another leader.
+            self._summary_count += 1
+            progress = self._lagging_nodes[node.id] = _CatchUpProgress(self._summary_count, is_confirmed=True)
+        progress.term = node.term
+        progress.first_index = progress.first_index or first
+        progress.is_confirmed = True
+        has_caught_up = last >= (leader.commit_index if progress.target_index is None else progress.target_index)
+        statement = FollowerCatchesUp(progress.first_index, last, leader.id, has_caught_up)
+        if has_caught_up:
             del self._lagging_nodes[node.id]
         progress.target_index = leader.commit_index
         summary_id = ("catch up", node.id, progress.summary_number)
-        return [SummarySentenceUpdate(summary_id, time, node, event["term"], text, "log_holds_previous_entry", last)]
+        return [
+            SummarySentenceUpdate(summary_id, time, node, event["term"], statement, "log_holds_previous_entry", last)
+        ]
