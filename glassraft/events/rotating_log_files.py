@@ -76,18 +76,31 @@ class RotatingFile:
         self.size += len(data)
 
     def is_moved_or_deleted(self) -> bool:
-        """Return whether the file was removed or renamed, as by logrotate. The check runs only periodically."""
-        if self._descriptor is None or self.size < self._next_check_size:
+        """Return whether another program, such as logrotate, took the contents away. It is checked periodically."""
+        if self.size < self._next_check_size:
             return False
         self._next_check_size = self.size + self._bytes_between_checks
+        return self._is_rotated_externally()
+
+    def rotate(self) -> None:
+        """Continue in a new file. The old ones are renamed, unless another program has already rotated this one."""
+        is_rotated = self._is_rotated_externally()
+        self.close()
+        if not is_rotated:
+            self._shift_files()
+        self._open()
+
+    def _is_rotated_externally(self) -> bool:
+        if self._descriptor is None:
+            return False
         try:
-            return not os.path.samestat(os.stat(self.path), os.fstat(self._descriptor))
+            status = os.fstat(self._descriptor)
+            return status.st_size < self.size or not os.path.samestat(os.stat(self.path), status)
         except OSError:
             return True
 
-    def rotate(self) -> None:
-        """Rotate the files: shift this file and the older ones up by one number, drop the oldest, and reopen."""
-        self.close()
+    def _shift_files(self) -> None:
+        """Shift this file and the older ones up by one number, and drop the oldest."""
         if self._max_rotated_files == 0:
             self.path.unlink(missing_ok=True)
         age = 0
@@ -95,7 +108,6 @@ class RotatingFile:
             age += 1
         for younger in range(age - 1, -1, -1):
             os.replace(rotated_file_path(self.path, younger), rotated_file_path(self.path, younger + 1))
-        self._open()
 
     def close(self) -> None:
         """Close the file without syncing it to disk."""
@@ -103,12 +115,31 @@ class RotatingFile:
             os.close(self._descriptor)
             self._descriptor = None
 
+    def _truncate(self, size: int) -> None:
+        assert self._descriptor is not None
+        if size < self.size:
+            os.ftruncate(self._descriptor, size)
+            self.size = self._next_check_size = size
+
     def _open(self) -> None:
         self.path.parent.mkdir(parents=True, exist_ok=True)
         flags = os.O_RDWR | os.O_CREAT | os.O_APPEND | getattr(os, "O_BINARY", 0)
         self._descriptor = os.open(self.path, flags, 0o644)
         self.size = os.fstat(self._descriptor).st_size
         self._next_check_size = self.size + self._bytes_between_checks
+
+
+class TextLogFile(RotatingFile):
+    """A log for people. Opening removes a torn end, because one zero byte makes `grep` treat a file as binary."""
+
+    def __init__(self, path: Path, keep: int) -> None:
+        super().__init__(path, keep, bytes_between_checks=0)
+
+    def _open(self) -> None:
+        super()._open()
+        if self.size:
+            intact_ends = (end for end, line in read_lines_backwards(self.path) if b"\0" not in line)
+            self._truncate(next(intact_ends, 0))
 
 
 class EventFile(RotatingFile):
@@ -127,12 +158,8 @@ class EventFile(RotatingFile):
 
     def _truncate_torn_tail(self) -> EventSeqAndLamportClock | None:
         """Remove what a crash left after the last complete event, and return that event's seq and Lamport clock."""
-        descriptor = self._descriptor
-        assert descriptor is not None
         end, last = _find_last_complete_event(self.path)
-        if end < self.size:
-            os.ftruncate(descriptor, end)
-            self.size = end
+        self._truncate(end)
         return last
 
 

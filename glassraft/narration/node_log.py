@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 
 from glassraft.events import Event, Fold, ReplayedNode
 from glassraft.events.heartbeat_filter import BufferedEvent
-from glassraft.events.rotating_log_files import RotatingFile
+from glassraft.events.rotating_log_files import TextLogFile
 from glassraft.narration.entry_narrator import EntryNarrator
 from glassraft.narration.log_filter import kind_of_event
 from glassraft.narration.replication_records import PeerReached, PeerUnreachable
@@ -53,7 +53,7 @@ class NodeLog:
     def __init__(self, node: int, path: Path, *, max_bytes: int, keep: int, runs_student_code: bool = False) -> None:
         self._node, self._fold = ReplayedNode(node), Fold()
         self._fold.nodes[node] = self._node
-        self._file, self._max_bytes = RotatingFile(path, keep, bytes_between_checks=0), max_bytes
+        self._file, self._max_bytes = TextLogFile(path, keep), max_bytes
         self._describer, self._entries = EventDescriber(reports_every_leader=True), EntryNarrator(self._node)
         self._student_describer = None
         if runs_student_code:

@@ -4,6 +4,7 @@ import errno
 import json
 import os
 import re
+import shutil
 from datetime import datetime
 
 import pytest
@@ -195,3 +196,30 @@ def test_full_disk_gives_one_warning_and_the_log_continues_afterwards(node, monk
     node.replicate()
     assert capsys.readouterr().err.count("No space left on device") == 1
     assert read_messages(node.path)[0] == "appends entry 3 (Submit)"
+
+
+@pytest.mark.skipif(os.name == "nt", reason="Windows cannot rename an open file")
+@pytest.mark.parametrize("save", [os.rename, shutil.copy], ids=["create", "copytruncate"])
+def test_file_that_logrotate_emptied_is_not_rotated_again(tmp_path, save):
+    node = Node(tmp_path, max_bytes=1000)
+    for _ in range(6):
+        node.replicate()
+        assert len(read_lines(node.path)) == 3
+        save(node.path, tmp_path / "node-1.log.1")
+        node.path.write_bytes(b"")
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["node-1.log", "node-1.log.1"]
+
+
+@pytest.mark.parametrize("earlier_jobs", [0, 1])
+@pytest.mark.parametrize(
+    "tail", [b"", bytes(70_000), b"time=20", b'time=20\0\0\0ed"\n\0'], ids=["none", "zeros", "torn", "hole"]
+)
+def test_remains_of_a_power_cut_are_removed(tmp_path, node, earlier_jobs, tail):
+    for _ in range(earlier_jobs):
+        node.replicate()
+    node.writer.close()
+    with node.path.open("ab") as file:
+        file.write(tail)
+    Node(tmp_path).replicate()
+    assert b"\0" not in node.path.read_bytes()
+    assert len(read_lines(node.path)) == 3 * (earlier_jobs + 1)
