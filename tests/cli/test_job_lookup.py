@@ -53,6 +53,7 @@ def test_changing_command_rejects_a_name_and_prints_the_id(queue, run, command):
 def test_unknown_name_is_reported_as_it_was_typed(queue, run, name):
     queue.submit("pi")
     status, output = run("show", name)
+    assert output.splitlines()[1].split() == ["name", "job", name]
     assert status == 2
     assert f"there is no job {name}:" in output
 

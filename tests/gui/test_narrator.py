@@ -1,10 +1,9 @@
 """Tests of the narrator, which converts events to the sentences of the event list."""
 
 import re
-from collections import Counter, deque
+from collections import deque
 
 from glassraft.events import Fold
-from glassraft.narration import node_and_job_wording
 from glassraft.narration.narrator import EventSentence, Narrator, insert_sentence
 from glassraft.narration.node_and_job_wording import PAPER_SECTIONS_BY_RULE, format_entry_range, format_nodes
 from tests.gui.event_streams import MEMBERS, EventScript, build_sample_run
@@ -203,7 +202,7 @@ def test_catch_up_after_restart_is_summarised() -> None:
     script.replicate(1, 3, 1)
     assert [text for text, _ in node_sentences(script, 3)[-2:]] == [
         "rejects AppendEntries from n1: its log ends at index 1",
-        "appends entries 2 to 41 from n1 and has caught up",
+        "appends entries 2 to 41 from n1's AppendEntries and has caught up",
     ]
 
 
@@ -280,12 +279,6 @@ def test_sentences_have_consecutive_serials_and_known_sections() -> None:
     sentences = narrate(build_sample_run())
     assert [sentence.serial_number for sentence in sentences] == list(range(1, len(sentences) + 1))
     assert {sentence.section for sentence in sentences} <= {*PAPER_SECTIONS_BY_RULE.values(), ""}
-
-
-def test_deleted_job_is_described_as_removed() -> None:
-    assert (
-        node_and_job_wording.describe_job_state_changes((Counter({("dead", ""): 1}), "a100")) == "job a100 is removed"
-    )
 
 
 def test_format_nodes_and_entry_ranges() -> None:

@@ -154,7 +154,7 @@ def test_node_filter_shows_what_a_follower_applies(tmp_path, logs):
     script.apply(2, 1, 2, ("a100", "", "ready"))
     lines = logs(save(script, tmp_path), "--node", "n2")
     assert {line.split()[0] for line in lines} == {"n2"}
-    assert lines[-1] == "n2 applies entries 1 to 2: job a100 is submitted"
+    assert lines[-1] == "n2 applies entries 1 to 2: job 1 (a100) is submitted"
 
 
 def test_kinds_divide_the_sentences(failover, logs):
@@ -227,17 +227,17 @@ def test_job_filter_tells_the_jobs_life_across_a_change_of_leader(tmp_path, logs
     change_job(script, 2, 5, "running", "dead", "lease_expired")
     record(script, tmp_path, 2, "kill")
     assert logs(save(script, tmp_path), "--job", "a200") == [
-        "n1 appends entry 2 and starts to replicate it",
-        "n1 appends entry 3 and starts to replicate it",
+        "n1 appends entry 2 (submit) to its log, to be replicated with AppendEntries",
+        "n1 appends entry 3 (submit) to its log, to be replicated with AppendEntries",
         "n1 commits entry 2, stored on n2 and itself (2 of 3)",
-        "n1 applies entry 2: job a200 is submitted (task {nap})",
+        "n1 applies entry 2: job 2 (a200) is submitted (task {nap})",
         "n1 is killed by the launcher",
         "n2 becomes leader of term 2",
         "n2 commits entry 3, stored on n3 and itself (2 of 3)",
-        "n2 applies entry 3: job a200 is claimed by worker w1",
-        "n2 appends entry 5 and starts to replicate it",
+        "n2 applies entry 3: job 2 (a200) is claimed by worker w1",
+        "n2 appends entry 5 (submit) to its log, to be replicated with AppendEntries",
         "n2 commits entry 5, stored on n3 and itself (2 of 3)",
-        "n2 applies entry 5: job a200 has failed and is dead (its lease expired)",
+        "n2 applies entry 5: job 2 (a200) is dead (its lease expired)",
     ]
     assert logs(tmp_path, "--job", "a300") == []
 
@@ -247,8 +247,10 @@ def test_job_filter_accepts_the_windows_name_for_a_job(tmp_path, logs):
     for event in script.events:
         event["cluster_id"] = "4.20-seed"  # The IDs of this cluster start at entry 32.
     script.apply(1, 2, 2, ("b1200", "", "ready"), ("b1201", "", "scheduled"))
-    assert logs(save(script, tmp_path), "--job", "2") == ["n1 applies entry 2: job b1200 is submitted"]
-    assert logs(tmp_path, "--job", "2.1") == ["n1 applies entry 2: job b1201 is scheduled for later"]
+    assert logs(save(script, tmp_path), "--job", "2") == ["n1 applies entry 2: job 2 (b1200) is submitted"]
+    assert logs(tmp_path, "--job", "2.1") == [
+        "n1 applies entry 2: job 2.1 (b1201) is submitted and scheduled for later"
+    ]
 
 
 def test_job_filter_omits_an_overwritten_entry_with_the_same_index(tmp_path, logs):
@@ -259,8 +261,8 @@ def test_job_filter_omits_an_overwritten_entry_with_the_same_index(tmp_path, log
     script.append(2, 1)
     change_job(script, 2, 3, "", "ready", "submitted", "nap")
     assert logs(save(script, tmp_path), "--job", "a200") == [
-        "n2 appends entry 3 and starts to replicate it",
-        "n2 applies entry 3: job a200 is submitted (task nap)",
+        "n2 appends entry 3 (submit) to its log, to be replicated with AppendEntries",
+        "n2 applies entry 3: job 2 (a200) is submitted (task nap)",
     ]
 
 
@@ -272,9 +274,9 @@ def test_job_filter_shows_each_state_change_once_in_logs_without_causes(tmp_path
     script.apply(3, 2, 3, submitted, claimed)
     script.apply(2, 4, 4, ("a200", "running", "succeeded"))
     assert logs(save(script, tmp_path), "--job", "A200") == [
-        "n1 applies entry 2: job a200 is submitted",
-        "n2 applies entries 2 to 3: job a200 is claimed by a worker",
-        "n2 applies entry 4: job a200 has succeeded",
+        "n1 applies entry 2: job 2 (a200) is submitted",
+        "n2 applies entries 2 to 3: job 2 (a200) is claimed",
+        "n2 applies entry 4: job 2 (a200) has succeeded",
     ]
 
 

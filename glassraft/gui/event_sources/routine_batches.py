@@ -19,7 +19,7 @@ from glassraft.events import Event, ReplayedNode
 from glassraft.narration.records import decode_append, merge_apply_events
 
 COMMIT_LATENCY_SAMPLES_PER_BATCH: Final = 3
-"""Number of a node's last `append` and `commit` events to replay in order to measure commit latency."""
+"""Number of a leader's last `append` and `commit` events to replay in order to measure commit latency."""
 
 _ALWAYS_ROUTINE: Final = frozenset(
     ("commit", "apply", "progress", "state", "batch", "bulk", "schedule", "compact", "lost", "timer")
@@ -79,12 +79,13 @@ def _summarise(events: Sequence[Event]) -> list[Event]:
     by_type: defaultdict[str, list[Event]] = defaultdict(list)
     for event in events:
         by_type[event["event"]].append(event)
+    sample_count = COMMIT_LATENCY_SAMPLES_PER_BATCH if by_type["progress"] else 1
     appends = by_type["append"]
     summary = appends[:1]  # The first one may begin the node's log.
-    summary += appends[1:][-COMMIT_LATENCY_SAMPLES_PER_BATCH:]
+    summary += appends[1:][-sample_count:]
     summary += by_type["compact"][-1:]
     if commits := by_type["commit"]:
-        first, *others = commits[-COMMIT_LATENCY_SAMPLES_PER_BATCH:]
+        first, *others = commits[-sample_count:]
         summary += [{**first, "was": commits[0]["was"]}, *others]
     if applies := by_type["apply"]:
         summary.append(merge_apply_events(applies))
