@@ -67,12 +67,17 @@ class PlaygroundDisplayState:
         for step in path[path.index(self.step) :]:  # The last step that was applied may have grown since.
             first, end = self._applied_count if step is self.step else 0, len(step.events)
             if stops_at_replies and step is path[-1]:
-                end = next((i + 1 for i in range(first, end) if self._counts_copy(step.events[i])), end)
+                end = self._find_next_stop(step.events, first)
             self.model.apply_playground_step(step.events[first:end], step.timers)
             self.model.metrics.catalog.results |= {(job, SUCCEEDED): text for job, text in step.job_results.items()}
         self.step, self._applied_count = path[-1], end
         # Node statuses are known, so kills need not be inferred.
         self.playback = Playback(self.model, self._history, live=True)
+
+    def _find_next_stop(self, events: Sequence[Event], first: int) -> int:
+        """Return the position after the next counted copy, and after the commit if that copy completes a majority."""
+        end = next((i + 1 for i in range(first, len(events)) if self._counts_copy(events[i])), len(events))
+        return end + 1 if end < len(events) and events[end]["event"] == "commit" else end
 
     def _counts_copy(self, event: Event) -> bool:
         index = find_pending_entry(self.model.node(event["node"])) if event["event"] == "progress" else None
