@@ -13,7 +13,9 @@ from glassraft.errors import OutcomeUnknown
 from glassraft.jobqueue.machine.store import Rejection
 from glassraft.replica.loop_inputs import (
     CommandApplied,
+    CommandRequest,
     Input,
+    JobClaimRequest,
     NoJobsReady,
     ReadConfirmed,
     RequestNotServed,
@@ -37,6 +39,10 @@ RPC_ERROR_BY_REASON = {
     "transferring": "not_leader",
 }
 """The RPC error that a client sees for each reason why a node did not serve a request, if their names differ."""
+
+
+def _name_rpc_error(reason: str, *, is_write: bool) -> str:
+    return "outcome_unknown" if reason == "no_quorum" and is_write else RPC_ERROR_BY_REASON.get(reason, reason)
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,13 +144,21 @@ class ClientCall:
             return
         if node.replica is None:
             return self._on_no_response(attempt, sent=False)
-        node.deliver_input(self._make_input(node, _RpcResponseCallback(self, node, attempt)))
+        self._pass_request_to_node(node, attempt)
 
     def _deliver_request_after_timeout(self, node: "Node", attempt: int) -> None:
         """Deliver a request after its client has timed out, and has perhaps completed the call through another node."""
         self._world.late_request_count -= 1
         if node.replica is not None:
-            node.deliver_input(self._make_input(node, _RpcResponseCallback(self, node, attempt)))
+            self._pass_request_to_node(node, attempt)
+
+    def _pass_request_to_node(self, node: "Node", attempt: int) -> None:
+        callback = _RpcResponseCallback(self, node, attempt)
+        request = self._make_input(node, callback)
+        command = request.command if isinstance(request, JobClaimRequest) else request
+        if isinstance(command, CommandRequest):
+            callback.operation = command.op
+        node.deliver_input(request)
 
     def _on_no_response(self, attempt: int, *, sent: bool) -> None:
         """Try another node after a timeout (`sent` is true) or a failure to connect."""
@@ -205,9 +219,7 @@ class ClientCall:
             coverage.record_hit("submissions_refused_for_room")
         if not self._is_write and reason in ("not_leader", "no_quorum"):
             coverage.record_hit("reads_refused")
-        name = (
-            "outcome_unknown" if reason == "no_quorum" and self._is_write else RPC_ERROR_BY_REASON.get(reason, reason)
-        )
+        name = _name_rpc_error(reason, is_write=self._is_write)
         leader = node.server.leader_id if node.replica is not None else None
         if leader is None or leader == node.id:
             return Fault.named(name, reason)
@@ -230,13 +242,16 @@ NO_QUORUM_REJECTION = Rejection("no_quorum", "no node is available", {})
 class _RpcResponseCallback:
     """The handle through which a node returns its response to one attempt of a simulated client call."""
 
-    __slots__ = ("_attempt", "_call", "_is_resolved", "_node")
+    __slots__ = ("_arrived_at", "_attempt", "_call", "_is_resolved", "_node", "operation")
 
     def __init__(self, call: ClientCall, node: "Node", attempt: int) -> None:
         self._call = call
         self._node = node
         self._attempt = attempt
         self._is_resolved = False
+        self._arrived_at = node.clock.now
+        self.operation: str | None = None
+        """The operation that was requested, if the request is a command."""
 
     def deliver_result(self, result: RequestResult) -> None:
         """Send the node's response to the client. The node must call this method at most once."""
@@ -244,3 +259,18 @@ class _RpcResponseCallback:
             raise RuntimeError("a request received two results")
         self._is_resolved = True
         self._call.carry_response_back_to_client(self._node, self._attempt, result)
+        if self.operation is not None and self._node.world.record_dir is not None:
+            self._record_answer(result)
+
+    def _record_answer(self, result: RequestResult) -> None:
+        """Write the `answer` event of a real node, from which a window learns of the response."""
+        node = self._node
+        fields: dict[str, Any] = {"outcome": "ok"}
+        if isinstance(result, RequestNotServed):
+            fields["outcome"] = _name_rpc_error(result.reason, is_write=True)
+        elif isinstance(result, CommandApplied) and result.outcome.rejection is not None:
+            fields["outcome"] = result.outcome.rejection.code_name
+        elif isinstance(result, CommandApplied) and self.operation != "Take":
+            fields["index"] = result.index
+        ms = round((node.clock.now - self._arrived_at) * 1000, 3)
+        node.event_writer.write("answer", node.server.current_term, method=self.operation, ms=ms, **fields)

@@ -79,8 +79,8 @@ class SelfRunningCluster(ReadOnlyClusterControls):
         """The real time that corresponds to simulated time 0."""
         self._world.run(HEAD_START_S)
         self._read_positions = dict.fromkeys(self.node_ids, 0)
-        self._down: set[int] = set()
-        """IDs of the nodes that have been reported as down."""
+        self._unreported_kills: dict[int, float] = {}
+        """The real time of each kill since the last update, by node ID."""
 
     @property
     def node_ids(self) -> tuple[int, ...]:
@@ -107,17 +107,15 @@ class SelfRunningCluster(ReadOnlyClusterControls):
 
     def _take_updates_of_node(self, node: Node, now: float) -> list[EventBatchOrStatusUpdate]:
         updates: list[EventBatchOrStatusUpdate] = []
-        id, is_running = node.id, self.is_node_running(node.id)
+        id = node.id
         if node.event_writer.seq > self._read_positions[id]:
             node.event_writer.flush()
             events = read_events_after_seq(Path(self._event_files.name, f"node-{id}.jsonl"), self._read_positions[id])
             self._read_positions[id] = node.event_writer.seq
             updates.append(EventBatch(id, [self._with_real_timestamps(each) for each in events], now))
-        if is_running:
-            self._down.discard(id)  # Its `start` event reports that.
-        elif id not in self._down:
-            self._down.add(id)
-            updates.append(NodeConnectionStatus(id, "refusing", now))
+        killed_at = self._unreported_kills.pop(id, None)
+        if killed_at is not None and not self.is_node_running(id):  # A `start` event reports a restart.
+            updates.append(NodeConnectionStatus(id, "refusing", killed_at))
         return updates
 
     def _with_real_timestamps(self, event: Event) -> Event:
@@ -143,5 +141,6 @@ class SelfRunningCluster(ReadOnlyClusterControls):
             super().perform_node_operation(operation, id)
         elif operation == "kill":
             self._world.kill_node(self._world.nodes[id])
+            self._unreported_kills[id] = self._epoch + self.age_s
         else:
             self._world.restart_node(self._world.nodes[id])
