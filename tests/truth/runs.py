@@ -1,0 +1,51 @@
+"""One seed's run, in which every frame and every log line is checked."""
+
+from contextlib import ExitStack
+from pathlib import Path
+from random import Random
+from tempfile import TemporaryDirectory
+
+import pytest
+
+from glassraft.gui.event_sources.base import RecordedEventSource
+from glassraft.gui.windows.frame_loop import ClusterWindowBase
+from glassraft.narration.log_filter import LogFilter
+from glassraft.narration.log_narrator import LogNarrator
+from tests.truth.recording import Recorder
+from tests.truth.registry import FRAME_COLLECTORS, RUN_COLLECTORS, Run
+from tests.truth.state import History, Setting
+from tests.truth.viewings import Viewing
+
+SETTINGS: tuple[Setting, ...] = ("live", "late", "playground", "landing", "live", "late", "playground", "live")
+
+
+def choose_setting(seed: int) -> Setting:
+    return SETTINGS[seed % len(SETTINGS)]
+
+
+def check_seed(seed: int) -> None:
+    """Run a seed, and raise `AssertionError` at its first false statement."""
+    history = History(choose_setting(seed))
+    with pytest.MonkeyPatch.context() as patch, TemporaryDirectory() as directory, ExitStack() as stack:
+        recorder = Recorder(history, patch)
+        viewing = Viewing(Random(seed), recorder, Path(directory), patch)
+        window = viewing.open_window(history.setting, stack)
+        for context in viewing.watch(window):
+            if context.model.now:  # A live window shows no moment until it has buffered the first events.
+                truth = history.shown_in(context)
+                for collect_from_frame in FRAME_COLLECTORS:
+                    collect_from_frame(truth)
+        run = _finish_run(recorder, window)
+        for collect_from_run in RUN_COLLECTORS:
+            collect_from_run(run)
+
+
+def _finish_run(recorder: Recorder, window: ClusterWindowBase) -> Run:
+    for node in recorder.world.running_nodes:
+        node.event_writer.close()
+    assert recorder.world.record_dir is not None
+    events = list(RecordedEventSource(recorder.world.record_dir).events())
+    narrator = LogNarrator(LogFilter())
+    printed_lines = [line for event in events for line in narrator.narrate(event)]
+    printed_lines += narrator.finish_summaries()
+    return Run(recorder.history, recorder.node_logs, printed_lines, list(window.model.sentences), events)

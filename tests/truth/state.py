@@ -1,0 +1,224 @@
+"""The simulator's own state at every moment of a run. Nothing here is derived from the contents of events."""
+
+import math
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from typing import Any, Literal, NamedTuple
+
+from glassraft.gui.scene import RenderContext
+from glassraft.replica.loop_inputs import RequestResult
+
+Setting = Literal["live", "late", "playground", "landing"]
+Link = tuple[int, int]
+
+
+class TrueNode(NamedTuple):
+    """The variables of a node's Raft server and state machine. A killed node keeps its last values."""
+
+    id: int
+    role: str = "follower"
+    term: int = 0
+    voted_for: int | None = None
+    leader_id: int | None = None
+    votes: frozenset[int] = frozenset()
+    pre_votes: frozenset[int] = frozenset()
+    voters: tuple[int, ...] = ()
+    log: tuple[tuple[int, int, int], ...] = ()
+    """The entries after the snapshot, as runs of (first index, last index, term)."""
+    snapshot_index: int = 0
+    last_index: int = 0
+    durable_index: int = 0
+    commit_index: int = 0
+    match_index: Mapping[int, int] = {}
+    applied_index: int = 0
+    highest_commit_index: int = 0
+    highest_applied_index: int = 0
+    process: Literal["running", "paused", "killed"] = "killed"
+    incarnation: int = 0
+    ts: float = -math.inf
+    seq: int = 0
+    """The number of the event that the node wrote in this state. It orders the states that have the same time."""
+
+
+class TrueEntry(NamedTuple):
+    """A log entry, such as a "Submit" or a "Noop", and the time at which its leader appended it."""
+
+    log_index: int
+    term: int
+    operation: str
+    arguments: Mapping[str, Any]
+    appended_at: float
+
+
+class TrueChange(NamedTuple):
+    """A job's change of state in the entry at `log_index`, and its row in the queue after that entry."""
+
+    job: str
+    log_index: int
+    before: str
+    after: str
+    cause: str
+    task: str
+    worker: str | None
+    attempt: int
+    failures: int
+
+
+@dataclass
+class TrueRequest:
+    """A command that a node received from a client or worker. `result` is known from `answered_at` on."""
+
+    node: int
+    operation: str
+    arrived_at: float
+    answered_at: float = math.inf
+    result: RequestResult | None = None
+
+
+@dataclass
+class History:
+    """Everything that has happened in a run, including what a window has not shown yet."""
+
+    setting: Setting
+    states: dict[int, list[TrueNode]] = field(default_factory=dict)
+    cuts: list[tuple[float, frozenset[Link]]] = field(default_factory=lambda: [(-math.inf, frozenset())])
+    leaders: dict[int, int] = field(default_factory=dict)
+    """The leader of each term that had one."""
+    entries: dict[tuple[int, int], TrueEntry] = field(default_factory=dict)
+    """Every entry that was ever appended, by index and term."""
+    committed: dict[int, TrueEntry] = field(default_factory=dict)
+    changes_by_index: dict[int, list[TrueChange]] = field(default_factory=dict)
+    changes_by_job: dict[str, list[TrueChange]] = field(default_factory=lambda: defaultdict(list))
+    requests: list[TrueRequest] = field(default_factory=list)
+
+    def span_at(self, id: int, ts: float) -> range:
+        """Return the positions in `states[id]` of the state just before `ts` and of all states at exactly `ts`."""
+        states = self.states[id]
+        return range(bisect_left(states, ts, key=_time_of) - 1, bisect_right(states, ts, key=_time_of))
+
+    def at(self, ts: float, subject: int = 0) -> "Truth":
+        """Return the truth after everything that happened up to `ts`, for a sentence about the node `subject`."""
+        ts = round(ts, 6)
+        return Truth(self, ts, {id: self.states[id][self.span_at(id, ts)[-1]] for id in self.states}, subject)
+
+    def shown_in(self, context: RenderContext) -> "Truth":
+        """Return the truth at the moment that a window shows."""
+        nodes = {id: self._find_shown_state(id, context) for id in self.states}
+        return Truth(self, context.model.now, nodes, context=context)
+
+    def _find_shown_state(self, id: int, context: RenderContext) -> TrueNode:
+        """Return a node's state at the displayed time. Slow motion can stop between two events of the same time.
+
+        Nobody can observe when a node died after its last action, so a window may show the kill from that action on.
+        """
+        model = context.model
+        states = self.states[id]
+        before, *simultaneous = self.span_at(id, model.now)
+        position = max((each for each in simultaneous if states[each].seq <= model.node(id).last_seq), default=before)
+        is_kill_next = position + 1 < len(states) and states[position + 1].process == "killed"
+        if is_kill_next and model.node_availability(id) == "killed":
+            return states[position + 1]
+        return states[position]
+
+
+def _time_of(state: TrueNode) -> float:
+    return state.ts
+
+
+@dataclass(frozen=True)
+class Truth:
+    """The state of the cluster at one moment."""
+
+    history: History = field(repr=False)
+    ts: float
+    nodes: Mapping[int, TrueNode] = field(repr=False)
+    subject: int = 0
+    """The node that a log line or a listed event is about, or 0."""
+    context: RenderContext | None = field(default=None, repr=False)
+    """What the window draws from, if the statement is in a window."""
+
+    def about(self, subject: int) -> "Truth":
+        return replace(self, subject=subject)
+
+    def steps(self, id: int) -> list[TrueNode]:
+        """Return a node's state just before this time, followed by each state that it passed through at this time."""
+        return [self.history.states[id][each] for each in self.history.span_at(id, self.ts)]
+
+    # Nodes and network
+
+    @property
+    def running(self) -> list[TrueNode]:
+        return [node for node in self.nodes.values() if node.process == "running"]
+
+    @property
+    def leader(self) -> TrueNode | None:
+        """The running leader with the highest term."""
+        return max((node for node in self.running if node.role == "leader"), key=lambda node: node.term, default=None)
+
+    @property
+    def majority(self) -> int:
+        return len(self.nodes) // 2 + 1
+
+    @cached_property
+    def cut_links(self) -> frozenset[Link]:
+        """The pairs of sender and receiver whose messages are dropped."""
+        return next(links for since, links in reversed(self.history.cuts) if since <= self.ts)
+
+    def reachable_from(self, id: int) -> set[int]:
+        """Return the running nodes that can exchange messages with a node, including itself."""
+        return {node.id for node in self.running if not {(id, node.id), (node.id, id)} & self.cut_links}
+
+    @property
+    def has_quorum(self) -> bool:
+        return any(len(self.reachable_from(node.id)) >= self.majority for node in self.running)
+
+    # Entries
+
+    def entry(self, id: int, index: int) -> TrueEntry | None:
+        """Return the entry that a node has at an index, in its log or its snapshot."""
+        node = self.nodes[id]
+        if index <= node.snapshot_index:
+            return self.history.committed.get(index)
+        return next(
+            (self.history.entries[index, term] for first, last, term in node.log if first <= index <= last), None
+        )
+
+    def holders(self, entry: TrueEntry) -> set[int]:
+        """Return the nodes that have an entry, whether or not they are running."""
+        return {id for id in self.nodes if self.entry(id, entry.log_index) is entry}
+
+    def confirmed_copies(self, leader: int, index: int) -> set[int]:
+        """Return a leader and the followers whose matchIndex has reached `index`."""
+        return {leader, *(id for id, match in self.nodes[leader].match_index.items() if match >= index)}
+
+    @property
+    def commit_index(self) -> int:
+        """The highest index that any node has committed so far, even if it has restarted since."""
+        return max(node.highest_commit_index for node in self.nodes.values())
+
+    @property
+    def applied_index(self) -> int:
+        """The highest index that any node has applied so far, even if it has restarted since."""
+        return max(node.highest_applied_index for node in self.nodes.values())
+
+    # Jobs
+
+    def changes_of(self, job: str) -> list[TrueChange]:
+        """Return a job's changes so far, oldest first. In the playground, `job` can also be its name."""
+        changes = self.history.changes_by_job
+        if self.history.setting == "playground":
+            job = next((id for id, each in changes.items() if each[0].task == job), job)
+        applied_index = self.applied_index
+        return [change for change in changes.get(job, ()) if change.log_index <= applied_index]
+
+    def changes_in(self, first: int, last: int) -> list[TrueChange]:
+        """Return the changes that the committed entries from `first` to `last` cause."""
+        return [change for index in range(first, last + 1) for change in self.history.changes_by_index[index]]
+
+    @cached_property
+    def jobs(self) -> dict[str, TrueChange]:
+        """The latest change of each job so far, by ID, in the order of submission."""
+        return {change.job: change for change in self.changes_in(1, self.applied_index)}

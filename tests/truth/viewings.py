@@ -1,0 +1,90 @@
+"""The windows in which a random user watches a simulation. Each viewing yields whenever its window would draw."""
+
+from collections import deque
+from collections.abc import Iterator
+from contextlib import ExitStack, closing
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from glassraft.gui.controllers.playground import SynchronousActionRunner
+from glassraft.gui.drawing.theme import LIGHT_THEME
+from glassraft.gui.scene import RenderContext
+from glassraft.gui.windows.frame_loop import ClusterWindowBase
+from glassraft.gui.windows.main import MainWindow
+from glassraft.gui.windows.playground import PlaygroundWindow
+from glassraft.playground.playground import ALLOWED_CLUSTER_SIZES, Playground
+from glassraft.site.app.landing_cluster import HEAD_START_S
+from glassraft.site.app.landing_window import LandingWindow
+from tests.support.recording_surface import ManualClock, RecordingSurface
+from tests.truth.activity import START_TIME, BusyWorld, act_at_random
+from tests.truth.recording import Recorder
+from tests.truth.simulated_cluster import SimulatedCluster
+from tests.truth.state import Setting
+
+FRAME_S = 0.25
+"""Seconds between frames. It is shorter than every stop of slow motion, and adds up without rounding errors."""
+
+VIEWING_S = 50.0
+
+
+class Viewing:
+    """A user in front of a window, whose clock is that of the simulation."""
+
+    def __init__(self, random: Random, recorder: Recorder, directory: Path, patch: pytest.MonkeyPatch) -> None:
+        self._random = random
+        self._recorder = recorder
+        self._directory = directory
+        self._mean_pause_s = random.choice((1.5, 4.0, 7.0))
+        self._clock = ManualClock()
+        self._clock.sleep(-self._clock.monotonic())
+        self._clock.install(patch, "glassraft.site.app.")
+        patch.setattr("glassraft.gui.event_sources.base._MONOTONIC_TO_WALL_OFFSET_S", START_TIME)
+        self._surface = RecordingSurface(self._clock)
+        self._surface.is_visible = False  # The checks draw only the panels that they read.
+
+    def open_window(self, setting: Setting, stack: ExitStack) -> ClusterWindowBase:
+        """Start a simulation and return its window. `stack` closes both."""
+        if setting == "landing":
+            self._clock.sleep(HEAD_START_S)
+            return stack.enter_context(closing(LandingWindow(self._surface, LIGHT_THEME)))
+        if setting == "playground":
+            playground = Playground.with_node_count(self._random.choice(ALLOWED_CLUSTER_SIZES))
+            stack.callback(playground.close)
+            window = PlaygroundWindow(playground, surface=self._surface, autoplay=True)
+            window.clock.speed = self._random.choice((1.0, 2.0))
+            return stack.enter_context(closing(window))
+        world = BusyWorld(self._random, self._directory)
+        for node in world.nodes.values():
+            stack.callback(node.close)
+        if setting == "late":
+            with closing(self._open_main_window(world)) as earlier:
+                deque(self.watch(earlier, self._random.choice((3.0, 20.0, 40.0))), maxlen=0)
+        return stack.enter_context(closing(self._open_main_window(world)))
+
+    def _open_main_window(self, world: BusyWorld) -> MainWindow:
+        cluster = SimulatedCluster(world, self._recorder)
+        window = MainWindow("", world.initial_members, cluster, cluster, surface=self._surface)
+        window.runner = SynchronousActionRunner(cluster, window.model, window.playback.go_to_present)
+        return window
+
+    def watch(self, window: ClusterWindowBase, duration_s: float = VIEWING_S) -> Iterator[RenderContext]:
+        """Run the window's frames, and yield what each of them draws from. The user acts in between."""
+        window.view.shows_details = False
+        window.start()
+        for _ in range(round(duration_s / FRAME_S)):
+            self._clock.sleep(FRAME_S)
+            deque(window._draw_frame_incrementally(self._clock.monotonic()), maxlen=0)
+            boxes = window.panels.boxes
+            yield window._make_render_context(boxes.get("tabs") or boxes["cluster"])
+            if self._random.random() < FRAME_S / self._mean_pause_s:
+                self._act(window)
+
+    def _act(self, window: ClusterWindowBase) -> None:
+        if isinstance(window, MainWindow):
+            return act_at_random(window, self._random)
+        assert isinstance(window, LandingWindow)
+        ids = window.cluster.node_ids
+        weights = [1 if window.cluster.is_node_running(id) else 3 for id in ids]
+        window.toggle_node(self._random.choices(ids, weights)[0])
