@@ -84,7 +84,7 @@ class BusyWorld(RandomWorld):
         if outcome.value is None:
             return
         random = self._job_random
-        jobs = [each[0] for each in outcome.value["jobs"]]
+        jobs = outcome.value["jobs"]
         self._jobs += jobs
         if random.random() < 0.25:
             cancel = partial(self._send, "Cancel", commands.check_cancel_jobs_command(jobs[::2]))
