@@ -1,96 +1,194 @@
-"""The sentences of a node's own log about the entries that it appends, commits and applies.
+"""The lines of a node's own log about the entries that it appends, commits and applies.
 
-Events are collected until their sentences are taken. One event is described in detail, and several are summarised.
+A quiet node names every job at once. A busy node only counts their changes, except that it reports deaths at once.
 """
 
 import json
-import re
-from collections import Counter
-from collections.abc import Iterator
-from typing import Any, Final
+import math
+from collections import Counter, deque
+from typing import Final
 
 from glassraft.events import ReplayedNode
-from glassraft.narration.node_and_job_wording import (
-    BOOKKEEPING_OPERATIONS,
-    describe_job_change_with_cause,
-    describe_job_state_changes,
-    format_entry_range,
-    format_nodes,
+from glassraft.events.heartbeat_filter import BufferedEvent
+from glassraft.narration.allowance import SUMMARY_INTERVAL_S, Allowance
+from glassraft.narration.entry_statements import LeaderCommitted
+from glassraft.narration.job_statements import JobChanged, JobsChanged
+from glassraft.narration.node_and_job_wording import BOOKKEEPING_OPERATIONS, name_job
+from glassraft.narration.node_log_line import Line
+from glassraft.narration.node_log_statements import CommitLearned, EntriesAppended, JobsRemoved
+from glassraft.narration.records import (
+    EntriesCommitted,
+    EventFields,
+    JobChange,
+    JobChangeCounts,
+    count_job_changes,
+    decode_append,
+    decode_apply,
+    decode_commit,
 )
+from glassraft.narration.statement import Statement
 
-MAX_DETAILS: Final = 4
-"""The most operations or job state changes of one event that are listed individually."""
+NAMED_JOBS_BURST: Final = 60
+NAMED_JOBS_PER_S: Final = 2.0
+CHANGES_PER_JOB: Final = 30
+"""The changes of a job that uses all ten default attempts. This limits the lines while a backlog is drained."""
 
-_STATE_CHANGE_PATTERN: Final = re.compile(r'","([a-z]*)","([a-z]*)"\]')
-"""The old and new state of a job in an encoded `apply` event. Counting them is much cheaper than parsing the event."""
+NAMED_DEATHS_PER_MINUTE: Final = 60
+DEATH_COUNTS_BURST: Final = 1000
+"""The number of lines that count further deaths at once. A longer flood must not rotate the rest of the log away."""
+DEATH_COUNT_INTERVAL_S: Final = 0.5
+
+MAX_LISTED: Final = 4
+"""The most operations or removed jobs of one event that are listed individually."""
+
+_parse_json: Final = json.JSONDecoder().raw_decode
 
 
 class EntryNarrator:
+    """Turns a node's `append`, `commit` and `apply` events into lines, or collects them for a summary."""
+
     def __init__(self, node: ReplayedNode) -> None:
         self._node = node
         self.last_notable_index = 0
         """The index of the last entry that is not bookkeeping, or that was stored before the node started."""
-        self._events: dict[str, tuple[Any, Any]] = {}
-        """The fields of the first and the latest collected event, by event name."""
-        self._state_changes: Counter[tuple[str, str]] = Counter()
+        self.summary_due = math.inf
+        """The monotonic time at which `take_summary` must be called."""
+        self._submissions = Allowance(NAMED_JOBS_BURST, NAMED_JOBS_PER_S)
+        self._changes = Allowance(NAMED_JOBS_BURST * CHANGES_PER_JOB, NAMED_JOBS_PER_S * CHANGES_PER_JOB)
+        self._replication_lines = Allowance(burst=600, per_s=20)
+        self._death_counts = Allowance(DEATH_COUNTS_BURST, 1 / DEATH_COUNT_INTERVAL_S)
+        self._named_death_times = deque([-math.inf] * NAMED_DEATHS_PER_MINUTE, maxlen=NAMED_DEATHS_PER_MINUTE)
+        self._busy_until = -math.inf
+        self._collected: dict[str, tuple[EventFields, EventFields]] = {}
+        """The first and the latest event of the next summary, by event name."""
+        self._counts: JobChangeCounts = Counter()
+        self._latest_time_and_term = (0.0, 0)
 
-    @property
-    def has_news(self) -> bool:
-        return bool(self._events)
-
-    def add(self, name: str, fields: Any) -> bool:
-        """Collect an `append`, `commit` or `apply` event, and return True, unless it only concerns bookkeeping."""
+    def add_replication(self, event: BufferedEvent) -> list[Line]:
+        """Return the lines to write at once for an `append` or `commit` event. Bookkeeping entries have none."""
+        _, _, ts, now, name, term, _, fields = event
         if name == "append":
-            notable = [row[0] for row in fields["entries"] if row[3] not in BOOKKEEPING_OPERATIONS]
+            notable = [index for index, _, _, operation in fields["entries"] if operation not in BOOKKEEPING_OPERATIONS]
             if not notable:
-                return False
+                return []
             self.last_notable_index = notable[-1]
-        elif name == "commit":
-            if fields["was"] >= self.last_notable_index:
-                return False
-        else:
-            fields = fields if isinstance(fields, str) else json.dumps(fields, separators=(",", ":"))
-            if not (changes := _STATE_CHANGE_PATTERN.findall(fields.partition('"causes"')[0])):
-                return False
-            self._state_changes.update(changes)
-        self._events[name] = self._events.get(name, (fields,))[0], fields
-        return True
+        elif fields["was"] >= self.last_notable_index:
+            return []
+        is_held = now < self._busy_until or not self._replication_lines.take(now)
+        earlier = [] if is_held else self.take_summary()
+        self._latest_time_and_term = ts, term
+        self._collect(name, fields, now)
+        return [] if is_held else earlier + self.take_summary()
 
-    def take_sentences(self) -> list[tuple[str, str]]:
-        """Return (kind, text) for the collected events, and forget them."""
-        events, sentences = self._events, []
-        if "append" in events:
-            sentences.append(("replication", self._describe_appends(*events["append"])))
-        if "commit" in events:
-            sentences.append(("replication", self._describe_commits(*events["commit"])))
-        if "apply" in events:
-            sentences += [("job", text) for text in self._describe_applies(*events["apply"])]
-        self._events, self._state_changes = {}, Counter()
-        return sentences
+    def add_apply(self, event: BufferedEvent) -> list[Line]:
+        """Return the lines to write at once for an `apply` event."""
+        _, _, ts, now, name, term, _, fields = event
+        if isinstance(fields, str):
+            fields, _ = _parse_json(fields)
+        if not fields["jobs"]:
+            return []
+        counts = count_job_changes(fields)
+        if self._may_name(counts, now):
+            earlier = self.take_summary()
+            self._latest_time_and_term = ts, term
+            return earlier + self._name_changes(fields, counts)
+        self._latest_time_and_term = ts, term
+        self._collect(name, fields, now)
+        deaths = 0
+        for (before, after), count in counts.items():
+            self._counts[before, after] += count
+            if after == "dead":
+                deaths += count
+        return self._report_deaths(fields, deaths, now) if deaths else []
 
-    def _describe_appends(self, first: Any, last: Any) -> str:
-        node, rows = self._node, last["entries"]
-        text = f"appends {format_entry_range(first['entries'][0][0], rows[-1][0])}"
-        if first is last and len(rows) <= MAX_DETAILS:
-            text += f" ({', '.join('no-op' if kind == 'noop' else operation for _, _, kind, operation in rows)})"
-        return text if node.role == "leader" or not node.leader_id else f"{text} from n{node.leader_id}"
+    def take_summary(self) -> list[Line]:
+        """Return the lines for the collected events, and forget those."""
+        self.summary_due = math.inf
+        lines = []
+        if appends := self._collected.pop("append", None):
+            lines.append(self._make_line("replication", self._describe_appends(*appends)))
+        if commits := self._collected.pop("commit", None):
+            lines.append(self._make_line("replication", self._describe_commits(*commits)))
+        if "apply" in self._collected:
+            lines.append(self._take_counts())
+        return lines
 
-    def _describe_commits(self, first: Any, last: Any) -> str:
-        node, entries = self._node, format_entry_range(first["was"] + 1, last["index"])
-        if node.role != "leader":
-            return f"learns that the leader has committed {entries}"
-        if first is not last or not last.get("holders") or node.runs_student_code:
-            return f"commits {entries}"
-        holders = last["holders"]
-        return f"commits {entries}, stored on {format_nodes(holders, node.id)} ({len(holders)} of {len(node.members)})"
+    def _collect(self, name: str, fields: EventFields, now: float) -> None:
+        first, _ = self._collected.get(name, (fields, fields))
+        self._collected[name] = first, fields
+        self.summary_due = min(self.summary_due, now + SUMMARY_INTERVAL_S)
 
-    def _describe_applies(self, first: str, last: str) -> Iterator[str]:
-        event = json.loads(last)
-        if first is not last or len(event["jobs"]) > MAX_DETAILS or "causes" not in event:
-            entries = format_entry_range(json.loads(first)["first"], event["last"])
-            yield f"applies {entries}: {describe_job_state_changes((self._state_changes, ''))}"
-            return
-        changes = iter(event["jobs"])
-        for index, count, cause, name in event["causes"]:
-            for job, before, after in [next(changes) for _ in range(count)]:
-                yield f"applies entry {index}: {describe_job_change_with_cause(job, before, after, cause, name)}"
+    def _may_name(self, counts: JobChangeCounts, now: float) -> bool:
+        """Charge changes to the allowances. Removals cost little, so that yesterday's load hides no job of today."""
+        submissions = changes = 0
+        for (before, after), count in counts.items():
+            changes += count if after else min(count, MAX_LISTED)
+            if not before:
+                submissions += count
+        has_few_submissions = self._submissions.take(now, submissions)
+        has_few_changes = self._changes.take(now, changes)
+        if not (has_few_submissions and has_few_changes):
+            self._busy_until = now + SUMMARY_INTERVAL_S
+        return now >= self._busy_until
+
+    def _name_changes(self, fields: EventFields, counts: JobChangeCounts) -> list[Line]:
+        first, last, changes = decode_apply(fields)
+        removals = sum(count for (_, after), count in counts.items() if not after)
+        if removals <= MAX_LISTED:
+            return [self._name_change(change, first, last) for change in changes]
+        lines = [self._name_change(change, first, last) for change in changes if change.after]
+        return [*lines, self._make_line("job", JobsRemoved(first, last, removals))]
+
+    def _name_change(self, change: JobChange, first: int, last: int) -> Line:
+        name = name_job(change.job, self._node.cluster_id, last)
+        statement = JobChanged(change.log_index or first, change.log_index or last, change, name)
+        return self._make_line("job", statement, is_warning=change.after == "dead")
+
+    def _report_deaths(self, fields: EventFields, deaths: int, now: float) -> list[Line]:
+        """Name the jobs that died on a busy node. If they are too many, count them before a kill can lose them."""
+        lines = []
+        if self._may_name_death(now):
+            first, last, changes = decode_apply(fields)
+            for change in changes:
+                if change.after == "dead" and self._may_name_death(now):
+                    self._named_death_times.append(now)
+                    lines.append(self._name_change(change, first, last))
+        if len(lines) == deaths:
+            return lines
+        if self._death_counts.take(now):
+            return [*lines, self._take_counts()]
+        self.summary_due = min(self.summary_due, now + DEATH_COUNT_INTERVAL_S)
+        return lines
+
+    def _may_name_death(self, now: float) -> bool:
+        return now - self._named_death_times[0] >= 60
+
+    def _take_counts(self) -> Line:
+        first, last = self._collected.pop("apply")
+        statement = JobsChanged(first["first"], last["last"], self._counts)
+        self._counts = Counter()
+        return self._make_line("job", statement, is_warning=any(after == "dead" for _, after in statement.counts))
+
+    def _describe_appends(self, first: EventFields, last: EventFields) -> EntriesAppended:
+        node = self._node
+        entries = decode_append(last)
+        is_listed = first is last and len(entries) <= MAX_LISTED
+        return EntriesAppended(
+            first=decode_append(first)[0].log_index,
+            last=entries[-1].log_index,
+            operations=tuple(entry.operation for entry in entries) if is_listed else None,
+            sender=None if node.role == "leader" else node.leader_id,
+            replicates=node.role == "leader" and any(id != node.id for id in node.members + node.learners),
+        )
+
+    def _describe_commits(self, first: EventFields, last: EventFields) -> Statement:
+        commit = decode_commit(last)
+        if first is not last:
+            commit = EntriesCommitted(decode_commit(first).first, commit.last, holders=None)
+        if self._node.role == "leader":
+            return LeaderCommitted.from_record(commit, self._node)
+        return CommitLearned(commit.first, commit.last)
+
+    def _make_line(self, kind: str, statement: Statement, *, is_warning: bool = False) -> Line:
+        ts, term = self._latest_time_and_term
+        return Line(ts, self._node.role, term, kind, statement, "warning" if is_warning else "info")

@@ -10,6 +10,7 @@ from datetime import datetime
 import pytest
 
 from glassraft.events import EventWriter, read_all
+from glassraft.jobqueue.ids import format_job_id, make_job_id
 from glassraft.narration.node_log import NodeLog
 from tests.gui.simulated_viewing import JOB_RECORDING
 from tests.support.replayed_writer import write_events_again
@@ -59,6 +60,12 @@ class Node:
             causes=[[self.index, 1, "submitted", task]][: len(jobs)],
         )
 
+    def apply(self, before, after, cause, count=1):
+        """Apply an entry that changes `count` jobs."""
+        self.index += 1
+        jobs = [[format_job_id(make_job_id(self.index, position)), before, after] for position in range(count)]
+        self.write("apply", first=self.index, last=self.index, jobs=jobs, causes=[[self.index, count, cause, "nap"]])
+
     def idle(self, seconds):
         self.now += seconds
         self.write("send", to=2, kind="AppendEntries", count=0)
@@ -85,7 +92,7 @@ def test_logs_of_real_nodes_tell_the_elections_and_the_job_without_routine(tmp_p
     )
     voter = min(set(stories) - {first, second})
     assert f"votes for n{second}, whose RequestVote shows an up-to-date log" in stories[voter]
-    assert not any(word in story for story in stories.values() for word in ("Tick", "Extend", "heartbeat"))
+    assert not any(word in story for story in stories.values() for word in ("(clock)", "(lease)", "heartbeat"))
 
 
 def test_entry_is_written_at_once_and_bookkeeping_is_not(node):
@@ -93,7 +100,7 @@ def test_entry_is_written_at_once_and_bookkeeping_is_not(node):
     assert not node.path.exists()
     node.replicate()
     assert read_messages(node.path) == [
-        "appends entry 2 (Submit)",
+        "appends entry 2 (submit), to be replicated with AppendEntries",
         "commits entry 2, stored on n2 and itself (2 of 3)",
         "applies entry 2: job job2 is submitted (task nap)",
     ]
@@ -106,7 +113,7 @@ def test_busy_node_summarises_every_ten_seconds_and_loses_no_job(node):
         node.replicate()
     node.idle(11)
     messages = read_messages(node.path)
-    assert len(messages) < 60 + 7 * 3 + 1
+    assert len(messages) < (62 + 7) * 3
     summarised = sum(
         int(found[1].replace(",", "")) for text in messages if (found := re.search(r"([\d,]+) jobs? sub", text))
     )
@@ -121,7 +128,84 @@ def test_summary_is_written_if_no_event_follows_as_in_a_cluster_of_one(node):
         node.replicate()
     node.now += 11
     node.writer.flush()
-    assert read_messages(node.path)[-1] == "applies entries 21 to 100: 80 jobs submitted"
+    assert read_messages(node.path)[-1] == "applies entries 61 to 100: 40 jobs submitted"
+
+
+def test_two_jobs_per_second_are_named_at_once_through_their_retries(node):
+    retry = [("ready", "running", "taken"), ("running", "scheduled", "failed"), ("scheduled", "ready", "came_due")]
+    for _ in range(150):
+        node.now += 0.5
+        for change in [("", "ready", "submitted"), *retry * 5]:
+            node.apply(*change)
+    messages = read_messages(node.path)
+    assert messages[0] == "applies entry 1: job 1 (a100) is submitted (task nap)"
+    assert sum(": job " in message for message in messages) == node.index
+
+
+def test_sixty_jobs_at_once_are_named_every_thirty_seconds(node):
+    for _ in range(3):
+        node.apply("", "ready", "submitted", 60)
+        node.now += 30
+    assert len(read_lines(node.path)) == 180
+
+
+def test_drained_backlog_is_summarised_although_nothing_is_submitted(node):
+    for _ in range(20):
+        node.apply("ready", "running", "taken", 500)
+    node.idle(10)
+    assert read_messages(node.path)[-1] == "applies entries 4 to 20: 8,500 jobs claimed"
+
+
+def test_removal_of_old_jobs_does_not_hide_a_new_one(node):
+    for _ in range(5):
+        node.apply("succeeded", "", "deleted", 1000)
+    node.apply("", "ready", "submitted")
+    assert read_messages(node.path)[-2:] == [
+        "applies entry 5: 1,000 jobs removed",
+        "applies entry 6: job 6 (a600) is submitted (task nap)",
+    ]
+
+
+def test_busy_node_names_sixty_deaths_per_minute_and_counts_the_others_at_once(node):
+    for minute in (1, 2):
+        node.apply("", "ready", "submitted", 500)
+        node.apply("running", "dead", "failed", 70)
+        rows = read_lines(node.path)
+        assert sum("is dead" in row["msg"] for row in rows) == 60 * minute
+        assert rows[-1]["msg"].endswith("500 jobs submitted, 70 dead")
+        assert {row["level"] for row in rows} == {"warning"}
+        node.now += 60
+
+
+def test_flood_of_deaths_is_counted_twice_per_second(node):
+    node.apply("", "ready", "submitted", 500)
+    for _ in range(2000):
+        node.now += 0.001
+        node.apply("running", "dead", "failed")
+    node.idle(0.5)
+    messages = read_messages(node.path)
+    assert len(messages) < 1070
+    assert sum(map(int, re.findall(r"(\d+) (?:jobs? )?dead", "\n".join(messages)))) == 2000
+
+
+def test_summary_does_not_include_the_entries_of_a_snapshot(node):
+    node.apply("", "ready", "submitted", 100)
+    node.index = 50
+    node.write("install", index=50, base_term=1, keeps_log=False)
+    node.apply("", "ready", "submitted", 200)
+    node.writer.close()
+    assert [row["msg"] for row in read_lines(node.path) if row["kind"] == "job"] == [
+        "applies entry 1: 100 jobs submitted",
+        "applies entry 51: 200 jobs submitted",
+    ]
+
+
+def test_held_warning_is_not_replaced_by_a_later_line_of_its_kind(node):
+    for _ in range(100):
+        node.write("lost", "connection refused", to=2, kind="AppendEntries", id="a")
+        node.write("receive", kind="AppendEntriesReply", success=True, **{"from": 2})
+    node.idle(10)
+    assert [(row["level"], row["omitted"]) for row in read_lines(node.path)[60:]] == [("warning", "69"), ("info", "69")]
 
 
 def test_endless_elections_are_summarised_and_the_victory_is_written_at_once(node):
@@ -195,7 +279,7 @@ def test_full_disk_gives_one_warning_and_the_log_continues_afterwards(node, monk
         node.replicate()
     node.replicate()
     assert capsys.readouterr().err.count("No space left on device") == 1
-    assert read_messages(node.path)[0] == "appends entry 3 (Submit)"
+    assert read_messages(node.path)[0].startswith("appends entry 3 (submit)")
 
 
 @pytest.mark.skipif(os.name == "nt", reason="Windows cannot rename an open file")
