@@ -236,7 +236,7 @@ PARTITION_WITH_TWO_LEADERS = ("cluster 5 leader=n1", "cut n1 n2 | n3 n4 n5", "pr
 def summarise_script(*lines):
     with closing(Playground.from_script("\n".join(lines))) as playground:
         model = PlaygroundDisplayState(playground).model
-    return " / ".join(summarise(model, model.sentences))
+    return " / ".join(each.text for each in summarise(model, model.sentences))
 
 
 @pytest.mark.parametrize(
@@ -295,7 +295,7 @@ def depose_leader(*, is_leader_silent):
     script.write(1, "role", "term_is_newer", role="follower", was="leader", leader_id=None)
     model = ClusterModel(MEMBERS)
     assert model.load_recorded_events(iter(script.events), budget_s=math.inf)
-    return summarise(model, model.sentences).explanation
+    return summarise(model, model.sentences).explanation.text
 
 
 def test_summary_explains_a_needless_election_and_names_the_lesson():

@@ -3,9 +3,9 @@
 Nothing here uses tkinter, so panels can be tested and exported without a display. Start with render_context.py, then
 read the five panels: header.py, cluster_panel.py, log_panel.py, tabs.py and timeline.py (history_tree.py in a
 playground, the interactive simulator). simple_view.py decides what the simple view leaves out, and draws the summary
-that replaces the tabs there, above queue_panel.py. The other modules draw tabs, popups and details of those panels;
-glyphs.py and buttons.py are shared, and client_requests.py and lesson_focus.py find what a simulation's script adds to
-them.
+that replaces the tabs there, with a hint from hints.py and above queue_panel.py. The other modules draw tabs, popups
+and details of those panels; glyphs.py and buttons.py are shared, and client_requests.py and lesson_focus.py find what a
+simulation's script adds to them.
 """
 
 from collections.abc import Callable, Mapping

@@ -28,8 +28,9 @@ from glassraft.gui.event_sources.recorded_runs import DownNodeDetector
 from glassraft.gui.event_sources.reorder_buffer import ReorderBuffer
 from glassraft.gui.event_sources.routine_batches import RoutineBatch, select_events_to_replay
 from glassraft.gui.state.client_latency import ClientLatencyTracker
-from glassraft.gui.state.elections import DISRUPTION_RULE, DisruptionDetector, ElectionLog
+from glassraft.gui.state.elections import ElectionLog
 from glassraft.gui.state.event_history import position_after_time
+from glassraft.gui.state.leader_changes import DISRUPTION_RULE, LeaderChanges
 from glassraft.gui.state.message_animation import (
     LOST_MESSAGE_TRAVEL_FRACTION,
     TRAVEL_FRACTION_IN_FLIGHT,
@@ -92,7 +93,7 @@ class ClusterModel:
         self.timelines: dict[int, RoleTimeline] = {id: RoleTimeline() for id in members}
         self.client_latency = ClientLatencyTracker()
         self.elections, self.rounds = ElectionLog(), RoundLog()
-        self._disruptions = DisruptionDetector()
+        self.leader_changes = LeaderChanges()
         self.traffic = MessageAnimator()
         self.metrics = ClusterMetrics()
         self.last_rule_uses: dict[str, RuleUse] = {}
@@ -102,8 +103,6 @@ class ClusterModel:
         self.scripted_timers = ScriptedTimers()
         self.damaged_entries: dict[int, frozenset[int]] = {}
         """The indexes of each node's log entries that a script has damaged, whether or not the node has noticed."""
-        self.deleted_submission: tuple[int, int] | None = None
-        """The index and term of the first submission among the entries that a node deleted last, if there was one."""
         self.restart_requests: dict[int, float] = {}
         """The time at which the user last restarted each node. A real process needs a while until it reports."""
         self.now = self._target_time = self._advanced_at = 0.0
@@ -139,10 +138,19 @@ class ClusterModel:
         )
 
     @property
+    def majority(self) -> int:
+        return len(self.voters) // 2 + 1
+
+    @property
+    def leaders(self) -> list[ReplayedNode]:
+        """The running nodes that regard themselves as the leader, with the lowest term first."""
+        leaders = [node for node in self.fold.nodes.values() if node.role == "leader" and self.is_node_running(node.id)]
+        return sorted(leaders, key=lambda node: node.term)
+
+    @property
     def leader(self) -> ReplayedNode | None:
         """The running leader with the highest term, or None."""
-        leaders = [node for node in self.fold.nodes.values() if node.role == "leader" and self.is_node_running(node.id)]
-        return max(leaders, key=lambda node: node.term, default=None)
+        return max(self.leaders, key=lambda node: node.term, default=None)
 
     @property
     def commit_index(self) -> int:
@@ -387,10 +395,6 @@ class ClusterModel:
             self._apply_node_connection_status(NodeConnectionStatus(id, "running", at))
         if name == "append" and id in self.damaged_entries:
             self.damaged_entries[id] -= {entry[0] for entry in event["entries"]}
-        if name == "truncate":
-            log, indexes = self.node(id), range(event["from"], event["last"] + 1)
-            submissions = (index for index in indexes if log.recent.get(index, ("", ""))[1] == "Submit")
-            self.deleted_submission = next(((index, log.term_at(index)) for index in submissions), None)
         self._last_active[id] = at
         record_rule_uses(self.last_rule_uses, event, self.fold, at)
         if name == "lab_verdict":
@@ -466,9 +470,9 @@ class ClusterModel:
 
     def _replay_event(self, event: Event, name: str, at: float, *, animate: bool) -> None:
         self._narrate_event(event, at)
-        if name == "role" and (text := self._disruptions.describe_role_change(event, self.fold)):
+        if disruption := self.leader_changes.record_event(event, self.fold, at):
             sentence = self._narrator.create_sentence(
-                at, event["node"], event["term"], text, DISRUPTION_RULE, position=self._position
+                at, event["node"], event["term"], disruption, DISRUPTION_RULE, position=self._position
             )
             insert_sentence(self.sentences, sentence)
         self.metrics.record_event(event, self.fold)
@@ -555,6 +559,8 @@ class ClusterModel:
             return
         self.version += 1
         self.traffic.end_past_messages(self.now)
+        if status.state != "running":
+            self.leader_changes.forget_side_effects()
         node, timeline = self.node(id), self.timelines.setdefault(id, RoleTimeline())
         last_active = self._last_active.get(id, status.since)
         if status.state == "silent" and timeline.current_span is not None:

@@ -1,19 +1,15 @@
-"""The elections found in a cluster's events: which are shown in slow motion, and which were needless."""
+"""The elections found in a cluster's events, and which of them are shown in slow motion."""
 
 from bisect import bisect_right, insort
-from collections import Counter
 from dataclasses import dataclass
 from typing import Final
 
-from glassraft.events import Event, Fold
+from glassraft.events import Event
 
 MAX_RETAINED_ELECTIONS: Final = 1000
 
 ELECTION_LEAD_IN_S: Final = 0.01
 """Seconds by which an election's start is backdated, because a node logs a timeout as several events in a row."""
-
-DISRUPTION_RULE: Final = "may_grant_pre_vote"
-"""The rule that is cited for a needless election, because PreVote would have prevented it."""
 
 
 @dataclass(slots=True)
@@ -85,34 +81,6 @@ class ElectionLog:
             self.first_since_startup = election
         del self._elections[:-MAX_RETAINED_ELECTIONS]
         return election
-
-
-class DisruptionDetector:
-    """Finds the leaders that a returning node deposes, although they still reach a majority (diss. §9.6)."""
-
-    def __init__(self) -> None:
-        self._disruptors: dict[int, int] = {}
-        """The node that timed out while a leader was healthy, by the ID of that leader."""
-
-    def describe_role_change(self, event: Event, fold: Fold) -> str:
-        """Return the text for a leader that a `role` event deposes needlessly, or "". Call this before `fold.apply`."""
-        node = fold.nodes.get(event["node"])
-        if node is None or node.runs_student_code:
-            return ""
-        if event["role"] == "candidate" and node.role == "follower":
-            # If the leader had failed, the other followers would have missed its heartbeats too.
-            halfway = node.timer_started + node.timer_duration / 2
-            followed = Counter(each.leader_id for each in fold.nodes.values() if each.timer_started > halfway)
-            for leader, count in followed.items():
-                if leader and count + 1 > len(node.members) / 2:
-                    self._disruptors[leader] = node.id
-        disruptor = self._disruptors.pop(node.id, 0)
-        if not disruptor or event.get("why") != "term_is_newer" or fold.nodes[disruptor].term != event["term"]:
-            return ""
-        return (
-            f"had to step down although it was healthy, because n{disruptor} came back with a higher term; "
-            "the lesson on PreVote shows how to avoid this needless election"
-        )
 
 
 def _start_time(election: Election) -> float:

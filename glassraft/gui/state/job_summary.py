@@ -1,54 +1,88 @@
-"""The simple view's sentences about a job: its replication, its commit, and its survival of a change of leader."""
+"""The simple view's sentence about the latest job: its state, any failure, and its survival of a change of leader."""
 
-from collections.abc import Callable
+from dataclasses import dataclass
+from typing import assert_never
 
 from glassraft.events import ReplayedNode
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.metrics import RecentJob
-from glassraft.gui.state.replication_progress import find_confirmed_copies
-from glassraft.gui.state.replication_rounds import REQUESTS_BY_OPERATION
-
-EntryNamer = Callable[[int, int], str]
-"""A function that returns the jobs of the entry with an index and a term, such as "job 2", or "" if unknown."""
+from glassraft.narration.job_statements import CAUSE_PHRASES
+from glassraft.narration.records import FAILURE_CAUSES, JobState
+from glassraft.narration.statement import Statement
 
 
-def name_entry(node: ReplayedNode, index: int, namer: EntryNamer) -> str:
-    """Return the words for one of a node's entries, such as "entry 2 (submit job 2)"."""
-    request = REQUESTS_BY_OPERATION.get(node.recent.get(index, ("", ""))[1])
-    if request is None:
-        return f"entry {index}"
-    return f"entry {index} ({request.verb} {namer(index, node.term_at(index)) or 'a job'})"
+@dataclass(frozen=True, slots=True)
+class JobProgress(Statement):
+    """The state of a job, with the cause of its latest change and the number of its latest attempt."""
+
+    name: str
+    state: JobState
+    cause: str | None
+    attempt: int | None
+    new_leader: int | None
+    """The current leader, if another node is known to have accepted the job in an earlier term."""
+    is_replicated: bool
+
+    @property
+    def text(self) -> str:
+        job = f"Job {self.name}"
+        after_attempt = f" after attempt {self.attempt}" if self.attempt else ""
+        reason = f": {CAUSE_PHRASES[self.cause]}" if self.cause in CAUSE_PHRASES else ""
+        match self.state:
+            case "scheduled" | "ready" if self.cause in FAILURE_CAUSES:
+                in_attempt = f" in attempt {self.attempt}" if self.attempt else ""
+                awaited = "a worker" if self.state == "ready" else "a delay to pass"
+                return f"{job} failed{in_attempt}{reason}. Its retry waits for {awaited}."
+            case "waiting":
+                return f"{self._safety} It waits for other jobs to finish."
+            case "scheduled":
+                return f"{self._safety} It is delayed{after_attempt}, so no worker may claim it yet."
+            case "ready":
+                return f"{self._safety} It waits for a worker{after_attempt}."
+            case "running" if self.attempt is not None and self.attempt > 1:
+                return f"{self._safety} A worker is running it again, as attempt {self.attempt}."
+            case "running":
+                return f"{self._safety} A worker is running it."
+            case "succeeded":
+                start = "Its" if self.new_leader is None else "It outlived the leader that accepted it, and its"
+                return f"{job} is done. {start} outcome is committed in the log too."
+            case "dead":
+                return f"{job} is dead{after_attempt}{reason}. It runs again only if a client retries it."
+            case "cancelled":
+                return f"{job} is cancelled. Its outcome is committed in the log too."
+            case "":
+                return f"{job} has been removed."
+            case _:
+                assert_never(self.state)
+
+    @property
+    def _safety(self) -> str:
+        if self.new_leader is not None:
+            return (
+                f"Job {self.name} has survived: a majority stored it, and no node that lacks it could win their votes. "
+                f"So n{self.new_leader} has it too."
+            )
+        if self.is_replicated:
+            return f"Job {self.name} is committed: a majority of the nodes store it, so it survives a dead leader."
+        return f"Job {self.name} is committed: the only node stores it, so it survives a restart."
 
 
-def describe_request(model: ClusterModel, leader: ReplayedNode, index: int, namer: EntryNamer) -> tuple[str, str]:
-    """Return a headline and an explanation for the entry of a request that the leader is handling."""
-    entry, majority = name_entry(leader, index, namer), len(model.voters) // 2 + 1
-    count = f"{len(find_confirmed_copies(leader, index))} of {len(model.voters)} copies confirmed"
-    if index <= leader.commit_index:
-        return f"Committed: {count}", (
-            f"n{leader.id} now knows that a majority stores {entry}, so it cannot be lost. "
-            f"Next, n{leader.id} applies it to the job queue, responds, and informs the followers."
-        )
-    if sum(model.node(id).term_at(index) == leader.term for id in model.node_ids) > 1:
-        return count, (
-            f"The followers store {entry} and reply. "
-            f"n{leader.id} may commit it only when it knows of {majority} copies, a majority."
-        )
-    claim = ", with a waiting worker's claim," if leader.recent.get(index + 1, ("", ""))[1] == "Take" else ""
-    return count, f"n{leader.id} appends {entry}{claim} to its log and sends it to the followers. It can still be lost."
+def find_latest_job(model: ClusterModel) -> RecentJob | None:
+    """Return the job that was submitted last. Among the jobs of one entry, return the one that changed last."""
+    jobs = reversed(list(model.metrics.jobs.values()))
+    return max(jobs, key=lambda job: (job.entry_index or 0, job.changed_at), default=None)
 
 
-def describe_job(job: RecentJob, leader: ReplayedNode, elected_at: float) -> str:
-    """Describe the state of a job, and why it has outlived a leader if it is older than the current one."""
-    is_older = job.submitted_at is None or job.submitted_at < elected_at
-    if job.finished_at is not None:
-        outcome = "is done" if job.state == "succeeded" else f"is {job.state}"
-        cause = "It outlived the leader that accepted it, and its" if is_older else "Its"
-        return f"Job {job.name} {outcome}. {cause} outcome is committed in the log too."
-    state = "A worker is running it." if job.state == "running" else "It waits for a worker."
-    if is_older:
-        return (
-            f"Job {job.name} has survived: a majority stored it, and no node that lacks it could win their votes. "
-            f"So n{leader.id} has it too. {state}"
-        )
-    return f"Job {job.name} is committed: a majority of the nodes store it, so it survives a dead leader. {state}"
+def describe_job(model: ClusterModel, job: RecentJob, leader: ReplayedNode) -> JobProgress:
+    new_leader = leader.id if _is_from_earlier_leader(model, job, leader) else None
+    return JobProgress(job.name, job.state, job.cause, job.attempt, new_leader, is_replicated=len(model.voters) > 1)
+
+
+def _is_from_earlier_leader(model: ClusterModel, job: RecentJob, leader: ReplayedNode) -> bool:
+    """Return whether another node is known to have accepted the job, which was unfinished at the leader's election."""
+    if job.entry_term is None or job.entry_term >= leader.term:
+        return False
+    changes = model.leader_changes
+    if job.finished_at is not None and job.finished_at <= changes.elected_at:
+        return False
+    return changes.leaders_by_term.get(job.entry_term) not in (None, leader.id)

@@ -3,183 +3,209 @@
 The summary's headline comes from the displayed state alone, so it is also true after a rewind.
 """
 
-from collections.abc import Collection, Iterator, Sequence
-from itertools import groupby, takewhile
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import dataclass
+from itertools import groupby
 from typing import Final, NamedTuple
 
 from glassraft.events import ReplayedNode
+from glassraft.gui.state import leadership_statements as leadership
+from glassraft.gui.state import replication_statements as replication
 from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.elections import DISRUPTION_RULE
-from glassraft.gui.state.job_summary import EntryNamer, describe_job, describe_request, name_entry
-from glassraft.gui.state.replication_progress import find_pending_entry, find_request_in_progress
-from glassraft.narration import node_and_job_wording
+from glassraft.gui.state.job_summary import describe_job, find_latest_job
+from glassraft.gui.state.replication_progress import find_confirmed_copies, find_pending_entry, find_request_in_progress
+from glassraft.gui.state.replication_rounds import REQUESTS_BY_OPERATION, Round
 from glassraft.narration.narrator import EventSentence
-from glassraft.narration.node_and_job_wording import NODE_STATE_LABELS, format_nodes
-from glassraft.util.plurals import format_count
+from glassraft.narration.node_and_job_wording import NODE_STATE_LABELS
+from glassraft.narration.statement import Statement
 
-DISRUPTION_DISPLAY_S: Final = 20.0
+SIDE_EFFECT_DISPLAY_S: Final = 20.0
 """Seconds for which a needless election or a deletion is explained, although it has led to later events."""
 
-DELETION_RULE: Final = "entry_conflicts"
-
-IDLE_LEADER_TEXT: Final = (
-    "It won the election and committed a no-op, the empty entry with which a leader begins its term. "
-    "Its heartbeats keep restarting the followers' timers."
-)
-
-
 MAX_ENTRIES_DESCRIBED: Final = 36
+
+EntryNamer = Callable[[int, int], str]
+"""A function that returns the jobs of the entry with an index and a term, such as "job 2", or "" if unknown."""
 
 
 class Summary(NamedTuple):
     """The state of a cluster in a few words, and its cause or the latest event."""
 
-    headline: str
-    explanation: str = ""
+    headline: Statement
+    explanation: Statement | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class RecentEvent(Statement):
+    """A statement from the event list about the wall-clock time `at`, with its node as the subject."""
+
+    node: int
+    at: float
+    statement: Statement
+
+    @property
+    def text(self) -> str:
+        return f"n{self.node} {self.statement.text}."
 
 
 def summarise(
-    model: ClusterModel, sentences: Sequence[EventSentence], namer: EntryNamer = lambda index, term: ""
+    model: ClusterModel,
+    sentences: Sequence[EventSentence],
+    namer: EntryNamer = lambda index, term: "",
+    request: Round | None = None,
 ) -> Summary:
-    """Describe a cluster. `sentences` describes its events up to the model's time."""
-    running = [model.node(id) for id in model.node_ids if model.is_node_running(id)]
-    majority, quorum = len(model.voters) // 2 + 1, compute_quorum_status(model)
+    """Describe a cluster. A lost quorum comes first, then an election, a request in progress and the latest job.
+
+    `sentences` describes the events up to the model's time. `request` is the round whose client is being drawn.
+    """
+    quorum = compute_quorum_status(model)
     if quorum.is_lost:
-        return Summary(
-            f"No quorum: {len(quorum.reachable)} of {format_count(len(quorum.voters), 'node')}",
-            f"With {describe_missing_voters(model, quorum)}, no {majority} nodes can reach each other. "
-            "Without such a majority, no election can be won and no entry can be committed.",
-        )
-    if not running:
-        return Summary("Waiting for the nodes")
+        headline = leadership.NoQuorum(len(quorum.reachable), len(quorum.voters))
+        return Summary(headline, find_missing_voters(model, quorum))
+    if len(quorum.reachable) < model.majority:
+        return Summary(leadership.NodesAwaited())
+    running = [model.node(id) for id in model.node_ids if model.is_node_running(id)]
     if (leader := model.leader) is None:
-        summary = _summarise_election(model, running, majority)
-    elif urgent := _summarise_split(model, leader, running, namer) or _summarise_request(model, leader, namer):
-        return urgent
-    else:
-        summary = Summary(_format_leadership(leader), _explain_leadership(model, leader, running, sentences))
-    return summary._replace(explanation=_explain_recent_surprise(model, sentences, namer) or summary.explanation)
+        summary = _summarise_election(model, running)
+        return Summary(summary.headline, _explain_disruption(model) or summary.explanation)
+    leaders = leadership.Leaders({node.id: node.term for node in model.leaders})
+    if urgent := _explain_failing_leader(model, running, namer) or _explain_traffic(model, leader, request):
+        return Summary(leaders, urgent)
+    if (index := find_request_in_progress(model, leader)) is not None:
+        return _summarise_request(model, leader, _name_entry(leader, index, namer))
+    explanation = (
+        _explain_deletion(model, leader, namer)
+        or _explain_disruption(model)
+        or _explain_rival(model, leader, running)
+        or _explain_latest_change(model, leader, sentences)
+    )
+    return Summary(leaders, explanation)
 
 
-def _explain_recent_surprise(model: ClusterModel, sentences: Sequence[EventSentence], namer: EntryNamer) -> str:
-    """Explain a recent deletion of entries or a needless election, unless a job has been submitted since."""
-    submissions = (job.submitted_at or 0.0 for job in model.metrics.jobs.values())
-    since = max([model.now - DISRUPTION_DISPLAY_S, *submissions])
-    recent = list(takewhile(lambda each: each.ts > since, reversed(sentences)))
-    if deletions := [each for each in recent if each.raft_rule == DELETION_RULE]:
-        nodes = format_nodes(sorted({each.node for each in deletions if each.text == deletions[0].text}))
-        deleted = f"{nodes} {deletions[0].text.replace('deletes', 'deleted')}."
-        if model.deleted_submission is None:
-            return f"{deleted} The newest leader's log always wins. A deleted entry was never committed."
-        job = name if (name := namer(*model.deleted_submission)).startswith("job") else "a job"
-        return (
-            f"{deleted} The newest leader's log wins, so {job} is gone. It was never committed: its client must retry."
-        )
-    return next((_format_sentence(each) for each in recent if each.raft_rule == DISRUPTION_RULE), "")
-
-
-def _summarise_election(model: ClusterModel, running: Sequence[ReplayedNode], majority: int) -> Summary:
-    term = max(node.term for node in running)
-    candidates = [node for node in running if node.role == "candidate" and node.term == term]
-    if len(candidates) == 1:
-        return Summary(
-            f"n{candidates[0].id} is a candidate in term {term}",
-            f"It asks the other nodes for their votes, and has {len(candidates[0].votes_granted)} "
-            f"of the {majority} that it needs to become the leader.",
-        )
-    if candidates:
-        return Summary(
-            f"{format_nodes([node.id for node in candidates])} are candidates in term {term}",
-            f"Each node votes only once per term. If no candidate gets {majority} votes, another election follows.",
-        )
+def _summarise_election(model: ClusterModel, running: Sequence[ReplayedNode]) -> Summary:
+    newest = max(running, key=lambda node: (node.term, node.leader_id or 0))
+    if ids := tuple(node.id for node in running if node.role == "candidate" and node.term == newest.term):
+        headline = leadership.Candidates(ids, newest.term)
+        if len(ids) > 1:
+            return Summary(headline, leadership.VoteMaySplit(model.majority))
+        vote_count = len(model.node(ids[0]).votes_granted)
+        return Summary(headline, leadership.VotesCollected(ids[0], vote_count, model.majority))
     if asking := [node.id for node in running if node.pre_votes_granted]:
-        return Summary(
-            "There is no leader",
-            f"n{asking[0]} has timed out. With PreVote, it asks whether it could win before it starts an election.",
-        )
-    return Summary(
-        "There is no leader",
-        f"{_describe_lost_leader(model, running)}The first node whose election timer runs out starts an election.",
-    )
+        return Summary(leadership.NoLeader(), leadership.PreVoteInProgress(asking[0]))
+    if not newest.leader_id:
+        return Summary(leadership.NoLeader(), leadership.TimeoutAwaited())
+    state = model.node_availability(newest.leader_id)
+    if state in ("unknown", "unreachable"):  # It may still lead, although the window receives none of its events.
+        return Summary(leadership.NodesAwaited())
+    return Summary(leadership.NoLeader(), leadership.TimeoutAwaited(newest.leader_id, state))
 
 
-def _describe_lost_leader(model: ClusterModel, running: Sequence[ReplayedNode]) -> str:
-    """Return a sentence about the leader that the followers still expect to hear from, or "" if there is none."""
-    id = max(running, key=lambda node: (node.term, node.leader_id or 0)).leader_id
-    if not id:
-        return ""
-    state = model.node_availability(id)
-    fate = (
-        "has stepped down"
-        if state == "running"
-        else f"{'was' if state == 'killed' else 'is'} {NODE_STATE_LABELS[state]}"
-    )
-    return f"n{id} {fate}, so its heartbeats have stopped. "
+def _explain_failing_leader(
+    model: ClusterModel, running: Sequence[ReplayedNode], namer: EntryNamer
+) -> Statement | None:
+    """Describe the oldest leader if it is cut off or is about to step down."""
+    old, *newer = model.leaders
+    reachable = [node for node in running if node.id in model.voters and model.can_communicate(old.id, node.id)]
+    if len(reachable) < model.majority:
+        index = find_pending_entry(old)
+        stuck = None if index is None else _name_entry(old, index, namer)
+        successor = newer[-1].id if newer else None
+        return replication.LeaderInMinority(old.id, len(reachable), len(model.voters), stuck, successor)
+    if newer:
+        return leadership.LeaderOutdated(old.id)
+    if any(node.term > old.term for node in reachable):
+        return _explain_rival(model, old, reachable) or leadership.LeaderOutdated(old.id)
+    return None
 
 
-def _format_leadership(leader: ReplayedNode) -> str:
-    return f"n{leader.id} is the leader in term {leader.term}"
-
-
-def _summarise_split(
-    model: ClusterModel, leader: ReplayedNode, running: Sequence[ReplayedNode], namer: EntryNamer
-) -> Summary | None:
-    """Describe the leader that cannot commit, because it has been replaced or is cut off, if there is one."""
-    old = min((node for node in running if node.role == "leader"), key=lambda node: node.term)
-    reachable = sum(node.id in model.voters and model.can_communicate(old.id, node.id) for node in running)
-    has_majority, index = reachable > len(model.voters) // 2, find_pending_entry(old)
-    if old is leader and has_majority:
+def _explain_rival(model: ClusterModel, leader: ReplayedNode, nodes: Sequence[ReplayedNode]) -> Statement | None:
+    rival = next((node for node in nodes if node.role == "candidate" and node.term > leader.term), None)
+    if rival is None:
         return None
-    stuck = "anything" if index is None else name_entry(old, index, namer)
-    limit = f"reaches only {reachable} of {len(model.voters)} nodes, so it cannot commit {stuck}."
-    if old is leader:
-        return Summary(_format_leadership(leader), f"It is cut off from the majority. It {limit}")
-    headline = f"Two leaders: n{old.id} (term {old.term}) and n{leader.id} (term {leader.term})"
-    if has_majority:
-        return Summary(headline, f"n{old.id} steps down as soon as a message shows it the higher term.")
-    return Summary(headline, f"n{old.id} does not know that a majority has elected n{leader.id}. It {limit}")
+    return leadership.RivalCandidate(rival.id, rival.term, model.link_fault(leader.id, rival.id).is_cut)
 
 
-def _summarise_request(model: ClusterModel, leader: ReplayedNode, namer: EntryNamer) -> Summary | None:
-    """Describe the request about a job that the leader is replicating or has just committed, if there is one."""
-    if model.now < model.rounds.crowded_until:
-        return Summary(_format_leadership(leader), "It commits entries too often for their messages to be drawn.")
-    index = find_request_in_progress(model, leader)
-    return None if index is None else Summary(*describe_request(model, leader, index, namer))
+def _explain_traffic(model: ClusterModel, leader: ReplayedNode, request: Round | None) -> Statement | None:
+    """Describe the request that is on its way to the leader, or that there are too many to follow."""
+    if request is not None and request.term == leader.term and leader.last_index < request.entry_index:
+        return replication.RequestArriving(leader.id, request.entry_index, request.operation)
+    return replication.TooManyRequests() if model.now < model.rounds.crowded_until else None
 
 
-def _explain_leadership(
-    model: ClusterModel, leader: ReplayedNode, running: Sequence[ReplayedNode], sentences: Sequence[EventSentence]
-) -> str:
-    if rival := next((node for node in running if node.role == "candidate" and node.term > leader.term), None):
-        is_reachable = model.can_communicate(leader.id, rival.id)
-        cause = "has timed out" if is_reachable else "is cut off and gets no heartbeats, so it keeps timing out"
-        return f"n{rival.id} {cause}. It is a candidate in term {rival.term}."
-    latest = next(filter(_is_notable, reversed(sentences)), None)
-    elected_at = next((each.ts for each in reversed(sentences) if each.raft_rule == "is_majority"), 0.0)
-    job = max(model.metrics.recent_jobs(), key=lambda job: job.finished_at is None, default=None)
-    if job is not None and (job.finished_at is None or job.finished_at > elected_at):
-        is_about_job = latest is None or latest.ts <= max(elected_at, job.changed_at) or latest.summary_topic == "apply"
-        if is_about_job:
-            return describe_job(job, leader, elected_at)
+def _name_entry(leader: ReplayedNode, index: int, namer: EntryNamer) -> replication.NamedEntry:
+    _, operation = leader.recent.get(index, ("", ""))
+    if operation not in REQUESTS_BY_OPERATION:
+        return replication.NamedEntry(leader.id, index)
+    return replication.NamedEntry(leader.id, index, operation, namer(index, leader.term_at(index)) or None)
+
+
+def _summarise_request(model: ClusterModel, leader: ReplayedNode, entry: replication.NamedEntry) -> Summary:
+    """Describe the request about a job that the leader is replicating or has just committed."""
+    index = entry.log_index
+    is_committed = index <= leader.commit_index
+    copy_count = len(find_confirmed_copies(leader, index))
+    headline = replication.CopiesConfirmed(entry, copy_count, len(model.voters), is_committed)
+    if is_committed:
+        return Summary(headline, replication.EntryOnMajority(entry))
+    if sum(model.node(id).term_at(index) == leader.term for id in model.node_ids) > 1:
+        return Summary(headline, replication.EntryOnFollowers(entry, model.majority))
+    _, next_operation = leader.recent.get(index + 1, ("", ""))
+    return Summary(headline, replication.EntryOnLeaderOnly(entry, next_operation == "Take", len(model.voters) > 1))
+
+
+def _explain_deletion(model: ClusterModel, leader: ReplayedNode, namer: EntryNamer) -> Statement | None:
+    deletion = model.leader_changes.deletion
+    if deletion is None or not _is_still_news(model, deletion.at):
+        return None
+    first, last, first_term, submission = deletion.entries
+    if leader.commit_index < first or leader.term_at(first) in (0, first_term):
+        return None  # Until another entry is committed in its place, a deleted entry can return (Figure 8).
+    jobs = None if submission is None else namer(*submission) or None
+    nodes = tuple(sorted(deletion.nodes))
+    return replication.EntriesOverwritten(nodes, first, last, leader.id, submission is not None, jobs)
+
+
+def _explain_disruption(model: ClusterModel) -> Statement | None:
+    disruption = model.leader_changes.disruption
+    if disruption is None or not _is_still_news(model, disruption.at):
+        return None
+    return RecentEvent(disruption.statement.node, disruption.at, disruption.statement)
+
+
+def _is_still_news(model: ClusterModel, at: float) -> bool:
+    """Return whether a time is recent, and no job has been submitted since."""
+    if model.now >= at + SIDE_EFFECT_DISPLAY_S:
+        return False
+    job = find_latest_job(model)
+    return job is None or (job.submitted_at or job.changed_at) < at
+
+
+def _explain_latest_change(
+    model: ClusterModel, leader: ReplayedNode, sentences: Sequence[EventSentence]
+) -> Statement | None:
+    """Describe the latest job, the election or a later event, whichever is newest."""
+    elected_at = model.leader_changes.elected_at
+    event = next(filter(_is_notable, reversed(sentences)), None)
+    if event is not None and event.ts <= elected_at:
+        event = None
+    job = find_latest_job(model)
+    is_job_current = job is not None and (job.finished_at is None or job.finished_at > elected_at)
+    if job is not None and is_job_current and (event is None or event.ts <= job.changed_at):
+        return describe_job(model, job, leader)
     if (index := find_pending_entry(leader)) is not None:
-        return (
-            f"It replicates entry {index}, and commits once {len(model.voters) // 2 + 1} nodes have confirmed a copy."
-        )
-    if leader.last_term == leader.term and (latest is None or latest.raft_rule == "is_majority"):
-        return IDLE_LEADER_TEXT
-    return _format_sentence(latest) if latest else ""
+        return replication.EntryPending(replication.NamedEntry(leader.id, index), model.majority)
+    if event is not None:
+        return RecentEvent(event.node, event.ts, event.statement)
+    if leader.term_at(leader.commit_index) == leader.term and not leader.runs_student_code:
+        return leadership.LeaderIdle(leader.id, has_followers=len(model.voters) > 1)
+    return None
 
 
 def _is_notable(sentence: EventSentence) -> bool:
     """Return whether an event matters for the cluster as a whole, unlike a follower that learns who leads."""
     if sentence.is_major_event:
-        return sentence.raft_rule not in ("term_is_newer", "heard_leader_of_its_term")
-    return sentence.summary_topic in ("apply", "catch up")
-
-
-def _format_sentence(sentence: EventSentence) -> str:
-    return f"n{sentence.node} {sentence.text}." if sentence.node else sentence.text
+        return bool(sentence.node) and sentence.raft_rule not in ("term_is_newer", "heard_leader_of_its_term")
+    return sentence.summary_topic == "catch up"
 
 
 class QuorumStatus(NamedTuple):
@@ -203,15 +229,9 @@ def compute_quorum_status(model: ClusterModel) -> QuorumStatus:
     return QuorumStatus(model.voters, max(groups, key=len, default=[]), unknown)
 
 
-def describe_missing_voters(model: ClusterModel, status: QuorumStatus) -> str:
-    """Describe why voters are missing from the quorum, for example "n1 and n2 killed, n4 cut off"."""
-    missing: dict[str, list[int]] = {}
-    for id in sorted(set(status.voters) - set(status.reachable)):
-        state = model.node_availability(id)
-        missing.setdefault(
-            "cut off" if state == "running" else node_and_job_wording.NODE_STATE_LABELS[state], []
-        ).append(id)
-    return ", ".join(f"{format_nodes(ids)} {cause}" for cause, ids in missing.items())
+def find_missing_voters(model: ClusterModel, status: QuorumStatus) -> leadership.VotersMissing:
+    missing = sorted(set(status.voters) - set(status.reachable))
+    return leadership.VotersMissing({id: model.node_availability(id) for id in missing}, model.majority)
 
 
 def describe_cluster(model: ClusterModel) -> Sequence[str]:

@@ -1,0 +1,158 @@
+"""The simple view's hint: the possible action that shows the most about Raft in the displayed state."""
+
+from dataclasses import dataclass
+from enum import Enum
+
+from glassraft.gui.scene import playback_controls
+from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.state.job_summary import find_latest_job
+from glassraft.gui.state.leadership_statements import (
+    Candidates,
+    LeaderOutdated,
+    NodesAwaited,
+    NoLeader,
+    NoQuorum,
+    RivalCandidate,
+)
+from glassraft.gui.state.replication_progress import find_pending_entry
+from glassraft.gui.state.replication_statements import CopiesConfirmed, RequestArriving
+from glassraft.gui.state.summary import Summary, compute_quorum_status
+from glassraft.narration.statement import Statement
+
+
+class Action(Enum):
+    """The things that a hint can ask for. Each value is the template of the hint's text."""
+
+    DELIVER = "{click} a message to deliver or drop it."
+    FIRE_TIMER = "{click} the ring of a node to fire its timer."
+    RESUME_PLAYBACK = "Paused. {click} “Resume”, or the timeline to rewind."
+    SEEK = "{click} the timeline to go to another moment."
+    WATCH_ELECTION = "Watch the election."
+    WATCH_STEP_DOWN = "Watch the old leader step down."
+    WATCH_REPLICATION = "Watch the entry reach a majority."
+    WATCH_COMMIT = "Watch the commit take effect."
+    WATCH_JOB = "Watch job {job} finish anyway."
+    AWAIT_JOB = "Your job is next."
+    SUBMIT = "{click} “Submit a job”, and watch a majority store it."
+    SUBMIT_TO_OLD_LEADER = "{right_click} {node} to submit a job to the old leader."
+    KILL_LEADER = "{click} the leader to kill it and see an election, or submit a job."
+    KILL_LEADER_DURING_JOB = "{click} the leader to kill it while job {job} runs."
+    RESTART = "{click} {node} to restart it."
+    RESTART_OR_KILL = "{click} {node} to restart it, or another node to kill it."
+    RESUME_NODE = "{click} {node} to resume it."
+    HEAL = "{click} “Heal all” to repair the network."
+
+
+@dataclass(frozen=True, slots=True)
+class Hint(Statement):
+    """An action that is possible. A hint to restart a node names none if several are down."""
+
+    action: Action
+    node: int | None = None
+    job: str | None = None
+    is_touch: bool = False
+
+    @property
+    def text(self) -> str:
+        click, right_click = ("Tap", "Long-press") if self.is_touch else ("Click", "Right-click")
+        node = "a grey node" if self.node is None else f"n{self.node}"
+        return self.action.value.format(click=click, right_click=right_click, node=node, job=self.job)
+
+
+def choose_hint(context: RenderContext, summary: Summary) -> Hint | None:
+    """Return the hint to show below `summary`, or None if there is nothing to suggest."""
+    if context.is_message_delivery_manual:
+        return _choose_manual_step(context)
+    if context.features.is_live and not playback_controls.is_playing(context):
+        return Hint(Action.RESUME_PLAYBACK)
+    if not context.shows_latest_state or not (context.features.is_live or context.playground_step):
+        return Hint(Action.SEEK)
+    return _choose_live_hint(context, summary) if context.does_click_kill_node else None
+
+
+def _choose_manual_step(context: RenderContext) -> Hint | None:
+    if context.playground_step is not None and context.playground_step.held_messages:
+        return Hint(Action.DELIVER)
+    return Hint(Action.FIRE_TIMER) if _find_nodes(context.model, "running") else None
+
+
+def _choose_live_hint(context: RenderContext, summary: Summary) -> Hint | None:
+    model = context.model
+    if isinstance(summary.headline, NoLeader | Candidates):
+        return Hint(Action.WATCH_ELECTION)
+    if any(model.has_link_fault(*link) for id in model.node_ids for link in model.network_links_of_node(id)):
+        return _choose_partition_hint(context)
+    if isinstance(summary.headline, NoQuorum):
+        return _choose_recovery(model, Action.RESTART)
+    if isinstance(summary.headline, NodesAwaited):
+        return None
+    return (
+        _choose_what_to_watch(summary)
+        or _choose_job_hint(context)
+        or _choose_recovery(model, Action.RESTART_OR_KILL)
+        or _choose_experiment(context)
+    )
+
+
+def _choose_partition_hint(context: RenderContext) -> Hint | None:
+    leaders = context.model.leaders
+    if context.playground_step is not None and len(leaders) > 1 and find_pending_entry(leaders[0]) is None:
+        return Hint(Action.SUBMIT_TO_OLD_LEADER, leaders[0].id)
+    return Hint(Action.HEAL) if context.features.can_fault_links else None
+
+
+def _choose_what_to_watch(summary: Summary) -> Hint | None:
+    match summary:
+        case Summary(explanation=LeaderOutdated()):
+            return Hint(Action.WATCH_STEP_DOWN)
+        case Summary(explanation=RivalCandidate()):
+            return Hint(Action.WATCH_ELECTION)
+        case Summary(headline=CopiesConfirmed(is_committed=True)):
+            return Hint(Action.WATCH_COMMIT)
+        case Summary(headline=CopiesConfirmed()) | Summary(explanation=RequestArriving()):
+            return Hint(Action.WATCH_REPLICATION)
+    return None
+
+
+def _choose_job_hint(context: RenderContext) -> Hint | None:
+    """Return the next step in following the latest job through the loss of its leader, if that job is running."""
+    job = find_latest_job(context.model)
+    if job is None or job.state != "running" or context.is_traffic_too_heavy:
+        return None
+    if _find_dead_nodes(context.model):
+        return Hint(Action.WATCH_JOB, job=job.name)
+    return Hint(Action.KILL_LEADER_DURING_JOB, job=job.name) if _can_replace_leader(context.model) else None
+
+
+def _choose_recovery(model: ClusterModel, restart: Action) -> Hint | None:
+    if dead := _find_dead_nodes(model):
+        return Hint(restart, dead[0] if len(dead) == 1 else None)
+    if paused := _find_nodes(model, "paused"):
+        return Hint(Action.RESUME_NODE, paused[0])
+    return None
+
+
+def _choose_experiment(context: RenderContext) -> Hint:
+    present = context.latest_cluster_model
+    if _has_new_job(context.model, present.watched_since):
+        return Hint(Action.KILL_LEADER if _can_replace_leader(context.model) else Action.SUBMIT)
+    # Slow motion may not have reached the user's submission yet.
+    is_submitted = present.metrics.submitted > context.model.metrics.submitted
+    return Hint(Action.AWAIT_JOB if is_submitted and _has_new_job(present, present.watched_since) else Action.SUBMIT)
+
+
+def _has_new_job(model: ClusterModel, since: float | None) -> bool:
+    return any((job.submitted_at or 0.0) > (since or 0.0) for job in model.metrics.jobs.values())
+
+
+def _can_replace_leader(model: ClusterModel) -> bool:
+    return len(compute_quorum_status(model).reachable) > model.majority
+
+
+def _find_dead_nodes(model: ClusterModel) -> list[int]:
+    return _find_nodes(model, "killed", "stopped", "down")
+
+
+def _find_nodes(model: ClusterModel, *states: str) -> list[int]:
+    return [id for id in model.node_ids if model.node_availability(id) in states]

@@ -1,0 +1,112 @@
+"""The facts about recent changes of leader that the nodes' states no longer show, but that the summary explains."""
+
+from collections import Counter
+from dataclasses import dataclass
+from typing import Final, NamedTuple
+
+from glassraft.events import Event, Fold, ReplayedNode
+from glassraft.narration.statement import Statement
+
+MAX_RETAINED_TERMS: Final = 100
+
+DISRUPTION_RULE: Final = "may_grant_pre_vote"
+"""The rule that is cited for a needless election, because PreVote would have prevented it."""
+
+
+@dataclass(frozen=True, slots=True)
+class LeaderDisrupted(Statement):
+    """A leader that still reached a majority stepped down, because another node had begun `term` (diss. §9.6)."""
+
+    node: int
+    disruptor: int
+    term: int
+
+    @property
+    def text(self) -> str:
+        return (
+            f"had to step down although it was healthy, because n{self.disruptor} came back with a higher term; "
+            "the lesson on PreVote shows how to avoid this needless election"
+        )
+
+
+class Disruption(NamedTuple):
+    at: float
+    statement: LeaderDisrupted
+
+
+class DeletedRange(NamedTuple):
+    first: int
+    last: int
+    first_term: int
+    submission: tuple[int, int] | None
+    """The index and term of the first submission among the entries."""
+
+
+class Deletion(NamedTuple):
+    at: float
+    nodes: frozenset[int]
+    entries: DeletedRange
+
+
+class LeaderChanges:
+    """The leaders of recent terms, the latest deletion of entries and the latest needless election.
+
+    Pass each event to `record_event` before it updates the node states. Times are wall-clock seconds.
+    """
+
+    def __init__(self) -> None:
+        self.leaders_by_term: dict[int, int] = {}
+        self.elected_at = 0.0
+        """The time of the latest victory in an election, or 0 if the events include none."""
+        self.deletion: Deletion | None = None
+        self.disruption: Disruption | None = None
+        self._disruptors: dict[int, int] = {}
+        """The node that timed out while a leader was healthy, by the ID of that leader."""
+
+    def record_event(self, event: Event, fold: Fold, at: float) -> LeaderDisrupted | None:
+        """Record an event, and return a statement if it deposes a leader needlessly."""
+        name = event["event"]
+        if name in ("role", "state") and event["role"] == "leader":
+            self._record_leader(event, at)
+        node = fold.nodes.get(event["node"])
+        if node is None or node.runs_student_code:
+            return None
+        if name == "truncate":
+            self._record_deletion(node, event["from"], event["last"], at)
+        elif name == "role" and (statement := self._detect_disruption(event, node, fold)):
+            self.disruption = Disruption(at, statement)
+            return statement
+        return None
+
+    def forget_side_effects(self) -> None:
+        """Forget the deletion and the needless election, because a later failure needs explaining instead."""
+        self.deletion = self.disruption = None
+
+    def _record_leader(self, event: Event, at: float) -> None:
+        self.leaders_by_term[event["term"]] = event["node"]
+        if len(self.leaders_by_term) > MAX_RETAINED_TERMS:
+            del self.leaders_by_term[min(self.leaders_by_term)]
+        if event["event"] == "role":
+            self.elected_at = at
+
+    def _record_deletion(self, node: ReplayedNode, first: int, last: int, at: float) -> None:
+        submissions = (index for index in range(first, last + 1) if node.recent.get(index, ("", ""))[1] == "Submit")
+        submission = next(((index, node.term_at(index)) for index in submissions), None)
+        entries = DeletedRange(first, last, node.term_at(first), submission)
+        nodes = frozenset([node.id])
+        if self.deletion is not None and self.deletion.entries == entries:
+            nodes |= self.deletion.nodes
+        self.deletion = Deletion(at, nodes, entries)
+
+    def _detect_disruption(self, event: Event, node: ReplayedNode, fold: Fold) -> LeaderDisrupted | None:
+        if event["role"] == "candidate" and node.role == "follower":
+            # If the leader had failed, the other followers would have missed its heartbeats too.
+            halfway = node.timer_started + node.timer_duration / 2
+            followed = Counter(each.leader_id for each in fold.nodes.values() if each.timer_started > halfway)
+            for leader, count in followed.items():
+                if leader and count + 1 > len(node.members) / 2:
+                    self._disruptors[leader] = node.id
+        disruptor = self._disruptors.pop(node.id, 0)
+        if not disruptor or event.get("why") != "term_is_newer" or fold.nodes[disruptor].term != event["term"]:
+            return None
+        return LeaderDisrupted(node.id, disruptor, event["term"])

@@ -1,0 +1,184 @@
+"""The simple view's statements about the quorum, elections and leaders. `summary.py` chooses among them."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from glassraft.narration.node_and_job_wording import NODE_STATE_LABELS, format_nodes
+from glassraft.narration.statement import Statement
+from glassraft.util.plurals import format_count, format_list
+
+
+@dataclass(frozen=True, slots=True)
+class NodesAwaited(Statement):
+    """Too few nodes have reported to the window to show whether one of them leads."""
+
+    @property
+    def text(self) -> str:
+        return "Waiting for the nodes"
+
+
+@dataclass(frozen=True, slots=True)
+class NoQuorum(Statement):
+    reachable_count: int
+    voter_count: int
+
+    @property
+    def text(self) -> str:
+        return f"No quorum: {self.reachable_count} of {format_count(self.voter_count, 'node')}"
+
+
+@dataclass(frozen=True, slots=True)
+class VotersMissing(Statement):
+    """The reason for a lost quorum. `states` has the state of each missing voter; a running one is cut off."""
+
+    states: Mapping[int, str]
+    majority: int
+
+    @property
+    def causes(self) -> str:
+        """The voters and their states, such as "n1 and n2 killed, n4 cut off"."""
+        ids_by_cause: dict[str, list[int]] = {}
+        for id, state in self.states.items():
+            ids_by_cause.setdefault("cut off" if state == "running" else NODE_STATE_LABELS[state], []).append(id)
+        return ", ".join(f"{format_nodes(ids)} {cause}" for cause, ids in ids_by_cause.items())
+
+    @property
+    def text(self) -> str:
+        if self.majority == 1:
+            return f"With {self.causes}, no entry can be committed."
+        return (
+            f"With {self.causes}, no {self.majority} nodes can reach each other. "
+            "Without such a majority, no election can be won and no entry can be committed."
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class NoLeader(Statement):
+    @property
+    def text(self) -> str:
+        return "There is no leader"
+
+
+@dataclass(frozen=True, slots=True)
+class TimeoutAwaited(Statement):
+    """No election is in progress. `lost_leader` is the node from which a follower still expects heartbeats."""
+
+    lost_leader: int | None = None
+    its_state: str | None = None
+
+    @property
+    def text(self) -> str:
+        rule = "The first node whose election timer runs out starts an election."
+        match self.its_state:
+            case None:
+                return rule
+            case "running":
+                fate = "is no longer the leader"
+            case "killed":
+                fate = "was killed"
+            case state:
+                fate = f"is {NODE_STATE_LABELS[state]}"
+        return f"n{self.lost_leader} {fate}, so its heartbeats have stopped. {rule}"
+
+
+@dataclass(frozen=True, slots=True)
+class PreVoteInProgress(Statement):
+    node: int
+
+    @property
+    def text(self) -> str:
+        return f"n{self.node} has timed out. With PreVote, it asks whether it could win before it starts an election."
+
+
+@dataclass(frozen=True, slots=True)
+class Candidates(Statement):
+    """The candidates of the highest term."""
+
+    ids: tuple[int, ...]
+    term: int
+
+    @property
+    def text(self) -> str:
+        role = "is a candidate" if len(self.ids) == 1 else "are candidates"
+        return f"{format_nodes(self.ids)} {role} in term {self.term}"
+
+
+@dataclass(frozen=True, slots=True)
+class VotesCollected(Statement):
+    candidate: int
+    vote_count: int
+    majority: int
+
+    @property
+    def text(self) -> str:
+        if self.majority == 1:
+            return "It needs only its own vote to become the leader."
+        return (
+            f"It asks the other nodes for their votes, and has {self.vote_count} "
+            f"of the {self.majority} that it needs to become the leader."
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class VoteMaySplit(Statement):
+    majority: int
+
+    @property
+    def text(self) -> str:
+        return (
+            f"Each node votes only once per term. If no candidate gets {self.majority} votes, another election follows."
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class Leaders(Statement):
+    """The term of every running node that regards itself as the leader, by its ID and with the lowest term first."""
+
+    terms: Mapping[int, int]
+
+    @property
+    def text(self) -> str:
+        if len(self.terms) == 1:
+            [(id, term)] = self.terms.items()
+            return f"n{id} is the leader in term {term}"
+        count = "Two" if len(self.terms) == 2 else len(self.terms)
+        return f"{count} leaders: " + format_list([f"n{id} (term {term})" for id, term in self.terms.items()])
+
+
+@dataclass(frozen=True, slots=True)
+class LeaderIdle(Statement):
+    leader: int
+    has_followers: bool
+
+    @property
+    def text(self) -> str:
+        start = "It won the election and committed a no-op, the empty entry with which a leader begins its term."
+        return f"{start} Its heartbeats keep restarting the followers' timers." if self.has_followers else start
+
+
+@dataclass(frozen=True, slots=True)
+class LeaderOutdated(Statement):
+    """Another node is in a higher term than this leader."""
+
+    leader: int
+
+    @property
+    def text(self) -> str:
+        return f"n{self.leader} steps down as soon as a message shows it the higher term."
+
+
+@dataclass(frozen=True, slots=True)
+class RivalCandidate(Statement):
+    """A candidate in a higher term than the leader's. It is cut off if the leader's messages cannot reach it."""
+
+    node: int
+    term: int
+    is_cut_off: bool
+
+    @property
+    def text(self) -> str:
+        if self.is_cut_off:
+            cause = "is cut off and gets no heartbeats, so it keeps timing out"
+        else:
+            cause = "has started an election"
+        return f"n{self.node} {cause}. It is a candidate in term {self.term}."
