@@ -12,7 +12,7 @@ from glassraft.events import INVARIANTS, Event, Fold, ReplayedNode
 from glassraft.events.invariants import Violation
 from glassraft.narration import node_and_job_wording
 from glassraft.narration.history_position import HISTORY_START_POSITION, HistoryPosition
-from glassraft.narration.node_records import InvariantViolated, Verbatim
+from glassraft.narration.node_records import InvariantViolated
 from glassraft.narration.repeated_event_summaries import (
     CatchUpSummariser,
     EventTimeAndHistoryPosition,
@@ -176,7 +176,7 @@ class Narrator:
         ts: float,
         node: int,
         term: int,
-        statement: Statement | str,
+        statement: Statement,
         rule: str = "",
         *,
         is_major_event: bool = False,
@@ -188,8 +188,6 @@ class Narrator:
         """Create a sentence that cites the Raft paper's section for `rule`. Pass `serial` to replace an earlier one."""
         if not serial:
             self._last_serial = serial = self._last_serial + 1
-        if isinstance(statement, str):
-            statement = Verbatim(node, statement)
         section = node_and_job_wording.PAPER_SECTIONS_BY_RULE.get(rule, "")
         return EventSentence(
             serial, ts, node, term, statement, section, is_major_event, "", position, rule, explain, summary_topic

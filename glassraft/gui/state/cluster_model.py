@@ -30,6 +30,7 @@ from glassraft.gui.event_sources.routine_batches import RoutineBatch, select_eve
 from glassraft.gui.state.client_latency import ClientLatencyTracker
 from glassraft.gui.state.elections import ElectionLog
 from glassraft.gui.state.event_history import position_after_time
+from glassraft.gui.state.fault_statements import ConnectionChanged, DamageInjected
 from glassraft.gui.state.leader_changes import DISRUPTION_RULE, LeaderChanges
 from glassraft.gui.state.message_animation import (
     LOST_MESSAGE_TRAVEL_FRACTION,
@@ -43,6 +44,7 @@ from glassraft.gui.state.rule_usage import RuleUse, record_rule_uses
 from glassraft.gui.state.scripted_timers import ScriptedTimers
 from glassraft.narration.history_position import HISTORY_START_POSITION
 from glassraft.narration.narrator import EventSentence, Narrator, insert_sentence
+from glassraft.narration.node_records import NodeStarted
 
 if TYPE_CHECKING:
     from glassraft.gui.state.event_history import EventHistory, HistoryRecord
@@ -465,8 +467,7 @@ class ClusterModel:
             self._apply_node_connection_status(NodeConnectionStatus(id, state, at))
         elif event["kind"] == "damage":
             self.damaged_entries[id] = frozenset(event["indexes"])
-            text = f"has a disk fault that it has not noticed: {event['text']}"
-            self._narrate_node_connection_status(NodeConnectionStatus(id, "running", at), text)
+            self._narrate_fault(DamageInjected(id, event["text"]), at)
 
     def _replay_event(self, event: Event, name: str, at: float, *, animate: bool) -> None:
         self._narrate_event(event, at)
@@ -542,14 +543,14 @@ class ClusterModel:
         if node.alive and timeline.current_span is not None:
             killed_at = self._last_active[id]
             timeline.end_span(killed_at, "killed")
-            text = _describe_kill(node)
+            kill = ConnectionChanged(id, "refusing", runs_student_code=node.runs_student_code)
             self._add_backdated_event_description(
-                self._narrator.create_sentence(killed_at, id, node.term, text, is_major_event=True)
+                self._narrator.create_sentence(killed_at, id, node.term, kill, is_major_event=True)
             )
         if event["event"] == "state":  # The `start` event was no longer available.
-            text = f"restarts as process {pid}"
+            restart = NodeStarted(id, is_restart=True, pid=pid)
             self._add_event_descriptions(
-                [self._narrator.create_sentence(at, id, event["term"], text, position=self._position)]
+                [self._narrator.create_sentence(at, id, event["term"], restart, position=self._position)]
             )
 
     def _apply_node_connection_status(self, status: NodeConnectionStatus) -> None:
@@ -563,27 +564,26 @@ class ClusterModel:
             self.leader_changes.forget_side_effects()
         node, timeline = self.node(id), self.timelines.setdefault(id, RoleTimeline())
         last_active = self._last_active.get(id, status.since)
+        change = ConnectionChanged(id, status.state, status.error, node.runs_student_code)
         if status.state == "silent" and timeline.current_span is not None:
             timeline.record_role(last_active, node.term, node.role, paused=True)
-            self._narrate_node_connection_status(status, "is not responding: its process or its host is paused")
+            self._narrate_fault(change, status.since)
         elif status.state == "running" and previous is not None and previous.state == "silent":
             if timeline.current_span is not None:
                 timeline.record_role(status.since, node.term, node.role)
-            self._narrate_node_connection_status(status, "responds again")
+            self._narrate_fault(change, status.since)
             self._narrator.on_node_back_online(id)
         elif was_killed:
             timeline.end_span(status.since, "killed")
-            self._narrate_node_connection_status(status, _describe_kill(node))
-        elif status.state == "unreachable":
-            self._narrate_node_connection_status(status, f"is unreachable: {status.error or 'network error'}")
-        elif status.state == "closed":
-            self._narrate_node_connection_status(status, f"does not provide its events: {status.error}")
+            self._narrate_fault(change, status.since)
+        elif status.state in ("unreachable", "closed"):
+            self._narrate_fault(change, status.since)
 
-    def _narrate_node_connection_status(self, status: NodeConnectionStatus, text: str) -> None:
+    def _narrate_fault(self, fault: ConnectionChanged | DamageInjected, at: float) -> None:
         self._add_event_descriptions(self._narrator.report_pending_commits())
-        term = self.node(status.node).term
+        term = self.node(fault.node).term
         sentence = self._narrator.create_sentence(
-            status.since, status.node, term, text, is_major_event=True, position=self._position
+            at, fault.node, term, fault, is_major_event=True, position=self._position
         )
         insert_sentence(self.sentences, sentence)
 
@@ -603,10 +603,6 @@ class ClusterModel:
     def _add_event_descriptions(self, sentences: Iterable[EventSentence]) -> None:
         for sentence in sentences:
             insert_sentence(self.sentences, sentence)
-
-
-def _describe_kill(node: ReplayedNode) -> str:
-    return f"was killed; {'only what it persisted' if node.runs_student_code else 'its log'} stays on disk"
 
 
 def _processor_time_s() -> float:

@@ -66,7 +66,7 @@ class LeaderChanges:
     def record_event(self, event: Event, fold: Fold, at: float) -> LeaderDisrupted | None:
         """Record an event, and return a statement if it deposes a leader needlessly."""
         name = event["event"]
-        if name in ("role", "state") and event["role"] == "leader":
+        if name in ("role", "state") and event.get("role") == "leader":
             self._record_leader(event, at)
         node = fold.nodes.get(event["node"])
         if node is None or node.runs_student_code:
