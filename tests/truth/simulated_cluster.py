@@ -67,6 +67,7 @@ class SimulatedCluster(ReadOnlyClusterControls):
             return
         self._overview_due = now + JOB_QUEUE_POLL_INTERVAL_S
         if node.machine.applied_index != self._overview.applied_index:
+            node.commit_transaction()
             jobs = node.queue_reader.list_jobs(limit=MAX_JOBS_IN_QUEUE_OVERVIEW)["jobs"]
             self._overview = JobQueueOverview(node.queue_reader.stats()["states"], jobs, node.machine.applied_index)
         yield replace(self._overview, entries=list(self._poll_entries()))

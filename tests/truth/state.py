@@ -113,6 +113,7 @@ class History:
         """Return a node's state at the displayed time. Slow motion can stop between two events of the same time.
 
         Nobody can observe when a node died after its last action, so a window may show the kill from that action on.
+        A pause from before the window opened leaves no trace at all.
         """
         model = context.model
         states = self.states[id]
@@ -121,6 +122,8 @@ class History:
         is_kill_next = position + 1 < len(states) and states[position + 1].process == "killed"
         if is_kill_next and model.node_availability(id) == "killed":
             return states[position + 1]
+        if states[position].process == "paused" and model.now < (context.latest_cluster_model.watched_since or 0.0):
+            return states[position]._replace(process="running")
         return states[position]
 
 
