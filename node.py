@@ -161,7 +161,7 @@ class Node:
 
     def start(self) -> None:
         """Log the start event, connect to the peers, and start the RPC server and the Raft timers."""
-        components.log_start_event(self.event_writer, self.config, self.address, self.replica)
+        components.log_start_event(self.event_writer, self.config, self.address, self.replica, self.repair)
         self.repair.start(self.replica, self.event_writer, self._on_failure)
         self.background_thread.start()
         self.replica.update_peers()
@@ -194,7 +194,8 @@ class Node:
         self.background_thread.stop()
         self.repair.status.set_event_logger(None)
         if self.failure is None or self.config.student_raft:  # otherwise the process may continue after a repair
-            self.event_writer.write("stop", self.replica.server.current_term, reason=reason)
+            has_failed = self.shutdown.status != 0 or self.failure is not None
+            self.event_writer.write("stop", self.replica.server.current_term, reason=reason, failed=has_failed)
         self.event_writer.close()
         with suppress(StorageError) if self.failure else nullcontext():  # reopening them reports any problem
             self.files.close()
@@ -222,7 +223,7 @@ def run(options: argparse.Namespace, shutdown: ShutdownRequest) -> int:
         info, repair = start.bootstrap_info, start.repair
         return Node(config, options.id, shutdown, None, info, repair=repair, files=files, server_class=server_class)
 
-    with start.undo_bootstrap_on_error():
+    with start.log_failure(), start.undo_bootstrap_on_error():
         files = start.open_files(repair_class)
         if files is None:
             return shutdown.status
@@ -237,7 +238,8 @@ def run(options: argparse.Namespace, shutdown: ShutdownRequest) -> int:
         files = node.repair.open_files(failure) if failure else None
         if files is None:
             return shutdown.status
-        node = create_node(files)
+        with start.log_failure():
+            node = create_node(files)
         node.start()
 
 

@@ -103,7 +103,7 @@ class NodeStopped(NodeRecord):
             return f"stops without being repaired{reason}"
         if self.has_failed is None:
             return f"stops{reason}"
-        return f"exits with an error{reason}" if self.has_failed else f"shuts down cleanly{reason}"
+        return f"stops after an error{reason}" if self.has_failed else f"shuts down cleanly{reason}"
 
     @property
     def level(self) -> Level:

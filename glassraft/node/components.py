@@ -166,7 +166,9 @@ def create_event_writer(
     )
 
 
-def log_start_event(event_writer: EventWriter, config: Config, address: NodeAddress, replica: Replica) -> None:
+def log_start_event(
+    event_writer: EventWriter, config: Config, address: NodeAddress, replica: Replica, repair: NodeRepair
+) -> None:
     server = replica.server
     names = {str(id): host_port.format_address(*at) for id, at in replica.addresses.items() if id in server.members}
     event_writer.write(
@@ -180,4 +182,5 @@ def log_start_event(event_writer: EventWriter, config: Config, address: NodeAddr
         members=list(server.configuration.voters),
         names=names,
         reason="started",
+        **repair.begin_run(),
     )

@@ -17,6 +17,7 @@ from typing import Final
 from glassraft.auth.credentials import load_peer_credentials
 from glassraft.config import Config, NodeAddress
 from glassraft.errors import GlassraftError, StorageError
+from glassraft.events.last_run import read_run_ending
 from glassraft.events.writer import EventWriter
 from glassraft.node.bootstrap import node_identity_from_config
 from glassraft.node.rejoin import CATCHING_UP_MESSAGE, Rejoin
@@ -88,10 +89,19 @@ class NodeRepair:
         self._unexplained_restarts: list[float] = []
         self._stopping = threading.Event()
         self._thread: threading.Thread | None = None
+        self._has_run = False
 
     @property
     def is_rejoining(self) -> bool:
         return self._rejoin is not None
+
+    def begin_run(self) -> dict[str, str]:
+        """Note that a run begins. Return the `last_run` field for its `start` event, or no field if that is unknown."""
+        if self._has_run:
+            return {"last_run": "repair"}
+        self._has_run = True
+        ending = read_run_ending(self._config.log_file(self._id)) if self._config.log_events else None
+        return {"last_run": ending} if ending else {}
 
     def report_failure(self, error: BaseException) -> None:
         """Report an error that is about to stop the running node."""
@@ -107,23 +117,27 @@ class NodeRepair:
         `failure` is the error that has just stopped the node, if any. Return None if the process must exit instead.
         Raises `RepairRefused`, and the errors of `open_and_repair`.
         """
+        has_failed_in_shutdown = failure is not None and self._shutdown.requested.is_set()
         try:
             files = self._open_or_rejoin(failure)
         except GlassraftError as error:
             if failure or isinstance(error, RepairRefused):
-                self._log_stop(str(error))
+                self._log_stop(str(error), has_failed=True)
             raise
-        if files is None:
-            self._log_stop(self._shutdown.reason)
+        if files is None and has_failed_in_shutdown:
+            self._log_stop(str(failure), has_failed=True)
+        elif files is None:
+            self._log_stop(self._shutdown.reason, has_failed=self._shutdown.status != 0)
         return files
 
-    def _log_stop(self, reason: str) -> None:
+    def _log_stop(self, reason: str, *, has_failed: bool) -> None:
         term = self._replica.server.current_term if self._replica else 0
         with (
             contextlib.suppress(StorageError),  # the reason for stopping matters more than the event
             contextlib.closing(RepairEventLog(self._config, self._id, self._cluster_id, self.status, term)) as log,
         ):
-            log.write_stop(reason)
+            log.write_stop(reason, has_failed=has_failed)
+            self._shutdown.is_logged = True
 
     def _open_or_rejoin(self, failure: BaseException | None) -> NodeFiles | None:
         record = None
@@ -292,7 +306,7 @@ class NodeRepair:
             contextlib.closing(server),
             contextlib.closing(RepairEventLog(self._config, self._id, record.cluster_id, self.status)) as event_log,
         ):
-            event_log.start_waiting(self.address, self._addresses_in(record))
+            event_log.start_waiting(self.address, self._addresses_in(record), self.begin_run())
             server.event_log = event_log
             log_info(f"{self.address.name} serves {self.address} (pid {os.getpid()}), but is under repair")
             self.status.report_step("waiting", text)

@@ -28,6 +28,8 @@ class ShutdownRequest:
 
     status: int = 0
     reason: str = ""
+    is_logged: bool = False
+    """Whether the repair has written the end of the process to the node's logs."""
 
     def __post_init__(self) -> None:
         self.requested = threading.Event()

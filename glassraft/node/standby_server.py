@@ -158,22 +158,24 @@ class RepairEventLog(NodeEventWriter):
         )
         self._cluster, self._status, self._term = config.cluster, status, term
 
-    def start_waiting(self, node: NodeAddress, addresses: Mapping[int, Address]) -> None:
+    def start_waiting(self, node: NodeAddress, addresses: Mapping[int, Address], last_run: Mapping[str, str]) -> None:
         """Log that the node has started without a log, followed by the events of its repair."""
         names = {str(id): host_port.format_address(*address) for id, address in addresses.items()}
         process: dict[str, Any] = {"pid": os.getpid(), "version": __version__, "host": node.host, "port": node.port}
-        self.write("start", 0, **process, cluster=self._cluster, members=[], names=names, reason="under repair")
+        self.write(
+            "start", 0, **process, cluster=self._cluster, members=[], names=names, reason="under repair", **last_run
+        )
         self._status.set_event_logger(self._write_and_flush)
 
-    def write_stop(self, reason: str) -> None:
+    def write_stop(self, reason: str, *, has_failed: bool) -> None:
         """Log the repair's remaining events and the end of the process."""
         self._status.set_event_logger(self._write_and_flush)
-        self._write_and_flush("stop", {"reason": reason})
+        self._write_and_flush("stop", {"reason": reason, "failed": has_failed})
 
     def close(self) -> None:
         self._status.set_event_logger(None)
         super().close()
 
-    def _write_and_flush(self, event: str, fields: dict[str, str]) -> None:
+    def _write_and_flush(self, event: str, fields: Mapping[str, Any]) -> None:
         self.write(event, self._term, **fields)
         self.flush()

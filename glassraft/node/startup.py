@@ -16,6 +16,7 @@ from glassraft.node.accept_damage import accept_damage
 from glassraft.node.address_change import apply_new_addresses_option, warn_if_addresses_are_ignored
 from glassraft.node.bootstrap import BootstrapHandshake, bootstrap_node
 from glassraft.node.data_owner import run_as_data_owner
+from glassraft.node.failed_start import log_failed_start
 from glassraft.node.forced_recovery import parse_lost_nodes, recover_as_single_node
 from glassraft.node.os_limits import configure_malloc, raise_open_file_limit
 from glassraft.node.repair import NodeRepair
@@ -72,7 +73,8 @@ class Startup:
         self._options, self._shutdown = options, shutdown
         self.config = config = load_with_student_raft(options.config, options.raft)
         compute_build_id()  # now, so that no Ping waits for it and it describes the code that was loaded
-        run_as_data_owner(config, options.id, backup=options.backup, port=options.port)
+        with self.log_failure():
+            run_as_data_owner(config, options.id, backup=options.backup, port=options.port)
         for warning in () if options.supervised else config.warnings:  # cluster.py has already logged them
             log_warning(f"n{options.id}: {warning}")
         if options.new_once and not config.has_run_before(options.id):
@@ -83,6 +85,16 @@ class Startup:
         self._handshake: BootstrapHandshake | None = None
         self._address: NodeAddress | None = None
         self._contact: Address | None = None
+
+    @contextmanager
+    def log_failure(self) -> Iterator[None]:
+        """Write the error of a block that starts the node to the node's log, unless a `stop` event has it already."""
+        try:
+            yield
+        except Exception as error:
+            if not self._shutdown.is_logged:
+                log_failed_start(self.config, self._options.id, error)
+            raise
 
     def open_files(self, repair_class: type[NodeRepair]) -> NodeFiles | None:
         """Prepare the data files as the start mode requires, and open them. Return None if shutdown comes first."""

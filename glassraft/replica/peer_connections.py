@@ -108,6 +108,8 @@ class Peer:
         self._control_lock = threading.Lock()
         """The lock that keeps the unanswered messages consistent with the connection on which they were sent."""
         self._control_is_up = False
+        self._down_reason = "not connected"
+        """Why the connection for small messages is down, if it is."""
         self._supports_length_prefix = False
         """True if the peer has reported a version that accepts length-prefixed commands in AppendEntries."""
         self._in_flight: deque[tuple[Request, str, float]] = deque()
@@ -170,7 +172,7 @@ class Peer:
         now = time.monotonic()
         with self._control_lock:
             if not self._control_is_up:
-                return "not connected"
+                return self._down_reason
             if now - self._oldest_send_time(now) > REPLY_TIMEOUT_S:
                 self._control.close()
                 return "no answer"
@@ -215,6 +217,7 @@ class Peer:
                 self._control.connect()
                 self._control.send(PEER_GREETING_METHOD, ())
             except ConnectionFailed as error:
+                self._down_reason = error.reason
                 if error.is_tls_failure:
                     self._tls_warning.warn(f"cannot connect to n{self.id}: {error}")
                 self._wait_before_reconnect(failures)
@@ -261,6 +264,7 @@ class Peer:
 
     def _close_small_message_connection(self) -> None:
         with self._control_lock:
+            self._down_reason = "connection broke"
             self._control_is_up = self._supports_length_prefix = False
             self._control.close()
             in_flight = list(self._in_flight)
@@ -309,7 +313,7 @@ class Peer:
                 return None, "not connected"
             return self._bulk.call(method, *params, timeout_s=timeout_s), ""
         except ConnectionFailed as error:
-            return None, "connection broke" if error.sent else "connection refused"
+            return None, "connection broke" if error.sent else error.reason
         except Fault as fault:
             return None, self._handle_rpc_error(self._bulk, fault)
 

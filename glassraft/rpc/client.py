@@ -69,6 +69,11 @@ class ConnectionFailed(GlassraftError):
         return isinstance(self.__cause__, ConnectionRefusedError)
 
     @property
+    def reason(self) -> str:
+        """The underlying error, such as "connection refused", without the server's address."""
+        return _describe_error(self.__cause__ or self)
+
+    @property
     def is_tls_failure(self) -> bool:
         """Whether the server was reached but the TLS handshake failed."""
         return isinstance(self.__cause__, TlsFailed)
@@ -420,7 +425,7 @@ def _make_closed_locally_error() -> OSError:
     return ConnectionAbortedError("closed locally")
 
 
-def _describe_error(error: Exception) -> str:
+def _describe_error(error: BaseException) -> str:
     """Return an exception's message without the error number."""
     if isinstance(error, ConnectionRefusedError):
         return "connection refused"

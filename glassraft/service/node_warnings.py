@@ -17,6 +17,7 @@ WARNING_LIFETIME_S: Final = 60.0
 """Seconds for which a warning stays active after its cause last occurred."""
 
 CHECK_INTERVAL_S: Final = 1.0
+MIN_LOGGED_PAUSE_S: Final = 3.0
 
 STALLED_LOOP_REMEDY: Final = "check whether that host's disk is responding, and whether it is short of CPU or memory"
 
@@ -60,6 +61,11 @@ class NodeWarnings:
             remedy = f"; {REMEDY_BY_LIMIT[limit]}" if limit in REMEDY_BY_LIMIT else ""
             self.report(f"{limit} limit", f"rejects work because {reword_stored_message(rejection.message)}{remedy}")
 
+    def log_pause(self, paused_s: float) -> None:
+        """Log that the whole process did not run. That is already over, so it does not become an active warning."""
+        causes = "its process was paused, or its host was suspended or overloaded"
+        self._record(f"process of n{self._id}", f"n{self._id} did not run for about {paused_s:,.0f} s: {causes}", False)
+
     def active(self) -> dict[str, str]:
         """Return the messages of the active warnings by subject."""
         with self._lock:
@@ -81,14 +87,30 @@ class NodeWarnings:
 class Watchdog(threading.Thread):
     """The thread that checks a node's warnings, because a stalled Raft loop cannot report itself."""
 
-    def __init__(self, warnings: NodeWarnings, stalled_for_s: Callable[[], float]) -> None:
+    def __init__(
+        self, warnings: NodeWarnings, stalled_for_s: Callable[[], float], clock: Callable[[], float] = time.monotonic
+    ) -> None:
         super().__init__(name="watchdog", daemon=True)
         self._warnings, self._stalled_for_s = warnings, stalled_for_s
         self._stopping = threading.Event()
+        self._clock = clock
+        self._checked_at = clock()
+        self._stalled_s = 0.0
 
     def run(self) -> None:
+        self._checked_at = self._clock()
         while not self._stopping.wait(CHECK_INTERVAL_S):
-            self._warnings.check(self._stalled_for_s())
+            self.check()
+
+    def check(self) -> None:
+        """Check the warnings. If this check is late too, then the whole process stood still, not only the Raft loop."""
+        now = self._clock()
+        late_s = now - self._checked_at - CHECK_INTERVAL_S
+        self._checked_at = now
+        if late_s > MIN_LOGGED_PAUSE_S:
+            self._warnings.log_pause(late_s)
+        self._stalled_s = min(self._stalled_for_s(), self._stalled_s + CHECK_INTERVAL_S)
+        self._warnings.check(self._stalled_s)
 
     def stop(self) -> None:
         self._stopping.set()

@@ -1,5 +1,6 @@
 """Tests of what a node does after a failure, and of the record from which its repair resumes."""
 
+import re
 from contextlib import closing
 from dataclasses import replace
 
@@ -43,6 +44,23 @@ def test_failure_that_is_not_damage_ends_process(stopped_node: node.Node, error:
     assert stopped_node.repair.open_files(error) is None
     assert stopped_node.shutdown.status == status
     assert stopped_node.repair.status.list_damaged_copies() == []
+    assert re.search(f"level=error .*stops after an error .*{error}", last_log_line(stopped_node.config))
+    assert NodeRepair(stopped_node.config, 1, ShutdownRequest(), None, None).begin_run() == {"last_run": "failed"}
+
+
+def last_log_line(config: Config) -> str:
+    return config.log_file(1).with_suffix(".log").read_text("utf-8").splitlines()[-1]
+
+
+def test_shutdown_is_clean_only_without_a_failure(stopped_node: node.Node) -> None:
+    assert re.search("level=info .*shuts down cleanly", last_log_line(stopped_node.config))
+    stopped_node.shutdown.request_shutdown(0, "stopped by SIGTERM")
+    stopped_node.repair.open_files(DiskFailed("full"))
+    assert "stops after an error (full)" in last_log_line(stopped_node.config)
+
+
+def test_restart_in_the_same_process_is_not_a_crash(stopped_node: node.Node) -> None:
+    assert stopped_node.repair.begin_run() == {"last_run": "repair"}
 
 
 @pytest.mark.thorough

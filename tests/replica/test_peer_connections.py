@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from functools import partial, wraps
 from itertools import pairwise
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -246,10 +247,24 @@ def test_messages_are_reported_lost_without_connection(
 ) -> None:
     peer = connect(ports.take(1)[0])
     send(peer, 1)
-    assert inputs.lost == [("n1-1", "not connected")]
+    assert inputs.lost in ([("n1-1", "not connected")], [("n1-1", "connection refused")])
     send(peer, 2, LARGE_COMMAND)
     eventually(lambda: len(inputs) == 2)
     assert inputs.lost[1] == ("n1-2", "connection refused")
+
+
+@pytest.mark.parametrize("command", [(), (LARGE_COMMAND,)], ids=["small", "large"])
+def test_lost_message_has_the_reason_why_connecting_failed(
+    connect: Connect, inputs: RecordedInputs, ports: PortAllocator, monkeypatch: pytest.MonkeyPatch, command
+) -> None:
+    monkeypatch.setattr(ClientCredentials, "connect", Mock(side_effect=OSError(113, "No route to host")))
+    peer = connect(ports.take(1)[0])
+
+    def is_reported() -> bool:
+        send(peer, 1, *command)
+        return ("n1-1", "No route to host") in inputs.lost
+
+    eventually(is_reported)
 
 
 def test_in_flight_messages_are_reported_lost_once_when_peer_dies(connect: Connect, inputs: RecordedInputs) -> None:

@@ -9,7 +9,7 @@ from glassraft import JobQueue
 from glassraft.client.transport import Transport
 from glassraft.replica.loop_inputs import RequestNotServed
 from glassraft.rpc.xmlrpc_faults import Fault
-from glassraft.service.node_warnings import NodeWarnings
+from glassraft.service.node_warnings import NodeWarnings, Watchdog
 from tests.replica.fakes import FakeClock
 from tests.service.service_harness import ServiceHarness
 
@@ -24,6 +24,27 @@ def test_recurring_warning_is_active_each_time_but_logged_once_in_ten_minutes() 
         warnings.check(stalled_s=4)
         assert not warnings.active()
     assert logged == [False, True, False, True]
+
+
+@pytest.mark.parametrize(
+    ("check_times", "expected"),
+    [
+        pytest.param([8], ["did not run for about 7 s: its process was paused"], id="paused"),
+        pytest.param(range(1, 9), ["has made no progress for 6 s: check whether that host's disk"], id="stalled"),
+        pytest.param(range(8, 16), ["did not run", "has made no progress"], id="stalled after a pause"),
+        pytest.param([2, 4], [], id="slightly late"),
+    ],
+)
+def test_disk_is_suspected_only_if_the_rest_of_the_process_runs(check_times, expected) -> None:
+    now = 0
+    logged = []
+    warnings = NodeWarnings(1, lambda subject, message, is_over: logged.append(message), lambda: now)
+    watchdog = Watchdog(warnings, stalled_for_s=lambda: now, clock=lambda: now)
+    for check_time in check_times:
+        now = check_time
+        watchdog.check()
+    assert all(part in message for part, message in zip(expected, logged, strict=True))
+    assert "process of n1" not in warnings.active()
 
 
 def test_uncommitted_backlog_is_reported_in_state_and_metrics(single_node: ServiceHarness) -> None:

@@ -277,7 +277,7 @@ class ScenarioWorld(World):
         with self.catch_and_report_violations():
             super().on_repair_stage(node, stage, text)
         if stage == "refused":
-            node.record_event("stop", reason=text)
+            node.record_event("stop", reason=text, failed=True)
 
     def before_entry_applied(self, node: Node, entry: Entry) -> None:
         with self.catch_and_report_violations():
