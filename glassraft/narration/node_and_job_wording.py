@@ -166,15 +166,22 @@ def name_job(job: int | str, cluster_id: str, last_index: int = MAX_LOG_INDEX) -
     A job is named after the log entry that submitted it. Entry 7 submits job 7, and any further jobs are 7.1, 7.2 and
     so on. The name is derived from the ID alone, so every window gives a job the same name, however late it opens.
     """
+    origin = locate_job(job, cluster_id, last_index)
+    if origin is None:
+        return str(job)
+    index, position = origin
+    return f"{index}.{position}" if position else str(index)
+
+
+def locate_job(job: int | str, cluster_id: str, last_index: int) -> tuple[int, int] | None:
+    """Return the index of the entry that submitted a job and its position there, or None for a name from a script."""
     try:
         number = job if isinstance(job, int) else parse_job_id(job)
         entry, position = divmod(number, IDS_PER_LOG_ENTRY)
         index = entry - derive_log_index_to_job_id_offset(cluster_id)
     except (BadArgument, ValueError):
-        return str(job)
-    if not 0 < index <= last_index:  # A name such as "bread" only looks like an ID.
-        return str(job)
-    return f"{index}.{position}" if position else str(index)
+        return None
+    return (index, position) if 0 < index <= last_index else None  # A name such as "bread" only looks like an ID.
 
 
 def is_job_name(text: str) -> bool:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final, Literal, NamedTuple
 
 from glassraft.events import Event
+from glassraft.playground.client_responses import ClientResponse
 
 HOLD_ALL_MESSAGES_COMMAND: Final = "hold * -> *"
 """Scenario command that keeps every message from being delivered until the user releases it."""
@@ -61,6 +62,8 @@ class HistoryStep:
     process_states: Mapping[int, NodeProcessState] = field(default_factory=dict)
     job_results: Mapping[str, str] = field(default_factory=dict)
     """The committed results of jobs, by job name. Events do not record them."""
+    responses: Sequence[ClientResponse] = ()
+    """The responses that clients and workers received in the step."""
     error: str = ""
     """Error message if the step's commands could not be executed, in which case the step has no effect."""
     has_failed: bool = False
@@ -85,6 +88,7 @@ class HistoryStep:
             line="\n".join(self.line.splitlines()[: bisect_right(self.command_times, timestamp)]),
             events=[event for event in self.events if event["ts"] <= timestamp],
             transcript=self.transcript[: bisect_right(self.transcript_times, timestamp)],
+            responses=[response for response in self.responses if response.ts <= timestamp],
         )
 
     @property

@@ -2,15 +2,18 @@
 
 import json
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from glassraft.events import Event
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands, records
+from glassraft.narration.records import decode_apply
+from glassraft.playground.client_responses import ClientResponse
 from glassraft.raft.messages import Entry
 from glassraft.raft.ready import TraceEvent
 from glassraft.raft.server import Server
+from glassraft.replica.loop_inputs import RequestResult
 from glassraft.simulation.scenario import Scenario
 from glassraft.simulation.world.node import Node
 
@@ -25,7 +28,10 @@ class ScenarioWithJobNames(Scenario):
         """Job names by job ID and node ID. If a Raft rule is broken, nodes may have different jobs under one ID."""
         self._ids_by_name: dict[str, list[str]] = {}
         self.results: dict[str, str] = {}
-        """The first committed result of each job, by the job's name."""
+        """The result of each job that has succeeded, by the job's name."""
+        self._reported_results: dict[tuple[int | None, str], str] = {}
+        """Results by log index and job name. A committed report has no effect if its fencing token is stale."""
+        self.responses: list[ClientResponse] = []
         self.watch: Callable[[Scenario], None] | None = None
         """Called after each script line, and for each line of output, even if the script has suppressed it."""
         self.line_times: list[float] = []
@@ -47,6 +53,13 @@ class ScenarioWithJobNames(Scenario):
         if self.watch is not None:
             self.watch(self)
 
+    def record_response(
+        self, node: Node, label: str, number: int, result: RequestResult, claims: Sequence[tuple[str, int]]
+    ) -> None:
+        names = tuple(self._look_up_job_name(node.id, job) for job, _ in claims)
+        token = next((token for _, token in claims), None)
+        self.responses.append(ClientResponse(node.id, label, number, result, names, token, self.now))
+
     def noted(self, node: Node, note: TraceEvent) -> None:
         """Handle a node's trace event. On a commit, record the names of new jobs, because their IDs are then final."""
         if note.event == "commit":
@@ -59,7 +72,8 @@ class ScenarioWithJobNames(Scenario):
         operation = commands.parse_operation_name(entry.command)
         if operation == "Complete":
             for done in records.Completion.all_from_command(json.loads(entry.command)["a"]):
-                self.results.setdefault(self._look_up_job_name(node, done.job), str(json.loads(done.result)))
+                name = self._look_up_job_name(node, done.job)
+                self._reported_results[entry.index, name] = str(json.loads(done.result))
         if operation != "Submit":
             return
         for position, job in enumerate(json.loads(entry.command)["a"]["jobs"]):
@@ -74,6 +88,12 @@ class ScenarioWithJobNames(Scenario):
         if event["event"] != "apply":
             return event
         return event | {"jobs": [[self._look_up_job_name(event["node"], id), *move] for id, *move in event["jobs"]]}
+
+    def record_results(self, event: Event) -> None:
+        """Add the jobs that succeed in an `apply` event to `results`. The event must have the jobs' names."""
+        for change in decode_apply(event).changes:
+            if change.after == "succeeded":
+                self.results[change.job] = self._reported_results.get((change.log_index, change.job), "")
 
     def _look_up_job_name(self, node: int, id: str) -> str:
         """Return the name that `node` has for a job ID. If the job came in a snapshot, use another node's name."""

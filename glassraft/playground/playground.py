@@ -135,6 +135,7 @@ class Playground:
             except ScenarioError as error:
                 if not record_errors:
                     raise
+                child.responses = ()
                 child.error, child.has_failed = str(error), self.current.has_failed
                 child.held_messages, child.process_states = (self.current.held_messages, self.current.process_states)
             self.steps.append(child)
@@ -156,6 +157,7 @@ class Playground:
         self._execute_step(more)
         step.line = f"play {step.played_s + more.played_s:g}"
         step.events, step.transcript = [*step.events, *more.events], [*step.transcript, *more.transcript]
+        step.responses = [*step.responses, *more.responses]
         step.transcript_times = [*step.transcript_times, *more.transcript_times]
         step.held_messages, step.process_states = more.held_messages, more.process_states
         step.timers, step.has_failed, step.job_results = more.timers, more.has_failed, more.job_results
@@ -255,6 +257,7 @@ class _PlaygroundSimulation:
         """Execute a step and return its events and output lines. After a ScenarioError, `current_step` is None."""
         self.current_step = None
         self._scenario.lines, self._scenario.line_times, self._scenario.watch = [], [], watch
+        step.responses = self._scenario.responses = []
         command_times: list[float] = []
         step.command_times, step.transcript_times = command_times, self._scenario.line_times
         events: list[Event] = []
@@ -275,9 +278,10 @@ class _PlaygroundSimulation:
                 if verdict is None or step.parent is None:
                     raise
                 step.has_failed = True
-        self.current_step, step.job_results = step, dict(self._scenario.results)
+        self.current_step = step
         if self._scenario.now != started_at:  # Most frames of a running playground have no events.
             events += self._read_new_events()
+        step.job_results = dict(self._scenario.results)
         if verdict is not None:
             events.append(self._make_verdict_event(verdict))
         return events, self._scenario.lines
@@ -306,6 +310,8 @@ class _PlaygroundSimulation:
             for event in read_events_after_seq(self._directory / f"node-{id}.jsonl", self._read_positions.get(id, 0)):
                 self._read_positions[id] = event["seq"]
                 events.append(self._scenario.replace_job_ids_with_names(event))
+                if event["event"] == "apply":
+                    self._scenario.record_results(events[-1])
         return sorted(events, key=lambda event: (event["ts"], event["clock"]))
 
     def undelivered_messages(self) -> list[UndeliveredMessage]:

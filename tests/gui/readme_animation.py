@@ -36,7 +36,7 @@ def render_frames() -> Iterator[Image.Image]:
     viewing.view.shows_details = False
     viewing.view.revealed = {*LEGEND_PARTS, "lost"}
     job = next(event["jobs"][0][0] for event in viewing.events if event["event"] == "apply" and event["jobs"])
-    viewing.present.metrics.catalog.results[job, "succeeded"] = str(JOB_DURATION_S)  # Events do not record results.
+    viewing.present.metrics.catalog.results[job] = str(JOB_DURATION_S)  # Events do not record results.
     shown = ("header", "cluster", "logs", "tabs", "queue")
     boxes = simplify_layout(viewing.panel_boxes(SIZE), len(viewing.present.node_ids), shown=shown, is_lesson=False)
     for number, _ in enumerate(viewing.frames(BEFORE_SUBMISSION_S + JOB_DURATION_S + AFTER_JOB_S, FRAME_S / 4)):

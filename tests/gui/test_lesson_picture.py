@@ -102,13 +102,13 @@ def test_client_shows_its_request_before_the_step_and_the_response_after_it(runn
 def test_missing_response_counts_only_if_the_transcript_would_show_it(output, is_observed):
     with closing(Playground(["cluster 3 leader=n1", "cut n1", output, "submit c1 n1 pay"])) as playground:
         [request] = find_client_requests(playground.current)
-    assert (request.client, request.response, request.is_observed) == ("c1", "", is_observed)
+    assert (request.client, request.response, request.is_observed) == ("c1", None, is_observed)
 
 
 def test_response_to_a_claim_names_the_claimed_job():
     with closing(Playground(["cluster 3 leader=n1", "propose n1 pay ship"])) as playground:
         playground.run_step("take w1 n1\ntake w2 n1\ntake w3 n1")
-        assert [request.response for request in find_client_requests(playground.current)[2:]] == [
+        assert [request.text for request in find_client_requests(playground.current)[2:]] == [
             "n1 gives pay to w1, token 4",
             "n1 gives ship to w2, token 5",
             "n1 responds to w3's claim, no job is ready",

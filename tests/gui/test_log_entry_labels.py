@@ -88,7 +88,7 @@ def test_cells_and_sentences_use_the_same_job_name():
     model = load(run_one_job())
     assert read_cells(model) == ["no-op", "submit job 2", "claim job 2", "done job 2"]
     texts = [sentence.text for sentence in model.sentences]
-    assert "applies entries 1 to 4: job 2 is submitted, is claimed by a worker and has succeeded" in texts
+    assert "applies entries 1 to 4: job 2 is submitted, is claimed and has succeeded" in texts
 
 
 def test_task_is_shown_if_it_fits_and_hover_text_has_the_full_id():
@@ -130,7 +130,7 @@ def test_entries_that_were_applied_together_are_not_given_each_others_jobs():
     jobs = [job_id(2), job_id(3), job_id(3, 1)]
     changes = [*((job, "", "ready") for job in jobs), *((job, "ready", "running") for job in jobs)]
     script.apply(1, 1, 6, *changes)  # An older release records no causes.
-    assert read_cells(load(script))[1:] == ["submit job 2", "submit job 3", "claim", "claim", "done"]
+    assert read_cells(load(script))[1:] == ["submit", "submit", "claim", "claim", "done"]
 
     causes = [[2, 1, "submitted", "pi"], [3, 2, "submitted", "pi"], [4, 2, "taken", "w"], [5, 1, "taken", "w"]]
     script.events[-1]["causes"] = causes

@@ -42,7 +42,10 @@ class RestartedCluster:
         self.replay()
 
     def report(self, applied_index, states, details=()):
-        rows = [{"id": id, "task": "pi", "state": state, "submitted_ms": 0} for id, state in reversed(states.items())]
+        rows = [
+            {"id": id, "task": "pi", "state": state, "submitted_ms": 0, "failures": 0}
+            for id, state in reversed(states.items())
+        ]
         self.model.enqueue_event_source_items([JobQueueOverview({}, rows, applied_index, list(details))])
         self.script.reset_timer(1)
         self.replay()
@@ -112,7 +115,7 @@ def test_fetcher_reads_the_newest_jobs_that_the_node_has_applied():
     fetcher.add(["unapplied"], 8)
     details = fetcher.fetch(SimpleNamespace(call=call), 7)
     assert len(details) == MAX_JOBS_PER_FETCH - 1
-    assert details[-1] == ("999", "pi", "dead", "Error:\\n\\x1b[2J")
+    assert details[-1] == ("999", "pi", "dead", "Error:\\n\\x1b[2J", 0)
     assert "unapplied" in fetcher.pending
     assert len(fetcher.pending) < MAX_PENDING_JOBS
 

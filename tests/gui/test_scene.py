@@ -12,8 +12,8 @@ from glassraft.gui.drawing.shapes import Arc, Circle, DisplayList, Line, Polygon
 from glassraft.gui.drawing.theme import FONTS, LIGHT_THEME, THEMES, blend_colours
 from glassraft.gui.event_sources.base import EventBatch, NodeConnectionStatus
 from glassraft.gui.scene import DRAW_FUNCTIONS_BY_PANEL, RenderContext, history_tree, moving_messages, node_details
+from glassraft.gui.scene.client_requests import find_client_requests
 from glassraft.gui.scene.history_tree import make_history_step_label
-from glassraft.gui.scene.jobs_tab import find_submitted_jobs
 from glassraft.gui.scene.render_context import WindowCapabilities
 from glassraft.gui.scene.timeline import round_axis_tick_interval
 from glassraft.gui.state.cluster_model import ClusterModel
@@ -602,13 +602,10 @@ def test_submissions_show_outcome_seen_by_client() -> None:
     lines = ("timeout n1", "flow", "propose n1 a", "flow", alone, "propose n1 b", "timeout n2", "flow")
     for line in lines:
         playground.run_without_delivering_messages(line)
-    assert [each.outcome for each in find_submitted_jobs(playground.current)] == [
-        "response: committed",
-        "the client is waiting for a response",
-    ]
+    assert [each.text for each in find_client_requests(playground.current)] == ["n1 acknowledges a", "no response"]
     for line in (whole, "heartbeat n2", "flow"):
         playground.run_without_delivering_messages(line)
-    assert find_submitted_jobs(playground.current)[1].outcome == "response: outcome unknown; the client may retry"
+    assert find_client_requests(playground.current)[1].text.startswith("n1 reports unknown outcome for b,")
     playground.close()
 
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import visualizer
 from glassraft.events import read_all
-from glassraft.gui.scene.jobs_tab import find_submitted_jobs
+from glassraft.gui.scene.client_requests import find_client_requests
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.playground.playground import Playground
 
@@ -55,9 +55,9 @@ def test_response_for_a_job_does_not_resolve_a_job_whose_name_is_its_prefix():
         # Job "a" is proposed while "ab" is being replicated, and its own messages stay undelivered.
         for line in ("timeout n1", "flow", "propose n1 ab", "release n1 -> n2", "propose n1 a", "release n2 -> n1"):
             playground.run_without_delivering_messages(line)
-        assert [(each.job, each.outcome) for each in find_submitted_jobs(playground.current)] == [
-            ("ab", "response: committed"),
-            ("a", "the client is waiting for a response"),
+        assert [(each.label, each.text) for each in find_client_requests(playground.current)] == [
+            ("ab", "n1 acknowledges ab"),
+            ("a", "no response"),
         ]
     finally:
         playground.close()

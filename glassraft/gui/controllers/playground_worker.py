@@ -10,6 +10,7 @@ from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.playground.history_tree import HistoryStep
 
 WORKER_NAME: Final = "worker"
+_CLAIM_LABEL: Final = f"{WORKER_NAME}'s Take"
 
 JOB_DURATION_S, LEASE_S, RETRY_INTERVAL_S = 4.0, 10, 1.0
 """Simulated seconds. At normal speed, a job runs for 20 seconds on screen, which is enough to replace the leader."""
@@ -27,7 +28,7 @@ def choose_worker_command(current: HistoryStep, model: ClusterModel) -> str:
     elapsed_s, is_claim_acknowledged = 0.0, False
     for step in reversed(current.path_from_root):  # Back to the worker's last claim.
         elapsed_s += step.played_s
-        is_claim_acknowledged |= any(f" acknowledges {WORKER_NAME}'s Take" in line for line in step.transcript)
+        is_claim_acknowledged |= any(each.claimed_jobs for each in step.responses if each.label == _CLAIM_LABEL)
         if is_worker_step(step) and elapsed_s < RETRY_INTERVAL_S:
             return ""
         if is_worker_step(step) and step.line.startswith("take"):

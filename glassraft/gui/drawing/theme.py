@@ -89,6 +89,8 @@ class Theme:
     """Scale factor for everything in a window."""
     focus: str = "#FFF2B3"
     """The background of the nodes and log entries that a lesson step talks about."""
+    warning: str = "#8F4700"
+    """The colour of a job that has failed."""
 
     def toggle_dark_mode(self) -> "Theme":
         """Return the dark theme if the current theme is light, and otherwise the light theme. The zoom is kept."""
@@ -151,6 +153,7 @@ DARK_THEME = Theme(
     success="#5CC9A7",
     violation_colour="#FF8A7A",
     focus="#4A4526",
+    warning="#F2B880",
 )
 
 GREYSCALE_PRINT_THEME = replace(
@@ -160,6 +163,7 @@ GREYSCALE_PRINT_THEME = replace(
     violation_colour="#000000",
     term_colours=GREYSCALE_TERM_COLOURS,
     focus="#E4E4E4",
+    warning="#4D4D4D",
 )
 
 PROJECTOR_ZOOM_FACTOR: Final = 1.5

@@ -61,6 +61,8 @@ class JobDetails(NamedTuple):
     task: str
     state: str
     result: str
+    token: int = 0
+    """The fencing token of the latest claim, which is the index of its log entry."""
 
 
 class EntrySummary(NamedTuple):
@@ -85,6 +87,8 @@ class JobQueueOverview:
     """The jobs that were read since the previous overview."""
     entries: list[EntrySummary] = field(default_factory=list)
     """The newest log entries of the nodes that have started to respond since the previous overview."""
+    counts_index: int | None = None
+    """The index of the last entry that `counts` reflects."""
 
 
 EventBatchOrStatusUpdate = EventBatch | RoutineBatch | NodeConnectionStatus | JobQueueOverview

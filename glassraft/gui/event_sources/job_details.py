@@ -48,7 +48,8 @@ class JobDetailsFetcher:
             with suppress(Fault):  # The job has been deleted, for example.
                 job = json.loads(connection.call("Get", id, True, timeout_s=2.0)["job"])
                 value = job["result"] if job["state"] == SUCCEEDED else job.get("error", "")
-                found.append(JobDetails(id, job["task"], job["state"], _format_result(value)))
+                token = max((event.get("token", 0) for event in job.get("history", ())), default=0)
+                found.append(JobDetails(id, job["task"], job["state"], _format_result(value), token))
         return found
 
 

@@ -406,7 +406,12 @@ class _QueueOverviewPoller(threading.Thread):
             self._list_newest_jobs(connection, stats["applied_index"])
         details = self._job_details.fetch(connection, stats["applied_index"])
         return JobQueueOverview(
-            stats["states"], self._newest_jobs, self._index_after_list, details, self._fetch_entries()
+            stats["states"],
+            self._newest_jobs,
+            self._index_after_list,
+            details,
+            self._fetch_entries(),
+            stats["applied_index"],
         )
 
     def _fetch_entries(self) -> list[EntrySummary]:

@@ -124,7 +124,9 @@ def explain_job_state(model: ClusterModel, id: str, reported: Answer | None = No
         return ExplanationCard(reported or Answer("Why is this job waiting?", (), text))
     if reported is not None:
         return ExplanationCard(replace(reported, question=reported.question.replace(id, job.name)))
-    since = f"{job.state} for {format_duration(max(0.0, model.now - job.changed_at))}"
+    since: str = job.state
+    if job.entered_at is not None:
+        since += f" for {format_duration(max(0.0, model.now - job.entered_at))}"
     if job.state in (WAITING, SCHEDULED, READY):
         taken = Condition("a worker has claimed it", False, since)
         text = f"It is {job.state}: {STATE_DESCRIPTIONS[job.state]}. Only a running cluster can give the exact reason."

@@ -1,15 +1,20 @@
 """The requests of a playground's clients and workers, and their responses.
 
 Events record no clients, and name a job only once it is applied, so the requests are read from the playground's
-commands and transcript.
+commands.
 """
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final, NamedTuple
+from dataclasses import dataclass, field, replace
+from typing import Final
 
+from glassraft.narration.records import decode_append
+from glassraft.narration.statement import Statement
+from glassraft.playground.client_responses import ClientResponse
 from glassraft.playground.history_tree import HistoryStep
+from glassraft.simulation.transcript_format import format_client_result
 
 ANONYMOUS_CLIENT: Final = "client"
 """The name under which requests without a client session are shown."""
@@ -24,20 +29,43 @@ _WORKER_OPERATIONS: Final = {
 """For each script command of a worker: the operation's name in the transcript, and its description."""
 
 
-class ClientRequest(NamedTuple):
-    """One request of a client or worker to a node. `label` identifies its response in the transcript."""
+@dataclass(frozen=True, slots=True)
+class ClientRequest(Statement):
+    """One request of a client or worker to a node, and its response so far. `label` is its name in the transcript."""
 
     client: str
     node: int
     description: str
     label: str
-    is_submission: bool = False
-    response: str = ""
-    """The transcript line that reports the response, or "" if there is none."""
+    operation: str
+    number: int = 0
+    """The position among the requests with this label to this node, from 1. It is 0 until the request is sent."""
+    response: ClientResponse | None = None
     is_observed: bool = True
-    """False if the script has suppressed the node's output since the request, so that a response may be missing."""
-    last_step: HistoryStep | None = None
+    """False if the script has suppressed the node's output since the request, as a lesson does for its setup."""
+    last_step: HistoryStep | None = field(default=None, repr=False)
     """The step in which the request was sent or, later, received its response."""
+
+    @property
+    def is_submission(self) -> bool:
+        return self.operation == "Submit"
+
+    @property
+    def text(self) -> str:
+        if self.response is None:
+            return "no response" if self.number else "not sent yet"
+        return f"n{self.node} {self.outcome}"
+
+    @property
+    def outcome(self) -> str:
+        """The response without its sender, such as "rejects x, not the leader", or "" if there is none."""
+        response = self.response
+        if response is None:
+            return ""
+        if response.claimed_jobs:
+            return f"gives {'+'.join(response.claimed_jobs)} to {self.client}, token {response.token}"
+        name = f"{self.client}'s claim" if self.operation == "Take" else self.label
+        return format_client_result(name, response.result)
 
 
 class _RequestParser:
@@ -61,15 +89,19 @@ class _RequestParser:
             case ["late", client, node] if client in self._delayed_job:
                 return _make_submission(client, node, self._delayed_job[client])
             case ["read", node, label]:
-                return [ClientRequest(ANONYMOUS_CLIENT, id, f"read {label}", label) for id in find_node_ids(node)]
+                return [
+                    ClientRequest(ANONYMOUS_CLIENT, id, f"read {label}", label, "Read") for id in find_node_ids(node)
+                ]
             case [command, worker, node] if command in _WORKER_OPERATIONS:
                 operation, text = _WORKER_OPERATIONS[command]
-                return [ClientRequest(worker, id, text, f"{worker}'s {operation}") for id in find_node_ids(node)]
+                return [
+                    ClientRequest(worker, id, text, f"{worker}'s {operation}", operation) for id in find_node_ids(node)
+                ]
         return ()
 
 
 def _make_submission(client: str, node: str, job: str, verb: str = "submit job") -> Sequence[ClientRequest]:
-    return [ClientRequest(client, id, f"{verb} {job}", job, is_submission=True) for id in find_node_ids(node)]
+    return [ClientRequest(client, id, f"{verb} {job}", job, "Submit") for id in find_node_ids(node)]
 
 
 def find_node_ids(text: str) -> Sequence[int]:
@@ -86,42 +118,26 @@ def find_client_requests(last_step: HistoryStep, upcoming_lines: Iterable[str] =
     """Return the requests up to `last_step` with their responses, oldest first, then those in `upcoming_lines`."""
     parser, is_quiet = _RequestParser(), False
     shown: Sequence[int] = ()
-    requests: list[ClientRequest] = []
+    counts: Counter[tuple[int, str]] = Counter()
+    requests: dict[tuple[int, str, int], ClientRequest] = {}
     for step in last_step.path_from_root:
         for line in () if step.error else step.line.splitlines():
             command, _, arguments = line.partition("#")[0].strip().partition(" ")
             if command in ("quiet", "show"):
                 is_quiet, shown = command == "quiet", find_node_ids(arguments)
                 continue
-            requests += [request._replace(last_step=step) for request in parser.parse(line)]
-            for i, request in enumerate(requests):
+            for request in parser.parse(line):
+                counts[request.node, request.label] += 1
+                number = counts[request.node, request.label]
+                requests[request.node, request.label, number] = replace(request, number=number, last_step=step)
+            for key, request in requests.items():
                 if request.is_observed and (is_quiet or (shown and request.node not in shown)):
-                    requests[i] = request._replace(is_observed=False)
-        for output in step.transcript:
-            _attach_response(requests, output, step)
-    return [*requests, *(request for line in upcoming_lines for request in parser.parse(line))]
-
-
-def _attach_response(requests: list[ClientRequest], output: str, step: HistoryStep) -> None:
-    """Give a transcript line such as "n1 rejects x, not the leader" to the newest request that it responds to."""
-    if "->" in output:  # Most lines describe messages between nodes.
-        return
-    for i, request in reversed(list(enumerate(requests))):
-        if not request.response and re.match(rf"n{request.node} ([a-z]+ )+{re.escape(request.label)}(,|$)", output):
-            requests[i] = request._replace(response=_describe_response(request, output, step), last_step=step)
-            return
-
-
-def _describe_response(request: ClientRequest, output: str, step: HistoryStep) -> str:
-    """Reword a transcript line for a card. If a worker has claimed a job, name that job, which the line does not."""
-    claimed = ""
-    for event in (each for each in step.events if each["event"] == "apply" and each["node"] == request.node):
-        causes = [(cause, name) for _, count, cause, name in event.get("causes", ()) for _ in range(count)]
-        jobs = [job[0] for job, cause in zip(event["jobs"], causes, strict=False) if cause == ("taken", request.client)]
-        claimed = "+".join(jobs) or claimed
-    if claimed:
-        output = output.replace(f"acknowledges {request.client}'s Take", f"gives {claimed} to {request.client}")
-    return output.replace("'s Take", "'s claim")
+                    requests[key] = replace(request, is_observed=False)
+        for response in step.responses:
+            key = response.node, response.label, response.number
+            if key in requests:  # The requests of operators have no cards.
+                requests[key] = replace(requests[key], response=response, last_step=step)
+    return [*requests.values(), *(request for line in upcoming_lines for request in parser.parse(line))]
 
 
 def find_job_names(last_step: HistoryStep) -> Mapping[tuple[int, int], str]:
@@ -136,7 +152,9 @@ def find_job_names(last_step: HistoryStep) -> Mapping[tuple[int, int], str]:
     for step in last_step.path_from_root:
         created: dict[int, list[tuple[int, int]]] = defaultdict(list)
         for event in step.events:
-            for index, term, _, operation in event["entries"] if event["event"] == "append" else ():
+            if event["event"] != "append":
+                continue
+            for index, term, operation in decode_append(event):
                 if operation == "Submit" and (index, term) not in known:  # The leader appends an entry first.
                     known.add((index, term))
                     created[event["node"]].append((index, term))

@@ -3,20 +3,21 @@
 In a playground, the tab lists the jobs submitted so far, and the responses to them.
 """
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, NamedTuple
 
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Line, Shape, Text
+from glassraft.gui.scene.client_requests import ClientRequest, find_client_requests
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.metrics import FINISHED_JOB_STATES, RecentJob, format_duration
+from glassraft.gui.state.job_cards import JobCard, JobCount, make_job_card
+from glassraft.gui.state.metrics import format_duration
+from glassraft.jobqueue.states import FINISHED_STATES
+from glassraft.narration.records import JobState
 from glassraft.util.suggested_commands import format_command
 
-if TYPE_CHECKING:
-    from glassraft.playground.history_tree import HistoryStep
-
-ALWAYS_SHOWN_JOB_STATES = ("ready", "running", "scheduled", "succeeded", "dead")
-JOB_STATES_HIDDEN_IF_EMPTY = ("waiting", "cancelled")
+ALWAYS_SHOWN_JOB_STATES: tuple[JobState, ...] = ("ready", "running", "scheduled", "succeeded", "dead")
+JOB_STATES_HIDDEN_IF_EMPTY: tuple[JobState, ...] = ("waiting", "cancelled")
 MIN_COLUMN_WIDTH = 76
 """Minimum width of a job count's column. The job rates are omitted if they would make the columns narrower."""
 
@@ -28,7 +29,7 @@ def draw(context: RenderContext) -> DisplayList:
     """Draw the job counts above the newest jobs. Clicking a job explains why it is waiting."""
     if context.playground_step is not None:
         return DisplayList((*_draw_job_counts(context), *draw_submitted_jobs(context, CONTENT_TOP_Y + 64)))
-    shown = _visible_jobs(context)
+    shown = list_cards(context)
     tops = [CONTENT_TOP_Y + 64 + row * ROW_HEIGHT for row in range(len(shown))]
     areas = [
         ClickableArea(("job", job.id), Box(8, top, context.width - 8, top + ROW_HEIGHT))
@@ -37,11 +38,18 @@ def draw(context: RenderContext) -> DisplayList:
     return DisplayList((*_draw_job_counts(context), *_draw_job_rows(context, shown)), tuple(areas))
 
 
+def count_jobs(context: RenderContext) -> Sequence[JobCount]:
+    counts = context.model.metrics.job_counts_by_state()
+    if counts is None:
+        return [JobCount(state, (state,), None) for state in ALWAYS_SHOWN_JOB_STATES]
+    states = ALWAYS_SHOWN_JOB_STATES + tuple(state for state in JOB_STATES_HIDDEN_IF_EMPTY if counts[state])
+    return [JobCount(state, (state,), counts[state]) for state in states]
+
+
 def _draw_job_counts(context: RenderContext) -> Iterator[Shape]:
-    counts, theme = context.model.metrics.job_counts_by_state(), context.theme
-    states = ALWAYS_SHOWN_JOB_STATES + tuple(state for state in JOB_STATES_HIDDEN_IF_EMPTY if counts.get(state))
+    theme = context.theme
     submitted, finished = context.model.metrics.submit_and_finish_rates(context.model.now)
-    columns = [(state, f"{counts.get(state, 0):,}") for state in states]
+    columns = [(each.label, "…" if each.count is None else f"{each.count:,}") for each in count_jobs(context)]
     if context.width / (len(columns) + 2) > MIN_COLUMN_WIDTH:
         columns += [("submitted/s", format_rate(submitted)), ("finished/s", format_rate(finished))]
     step = (context.width - 32) / len(columns)
@@ -55,28 +63,30 @@ def _draw_job_counts(context: RenderContext) -> Iterator[Shape]:
     yield Line("jobs rule", ((16, y), (context.width - 16, y)), theme.border)
 
 
-def _draw_job_rows(context: RenderContext, shown: Sequence[RecentJob]) -> Iterator[Shape]:
+def _draw_job_rows(context: RenderContext, shown: Sequence[JobCard]) -> Iterator[Shape]:
     theme, top = context.theme, CONTENT_TOP_Y + 64
-    if not shown:
+    if context.model.metrics.job_counts_by_state() == Counter():
         text = context.word_hint(f"no jobs yet: click Submit jobs, or run {format_command('submit')}")
         yield Text("jobs empty", 16, top + 18, text, theme.muted, "body", max_width=context.width - 32)
-    task_x = 30 + max((context.measure(f"job {job.name}", "mono") for job in shown), default=0.0)
+    task_x = 30 + max((context.measure(job.title, "mono") for job in shown), default=0.0)
     state_x = min(task_x + 184, context.width - 190)
     for row, job in enumerate(shown):
         y, key = top + ROW_HEIGHT / 2 + row * ROW_HEIGHT, f"job {row}"
-        yield Text(f"{key} id", 16, y, f"job {job.name}", theme.ink, "mono")
+        yield Text(f"{key} id", 16, y, job.title, theme.ink, "mono")
         max_width = state_x - task_x - 14
         yield Text(f"{key} task", task_x, y, job.task or "…", theme.ink, "body", max_width=max_width)
         strong = job.state in ("running", "dead")
         yield Text(
             f"{key} state", state_x, y, job.state, theme.ink if strong else theme.muted, "strong" if strong else "body"
         )
-        yield Text(f"{key} time", context.width - 17, y, _format_job_duration(context, job), theme.muted, "label", "e")
+        yield Text(f"{key} time", context.width - 17, y, _format_job_duration(job), theme.muted, "label", "e")
 
 
-def _visible_jobs(context: RenderContext) -> Sequence[RecentJob]:
+def list_cards(context: RenderContext) -> Sequence[JobCard]:
     first = min(context.view.jobs_scroll, max_scroll_rows(context))
-    return context.model.metrics.recent_jobs()[first : first + _max_visible_rows(context)]
+    jobs = context.model.metrics.recent_jobs()[first : first + _max_visible_rows(context)]
+    now = context.model.now if context.features.is_live else None
+    return [make_job_card(job, now) for job in jobs]
 
 
 def _max_visible_rows(context: RenderContext) -> int:
@@ -87,10 +97,11 @@ def max_scroll_rows(context: RenderContext) -> int:
     return max(0, len(context.model.metrics.jobs) - _max_visible_rows(context))
 
 
-def _format_job_duration(context: RenderContext, job: RecentJob) -> str:
-    if job.state in FINISHED_JOB_STATES and job.submitted_at is not None and job.finished_at is not None:
-        return f"after {format_duration(job.finished_at - job.submitted_at)}"
-    return f"for {format_duration(max(0.0, context.model.now - job.changed_at))}" if context.features.is_live else ""
+def _format_job_duration(job: JobCard) -> str:
+    if job.duration_s is None:
+        return ""
+    preposition = "after" if job.state in FINISHED_STATES else "for"
+    return f"{preposition} {format_duration(job.duration_s)}"
 
 
 def format_rate(value: float) -> str:
@@ -98,46 +109,19 @@ def format_rate(value: float) -> str:
     return f"{value:,.0f}" if value >= 10 or value == 0 else f"{value:.1f}"
 
 
-class SubmittedJob(NamedTuple):
-    """A job submitted in the interactive simulator, the node that received it, and a description of the response."""
-
-    job: str
-    node: str
-    outcome: str
-
-
-def find_submitted_jobs(last_step: "HistoryStep") -> list[SubmittedJob]:
-    """Return the jobs that the user submitted in the simulation up to the given step, oldest first."""
-    submissions: list[SubmittedJob] = []
-    for step in last_step.path_from_root:
-        for line in step.line.splitlines():
-            command, *args = line.split()
-            if command == "propose" and not step.error:
-                submissions += [SubmittedJob(job, args[0], "the client is waiting for a response") for job in args[1:]]
-        for output in step.transcript:
-            submissions = [_update_job_from_simulator_output(submission, output) for submission in submissions]
-    return submissions
-
-
-def _update_job_from_simulator_output(submission: SubmittedJob, output: str) -> SubmittedJob:
-    response = f"{submission.node} acknowledges {submission.job}"
-    if output == response or output.startswith((f"{response}:", f"{response},", f"{response} ")):
-        detail = output.removeprefix(response).lstrip(":, ")
-        return submission._replace(outcome=f"response: {detail}" if detail else "response: committed")
-    if output.startswith(f"{submission.node} reports unknown outcome for {submission.job},"):
-        return submission._replace(outcome="response: outcome unknown; the client may retry")
-    return submission
+def list_submissions(context: RenderContext) -> Sequence[ClientRequest]:
+    """Return a playground's submissions, newest first."""
+    requests = () if context.playground_step is None else find_client_requests(context.playground_step)
+    return [request for request in reversed(requests) if request.is_submission]
 
 
 def draw_submitted_jobs(context: RenderContext, top: float) -> Iterator[Shape]:
     """Draw as many of the most recently submitted jobs as fit below `top`."""
-    if context.playground_step is None:
-        return
-    rows = find_submitted_jobs(context.playground_step)[::-1][: max(1, int((context.height - top) / ROW_HEIGHT))]
+    rows = list_submissions(context)[: max(1, int((context.height - top) / ROW_HEIGHT))]
     if not rows:
         yield Text("clients empty", 16, top + 18, "no jobs have been submitted yet", context.theme.muted, "body")
     for row, submission in enumerate(rows):
         y = top + ROW_HEIGHT / 2 + row * ROW_HEIGHT
-        yield Text(f"client {row}", 16, y, f"{submission.job} to {submission.node}", context.theme.ink, "mono")
+        yield Text(f"client {row}", 16, y, f"{submission.label} to n{submission.node}", context.theme.ink, "mono")
         max_width = context.width - 140
-        yield Text(f"client {row} heard", 124, y, submission.outcome, context.theme.ink, "body", max_width=max_width)
+        yield Text(f"client {row} heard", 124, y, submission.text, context.theme.ink, "body", max_width=max_width)

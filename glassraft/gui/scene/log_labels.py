@@ -1,54 +1,79 @@
 """The labels of log entries, such as "claim job 7". docs/glossary.md defines the plain names of the operations."""
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.metrics import EntryJobs
+from glassraft.gui.state.entry_jobs import EntryJobs
+from glassraft.narration.entry_names import BOOKKEEPING_NAMES_AND_MEANINGS, name_operation
 from glassraft.narration.node_and_job_wording import shorten_job_id
+from glassraft.narration.statement import Statement
 
 UNKNOWN_OPERATION: Final = ""
 
-_JOB_COMMAND_NAMES: Final = {
-    "Submit": "submit",
-    "FireSchedule": "submit",
-    "RunSchedule": "submit",
-    "Take": "claim",
-    "Complete": "done",
-    "Fail": "fail",
-    "Release": "release",
-    "Cancel": "cancel",
-    "Retry": "retry",
-    "Purge": "purge",
-    "Update": "update",
-}
 
-_BOOKKEEPING_NAMES_AND_MEANINGS: Final = {
-    "Noop": ("no-op", "starts a leader's term"),
-    "Tick": ("clock", "advances the time"),
-    "Extend": ("lease", "a job is still running"),
-    "Configuration": ("members", "changes the membership"),
-    "SetMachineVersion": ("upgrade", "enables new commands"),
-    **dict.fromkeys(("SetQueue", "DropQueue", "SetCluster"), ("settings", "changes a setting")),
-    **dict.fromkeys(("SetSchedule", "DropSchedule"), ("schedule", "changes a periodic job")),
-    **dict.fromkeys(("OpenBatch", "CloseBatch"), ("batch", "opens or closes a batch")),
-}
+@dataclass(frozen=True, slots=True)
+class EntryLabel(Statement):
+    """The description of the log entry with an index and a term, such as "claim job 7"."""
+
+    log_index: int
+    term: int
+    operation: str = UNKNOWN_OPERATION
+    job_count: int | None = None
+    first_job: str = ""
+    """The name of the entry's first job. If a submission is not applied yet, that job does not exist yet."""
+    first_job_id: str = ""
+    task: str = ""
+
+    @property
+    def action(self) -> str:
+        return "earlier" if self.operation == UNKNOWN_OPERATION else name_operation(self.operation)
+
+    @property
+    def job(self) -> str:
+        """The name of the job, if the subject is one job."""
+        return self.first_job if self.job_count in (None, 1) else ""
+
+    @property
+    def subject(self) -> str:
+        if self.operation == UNKNOWN_OPERATION:
+            return "entry"
+        if self.job:
+            return f"job {self.job}"
+        if self.job_count is None:
+            return ""
+        return f"{self.job_count:,} jobs" if self.job_count else "no job"
+
+    @property
+    def detail(self) -> str:
+        """The job's ID or the meaning of a bookkeeping entry, for the hover text."""
+        if self.operation == UNKNOWN_OPERATION:
+            return "the window did not see it being appended"
+        if self.operation in BOOKKEEPING_NAMES_AND_MEANINGS:
+            _, meaning = BOOKKEEPING_NAMES_AND_MEANINGS[self.operation]
+            return meaning
+        if self.job_count and self.job_count > 1:
+            return f"the first is job {self.first_job}"
+        return "" if self.first_job_id == self.first_job else self.first_job_id
+
+    @property
+    def is_bookkeeping(self) -> bool:
+        return self.job_count == 0 or self.operation in (UNKNOWN_OPERATION, *BOOKKEEPING_NAMES_AND_MEANINGS)
+
+    @property
+    def text(self) -> str:
+        return f"{self.action} {self.subject}" if self.subject else self.action
 
 
-class EntryLabel(NamedTuple):
-    """The description of a log entry, such as "claim" and "job 7"."""
+class CellText(NamedTuple):
+    """The words in a cell of the log panel, such as "claim", "job 7" and, for a narrow cell, "7"."""
 
     action: str
-    subject: str = ""
-    detail: str = ""
-    """The job's ID or the meaning of a bookkeeping entry, for the hover text."""
+    subject: str
+    short_subject: str
+    is_bookkeeping: bool
     task: str = ""
-    is_bookkeeping: bool = False
-    job: str = ""
-    """The name of the job, if the subject is one job."""
-
-
-EARLIER_ENTRY: Final = EntryLabel("earlier", "entry", "the window did not see it being appended", is_bookkeeping=True)
 
 
 class OperationFinder:
@@ -74,46 +99,46 @@ class OperationFinder:
 def is_collapsible(operation: str) -> bool:
     """Return whether an entry may share a cell with its neighbours. A membership change is too important for that."""
     return operation == UNKNOWN_OPERATION or (
-        operation in _BOOKKEEPING_NAMES_AND_MEANINGS and operation != "Configuration"
+        operation in BOOKKEEPING_NAMES_AND_MEANINGS and operation != "Configuration"
     )
 
 
 def label_entry(context: RenderContext, index: int, term: int, scripted: Mapping[tuple[int, int], str]) -> EntryLabel:
     """Describe an entry as far as it is known. `scripted` has the job names from a playground's script."""
     if job := scripted.get((index, term)):
-        return EntryLabel("submit", f"job {job}", job=job)
+        return EntryLabel(index, term, "Submit", first_job=job)
     operation = OperationFinder(context).find(index, term)
-    if operation == UNKNOWN_OPERATION:
-        return EARLIER_ENTRY
-    if operation in _BOOKKEEPING_NAMES_AND_MEANINGS:
-        name, meaning = _BOOKKEEPING_NAMES_AND_MEANINGS[operation]
-        return EntryLabel(name, detail=meaning, is_bookkeeping=True)
-    action = _JOB_COMMAND_NAMES.get(operation, operation)  # The lab's commands are arbitrary strings.
-    jobs = _find_entry_jobs(context, index, term)
+    if operation == UNKNOWN_OPERATION or operation in BOOKKEEPING_NAMES_AND_MEANINGS:
+        return EntryLabel(index, term, operation)
+    jobs = _find_entry_jobs(context, index, term, operation)
     if jobs is None:
-        is_named = operation == "Submit" and not is_scripted(context)  # A job is named after its entry.
-        return EntryLabel(action, f"job {index}", job=str(index)) if is_named else EntryLabel(action)
-    if jobs.job_count == 0:
-        return EntryLabel(action, "no job", is_bookkeeping=True)
-    if jobs.job_count > 1:
-        return EntryLabel(action, f"{jobs.job_count:,} jobs", f"the first is job {jobs.name}")
-    recent = context.model.metrics.jobs.get(jobs.id)
-    detail = "" if jobs.id == jobs.name else jobs.id
-    return EntryLabel(action, f"job {jobs.name}", detail, recent.task if recent else "", job=jobs.name)
+        is_pending = index > context.model.metrics.last_applied
+        is_named = operation == "Submit" and is_pending and not is_scripted(context)  # A job is named after its entry.
+        return EntryLabel(index, term, operation, first_job=str(index) if is_named else "")
+    recent = context.model.metrics.jobs.get(jobs.id) if jobs.job_count == 1 else None
+    return EntryLabel(index, term, operation, jobs.job_count, jobs.name, jobs.id, recent.task if recent else "")
 
 
-def _find_entry_jobs(context: RenderContext, index: int, term: int) -> EntryJobs | None:
+def _find_entry_jobs(context: RenderContext, index: int, term: int, operation: str) -> EntryJobs | None:
     metrics = context.model.metrics
+    jobs = metrics.entry_jobs.get((index, term))
+    if jobs is None and operation == "Submit":  # Unlike a claim, it contains its jobs before it is applied.
+        jobs = context.latest_cluster_model.metrics.entry_jobs.get((index, term))
     earlier = metrics.catalog.entries.get((index, term))
-    if (index, term) in metrics.entry_jobs or earlier is None or not earlier.job_count:
-        return metrics.entry_jobs.get((index, term))
+    if jobs is not None or earlier is None or not earlier.job_count:
+        return jobs
+    if operation == "Take" and earlier.job_count > 1:  # The node has counted only the jobs that later entries name.
+        return None
     node = max(context.model.fold.nodes.values(), key=lambda node: node.last_index)
     return EntryJobs(earlier.job_count, earlier.job, shorten_job_id(earlier.job, node))
 
 
-def label_run(first: EntryLabel, count: int) -> EntryLabel:
+def word_cell(first: EntryLabel, count: int, *, names_only: bool) -> CellText:
     """Describe `count` entries that share a cell, given the label of the first."""
-    return first if count == 1 else EntryLabel(first.action, f"+{count - 1:,} more", is_bookkeeping=True)
+    if count > 1:
+        return CellText(first.action, f"+{count - 1:,} more", f"+{count - 1:,}", is_bookkeeping=True)
+    action = "" if names_only and first.job else first.action
+    return CellText(action, first.subject, first.job or first.subject, first.is_bookkeeping, first.task)
 
 
 def is_scripted(context: RenderContext) -> bool:

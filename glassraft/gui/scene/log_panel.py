@@ -20,7 +20,7 @@ from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.client_requests import find_job_names
 from glassraft.gui.scene.lesson_focus import LessonFocus, find_lesson_focus
 from glassraft.gui.scene.log_columns import MAX_EXAMINED_ENTRIES, LogColumns, find_columns
-from glassraft.gui.scene.log_labels import EARLIER_ENTRY, EntryLabel, is_scripted, label_entry, label_run
+from glassraft.gui.scene.log_labels import CellText, EntryLabel, is_scripted, label_entry, word_cell
 from glassraft.gui.scene.render_context import RenderContext
 
 HOVER_HINTS = ("point at an entry for details, or click it for an explanation", "point at an entry, or click it")
@@ -50,6 +50,8 @@ class _VisibleLogs(NamedTuple):
     labels: Mapping[tuple[int, int], EntryLabel]
     """The label of the first entry of each cell, by (index, term)."""
     focus: LessonFocus
+    shows_names_only: bool
+    """Whether cells omit "submit", because a lesson that only submits jobs is about the log."""
 
     def indexes(self, column: int) -> range:
         """Return the log indexes of a column of the grid."""
@@ -94,7 +96,9 @@ def _find_visible_logs(context: RenderContext) -> _VisibleLogs:
     labels = _label_cells(
         context, [columns.indexes(first + column) for column in range(cells.columns)], columns.last_index
     )
-    return _VisibleLogs(cells, columns, first, labels, find_lesson_focus(context))
+    only_submits = all(each.is_bookkeeping or each.operation == "Submit" for each in labels.values())
+    shows_names_only = only_submits and _shows_whole_logs(context)
+    return _VisibleLogs(cells, columns, first, labels, find_lesson_focus(context), shows_names_only)
 
 
 def _shows_whole_logs(context: RenderContext) -> bool:
@@ -114,17 +118,15 @@ def _layout_cells(context: RenderContext, last: int) -> LogGrid:
 
 
 def _label_cells(context: RenderContext, columns: Sequence[range], last: int) -> Mapping[tuple[int, int], EntryLabel]:
-    """Label the first entry of each cell. A lesson that only submits jobs is about the log, so it shows just names."""
+    """Label the first entry of each cell."""
     nodes, scripted = context.model.fold.nodes.values(), _find_job_names(context)
     labels = {}
     for indexes in columns:
         is_examined = len(indexes) == 1 or indexes.start > last - MAX_EXAMINED_ENTRIES
         for term in {node.term_at(indexes.start) for node in nodes} - {0}:
             labels[indexes.start, term] = (
-                label_entry(context, indexes.start, term, scripted) if is_examined else EARLIER_ENTRY
+                label_entry(context, indexes.start, term, scripted) if is_examined else EntryLabel(indexes.start, term)
             )
-    if _shows_whole_logs(context) and all(each.is_bookkeeping or each.action == "submit" for each in labels.values()):
-        return {entry: each._replace(action="") if each.job else each for entry, each in labels.items()}
     return labels
 
 
@@ -202,7 +204,7 @@ def _draw_cell(
     """Draw a node's entries at `indexes`, which have the same term."""
     theme, term = context.theme, node.term_at(indexes.start)
     colour = blend_colours(theme.term_colour(term), theme.panel, opacity)
-    label = label_run(logs.labels[indexes.start, term], len(indexes))
+    label = word_cell(logs.labels[indexes.start, term], len(indexes), names_only=logs.shows_names_only)
     ink = theme.muted if label.is_bookkeeping else theme.text_colour_on_term_tint(term)
     if node.commit_index < indexes.start:
         yield Rect(key, *box, fill=theme.panel, outline=colour, width=1 if label.is_bookkeeping else 2)
@@ -221,7 +223,7 @@ def _draw_cell(
     if is_damaged:
         yield from glyphs.draw_damage_mark(f"{key} damage", box.x1 - 8, box.y0 + 8, 7, theme)
     hovered, explained = context.view.hovered, context.highlighted_majorities
-    is_focused = (label.job or label.subject) in logs.focus.words or indexes.start in logs.focus.indexes
+    is_focused = label.short_subject in logs.focus.words or indexes.start in logs.focus.indexes
     is_explained = explained is not None and explained.entry[0] in indexes and explained.entry[1] == term
     if (
         is_focused
@@ -234,7 +236,7 @@ def _draw_cell(
 
 
 def _draw_entry_text(
-    context: RenderContext, cells: LogGrid, key: str, box: Box, term: int, label: EntryLabel, ink: str
+    context: RenderContext, cells: LogGrid, key: str, box: Box, term: int, label: CellText, ink: str
 ) -> Iterator[Text]:
     """Draw an entry's term above its label or, in a low cell, to the left of it."""
     left, right, top = box.x0 + 4, box.x1 - 2, box.y0
@@ -265,9 +267,9 @@ def _draw_entry_text(
             yield Text(f"{key} {name}", (left + right) / 2, y, text, ink, font, "center", right - left)
 
 
-def _list_wordings(label: EntryLabel, *, has_two_lines: bool) -> dict[str, Sequence[str]]:
+def _list_wordings(label: CellText, *, has_two_lines: bool) -> dict[str, Sequence[str]]:
     """Return the possible texts for each line of a cell, longest first."""
-    action, subject, name = label.action, label.subject, label.job or label.subject.removesuffix(" more")
+    action, subject, name = label.action, label.subject, label.short_subject
     if not action:
         return {"job": [name]}
     if not subject:
@@ -365,8 +367,7 @@ def describe_entry(context: RenderContext, id: int, index: int) -> str:
     if not term:
         return HOVER_HINTS[0]
     label = label_entry(context, index, term, _find_job_names(context))
-    command = f"{label.action} {label.subject}".rstrip()
-    text = f"index {index}, term {term}: {command}, {_describe_commit_status(context, index, term)}"
+    text = f"index {index}, term {term}: {label.text}, {_describe_commit_status(context, index, term)}"
     return " · ".join(filter(None, (text, label.task, label.detail)))
 
 

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -11,6 +12,7 @@ from glassraft.gui.scene.client_requests import ClientRequest, find_client_reque
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.message_animation import MESSAGE_TRAVEL_TIME_S
 from glassraft.gui.state.replication_rounds import REQUESTS_BY_OPERATION
+from glassraft.narration.statement import Statement
 
 CARD_TOP_BY_CORNER: Final = (36.0, 62.0)
 """The y of the cards in the top right and top left corners. The left one stays below the "Heal all" button."""
@@ -22,13 +24,39 @@ RESPONSE_DISPLAY_S: Final = 3.0
 """Seconds for which a running playground shows a response."""
 
 
+@dataclass(frozen=True, slots=True)
+class ReplayedRequest(Statement):
+    """The request for which a leader appends an entry, and the outcome of its response, which is "" before that."""
+
+    node: int
+    entry_index: int
+    term: int
+    operation: str
+    job_count: int | None
+    outcome: str
+
+    @property
+    def client(self) -> str:
+        return REQUESTS_BY_OPERATION[self.operation].sender
+
+    @property
+    def description(self) -> str:
+        jobs = f"{self.job_count:,} jobs" if self.job_count and self.job_count > 1 else "a job"
+        return f"{REQUESTS_BY_OPERATION[self.operation].verb} {jobs}"
+
+    @property
+    def text(self) -> str:
+        if not self.outcome:
+            return "no response yet"
+        return "response: committed" if self.outcome == "ok" else f"response: {self.outcome}"
+
+
 class Card(NamedTuple):
     """A client's or worker's latest request."""
 
-    client: str
-    node: int
-    description: str
-    status: str
+    request: ClientRequest | ReplayedRequest
+    progress_text: str | None = None
+    """The words that replace the request's own while it is animated."""
     position: float | None = None
     """The place of a travelling request or response, from 0 at the card to 1 at the node."""
     is_sent: bool = True
@@ -39,11 +67,14 @@ def draw(context: RenderContext, layout: NodeRingLayout) -> Iterator[Shape]:
     if context.peer_knowledge is not None:
         return
     width = min(MAX_CARD_WIDTH, context.width / 2 - layout.timer_arc_radius - 30)
-    found = _find_replayed_cards(context) if context.playground_step is None else _find_scripted_cards(context)
-    cards = [card for card in found if card.node in layout.centres][-len(CARD_TOP_BY_CORNER) :]
-    for corner, card in enumerate(sorted(cards, key=lambda each: each.client)):
+    cards = [card for card in list_cards(context) if card.request.node in layout.centres][-len(CARD_TOP_BY_CORNER) :]
+    for corner, card in enumerate(sorted(cards, key=lambda each: each.request.client)):
         left = 15.0 if corner else context.width - 15 - width
         yield from _draw_card(context, layout, card, left, CARD_TOP_BY_CORNER[corner], width)
+
+
+def list_cards(context: RenderContext) -> Sequence[Card]:
+    return _find_replayed_cards(context) if context.playground_step is None else list(_find_scripted_cards(context))
 
 
 def _find_replayed_cards(context: RenderContext) -> Sequence[Card]:
@@ -51,22 +82,21 @@ def _find_replayed_cards(context: RenderContext) -> Sequence[Card]:
     call = None if context.playback is None else context.playback.client_call
     if call is None:
         return ()
-    now, (client, verb) = (
-        context.model.traffic.animation_time(context.model.now),
-        REQUESTS_BY_OPERATION[call.round.operation],
-    )
-    card = Card(client, call.round.leader, f"{verb} a job", "")
+    round = call.round
+    jobs = context.latest_cluster_model.metrics.entry_jobs.get((round.entry_index, round.term))
+    job_count = None if jobs is None else jobs.job_count
+    request = ReplayedRequest(round.leader, round.entry_index, round.term, round.operation, job_count, call.outcome)
+    now = context.model.traffic.animation_time(context.model.now)
     if (progress := (now - call.sent_at) / MESSAGE_TRAVEL_TIME_S) < 1:
-        return [card._replace(status="sending the request", position=progress)]
-    response = "response: committed" if call.outcome == "ok" else f"response: {call.outcome}"
-    return [_with_response(card, response, now - call.answered_at)]
+        return [Card(request, "sending the request", progress)]
+    return [_animate_response(request, now - call.answered_at)]
 
 
-def _with_response(card: Card, response: str, age_s: float) -> Card:
-    """Return the card `age_s` seconds after its node responded. That is negative if it has not responded yet."""
+def _animate_response(request: ClientRequest | ReplayedRequest, age_s: float) -> Card:
+    """Return a request's card `age_s` seconds after its node responded. That is negative if it has not responded."""
     if age_s >= MESSAGE_TRAVEL_TIME_S:
-        return card._replace(status=response)
-    return card._replace(status="no response yet", position=None if age_s < 0 else 1 - age_s / MESSAGE_TRAVEL_TIME_S)
+        return Card(request)
+    return Card(request, "no response yet", None if age_s < 0 else 1 - age_s / MESSAGE_TRAVEL_TIME_S)
 
 
 def _find_scripted_cards(context: RenderContext) -> Iterator[Card]:
@@ -80,37 +110,38 @@ def _find_scripted_cards(context: RenderContext) -> Iterator[Card]:
         latest.pop(request.client, None)
         latest[request.client] = request
     for request in latest.values():
-        card = Card(request.client, request.node, request.description, request.response)
-        if request.last_step is None:
-            progress = view.request_progress if view.travelling_commands else None
-            status = "not sent yet" if progress is None else "sending the request"
-            yield card._replace(status=status, position=progress, is_sent=progress is not None)
+        if request.last_step is None and view.travelling_commands:
+            yield Card(request, "sending the request", view.request_progress)
+        elif request.last_step is None:
+            yield Card(request, is_sent=False)
         elif request.response and context.is_simulation_running:
             key = "response", request.last_step.serial, request.client
             is_new = request.last_step in (step, step.parent)
             age_s = view.seconds_since_first_drawn(key, context.animation_time, is_new=is_new)
             if age_s < RESPONSE_DISPLAY_S:
-                yield _with_response(card, request.response, age_s)
+                yield _animate_response(request, age_s)
         elif not request.response and (request.is_observed or request.last_step is step):
             is_over = context.shows_latest_state  # Otherwise the response may still come in this step.
-            yield card._replace(status="…" if not is_over else "no response" if request.is_observed else "")
+            yield Card(request, None if is_over else "…")
         elif request.last_step is step:
-            yield card
+            yield Card(request)
 
 
 def _draw_card(
     context: RenderContext, layout: NodeRingLayout, card: Card, left: float, top: float, width: float
 ) -> Iterator[Shape]:
-    theme, key = context.theme, f"client {card.client}"
-    parts, status = [f"{card.client} → n{card.node}", card.description], card.status
-    if layout.is_narrow and status.startswith(node := f"n{card.node} "):  # A response names the request itself.
-        parts, status = parts[:1], status.removeprefix(node)
-    lines = wrap_text(status, "label", width - 16, context.measure) if status else []
+    request = card.request
+    theme, key = context.theme, f"client {request.client}"
+    parts = [f"{request.client} → n{request.node}", request.description]
+    status = card.progress_text or request.text
+    if layout.is_narrow and not card.progress_text and isinstance(request, ClientRequest) and request.response:
+        parts, status = parts[:1], request.outcome  # A response names the request itself.
+    lines = wrap_text(status, "label", width - 16, context.measure)
     lines[MAX_STATUS_LINES - 1 :] = [" ".join(lines[MAX_STATUS_LINES - 1 :])] * (len(lines) >= MAX_STATUS_LINES)
     title = ": ".join(parts)
     titles = parts if layout.is_narrow or context.measure(title, "strong") > width - 16 else [title]
     box = Box(left, top, left + width, top + 10 + LINE_HEIGHT * (len(titles) + len(lines)))
-    route = find_route(layout, ((box.x0 + box.x1) / 2, top + LINE_HEIGHT), card.node)
+    route = find_route(layout, ((box.x0 + box.x1) / 2, top + LINE_HEIGHT), request.node)
     yield Line(f"{key} link", route, theme.ink if card.is_sent else theme.timer, 1.5, (2, 4))
     yield Rect(key, *box, theme.highlight, theme.muted, 1, 5, theme.panel)
     for i, text in enumerate((*titles, *lines)):

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from glassraft.events import Event, Fold
 from glassraft.gui.event_sources.base import JobQueueOverview, NodeConnectionStatus
 from glassraft.gui.event_sources.routine_batches import RoutineBatch
-from glassraft.gui.state.metrics import JobCatalog
+from glassraft.gui.state.job_catalog import JobCatalog
 from glassraft.narration.history_position import HISTORY_START_POSITION, HistoryPosition
 
 if TYPE_CHECKING:

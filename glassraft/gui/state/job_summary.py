@@ -5,7 +5,7 @@ from typing import assert_never
 
 from glassraft.events import ReplayedNode
 from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.metrics import RecentJob
+from glassraft.gui.state.recent_jobs import RecentJob
 from glassraft.narration.job_statements import CAUSE_PHRASES
 from glassraft.narration.records import FAILURE_CAUSES, JobState
 from glassraft.narration.statement import Statement

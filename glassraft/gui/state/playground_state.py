@@ -11,7 +11,6 @@ from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.message_animation import find_message_fates
 from glassraft.gui.state.playback import Playback
 from glassraft.gui.state.replication_progress import find_pending_entry
-from glassraft.jobqueue.states import SUCCEEDED
 from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
 from glassraft.simulation.scenario.network import TICK_MS
@@ -69,7 +68,7 @@ class PlaygroundDisplayState:
             if stops_at_replies and step is path[-1]:
                 end = self._find_next_stop(step.events, first)
             self.model.apply_playground_step(step.events[first:end], step.timers)
-            self.model.metrics.catalog.results |= {(job, SUCCEEDED): text for job, text in step.job_results.items()}
+            self.model.metrics.catalog.results |= step.job_results
         self.step, self._applied_count = path[-1], end
         # Node statuses are known, so kills need not be inferred.
         self.playback = Playback(self.model, self._history, live=True)

@@ -113,6 +113,8 @@ class Scenario:
         """The initial node states that the script has declared with `given`, until `begin` installs them."""
         self.held_jobs: tuple[Sequence[str], Sequence[str]] = ((), ())
         """Task names of the running jobs and of the ready jobs that the queue initially contains."""
+        self.request_counts: Counter[tuple[int, str]] = Counter()
+        """The number of requests that were sent, by node and label."""
         self._actors: dict[str, ScriptedClient] = {}
         self._violated_properties: set[str] = set()
         self._pending_comment: list[str] = []
@@ -250,6 +252,11 @@ class Scenario:
 
     def answered(self, node: Node, asked: str, result: RequestResult) -> None:
         self.write(f"n{node.id} {format_client_result(asked, result)}", node.id)
+
+    def record_response(
+        self, node: Node, label: str, number: int, result: RequestResult, claims: Sequence[tuple[str, int]]
+    ) -> None:
+        """Let a subclass keep the response to a node's request `number` with `label`. A claim is (job ID, token)."""
 
     def ended(self, node: Node, why: str) -> None:
         self.write(f"n{node.id} crashes {why}", node.id)

@@ -77,18 +77,23 @@ class TranscriptResponseWriter:
     """A response handle that writes a node's response to the transcript, and stores a claimed job in `actor`."""
 
     def __init__(self, scenario: "Scenario", node: "Node", label: str, actor: ScriptedClient | None = None) -> None:
-        self._world = scenario.world
+        self._scenario = scenario
         self._node = node
         self._label = label
+        scenario.request_counts[node.id, label] += 1
+        self._number = scenario.request_counts[node.id, label]
         self._actor = actor
         self._committed_before = scenario.world.checks.commit_index
 
     def deliver_result(self, result: RequestResult) -> None:
         """Write the response to the transcript. The node calls this once, from its Raft loop."""
-        self._world.report_client_response(self._node, self._label, result, self._committed_before)
+        self._scenario.world.report_client_response(self._node, self._label, result, self._committed_before)
+        claims = []
         if self._actor is not None and isinstance(result, CommandApplied) and result.outcome.response:
-            for job, token in result.outcome.response["jobs"]:
+            claims = result.outcome.response["jobs"]
+            for job, token in claims:
                 self._actor.claimed_job, self._actor.is_session_logged = (job, token), True
+        self._scenario.record_response(self._node, self._label, self._number, result, claims)
 
 
 # Clients

@@ -1,0 +1,139 @@
+"""The jobs that changed last. A job changes its state only through an applied entry, never through a node's report."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, Final
+
+from glassraft.events import ReplayedNode
+from glassraft.gui.event_sources.base import JobQueueOverview
+from glassraft.gui.state.job_catalog import Baseline, discard_oldest
+from glassraft.jobqueue.states import FINISHED_STATES, RUNNING, SUCCEEDED
+from glassraft.narration.node_and_job_wording import locate_job, shorten_job_id
+from glassraft.narration.records import EntriesApplied, JobChange, JobState
+from glassraft.util.console import escape_to_single_line
+
+MAX_RECENT_JOBS: Final = 60
+
+
+@dataclass(slots=True)
+class RecentJob:
+    """The latest known state of a recently changed job. Times are wall-clock seconds, and an unknown fact is None."""
+
+    id: str
+    state: JobState
+    changed_at: float
+    """The time by which jobs are ordered. It is an estimate if the window did not see the change."""
+    submitted_at: float | None = None
+    task: str = ""
+    entered_at: float | None = None
+    """The time at which the job entered its state."""
+    name: str = ""
+    """The name that the window shows, such as "2"."""
+    result: str = ""
+    """One short line with the result of a succeeded job or the error of a dead one, or "" if that is unknown."""
+    cause: str | None = None
+    """The cause of the latest change, such as "came_due"."""
+    attempt: int | None = None
+    """The number of the running or latest attempt, or 0 before the first. A manual retry restarts the numbering."""
+    token: int | None = None
+    """The index of the log entry of the latest claim."""
+    interruption: str | None = None
+    """The cause that returned the job from a worker to the queue, such as "failed", for as long as it stays there."""
+    entry_index: int | None = None
+    """The index of the log entry that submitted the job."""
+    entry_term: int | None = None
+
+    @property
+    def finished_at(self) -> float | None:
+        return self.entered_at if self.state in FINISHED_STATES else None
+
+    def record_change(self, change: JobChange, ts: float) -> None:
+        self.state = change.after
+        self.cause = change.cause
+        self.changed_at = ts
+        if change.after == change.before:
+            return
+        self.entered_at = ts
+        if RUNNING in (change.before, change.after):
+            self.attempt = change.attempt
+        elif change.before in FINISHED_STATES:
+            self.attempt = 0
+        if change.after == RUNNING:
+            self.token = change.log_index
+        if change.after == RUNNING or change.after in FINISHED_STATES:
+            self.interruption = None
+        elif change.before == RUNNING:
+            self.interruption = change.cause
+
+
+@dataclass(slots=True)
+class RecentJobs:
+    """The jobs that have changed since a baseline."""
+
+    _oldest_usable_listing: int
+    """The lowest log index at which a node's list of jobs lacks no change other than those in `_changed`."""
+    _changed: dict[str, RecentJob] = field(default_factory=dict)
+    """The jobs that changed last, in that order. A deleted job has the state ""."""
+
+    def list_jobs(self, baseline: Baseline) -> list[RecentJob]:
+        """Return the recent jobs, least recently changed first."""
+        unchanged = [job for job in baseline.jobs.values() if job.id not in self._changed]
+        jobs = [*sorted(unchanged, key=lambda job: job.changed_at), *self._changed.values()]
+        return [job for job in jobs[-MAX_RECENT_JOBS:] if job.state]
+
+    def record_changes(self, applied: EntriesApplied, ts: float, node: ReplayedNode, baseline: Baseline) -> None:
+        for change in self._select_changes(applied.changes, baseline):
+            job = self._changed.pop(change.job, None) or self._begin_tracking(change, ts, node, baseline)
+            job.record_change(change, ts)
+            self._changed[job.id] = job
+        discard_oldest(self._changed, MAX_RECENT_JOBS)
+        if any(not change.after for change in applied.changes):
+            self._oldest_usable_listing = applied.last
+
+    def adopt_listed_jobs(self, overview: JobQueueOverview, node: ReplayedNode, baseline: Baseline) -> None:
+        """Add the jobs that no event has changed to the baseline. The events must have reached the overview."""
+        if overview.applied_index < self._oldest_usable_listing or not self._remembers_every_change:
+            return
+        for row in reversed(overview.jobs):
+            if row["id"] not in self._changed:
+                baseline.jobs[row["id"]] = _make_listed_job(row, node)
+
+    @property
+    def _remembers_every_change(self) -> bool:
+        return len(self._changed) < MAX_RECENT_JOBS
+
+    def _select_changes(self, changes: Sequence[JobChange], baseline: Baseline) -> list[JobChange]:
+        """Return all changes of the jobs that will be the recent ones. The deletion of old jobs displaces none."""
+        latest: set[str] = set()
+        for change in reversed(changes):
+            if change.after or change.job in self._changed or change.job in baseline.jobs:
+                latest.add(change.job)
+            if len(latest) == MAX_RECENT_JOBS:
+                break
+        return [change for change in changes if change.job in latest]
+
+    def _begin_tracking(self, change: JobChange, ts: float, node: ReplayedNode, baseline: Baseline) -> RecentJob:
+        """Return a job as it was before a change."""
+        job = _make_job(change.job, change.before, ts, node, None if change.before else change.log_index)
+        if not change.before:
+            return replace(job, submitted_at=ts, task=escape_to_single_line(change.task or ""), attempt=0)
+        if self._remembers_every_change:
+            return replace(baseline.jobs.setdefault(job.id, job))
+        return job
+
+
+def _make_job(id: str, state: JobState, ts: float, node: ReplayedNode, index: int | None = None) -> RecentJob:
+    if index is None and (origin := locate_job(id, node.cluster_id, node.last_index)):
+        index, _ = origin
+    term = None if index is None else node.term_at(index) or None
+    return RecentJob(id, state, ts, name=shorten_job_id(id, node), entry_index=index, entry_term=term)
+
+
+def _make_listed_job(row: Mapping[str, Any], node: ReplayedNode) -> RecentJob:
+    changed_at = max(row.get(name, 0) for name in ("submitted_ms", "taken_ms", "finished_ms")) / 1000
+    job = _make_job(row["id"], row["state"], changed_at, node)
+    job.submitted_at = row["submitted_ms"] / 1000
+    job.attempt = row["failures"] + (job.state in (RUNNING, SUCCEEDED))
+    if job.state == RUNNING or job.state in FINISHED_STATES:  # A row has no time for the other states.
+        job.entered_at = changed_at
+    return job
