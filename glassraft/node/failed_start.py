@@ -8,7 +8,7 @@ from glassraft import __version__
 from glassraft.config import Config
 from glassraft.errors import GlassraftError
 from glassraft.events.rotating_log_files import TextLogFile
-from glassraft.narration.node_log import Line, format_line
+from glassraft.narration.node_log_line import Line, format_line
 from glassraft.narration.node_records import StartFailed
 from glassraft.storage.node_identity import FileInUse
 
@@ -22,7 +22,7 @@ def log_failed_start(config: Config, id: int, error: Exception) -> None:
         return
     reason = str(error) if isinstance(error, GlassraftError) else f"{type(error).__name__}: {error}"
     failure = StartFailed(id, os.getpid(), __version__, reason)
-    line = Line(time.time(), "none", 0, "node", failure.text, failure.level)
+    line = Line(time.time(), "none", 0, "node", failure, failure.level)
     path = config.log_file(id).with_suffix(".log")
     with suppress(OSError), closing(TextLogFile(path, keep=0)) as file:  # Standard error gets the reason too.
         is_full = path.exists() and path.stat().st_size > 2 * config.limits.event_file_bytes  # after a restart loop
