@@ -28,6 +28,8 @@ class Landing:
             self.now += MAX_STEP_S
             self.window._update_model_and_view()
             self.window.model.advance_to_wall_time(self.now, budget_s=60)
+        self.window.playback.go_to_present()
+        self.window._follow_present(0.0)
 
 
 @contextmanager

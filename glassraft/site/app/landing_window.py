@@ -13,14 +13,13 @@ from glassraft.gui.state.view_state import LEGEND_PARTS
 from glassraft.gui.surface import InputEvent, KeyPressed, PointerMoved, PointerPressed, Surface
 from glassraft.gui.windows.frame_loop import ClusterWindowBase
 from glassraft.site.app.landing_cluster import SelfRunningCluster
+from glassraft.site.app.landing_notice import choose_notice
 
 CLUSTER_LIFETIME_S: Final = 600.0
 """Seconds after which the cluster is replaced. Logs, jobs and history all grow, and this bounds them together."""
 
 STILL_PICTURE_INTERVAL_S: Final = 1.0
 """Seconds between two pictures if the user prefers reduced motion."""
-
-HINT: Final = "click a node to kill it"
 
 
 def layout_landing_panels(width: float, height: float, nodes: int) -> dict[str, Box]:
@@ -84,7 +83,14 @@ class LandingWindow(ClusterWindowBase):
         if self.model.watched_since is None:
             self._show_head_start()
         super()._update_model_and_view()
-        self.view.show_notice(self._describe_situation(), time.monotonic())
+
+    def _follow_present(self, elapsed_s: float) -> None:
+        """Choose the moment to show, and then the notice that describes it."""
+        if self.surface.prefers_reduced_motion:
+            self._show_still_picture()
+        else:
+            super()._follow_present(elapsed_s)
+        self.view.show_notice(choose_notice(self.playback.model).text, time.monotonic())
 
     def _show_head_start(self) -> None:
         """Apply all events so far at once. Otherwise empty nodes would briefly replace the page's first picture."""
@@ -92,17 +98,6 @@ class LandingWindow(ClusterWindowBase):
         self.model.watched_since = now - 2 * INITIAL_EVENT_BUFFERING_S
         self.model.enqueue_event_source_items(self.cluster.take_pending_updates())
         self.model.advance_to_wall_time(now, budget_s=math.inf)
-
-    def _describe_situation(self) -> str:
-        shown = self.playback.model
-        down = [id for id in shown.node_ids if shown.node_availability(id) == "killed"]
-        if not down:
-            return HINT if shown.leader is None else f"click the leader, n{shown.leader.id}, to kill it"
-        if 2 * len(down) > len(shown.node_ids):
-            return "no majority: click a node to restart it"
-        if shown.leader is None:
-            return "no leader: watch the timers"
-        return f"n{shown.leader.id} leads; click n{down[0]} to restart it"
 
     def _event_replay_target_time(self) -> float:
         return self._clock()
@@ -113,9 +108,7 @@ class LandingWindow(ClusterWindowBase):
     def _is_animating(self) -> bool:
         return super()._is_animating and not self.is_paused and not self.surface.prefers_reduced_motion
 
-    def _follow_present(self, elapsed_s: float) -> None:
-        if not self.surface.prefers_reduced_motion:
-            return super()._follow_present(elapsed_s)
+    def _show_still_picture(self) -> None:
         self.playback.go_to_present()
         self.model.traffic.animations.clear()
         if time.perf_counter() >= self.panels.drawn_at.get("cluster", 0.0) + STILL_PICTURE_INTERVAL_S:
