@@ -21,6 +21,7 @@ from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COM
 from glassraft.simulation.world.world import make_node_in_memory
 
 START_TIME = START_WALL_CLOCK_MS / 1000
+LARGE_BURST_JOBS = 200
 LEASE_MS = 6_000
 LONG_POLL_S = 3.0
 
@@ -64,8 +65,11 @@ class BusyWorld(RandomWorld):
         self._send("Submit", commands.check_submit_jobs_command(jobs), self._on_submitted)
 
     def submit_burst(self) -> None:
-        """Submit a few jobs in overlapping requests, or hundreds in one or several."""
-        requests, size = self._job_random.choice(((2, 1), (3, 1), (1, 4), (12, 1), (1, 200), (8, 25)))
+        """Submit a few jobs in overlapping requests, or hundreds in one or several. A run can afford hundreds once."""
+        bursts = [(2, 1), (3, 1), (1, 4), (8, 1)]
+        if len(self._jobs) < LARGE_BURST_JOBS:
+            bursts += [(1, LARGE_BURST_JOBS), (8, LARGE_BURST_JOBS // 8)]
+        requests, size = self._job_random.choice(bursts)
         for number in range(requests):
             self.call_later(number * 0.004, partial(self.submit_jobs, size))
 
@@ -111,7 +115,8 @@ class BusyWorld(RandomWorld):
         claims = outcome.value["jobs"] if outcome.value else []
         for group in filter(None, (claims[::2], claims[1::2])):
             self.call_later(random.choice((0.0, 0.5, 3.0, 5.0)), partial(self._end_attempts, group))
-        self.call_later(random.choice((0.01, 0.5)), self._claim_jobs)
+        pause_s = random.choice((0.01, 0.5)) if outcome.rejection is None else 2.0
+        self.call_later(pause_s, self._claim_jobs)
 
     def _end_attempts(self, claims: Sequence[Sequence[Any]]) -> None:
         match self._job_random.choices(("complete", "fail", "release", "let the lease expire"), (4, 5, 1, 1))[0]:

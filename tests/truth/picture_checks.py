@@ -1,6 +1,8 @@
 """Checks that a window shows a moment that the cluster was in, and draws the text of the statements that it chose."""
 
-from tests.truth.registry import each_frame
+from glassraft.gui.scene import simple_view
+from glassraft.site.app.landing_notice import LandingNotice, choose_notice
+from tests.truth.registry import check, check_drawn, checks, each_frame
 from tests.truth.state import Truth
 
 
@@ -22,3 +24,27 @@ def check_that_majority_and_commit_appear_together(truth: Truth) -> None:
         for index in range(leader.commit_index + 1, leader.durable_index + 1):
             if truth.entry(leader.id, index).term == leader.term:
                 assert len(truth.confirmed_copies(leader.id, index)) < truth.majority, "a majority without a commit"
+
+
+@each_frame
+def check_that_simple_view_draws_its_statements(truth: Truth) -> None:
+    if truth.history.setting != "landing":
+        shapes = simple_view.draw(truth.context).shapes
+        for key, statement in simple_view.choose_statements(truth.context)._asdict().items():
+            check_drawn(shapes, key, "" if statement is None else statement.text)
+
+
+@each_frame
+def check_that_landing_page_shows_its_notice(truth: Truth) -> None:
+    if truth.history.setting == "landing":
+        notice = choose_notice(truth.context.model)
+        check(notice, truth)
+        assert truth.context.view.notice == notice.text
+
+
+@checks(LandingNotice)
+def check_landing_notice(notice: LandingNotice, truth: Truth) -> None:
+    killed = [id for id, node in truth.nodes.items() if node.process == "killed"]
+    assert notice.leader == (truth.leader and truth.leader.id)
+    assert notice.killed_node in (killed or [None])
+    assert notice.has_majority == truth.has_quorum

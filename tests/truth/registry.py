@@ -11,6 +11,7 @@ from glassraft.narration.narrator import EventSentence
 from glassraft.narration.node_log import Line
 from glassraft.narration.statement import Statement
 from tests.truth.state import History, Truth
+from tests.truth.wording import check_text
 
 
 class Run(NamedTuple):
@@ -35,6 +36,9 @@ RUN_COLLECTORS: list[Callable[[Run], None]] = []
 
 check_counts: Counter[type[Statement]] = Counter()
 """How often each kind of statement has been checked in this process."""
+
+checked_statements: dict[tuple[type[Statement], str], Statement] = {}
+"""The first statement that was checked of each kind and text."""
 
 
 def checks(*kinds: type[Statement]) -> Callable[[Check], Check]:
@@ -68,6 +72,9 @@ def check(statement: Statement, truth: Truth) -> None:
     check_counts[kind] += 1
     try:
         CHECKS[kind](statement, truth)
+        if (kind, statement.text) not in checked_statements:
+            check_text(statement)
+            checked_statements[kind, statement.text] = statement
     except AssertionError as error:
         nodes = "\n".join(map(str, truth.nodes.values()))
         raise AssertionError(f"{statement!r} is false: {statement.text!r}\n{truth}\n{nodes}") from error

@@ -26,7 +26,8 @@ from tests.truth.state import Setting
 FRAME_S = 0.25
 """Seconds between frames. It is shorter than every stop of slow motion, and adds up without rounding errors."""
 
-VIEWING_S = 50.0
+DURATION_S = 40.0
+"""The length of a run in seconds on screen, including the time before a late window opens."""
 
 
 class Viewing:
@@ -36,7 +37,7 @@ class Viewing:
         self._random = random
         self._recorder = recorder
         self._directory = directory
-        self._mean_pause_s = random.choice((1.5, 4.0, 7.0))
+        self._mean_pause_s = random.choice((1.5, 3.0, 5.0))
         self._clock = ManualClock()
         self._clock.sleep(-self._clock.monotonic())
         self._clock.install(patch, "glassraft.site.app.")
@@ -60,7 +61,7 @@ class Viewing:
             stack.callback(node.close)
         if setting == "late":
             with closing(self._open_main_window(world)) as earlier:
-                deque(self.watch(earlier, self._random.choice((3.0, 20.0, 40.0))), maxlen=0)
+                deque(self.watch(earlier, self._random.choice((3.0, 12.0, 24.0))), maxlen=0)
         return stack.enter_context(closing(self._open_main_window(world)))
 
     def _open_main_window(self, world: BusyWorld) -> MainWindow:
@@ -69,11 +70,11 @@ class Viewing:
         window.runner = SynchronousActionRunner(cluster, window.model, window.playback.go_to_present)
         return window
 
-    def watch(self, window: ClusterWindowBase, duration_s: float = VIEWING_S) -> Iterator[RenderContext]:
+    def watch(self, window: ClusterWindowBase, until_s: float = DURATION_S) -> Iterator[RenderContext]:
         """Run the window's frames, and yield what each of them draws from. The user acts in between."""
         window.view.shows_details = False
         window.start()
-        for _ in range(round(duration_s / FRAME_S)):
+        while self._clock.monotonic() < until_s:
             self._clock.sleep(FRAME_S)
             deque(window._draw_frame_incrementally(self._clock.monotonic()), maxlen=0)
             boxes = window.panels.boxes

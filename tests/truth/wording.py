@@ -1,0 +1,94 @@
+"""Checks that the text of a statement shows its fields faithfully.
+
+The simulator can confirm only the fields. A rule covers the numbers in the text. Its words need a reader, so
+wordings.txt has an example of each wording: a line with the statement's fields, and an indented line with its text.
+"""
+
+import re
+import sys
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import fields, is_dataclass
+from itertools import pairwise
+from pathlib import Path
+
+from glassraft.narration.statement import Statement
+
+EXAMPLES_FILE = Path(__file__).with_name("wordings.txt")
+
+_WHOLE_NUMBER = re.compile(r"(?<![\w.§])n?(\d+(?:,\d{3})*)\b(?!\.\d| m?s\b)")
+"""Matches counts, indexes, terms and node IDs, but not durations, which are rounded."""
+
+
+def _find_numbers(text: str) -> set[int]:
+    return {int(digits.replace(",", "")) for digits in _WHOLE_NUMBER.findall(text)}
+
+
+def _list_known_numbers(value: object) -> Iterator[int]:
+    """Yield the numbers in a value, the sizes of its collections, and the sums that can be formed from its counts."""
+    if isinstance(value, str):
+        yield from _find_numbers(value)
+    elif type(value) is int:
+        yield value
+    elif is_dataclass(value):
+        for field in fields(value):
+            yield from _list_known_numbers(getattr(value, field.name))
+    elif isinstance(value, Mapping):
+        yield from _list_known_numbers(list(value))
+        yield from _list_known_numbers(list(value.values()))
+        sums = {0}
+        for count in (each for each in value.values() if type(each) is int):
+            sums |= {total + count for total in sums}
+        yield from sums
+    elif isinstance(value, Collection):
+        yield len(value)
+        for item in value:
+            yield from _list_known_numbers(item)
+
+
+def check_text(statement: Statement) -> None:
+    """Assert that a statement's text invents no number, and prints no unknown fact."""
+    text = statement.text
+    assert _find_numbers(text) <= set(_list_known_numbers(statement)), "the text has a number that no field has"
+    assert not re.search(r"\bn?None\b", text)
+
+
+def read_examples() -> dict[str, Statement | None]:
+    """Return the statement that each line of fields denotes, or None if its class or its fields no longer exist."""
+    classes: dict[str, type] = {"Counter": Counter}
+    for name, module in sorted(sys.modules.items()):
+        if name.startswith(("glassraft.events.", "glassraft.gui.", "glassraft.narration.", "glassraft.site.app.")):
+            classes |= {key: each for key, each in vars(module).items() if isinstance(each, type)}
+    examples: dict[str, Statement | None] = {}
+    for line in EXAMPLES_FILE.read_text("utf-8").splitlines()[::2]:
+        try:
+            examples[line] = eval(line, classes)
+        except (NameError, TypeError):
+            examples[line] = None
+    return examples
+
+
+def _list_phrases(statement: Statement) -> set[tuple[object, ...]]:
+    """Return the pairs of adjacent words in a statement's text, without the numbers and names that vary."""
+    text = re.sub(r"\w*\d[\w.]*|(?<=[Jj]ob )[a-z]\b|\b[b-z]\b", "0", statement.text)
+    return {(type(statement), *pair) for pair in pairwise(["", *re.findall(r"\w+", text), ""])}
+
+
+def add_examples(examples: Iterable[Statement], candidates: Iterable[Statement]) -> list[Statement]:
+    """Add the candidates whose wording is new. Those whose numbers all differ come first, since they reveal a swap."""
+
+    def rank(statement: Statement) -> tuple[int, int, str]:
+        numbers = _WHOLE_NUMBER.findall(repr(statement))
+        return len(numbers) - len(set(numbers)), len(repr(statement)), repr(statement)
+
+    chosen = list(examples)
+    known = {phrase for each in chosen for phrase in _list_phrases(each)}
+    for candidate in sorted(candidates, key=rank):
+        if new := _list_phrases(candidate) - known:
+            known |= new
+            chosen.append(candidate)
+    return chosen
+
+
+def format_examples(examples: Iterable[Statement]) -> str:
+    return "".join(f"{each!r}\n    {each.text}\n" for each in sorted(examples, key=repr))
