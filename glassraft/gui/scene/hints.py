@@ -6,7 +6,6 @@ from enum import Enum
 from glassraft.gui.scene import playback_controls
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.job_summary import find_latest_job
 from glassraft.gui.state.leadership_statements import (
     Candidates,
     LeaderOutdated,
@@ -117,7 +116,7 @@ def _choose_what_to_watch(summary: Summary) -> Hint | None:
 
 def _choose_job_hint(context: RenderContext) -> Hint | None:
     """Return the next step in following the latest job through the loss of its leader, if that job is running."""
-    job = find_latest_job(context.model)
+    job = context.model.metrics.latest_job
     if job is None or job.state != "running" or context.is_traffic_too_heavy:
         return None
     if _find_dead_nodes(context.model):
@@ -135,15 +134,16 @@ def _choose_recovery(model: ClusterModel, restart: Action) -> Hint | None:
 
 def _choose_experiment(context: RenderContext) -> Hint:
     present = context.latest_cluster_model
-    if _has_new_job(context.model, present.watched_since):
-        return Hint(Action.KILL_LEADER if _can_replace_leader(context.model) else Action.SUBMIT)
-    # Slow motion may not have reached the user's submission yet.
-    is_submitted = present.metrics.submitted > context.model.metrics.submitted
-    return Hint(Action.AWAIT_JOB if is_submitted and _has_new_job(present, present.watched_since) else Action.SUBMIT)
+    if present.metrics.submitted > context.model.metrics.submitted and _has_new_job(present, present.watched_since):
+        return Hint(Action.AWAIT_JOB)  # Slow motion has not reached the user's submission yet.
+    if _has_new_job(context.model, present.watched_since) and _can_replace_leader(context.model):
+        return Hint(Action.KILL_LEADER)
+    return Hint(Action.SUBMIT)
 
 
 def _has_new_job(model: ClusterModel, since: float | None) -> bool:
-    return any((job.submitted_at or 0.0) > (since or 0.0) for job in model.metrics.jobs.values())
+    job = model.metrics.latest_job
+    return job is not None and (job.submitted_at or job.changed_at) > (since or 0.0)
 
 
 def _can_replace_leader(model: ClusterModel) -> bool:

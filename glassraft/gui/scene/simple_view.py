@@ -15,7 +15,7 @@ from glassraft.gui.drawing.layout import PANEL_NAMES
 from glassraft.gui.drawing.shapes import DisplayList, Rect, Shape, Text, ZOrder, wrap_text
 from glassraft.gui.scene.client_requests import find_job_names
 from glassraft.gui.scene.hints import Hint, choose_hint
-from glassraft.gui.scene.log_labels import label_entry
+from glassraft.gui.scene.log_labels import UNKNOWN_OPERATION, label_entry
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.summary import compute_quorum_status, summarise
 from glassraft.gui.state.view_state import OptionalPart
@@ -143,4 +143,5 @@ def choose_statements(context: RenderContext) -> PanelStatements:
 
 def _name_entry(context: RenderContext, index: int, term: int) -> str:
     names = {} if context.playground_step is None else find_job_names(context.playground_step)
-    return label_entry(context, index, term, names).subject
+    label = label_entry(context, index, term, names)
+    return "" if label.operation == UNKNOWN_OPERATION else label.subject

@@ -13,7 +13,7 @@ from glassraft.narration.statement import Statement
 
 @dataclass(frozen=True, slots=True)
 class JobProgress(Statement):
-    """The state of a job, with the cause of its latest change and the number of its latest attempt."""
+    """The state of a job, with the cause that put it there and the number of its latest attempt."""
 
     name: str
     state: JobState
@@ -67,15 +67,10 @@ class JobProgress(Statement):
         return f"Job {self.name} is committed: the only node stores it, so it survives a restart."
 
 
-def find_latest_job(model: ClusterModel) -> RecentJob | None:
-    """Return the job that was submitted last. Among the jobs of one entry, return the one that changed last."""
-    jobs = reversed(list(model.metrics.jobs.values()))
-    return max(jobs, key=lambda job: (job.entry_index or 0, job.changed_at), default=None)
-
-
 def describe_job(model: ClusterModel, job: RecentJob, leader: ReplayedNode) -> JobProgress:
     new_leader = leader.id if _is_from_earlier_leader(model, job, leader) else None
-    return JobProgress(job.name, job.state, job.cause, job.attempt, new_leader, is_replicated=len(model.voters) > 1)
+    cause = job.interruption or job.cause
+    return JobProgress(job.name, job.state, cause, job.attempt, new_leader, is_replicated=len(model.voters) > 1)
 
 
 def _is_from_earlier_leader(model: ClusterModel, job: RecentJob, leader: ReplayedNode) -> bool:
@@ -83,6 +78,6 @@ def _is_from_earlier_leader(model: ClusterModel, job: RecentJob, leader: Replaye
     if job.entry_term is None or job.entry_term >= leader.term:
         return False
     changes = model.leader_changes
-    if job.finished_at is not None and job.finished_at <= changes.elected_at:
+    if job.finished_at is not None and not 0 < changes.elected_at < job.finished_at:
         return False
     return changes.leaders_by_term.get(job.entry_term) not in (None, leader.id)

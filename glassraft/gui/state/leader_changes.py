@@ -107,6 +107,8 @@ class LeaderChanges:
                 if leader and count + 1 > len(node.members) / 2:
                     self._disruptors[leader] = node.id
         disruptor = self._disruptors.pop(node.id, 0)
-        if not disruptor or event.get("why") != "term_is_newer" or fold.nodes[disruptor].term != event["term"]:
+        if not disruptor or node.role != "leader" or event.get("why") != "term_is_newer":
+            return None
+        if fold.nodes[disruptor].term != event["term"]:
             return None
         return LeaderDisrupted(node.id, disruptor, event["term"])

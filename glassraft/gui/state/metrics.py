@@ -54,6 +54,11 @@ class ClusterMetrics:
         return {job.id: job for job in jobs}
 
     @property
+    def latest_job(self) -> RecentJob | None:
+        """A job of the latest known submission."""
+        return self._recent.find_latest(self._baseline)
+
+    @property
     def _baseline(self) -> Baseline:
         return self.catalog.get_baseline(self._baseline_index)
 

@@ -74,6 +74,8 @@ class RecentJobs:
     """The lowest log index at which a node's list of jobs lacks no change other than those in `_changed`."""
     _changed: dict[str, RecentJob] = field(default_factory=dict)
     """The jobs that changed last, in that order. A deleted job has the state ""."""
+    _last_submitted: RecentJob | None = None
+    """A separate record of the newest job, which changes to a backlog of older jobs may displace from `_changed`."""
 
     def list_jobs(self, baseline: Baseline) -> list[RecentJob]:
         """Return the recent jobs, least recently changed first."""
@@ -81,7 +83,15 @@ class RecentJobs:
         jobs = [*sorted(unchanged, key=lambda job: job.changed_at), *self._changed.values()]
         return [job for job in jobs[-MAX_RECENT_JOBS:] if job.state]
 
+    def find_latest(self, baseline: Baseline) -> RecentJob | None:
+        """Return the job that was submitted last. Among the jobs of one entry, return the one that changed last."""
+        jobs = self.list_jobs(baseline)
+        if self._last_submitted is not None:
+            jobs.append(self._last_submitted)
+        return max(reversed(jobs), key=lambda job: (job.entry_index or 0, job.changed_at), default=None)
+
     def record_changes(self, applied: EntriesApplied, ts: float, node: ReplayedNode, baseline: Baseline) -> None:
+        self._follow_last_submitted(applied.changes, ts, node, baseline)
         for change in self._select_changes(applied.changes, baseline):
             job = self._changed.pop(change.job, None) or self._begin_tracking(change, ts, node, baseline)
             job.record_change(change, ts)
@@ -101,6 +111,16 @@ class RecentJobs:
     @property
     def _remembers_every_change(self) -> bool:
         return len(self._changed) < MAX_RECENT_JOBS
+
+    def _follow_last_submitted(
+        self, changes: Sequence[JobChange], ts: float, node: ReplayedNode, baseline: Baseline
+    ) -> None:
+        if submission := next((change for change in reversed(changes) if not change.before), None):
+            self._last_submitted = self._begin_tracking(submission, ts, node, baseline)
+        if (job := self._last_submitted) is not None:
+            for change in changes:
+                if change.job == job.id:
+                    job.record_change(change, ts)
 
     def _select_changes(self, changes: Sequence[JobChange], baseline: Baseline) -> list[JobChange]:
         """Return all changes of the jobs that will be the recent ones. The deletion of old jobs displaces none."""

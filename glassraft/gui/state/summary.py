@@ -12,7 +12,7 @@ from glassraft.events import ReplayedNode
 from glassraft.gui.state import leadership_statements as leadership
 from glassraft.gui.state import replication_statements as replication
 from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.job_summary import describe_job, find_latest_job
+from glassraft.gui.state.job_summary import describe_job
 from glassraft.gui.state.replication_progress import find_confirmed_copies, find_pending_entry, find_request_in_progress
 from glassraft.gui.state.replication_rounds import REQUESTS_BY_OPERATION, Round
 from glassraft.narration.narrator import EventSentence
@@ -176,7 +176,7 @@ def _is_still_news(model: ClusterModel, at: float) -> bool:
     """Return whether a time is recent, and no job has been submitted since."""
     if model.now >= at + SIDE_EFFECT_DISPLAY_S:
         return False
-    job = find_latest_job(model)
+    job = model.metrics.latest_job
     return job is None or (job.submitted_at or job.changed_at) < at
 
 
@@ -188,7 +188,7 @@ def _explain_latest_change(
     event = next(filter(_is_notable, reversed(sentences)), None)
     if event is not None and event.ts <= elected_at:
         event = None
-    job = find_latest_job(model)
+    job = model.metrics.latest_job
     is_job_current = job is not None and (job.finished_at is None or job.finished_at > elected_at)
     if job is not None and is_job_current and (event is None or event.ts <= job.changed_at):
         return describe_job(model, job, leader)
