@@ -196,6 +196,7 @@ class Recorder:
 
     def _on_applied(self, world: World, node: Node, entry: Entry, outcome: EntryApplyResult) -> None:
         history = self.history
+        history.applied_at[node.id, node.incarnation][entry.index] = _read_time(node)
         if entry.index in history.committed:
             return
         history.committed[entry.index] = history.entries[entry.index, entry.term]

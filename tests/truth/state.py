@@ -92,6 +92,8 @@ class History:
     committed: dict[int, TrueEntry] = field(default_factory=dict)
     changes_by_index: dict[int, list[TrueChange]] = field(default_factory=dict)
     changes_by_job: dict[str, list[TrueChange]] = field(default_factory=lambda: defaultdict(list))
+    applied_at: dict[tuple[int, int], dict[int, float]] = field(default_factory=lambda: defaultdict(dict))
+    """The time at which a process applied each log index, by node ID and incarnation."""
     requests: list[TrueRequest] = field(default_factory=list)
 
     def span_at(self, id: int, ts: float) -> range:
