@@ -15,7 +15,8 @@ from glassraft.events.network_fault_types import CUT_LINK_FAULT
 from glassraft.events.writer import EventWriter
 from glassraft.jobqueue.ids import format_job_id
 from glassraft.jobqueue.machine.state_machine import EntryApplyResult
-from glassraft.narration.node_log import Line, NodeLog
+from glassraft.narration.node_log import NodeLog
+from glassraft.narration.node_log_line import Line
 from glassraft.raft.core import CoreServer
 from glassraft.raft.messages import Entry
 from glassraft.raft.ready import TraceEvent

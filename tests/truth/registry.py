@@ -8,7 +8,7 @@ from glassraft.events import Event
 from glassraft.gui.drawing.shapes import Shape, Text
 from glassraft.narration.log_narrator import LogLine
 from glassraft.narration.narrator import EventSentence
-from glassraft.narration.node_log import Line
+from glassraft.narration.node_log_line import Line
 from glassraft.narration.statement import Statement
 from tests.truth.state import History, Truth
 from tests.truth.wording import check_text
