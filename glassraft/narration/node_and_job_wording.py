@@ -1,17 +1,13 @@
-"""Shared wording for event descriptions: node states, lists of nodes, job state changes and Raft paper sections."""
+"""Shared wording for event descriptions: node states, lists of nodes, job names and Raft paper sections."""
 
 import re
-from collections import Counter
 from collections.abc import Collection, Mapping
 
 from glassraft.errors import BadArgument
 from glassraft.events import ReplayedNode
-from glassraft.jobqueue.ids import IDS_PER_LOG_ENTRY, MAX_LOG_INDEX, format_job_id, make_job_id, parse_job_id
+from glassraft.jobqueue.ids import IDS_PER_LOG_ENTRY, MAX_LOG_INDEX, make_job_id, parse_job_id
 from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_offset
-from glassraft.util.plurals import format_count, format_list
-
-JobStateChangeCounts = tuple[Counter[tuple[str, str]], int | str]
-"""The number of jobs for each (old state, new state), and the job's ID if all concern one job, or else ""."""
+from glassraft.util.plurals import format_list
 
 BOOKKEEPING_OPERATIONS = frozenset(("Tick", "Extend"))
 """The operations that recur while a job runs. They are too frequent to follow one by one."""
@@ -99,60 +95,6 @@ def format_nodes(ids: Collection[int], self_id: int | None = None) -> str:
 def format_entry_range(first: int, last: int) -> str:
     """Format a range of log indexes as "entry 17" or "entries 17 to 19"."""
     return f"entry {first}" if first >= last else f"entries {first} to {last}"
-
-
-_JOB_STATE_CHANGE_PHRASES: Mapping[tuple[str, str], tuple[str, str]] = {
-    ("", "ready"): ("is submitted", "submitted"),
-    ("", "scheduled"): ("is scheduled for later", "scheduled for later"),
-    ("", "waiting"): ("is submitted and waits for other jobs", "submitted with dependencies"),
-    ("ready", "running"): ("is claimed by a worker", "claimed"),
-    ("running", "succeeded"): ("has succeeded", "succeeded"),
-    ("running", "scheduled"): ("is scheduled for a retry", "to be retried"),
-    ("running", "ready"): ("is returned to the queue", "returned to the queue"),
-    ("running", "dead"): ("has failed and is dead", "dead"),
-    ("scheduled", "ready"): ("is due", "due"),
-}
-"""The wording of each change of job state, in two forms: for a single job and for a number of jobs."""
-
-
-def describe_job_state_changes(transitions: JobStateChangeCounts) -> str:
-    """Describe how a single job changed state or, for several jobs, count the four most common state changes."""
-    counts, job = transitions
-    labels = {
-        transition: _JOB_STATE_CHANGE_PHRASES.get(
-            transition, (f"is {transition[1] or 'removed'}", transition[1] or "removed")
-        )
-        for transition in counts
-    }
-    if job != "" and counts.total() == len(counts) <= 3:
-        id = format_job_id(job) if isinstance(job, int) else job
-        *earlier, last = (label[0] for label in labels.values())
-        return f"job {id} {', '.join(earlier)} and {last}" if earlier else f"job {id} {last}"
-    (first, first_count), *others = counts.most_common(4)
-    parts = [f"{format_count(first_count, 'job')} {labels[first][1]}"]
-    return ", ".join(parts + [f"{count:,} {labels[transition][1]}" for transition, count in others])
-
-
-_WORDING_BY_CAUSE: Mapping[str, str] = {
-    "submitted": "{change} (task {name})",
-    "taken": "job {job} is claimed by worker {name}",
-    "failed": "{change} (its worker reported an error)",
-    "released": "{change} (its worker released it)",
-    "lease_expired": "{change} (its lease expired)",
-    "never_started": "{change} (its lease expired without a renewal)",
-    "timed_out": "{change} (the attempt timed out)",
-    "deadline_passed": "{change} (its deadline passed)",
-    "dependency_ended": "{change} (a dependency did not succeed)",
-    "cancel_requested": "job {job} is asked to stop",
-    "updated": "job {job} is edited",
-    "retried": "{change} (retried manually)",
-}
-
-
-def describe_job_change_with_cause(job: str, before: str, after: str, cause: str, name: str) -> str:
-    """Describe one change of a job's state. `cause` and `name` are those of an `apply` event's `causes`."""
-    change = describe_job_state_changes((Counter([(before, after)]), job))
-    return _WORDING_BY_CAUSE.get(cause, "{change}").format(change=change, job=job, name=name)
 
 
 def shorten_job_id(job: int | str, node: ReplayedNode) -> str:

@@ -34,6 +34,13 @@ def test_reading_command_prints_the_same_for_name_and_id(queue, run, command):
         assert job in output
 
 
+def test_show_prints_the_name_below_the_id(queue, run):
+    job = queue.submit("pi")
+    heading, name, *_ = run("show", job)[1].splitlines()
+    assert heading.startswith(job)
+    assert name.split() == ["name", "job", name_of(job)]
+
+
 def test_why_accepts_a_name(queue, run):
     job = queue.submit("pi")
     assert f"Why is job {job} waiting?" in run("why", name_of(job))[1]
@@ -53,7 +60,6 @@ def test_changing_command_rejects_a_name_and_prints_the_id(queue, run, command):
 def test_unknown_name_is_reported_as_it_was_typed(queue, run, name):
     queue.submit("pi")
     status, output = run("show", name)
-    assert output.splitlines()[1].split() == ["name", "job", name]
     assert status == 2
     assert f"there is no job {name}:" in output
 
