@@ -52,6 +52,11 @@ class AppendRejected(NodeRecord):
     """The conflicting term (0 if the log is too short) and its first index, or None if the sender's term is stale."""
 
     @property
+    def last_index(self) -> int | None:
+        """The end of the node's log, if the log is too short."""
+        return self.conflict[1] - 1 if self.conflict and not self.conflict[0] else None
+
+    @property
     def rule(self) -> str:
         return "term_is_stale" if self.conflict is None else "log_holds_previous_entry"
 
@@ -60,7 +65,7 @@ class AppendRejected(NodeRecord):
         if self.conflict is None:
             return f"rejects AppendEntries from n{self.sender}, whose term is below {self.term}"
         term, index = self.conflict
-        mismatch = f"its log has term {term} from index {index}" if term else f"its log ends at index {index - 1}"
+        mismatch = f"its log has term {term} from index {index}" if term else f"its log ends at index {self.last_index}"
         return f"rejects AppendEntries from n{self.sender}: {mismatch}"
 
 

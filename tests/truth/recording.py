@@ -45,6 +45,8 @@ def _read_server(server: Server) -> TrueNode:
         votes=frozenset(filter(server.votes.get, server.votes)),
         pre_votes=frozenset(filter(poll.votes.get, poll.votes) if poll else ()),
         voters=server.voters,
+        election_deadline=server.election_deadline,
+        monotonic_s=server.now,
         log=tuple(server.log.index_ranges_by_term),
         snapshot_index=server.log.base.index,
         last_index=server.log.last_index,

@@ -38,6 +38,8 @@ class TrueNode(NamedTuple):
     highest_applied_index: int = 0
     process: Literal["running", "paused", "killed"] = "killed"
     incarnation: int = 0
+    election_deadline: float = math.inf
+    monotonic_s: float = 0.0
     ts: float = -math.inf
     seq: int = 0
     """The number of the event that the node wrote in this state. It orders the states that have the same time."""

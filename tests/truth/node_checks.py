@@ -1,0 +1,259 @@
+"""Checks of the records about a node's process, its elections, its log and its peers."""
+
+from itertools import pairwise, takewhile
+
+from glassraft.narration import election_records, node_records, replication_records
+from glassraft.narration.network_fault_text import LinksChanged
+from glassraft.narration.node_records import NodeRecord
+from tests.truth.registry import checks
+from tests.truth.state import TrueNode, Truth
+
+
+def _steps(record: NodeRecord, truth: Truth) -> list[TrueNode]:
+    assert truth.subject == record.node
+    return truth.steps(record.node)
+
+
+def _states_so_far(id: int, truth: Truth) -> list[TrueNode]:
+    return truth.history.states[id][: truth.history.span_at(id, truth.ts).stop]
+
+
+def _find_role_change(record: NodeRecord, truth: Truth, role: str, term: int) -> tuple[TrueNode, TrueNode]:
+    """Return the node's states before and after it took its present role in `term`."""
+    assert any((state.role, state.term) == (role, term) for state in _steps(record, truth))
+    return next(
+        (before, after)
+        for after, before in pairwise(reversed(_states_so_far(record.node, truth)))
+        if (after.role, after.term) == (role, term) != (before.role, before.term)
+    )
+
+
+def _last_position(state: TrueNode, truth: Truth) -> tuple[int, int]:
+    if state.log:
+        return state.log[-1][2], state.last_index
+    return (truth.history.committed[state.last_index].term, state.last_index) if state.last_index else (0, 0)
+
+
+def _requested_positions(candidate: int, is_pre_vote: bool, truth: Truth) -> set[tuple[int, int]]:
+    """Return the ends of a node's log at the times when it asked for votes. A request can arrive much later."""
+    states = _states_so_far(candidate, truth)
+    asking = [state for state in states if (state.pre_votes if is_pre_vote else state.role == "candidate")]
+    return {_last_position(state, truth) for state in asking}
+
+
+# The process
+
+
+@checks(node_records.NodeStarted)
+def _check_start(record: node_records.NodeStarted, truth: Truth) -> None:
+    runs = {state.incarnation for state in _states_so_far(record.node, truth) if state.process == "running"}
+    assert any(state.process == "running" for state in _steps(record, truth))
+    assert record.is_restart == (len(runs) > 1)
+    assert record.last_run in ((None, "abrupt") if record.is_restart else (None,))
+
+
+@checks(
+    node_records.StartFailed,
+    node_records.NodeStopped,
+    node_records.DamageFound,
+    node_records.RepairProgressed,
+    node_records.WarningChanged,
+    node_records.InvariantViolated,
+    node_records.Verbatim,
+    election_records.TransferChanged,
+    replication_records.PeerLostEntries,
+    replication_records.SnapshotDiscarded,
+    replication_records.MembershipChanged,
+)
+def _check_impossible(record: NodeRecord, truth: Truth) -> None:
+    raise AssertionError("these runs have a correct Raft, healthy hosts and fixed members that end only by a kill")
+
+
+# Elections
+
+MAX_STARTUP_DELAY_S = 0.1
+"""A node logs its first timer only when its Raft loop first runs."""
+
+
+@checks(election_records.TermUpdated)
+def _check_term(record: election_records.TermUpdated, truth: Truth) -> None:
+    assert any(before.term < after.term == record.term for before, after in pairwise(_steps(record, truth)))
+
+
+@checks(election_records.BecameCandidate)
+def _check_candidate(record: election_records.BecameCandidate, truth: Truth) -> None:
+    before, after = _find_role_change(record, truth, "candidate", record.term)
+    assert record.was_candidate == (before.role == "candidate")
+    assert (record.why == "majority_would_vote") == (len(before.pre_votes) >= truth.majority)
+    if record.waited_s is not None:
+        earlier = reversed([state for state in _states_so_far(record.node, truth) if state.seq <= before.seq])
+        *_, reset = takewhile(lambda state: state.election_deadline == before.election_deadline, earlier)
+        start = next(state for state in truth.history.states[record.node] if state.incarnation == after.incarnation)
+        tolerance_s = MAX_STARTUP_DELAY_S if reset.ts == start.ts else 0.01
+        assert abs(after.monotonic_s - reset.monotonic_s - record.waited_s) < tolerance_s
+
+
+@checks(election_records.BecameLeader)
+def _check_leader(record: election_records.BecameLeader, truth: Truth) -> None:
+    before, after = _find_role_change(record, truth, "leader", record.term)
+    assert record.voters is None or (set(record.voters), record.voter_count) == (before.votes, len(after.voters))
+
+
+@checks(election_records.BecameFollower)
+def _check_follower(record: election_records.BecameFollower, truth: Truth) -> None:
+    before, after = _find_role_change(record, truth, "follower", record.term)
+    assert before.role == ("leader" if record.was_leader else "candidate")
+    if before.term < after.term:
+        assert record.rule == "term_is_newer"
+    elif record.was_leader:
+        assert (record.rule, record.level) == ("leads_until", "warning")
+    else:
+        assert (record.rule, record.leader) == ("heard_leader_of_its_term", truth.history.leaders[record.term])
+
+
+@checks(election_records.LeaderRecognised)
+def _check_recognition(record: election_records.LeaderRecognised, truth: Truth) -> None:
+    assert any((state.term, state.leader_id) == (record.term, record.leader) for state in _steps(record, truth))
+
+
+@checks(election_records.LeaderExitDetected)
+def _check_leader_exit(record: election_records.LeaderExitDetected, truth: Truth) -> None:
+    assert any(state.leader_id == record.leader for state in _steps(record, truth))
+    assert any(state.process == "killed" and state.role == "leader" for state in _states_so_far(record.leader, truth))
+
+
+@checks(election_records.VotesRequested)
+def _check_vote_request(record: election_records.VotesRequested, truth: Truth) -> None:
+    assert set(record.peers) == truth.nodes.keys() - {record.node}
+    assert any(state.pre_votes if record.is_pre_vote else state.role == "candidate" for state in _steps(record, truth))
+
+
+@checks(election_records.VoteGranted)
+def _check_granted_vote(record: election_records.VoteGranted, truth: Truth) -> None:
+    steps = _steps(record, truth)
+    assert record.is_pre_vote or any(state.voted_for == record.candidate for state in steps)
+    own = min(_last_position(state, truth) for state in steps)
+    assert any(position >= own for position in _requested_positions(record.candidate, record.is_pre_vote, truth))
+
+
+@checks(election_records.VoteDenied)
+def _check_denied_vote(record: election_records.VoteDenied, truth: Truth) -> None:
+    steps = [state for state in _steps(record, truth) if state.term == record.term]
+    positions = _requested_positions(record.candidate, record.is_pre_vote, truth)
+    assert steps
+    assert positions
+    match record.why:
+        case "may_grant_vote":
+            assert any(state.voted_for == record.voted_for != record.candidate for state in steps)
+        case "candidate_log_is_up_to_date":
+            assert any(_last_position(state, truth) > min(positions) for state in steps)
+        case "leader_is_alive":
+            assert any(state.leader_id for state in steps)
+        case _:
+            assert record.why in ("term_is_stale", "may_grant_pre_vote")
+
+
+@checks(election_records.MajorityMissing)
+def _check_missing_majority(record: election_records.MajorityMissing, truth: Truth) -> None:
+    assert record.needed == truth.majority
+    since = truth.ts - record.duration_s
+    assert not any(state.leader_id for state in _states_so_far(record.node, truth) if since < state.ts < truth.ts)
+
+
+# The log
+
+
+@checks(replication_records.AppendRejected)
+def _check_rejection(record: replication_records.AppendRejected, truth: Truth) -> None:
+    steps = _steps(record, truth)
+    terms_led = [term for term, leader in truth.history.leaders.items() if leader == record.sender]
+    assert any(state.term == record.term for state in steps)
+    match record.conflict:
+        case None:
+            assert any(term < record.term for term in terms_led)
+        case 0, _:
+            assert terms_led
+            assert any(state.last_index == record.last_index for state in steps)
+        case term, index:
+            assert terms_led
+            assert any((run[0], run[2]) == (index, term) for state in steps for run in state.log)
+
+
+@checks(replication_records.NoopAppended)
+def _check_noop(record: replication_records.NoopAppended, truth: Truth) -> None:
+    assert truth.history.leaders[record.term] == record.node
+    assert truth.history.entries[record.index, record.term].operation == "Noop"
+    assert any(state.last_index == record.index for state in _steps(record, truth))
+
+
+@checks(replication_records.EntriesDeleted)
+def _check_deletion(record: replication_records.EntriesDeleted, truth: Truth) -> None:
+    assert any(
+        (after.last_index + 1, before.last_index) == (record.first, record.last)
+        and record.leader in (None, after.leader_id)
+        for before, after in pairwise(_steps(record, truth))
+    )
+
+
+@checks(replication_records.OldTermEntryUncommitted)
+def _check_old_term_entry(record: replication_records.OldTermEntryUncommitted, truth: Truth) -> None:
+    entry = truth.entry(record.node, record.index)
+    assert entry is not None
+    assert len(record.holders) >= truth.majority
+    assert set(record.holders) <= truth.confirmed_copies(record.node, record.index)
+    assert any(state.term > entry.term and state.commit_index < record.index for state in _steps(record, truth))
+
+
+@checks(replication_records.LogCompacted)
+def _check_compaction(record: replication_records.LogCompacted, truth: Truth) -> None:
+    assert any(state.snapshot_index == record.index for state in _steps(record, truth))
+
+
+@checks(replication_records.SnapshotTaken)
+def _check_snapshot(record: replication_records.SnapshotTaken, truth: Truth) -> None:
+    assert any(state.snapshot_index <= record.index <= state.applied_index for state in _steps(record, truth))
+
+
+@checks(replication_records.SnapshotInstalled)
+def _check_installation(record: replication_records.SnapshotInstalled, truth: Truth) -> None:
+    steps = _steps(record, truth)
+    assert any(state.snapshot_index == record.index and record.leader in (None, state.leader_id) for state in steps)
+
+
+# Peers
+
+MAX_NOTICE_DELAY_S = 6.0
+"""A node learns of a fault, or of its end, only when a request times out or a reply arrives."""
+
+
+def _recent_reachability(node: int, peer: int, truth: Truth) -> set[bool]:
+    """Return the answers that "can the two nodes communicate?" has recently had."""
+    history = truth.history
+    since = truth.ts - MAX_NOTICE_DELAY_S
+    changes = [ts for ts, _ in history.cuts]
+    for id in (node, peer):
+        changes += [after.ts for before, after in pairwise(history.states[id]) if before.process != after.process]
+    times = [since, *(ts for ts in changes if since <= ts <= truth.ts)]
+    return {{node, peer} <= history.at(ts).reachable_from(node) for ts in times}
+
+
+@checks(replication_records.PeerUnreachable)
+def _check_unreachable_peer(record: replication_records.PeerUnreachable, truth: Truth) -> None:
+    assert False in _recent_reachability(record.node, record.peer, truth)
+
+
+@checks(replication_records.PeerReached)
+def _check_reached_peer(record: replication_records.PeerReached, truth: Truth) -> None:
+    assert True in _recent_reachability(record.node, record.peer, truth)
+
+
+@checks(replication_records.NoQuorumReturned)
+def _check_no_quorum(record: replication_records.NoQuorumReturned, truth: Truth) -> None:
+    assert sum(_recent_reachability(record.node, id, truth) == {True} for id in truth.nodes) < truth.majority
+
+
+@checks(LinksChanged)
+def _check_links(record: LinksChanged, truth: Truth) -> None:
+    for peer, outgoing, incoming in record.links:
+        assert outgoing.is_cut == ((record.node, peer) in truth.cut_links)
+        assert incoming.is_cut == ((peer, record.node) in truth.cut_links)
