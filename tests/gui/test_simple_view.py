@@ -273,12 +273,70 @@ def summarise_script(*lines):
             [*PARTITION_WITH_TWO_LEADERS, "heal", "run 1"],
             "n5 is the leader .* n1 and n2 deleted entry 2 because of a conflict .* so a job is gone",
         ),
+        (
+            ["cluster 3 leader=n1", "propose n1 x", "crash n1", "restart n1", "timeout n1"],
+            "n1 is the leader in term 2 / Job x is committed",
+        ),
+        (
+            ["cluster 5 leader=n1", "cut n1 n2 | n3 n4 n5", "propose n1 x", "crash n2", "heal", "cut n1 | n4 n5"],
+            ".* It reaches only 2 of 5 nodes, so it cannot commit anything new",
+        ),
+        (["cluster 1 leader=n1", "propose n1 x"], ".* the only node stores it"),
         (["cluster 4 leader=n1", "cut n1 n2 | n3 n4"], "No quorum: 2 of 4 nodes / With n3 and n4 cut off"),
         (["cluster 1", "crash n1"], "No quorum: 0 of 1 node / "),
     ],
 )
 def test_summary_names_the_state_and_its_cause(lines, expected):
     assert re.match(expected, summarise_script(*lines))
+
+
+def explain_changes(*entries):
+    """Return the summary's sentence after one leader has applied entries, given as (jobs, before, after, cause)."""
+    script = EventScript()
+    script.start(*MEMBERS)
+    script.elect(1, 2, 3, 4, 5)
+    script.apply(1, 1, 1)
+    for index, (jobs, before, after, cause) in enumerate(entries, start=2):
+        script.elapsed_s += 0.01
+        script.append(1, 1, "Tick")
+        script.commit(1, index, index - 1)
+        changes = [(job, before, after) for job in jobs]
+        script.apply(1, index, index, *changes, causes=[[index, len(jobs), cause, ""]], attempts=[])
+    model = ClusterModel(MEMBERS)
+    assert model.load_recorded_events(iter(script.events), budget_s=math.inf)
+    return summarise(model, model.sentences).explanation.text
+
+
+def start_jobs(jobs):
+    return [(jobs, "", "ready", "submitted"), (jobs, "ready", "running", "taken")]
+
+
+BURST = [f"burst-{number}" for number in range(100)]
+
+
+@pytest.mark.parametrize(
+    ("state", "cause", "expected"),
+    [
+        ("scheduled", "failed", "Job x failed in attempt 1: its worker reported an error. Its retry waits for a delay"),
+        ("ready", "lease_expired", "Job x failed in attempt 1: its lease expired. Its retry waits for a worker."),
+        ("dead", "timed_out", "Job x is dead after attempt 1: the attempt timed out."),
+        ("ready", "released", "Job x is committed"),
+    ],
+)
+def test_summary_gives_the_attempt_and_cause_of_a_failure(state, cause, expected):
+    assert explain_changes(*start_jobs(["x"]), (["x"], "running", state, cause)).startswith(expected)
+
+
+def test_old_delayed_job_does_not_hide_a_burst_that_outlived_no_leader():
+    delay = (["x"], "", "scheduled", "submitted")
+    text = explain_changes(delay, *start_jobs(BURST), (BURST, "running", "succeeded", "completed"))
+    assert text == "Job burst-99 is done. Its outcome is committed in the log too."
+
+
+def test_backlog_does_not_hide_a_newer_delayed_job():
+    delay = (["x"], "", "scheduled", "submitted")
+    text = explain_changes(*start_jobs(BURST), delay, (BURST, "running", "succeeded", "completed"))
+    assert re.match("Job x is committed: .* It is delayed", text)
 
 
 def depose_leader(*, is_leader_silent):

@@ -107,7 +107,7 @@ def _explain_failing_leader(
     old, *newer = model.leaders
     reachable = [node for node in running if node.id in model.voters and model.can_communicate(old.id, node.id)]
     if len(reachable) < model.majority:
-        index = find_pending_entry(old)
+        index = _find_stuck_entry(model, old, reachable)
         stuck = None if index is None else _name_entry(old, index, namer)
         successor = newer[-1].id if newer else None
         return replication.LeaderInMinority(old.id, len(reachable), len(model.voters), stuck, successor)
@@ -116,6 +116,15 @@ def _explain_failing_leader(
     if any(node.term > old.term for node in reachable):
         return _explain_rival(model, old, reachable) or leadership.LeaderOutdated(old.id)
     return None
+
+
+def _find_stuck_entry(model: ClusterModel, leader: ReplayedNode, reachable: Sequence[ReplayedNode]) -> int | None:
+    """Return the index of the pending entry, unless copies that were confirmed earlier can complete its majority."""
+    index = find_pending_entry(leader)
+    if index is None:
+        return None
+    possible_copies = {node.id for node in reachable}.union(find_confirmed_copies(leader, index))
+    return index if len(possible_copies) < model.majority else None
 
 
 def _explain_rival(model: ClusterModel, leader: ReplayedNode, nodes: Sequence[ReplayedNode]) -> Statement | None:

@@ -1,0 +1,111 @@
+"""The check that a hint asks only for what is possible. It reads the hint's words, as the user does."""
+
+import re
+from collections.abc import Callable
+
+from glassraft.gui.scene.hints import Hint
+from tests.truth.leadership_checks import list_leaders
+from tests.truth.registry import checks
+from tests.truth.state import Truth
+from tests.truth.summary_checks import find_latest_job
+
+
+def _can_commit(truth: Truth) -> bool:
+    if truth.leader is None:
+        return False
+    followers = [id for id in truth.reachable_from(truth.leader.id) if truth.nodes[id].term <= truth.leader.term]
+    return len(followers) >= truth.majority
+
+
+def _can_replace_leader(truth: Truth) -> bool:
+    if truth.leader is None or not truth.context.does_click_kill_node:
+        return False
+    others = {node.id for node in truth.running} - {truth.leader.id}
+    return any(len(truth.reachable_from(id) & others) >= truth.majority for id in others)
+
+
+def _can_kill_during_job(truth: Truth, name: str) -> bool:
+    return _can_replace_leader(truth) and find_latest_job(name, truth)[-1].after == "running"
+
+
+def _can_finish_despite_failure(truth: Truth, name: str) -> bool:
+    has_failure = len(truth.running) < len(truth.nodes)
+    return has_failure and _can_commit(truth) and find_latest_job(name, truth)[-1].after == "running"
+
+
+def _can_restart(truth: Truth, id: str | None, offers_kill: str | None) -> bool:
+    if not truth.context.does_click_kill_node or (offers_kill and not truth.running):
+        return False
+    return any(node.process == "killed" and id in (None, str(node.id)) for node in truth.nodes.values())
+
+
+def _is_election_due(truth: Truth) -> bool:
+    return truth.has_quorum and (truth.leader is None or _has_outdated_leader(truth))
+
+
+def _has_outdated_leader(truth: Truth) -> bool:
+    return any(truth.nodes[id].term > old.term for old in list_leaders(truth) for id in truth.reachable_from(old.id))
+
+
+def _is_entry_on_its_way(truth: Truth) -> bool:
+    return _can_commit(truth) and (truth.leader.commit_index + 1, truth.leader.term) in truth.history.entries
+
+
+def _is_commit_spreading(truth: Truth) -> bool:
+    return _can_commit(truth) and any(node.commit_index < truth.leader.commit_index for node in truth.running)
+
+
+def _is_submission_unshown(truth: Truth) -> bool:
+    shown = truth.applied_index
+    return any(entry.operation == "Submit" and index > shown for index, entry in truth.history.committed.items())
+
+
+def _is_old_leader(truth: Truth, id: str) -> bool:
+    return truth.history.setting == "playground" and truth.nodes[int(id)] in list_leaders(truth)[:-1]
+
+
+def _can_deliver(truth: Truth) -> bool:
+    return truth.context.is_message_delivery_manual and bool(truth.context.playground_step.held_messages)
+
+
+def _can_fire_timer(truth: Truth) -> bool:
+    return truth.context.is_message_delivery_manual and bool(truth.running)
+
+
+def _is_paused(truth: Truth) -> bool:
+    return not truth.context.shows_latest_state and not truth.context.playback.is_playing
+
+
+def _shows_past(truth: Truth) -> bool:
+    return not (truth.context.features.is_live and truth.context.shows_latest_state)
+
+
+CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
+    r"Click a message to deliver or drop it": _can_deliver,
+    r"Click the ring of a node to fire its timer": _can_fire_timer,
+    r"Paused. Click “Resume”, or the timeline to rewind": _is_paused,
+    r"Click the timeline to go to another moment": _shows_past,
+    r"Watch the election": _is_election_due,
+    r"Watch the old leader step down": _has_outdated_leader,
+    r"Watch the entry reach a majority": _is_entry_on_its_way,
+    r"Watch the commit take effect": _is_commit_spreading,
+    r"Watch job (\S+) finish anyway": _can_finish_despite_failure,
+    r"Your job is next": _is_submission_unshown,
+    r"Click “Submit a job”, and watch a majority store it": _can_commit,
+    r"Right-click n(\d+) to submit a job to the old leader": _is_old_leader,
+    r"Click the leader to kill it and see an election, or submit a job": _can_replace_leader,
+    r"Click the leader to kill it while job (\S+) runs": _can_kill_during_job,
+    r"Click (?:n(\d+)|a grey node) to restart it(, or another node to kill it)?": _can_restart,
+    r"Click n(\d+) to resume it": lambda truth, id: truth.nodes[int(id)].process == "paused",
+    r"Click “Heal all” to repair the network": lambda truth: bool(truth.cut_links),
+}
+"""The condition under which each hint can be followed. It receives the truth and the groups of the pattern."""
+
+
+@checks(Hint)
+def check_hint(hint: Hint, truth: Truth) -> None:
+    for pattern, is_possible in CONDITIONS_BY_PATTERN.items():
+        if words := re.fullmatch(rf"{pattern}\.", hint.text):
+            assert is_possible(truth, *words.groups())
+            return
+    raise AssertionError("the hint has no condition")

@@ -1,0 +1,194 @@
+"""Checks of the simple view's statements about nodes and leaders. Each ends with the words that the truth supports."""
+
+from itertools import pairwise
+
+from glassraft.gui.state import leadership_statements as leadership
+from glassraft.gui.state.fault_statements import ConnectionChanged, DamageInjected
+from glassraft.gui.state.leader_changes import LeaderDisrupted
+from glassraft.narration.node_and_job_wording import format_nodes
+from glassraft.util.plurals import format_count, format_list
+from tests.truth.registry import checks
+from tests.truth.state import TrueNode, Truth
+
+
+def list_leaders(truth: Truth) -> list[TrueNode]:
+    return sorted((node for node in truth.running if node.role == "leader"), key=lambda node: node.term)
+
+
+def _list_candidates(truth: Truth) -> list[TrueNode]:
+    term = max(node.term for node in truth.running)
+    return [node for node in truth.running if node.role == "candidate" and node.term == term]
+
+
+def _list_groups(truth: Truth) -> list[set[int]]:
+    return [truth.reachable_from(node.id) for node in truth.running] or [set()]
+
+
+def _name_fault(truth: Truth, id: int) -> str:
+    """Return why a node is missing. A window that has never seen a dead node cannot know how it ended."""
+    process = truth.nodes[id].process
+    if process == "killed" and not truth.context.model.node(id).last_seq:
+        return "not running"
+    return "cut off" if process == "running" else process
+
+
+@checks(leadership.NodesAwaited)
+def check_nodes_awaited(statement: leadership.NodesAwaited, truth: Truth) -> None:
+    assert not all(truth.context.model.node(id).alive for id in truth.nodes)
+    assert statement.text == "Waiting for the nodes"
+
+
+@checks(leadership.NoQuorum)
+def check_no_quorum(statement: leadership.NoQuorum, truth: Truth) -> None:
+    assert not truth.has_quorum
+    largest = max(map(len, _list_groups(truth)))
+    assert statement.text == f"No quorum: {largest} of {format_count(len(truth.nodes), 'node')}"
+
+
+@checks(leadership.VotersMissing)
+def check_voters_missing(statement: leadership.VotersMissing, truth: Truth) -> None:
+    assert not truth.has_quorum
+    assert truth.nodes.keys() - statement.states.keys() in _list_groups(truth)
+    ids_by_fault: dict[str, list[int]] = {}
+    for id in statement.states:
+        ids_by_fault.setdefault(_name_fault(truth, id), []).append(id)
+    causes = ", ".join(f"{format_nodes(ids)} {fault}" for fault, ids in ids_by_fault.items())
+    effect = f"no {truth.majority} nodes can reach each other. Without such a majority, no election can be won and "
+    assert statement.text == f"With {causes}, {effect if len(truth.nodes) > 1 else ''}no entry can be committed."
+
+
+@checks(leadership.NoLeader)
+def check_no_leader(statement: leadership.NoLeader, truth: Truth) -> None:
+    assert truth.leader is None
+    assert statement.text == "There is no leader"
+
+
+@checks(leadership.TimeoutAwaited)
+def check_timeout_awaited(statement: leadership.TimeoutAwaited, truth: Truth) -> None:
+    assert truth.leader is None
+    assert not _list_candidates(truth)
+    loss = ""
+    if (id := statement.lost_leader) is not None:
+        assert any(node.leader_id == id for node in truth.running)
+        fault = _name_fault(truth, id)
+        fate = {"killed": "was killed", "cut off": "is no longer the leader"}.get(fault, f"is {fault}")
+        loss = f"n{id} {fate}, so its heartbeats have stopped. "
+    assert statement.text == f"{loss}The first node whose election timer runs out starts an election."
+
+
+@checks(leadership.PreVoteInProgress)
+def check_pre_vote(statement: leadership.PreVoteInProgress, truth: Truth) -> None:
+    node = truth.nodes[statement.node]
+    assert node.process == "running"
+    assert any(state.pre_votes for state in truth.steps(node.id))
+    assert statement.text == (
+        f"n{node.id} has timed out. With PreVote, it asks whether it could win before it starts an election."
+    )
+
+
+@checks(leadership.Candidates)
+def check_candidates(statement: leadership.Candidates, truth: Truth) -> None:
+    candidates = _list_candidates(truth)
+    assert candidates
+    role = "are candidates" if len(candidates) > 1 else "is a candidate"
+    assert statement.text == f"{format_nodes([node.id for node in candidates])} {role} in term {candidates[0].term}"
+
+
+@checks(leadership.VotesCollected)
+def check_votes(statement: leadership.VotesCollected, truth: Truth) -> None:
+    candidate = truth.nodes[statement.candidate]
+    assert _list_candidates(truth) == [candidate]
+    votes = candidate.votes | {candidate.id}  # It votes for itself in the same step in which it becomes a candidate.
+    if len(truth.nodes) == 1:
+        assert statement.text == "It needs only its own vote to become the leader."
+    else:
+        assert statement.text == (
+            f"It asks the other nodes for their votes, and has {len(votes)} "
+            f"of the {truth.majority} that it needs to become the leader."
+        )
+
+
+@checks(leadership.VoteMaySplit)
+def check_split_vote(statement: leadership.VoteMaySplit, truth: Truth) -> None:
+    assert len(_list_candidates(truth)) > 1
+    assert statement.text == (
+        f"Each node votes only once per term. If no candidate gets {truth.majority} votes, another election follows."
+    )
+
+
+@checks(leadership.Leaders)
+def check_leaders(statement: leadership.Leaders, truth: Truth) -> None:
+    leaders = list_leaders(truth)
+    if len(leaders) == 1:
+        assert statement.text == f"n{leaders[0].id} is the leader in term {leaders[0].term}"
+    else:
+        names = format_list([f"n{node.id} (term {node.term})" for node in leaders])
+        assert statement.text == f"{len(leaders) if len(leaders) > 2 else 'Two'} leaders: {names}"
+
+
+@checks(leadership.LeaderIdle)
+def check_idle_leader(statement: leadership.LeaderIdle, truth: Truth) -> None:
+    leader = truth.nodes[statement.leader]
+    assert list_leaders(truth) == [leader]
+    first = next(entry for entry in truth.history.entries.values() if entry.term == leader.term)
+    assert first.operation == "Noop"
+    assert first.log_index <= leader.commit_index
+    has_followers = len(truth.reachable_from(leader.id)) > 1
+    heartbeats = " Its heartbeats keep restarting the followers' timers." if has_followers else ""
+    assert statement.text == (
+        f"It won the election and committed a no-op, the empty entry with which a leader begins its term.{heartbeats}"
+    )
+
+
+@checks(leadership.LeaderOutdated)
+def check_outdated_leader(statement: leadership.LeaderOutdated, truth: Truth) -> None:
+    leader = truth.nodes[statement.leader]
+    assert leader in list_leaders(truth)
+    assert any(node.term > leader.term for node in truth.running)
+    assert statement.text == f"n{leader.id} steps down as soon as a message shows it the higher term."
+
+
+@checks(leadership.RivalCandidate)
+def check_rival(statement: leadership.RivalCandidate, truth: Truth) -> None:
+    rival = truth.nodes[statement.node]
+    assert (rival.process, rival.role) == ("running", "candidate")
+    assert rival.term > truth.leader.term
+    is_cut_off = (truth.leader.id, rival.id) in truth.cut_links
+    cause = "is cut off and gets no heartbeats, so it keeps timing out" if is_cut_off else "has started an election"
+    assert statement.text == f"n{rival.id} {cause}. It is a candidate in term {rival.term}."
+
+
+@checks(LeaderDisrupted)
+def check_disruption(statement: LeaderDisrupted, truth: Truth) -> None:
+    assert statement.node == truth.subject
+    states = truth.history.states
+    before, *later = truth.steps(statement.node)
+    assert before.role == "leader"
+    assert any((each.role, each.term) == ("follower", statement.term) for each in later)
+    assert any((each.role, each.term) == ("candidate", statement.term) for each in states[statement.disruptor])
+    last_term = max(term for term in truth.history.leaders if term < statement.term)
+    assert truth.history.leaders[last_term] == statement.node, "a leader that had been replaced was not healthy"
+    assert len(truth.reachable_from(statement.node)) >= truth.majority
+    assert statement.text == (
+        f"had to step down although it was healthy, because n{statement.disruptor} came back with a higher term; "
+        "the lesson on PreVote shows how to avoid this needless election"
+    )
+
+
+@checks(ConnectionChanged)
+def check_connection(statement: ConnectionChanged, truth: Truth) -> None:
+    """The window dates a kill to the node's last action, so the kill may be the node's next state."""
+    assert statement.node == truth.subject
+    span = truth.history.span_at(statement.node, truth.ts)
+    states = truth.history.states[statement.node][span.start : span.stop + 1]
+    texts = {
+        "killed": "was killed; its log stays on disk",
+        "paused": "is not responding: its process or its host is paused",
+        "running": "responds again",
+    }
+    assert statement.text in [texts[new.process] for old, new in pairwise(states) if new.process != old.process]
+
+
+@checks(DamageInjected)
+def check_damage(statement: DamageInjected, truth: Truth) -> None:
+    raise AssertionError("these runs damage no files")

@@ -1,0 +1,151 @@
+"""Checks of the simple view's panel as a whole, and of its sentence about the latest job."""
+
+from glassraft.gui.scene.simple_view import choose_statements
+from glassraft.gui.state import leadership_statements as leadership
+from glassraft.gui.state import replication_statements as replication
+from glassraft.gui.state.job_summary import JobProgress
+from glassraft.gui.state.summary import RecentEvent
+from glassraft.jobqueue.states import FINISHED_STATES
+from glassraft.narration.statement import Statement
+from tests.truth.registry import check, checks, each_frame
+from tests.truth.state import TrueChange, Truth
+
+STAGES_OF_AN_ENTRY = (replication.EntryOnLeaderOnly, replication.EntryOnFollowers, replication.EntryOnMajority)
+
+FAILURES = {
+    "failed": ": its worker reported an error",
+    "lease_expired": ": its lease expired",
+    "timed_out": ": the attempt timed out",
+}
+CAUSES_OF_DEATH = FAILURES | {
+    "released": ": its worker released it",
+    "never_started": ": its lease expired without a renewal",
+    "deadline_passed": ": its deadline passed",
+}
+
+
+@each_frame
+def check_panel(truth: Truth) -> None:
+    headline, explanation, hint = choose_statements(truth.context)
+    for statement in (headline, explanation, hint):
+        if statement is not None:
+            check(statement, truth)
+    if isinstance(headline, leadership.NodesAwaited):
+        return
+    assert isinstance(headline, leadership.NoQuorum) != truth.has_quorum
+    assert isinstance(explanation, leadership.VotersMissing) != truth.has_quorum
+    assert isinstance(headline, replication.CopiesConfirmed) == isinstance(explanation, STAGES_OF_AN_ENTRY)
+    if isinstance(headline, replication.CopiesConfirmed):
+        assert explanation.entry == headline.entry
+    if _has_window_seen(latest := _find_latest_submission(truth), truth):
+        _check_submission_is_not_hidden(latest, explanation, truth)
+
+
+def _check_submission_is_not_hidden(index: int, explanation: Statement | None, truth: Truth) -> None:
+    if isinstance(explanation, RecentEvent):
+        assert truth.history.committed[index].appended_at <= explanation.at
+    elif explanation is None or isinstance(explanation, leadership.LeaderIdle):
+        assert any(truth.changes_of(job)[-1].after in FINISHED_STATES for job in _list_submitted_jobs(index, truth))
+
+
+@checks(RecentEvent)
+def check_recent_event(event: RecentEvent, truth: Truth) -> None:
+    assert event.at <= truth.ts
+    check(event.statement, truth.history.at(event.at, event.node))
+    assert event.text == f"n{event.node} {event.statement.text}."
+
+
+def name_job(id: str, truth: Truth) -> str:
+    submission = truth.history.changes_by_job[id][0]
+    if truth.history.setting == "playground":
+        return submission.task
+    index = submission.log_index
+    position = _list_submitted_jobs(index, truth).index(id)
+    return f"{index}.{position}" if position else str(index)
+
+
+def _list_submitted_jobs(index: int, truth: Truth) -> list[str]:
+    return [change.job for change in truth.changes_in(index, index) if not change.before]
+
+
+def _find_latest_submission(truth: Truth) -> int:
+    """Return the index of the last applied entry that created a job, or 0."""
+    return next((index for index in range(truth.applied_index, 0, -1) if _list_submitted_jobs(index, truth)), 0)
+
+
+def _has_window_seen(index: int, truth: Truth) -> bool:
+    """Return whether an entry was appended after the window had opened."""
+    opened_at = truth.context.latest_cluster_model.watched_since if truth.history.setting == "late" else 0
+    return index > 0 and truth.history.committed[index].appended_at > opened_at
+
+
+def find_latest_job(name: str, truth: Truth) -> list[TrueChange]:
+    """Assert that a job belongs to the latest submission that the window can know, and return its changes."""
+    if truth.history.setting == "playground":
+        changes = truth.changes_of(name)
+    else:
+        index, _, position = name.partition(".")
+        changes = truth.changes_of(_list_submitted_jobs(int(index), truth)[int(position or 0)])
+    assert changes
+    latest = _find_latest_submission(truth)
+    assert changes[0].log_index == latest or not _has_window_seen(latest, truth)
+    return changes
+
+
+@checks(JobProgress)
+def check_job(job: JobProgress, truth: Truth) -> None:
+    changes = find_latest_job(job.name, truth)
+    latest = changes[-1]
+    assert len(truth.reachable_from(truth.leader.id)) >= truth.majority
+    assert job.state == latest.after
+    reason = next(change for change in reversed(changes) if change.cause != "came_due")
+    attempt = latest.failures + (latest.after in ("running", "succeeded"))
+    is_cause_known = _has_window_seen(reason.log_index, truth)
+    cause = reason.cause if is_cause_known or job.cause not in (None, "came_due") else None
+    if not is_cause_known or cause not in (*FAILURES, "taken"):  # No other event records the attempt.
+        attempt = job.attempt and attempt
+    if job.new_leader is not None:
+        _check_survival(job, changes, truth)
+    assert job.text == f"Job {job.name} {_word_job(job, cause, attempt, truth)}"
+
+
+def _check_survival(job: JobProgress, changes: list[TrueChange], truth: Truth) -> None:
+    leader = truth.leader
+    submission = truth.history.committed[changes[0].log_index]
+    assert job.new_leader == leader.id
+    assert leader.id in truth.holders(submission)
+    assert submission.term < leader.term
+    assert truth.history.leaders[submission.term] != leader.id
+    if job.state == "succeeded":
+        first_entry = next(entry for entry in truth.history.entries.values() if entry.term > submission.term)
+        assert truth.history.at(first_entry.appended_at).applied_index < changes[-1].log_index
+
+
+def _word_job(job: JobProgress, cause: str | None, attempt: int | None, truth: Truth) -> str:
+    after_attempt = f" after attempt {attempt}" if attempt else ""
+    if job.state in ("scheduled", "ready") and cause in FAILURES:
+        awaited = "a delay to pass" if job.state == "scheduled" else "a worker"
+        return f"failed{f' in attempt {attempt}' if attempt else ''}{FAILURES[cause]}. Its retry waits for {awaited}."
+    safety = _word_safety(job, truth)
+    again = f" again, as attempt {attempt}" if attempt and attempt > 1 else ""
+    its = "It outlived the leader that accepted it, and its" if job.new_leader else "Its"
+    return {
+        "waiting": f"{safety} It waits for other jobs to finish.",
+        "scheduled": f"{safety} It is delayed{after_attempt}, so no worker may claim it yet.",
+        "ready": f"{safety} It waits for a worker{after_attempt}.",
+        "running": f"{safety} A worker is running it{again}.",
+        "succeeded": f"is done. {its} outcome is committed in the log too.",
+        "dead": f"is dead{after_attempt}{CAUSES_OF_DEATH.get(cause, '')}. It runs again only if a client retries it.",
+        "cancelled": "is cancelled. Its outcome is committed in the log too.",
+    }[job.state]
+
+
+def _word_safety(job: JobProgress, truth: Truth) -> str:
+    if job.new_leader:
+        return (
+            "has survived: a majority stored it, and no node that lacks it could win their votes. "
+            f"So n{truth.leader.id} has it too."
+        )
+    if len(truth.nodes) == 1:
+        return "is committed: the only node stores it, so it survives a restart."
+    return "is committed: a majority of the nodes store it, so it survives a dead leader."
