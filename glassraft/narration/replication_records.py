@@ -46,27 +46,28 @@ class PeerReached(NodeRecord):
 
 @dataclass(frozen=True)
 class AppendRejected(NodeRecord):
+    """A rejected AppendEntries. Without `last_index` and `conflict`, the reason is that the sender's term is stale."""
+
     sender: int
     term: int
-    conflict: tuple[int, int] | None
-    """The conflicting term (0 if the log is too short) and its first index, or None if the sender's term is stale."""
-
-    @property
-    def last_index(self) -> int | None:
-        """The end of the node's log, if the log is too short."""
-        return self.conflict[1] - 1 if self.conflict and not self.conflict[0] else None
+    last_index: int | None = None
+    """The end of the node's log, if that is too short."""
+    conflict: tuple[int, int] | None = None
+    """The conflicting term in the node's log, and its first index."""
 
     @property
     def rule(self) -> str:
-        return "term_is_stale" if self.conflict is None else "log_holds_previous_entry"
+        return "term_is_stale" if self.last_index is None and self.conflict is None else "log_holds_previous_entry"
 
     @property
     def text(self) -> str:
-        if self.conflict is None:
-            return f"rejects AppendEntries from n{self.sender}, whose term is below {self.term}"
-        term, index = self.conflict
-        mismatch = f"its log has term {term} from index {index}" if term else f"its log ends at index {self.last_index}"
-        return f"rejects AppendEntries from n{self.sender}: {mismatch}"
+        rejection = f"rejects AppendEntries from n{self.sender}"
+        if self.last_index is not None:
+            return f"{rejection}: its log ends at index {self.last_index}"
+        if self.conflict is not None:
+            term, index = self.conflict
+            return f"{rejection}: its log has term {term} from index {index}"
+        return f"{rejection}, whose term is below {self.term}"
 
 
 @dataclass(frozen=True)

@@ -170,9 +170,11 @@ class EventDescriber:
         if self._is_recent_repeat(event, "refuses", node.id, to, why):
             return None
         if why == "term_is_stale" or event.get("conflict") is None:
-            return replication_records.AppendRejected(node.id, to, event["term"], None)
+            return replication_records.AppendRejected(node.id, to, event["term"])
         term, index = event["conflict"]
-        return replication_records.AppendRejected(node.id, to, event["term"], (term, index))
+        if not term:
+            return replication_records.AppendRejected(node.id, to, event["term"], last_index=index - 1)
+        return replication_records.AppendRejected(node.id, to, event["term"], conflict=(term, index))
 
     def _describe_lost_message(self, event: Event, node: ReplayedNode) -> NodeRecord | None:
         """Describe each reason once per outage, since the first is often only that the connection broke."""
@@ -265,7 +267,13 @@ class EventDescriber:
 
 
 def _time_since_timer_reset_s(event: Event, node: ReplayedNode) -> float | None:
+    """Return the node's timeout, or the time that has really passed if the node noticed it late, as after a pause.
+
+    The two also differ slightly because a reset within half a heartbeat interval of the last one is not logged.
+    """
     waited_s: float = event["mono"] - node.timer_started_mono
+    if abs(waited_s - node.timer_duration) < node.settings.get("heartbeat_s", 0.0):
+        waited_s = node.timer_duration
     shortest_s, longest_s = PLAUSIBLE_ELECTION_TIMEOUTS_S
     return waited_s if node.timer_kind and shortest_s < waited_s < longest_s else None
 

@@ -1,6 +1,6 @@
 """Checks of the records about a node's process, its elections, its log and its peers."""
 
-from itertools import pairwise, takewhile
+from itertools import pairwise
 
 from glassraft.narration import election_records, node_records, replication_records
 from glassraft.narration.network_fault_text import LinksChanged
@@ -71,9 +71,6 @@ def _check_impossible(record: NodeRecord, truth: Truth) -> None:
 
 # Elections
 
-MAX_STARTUP_DELAY_S = 0.1
-"""A node logs its first timer only when its Raft loop first runs."""
-
 
 @checks(election_records.TermUpdated)
 def _check_term(record: election_records.TermUpdated, truth: Truth) -> None:
@@ -85,12 +82,10 @@ def _check_candidate(record: election_records.BecameCandidate, truth: Truth) -> 
     before, after = _find_role_change(record, truth, "candidate", record.term)
     assert record.was_candidate == (before.role == "candidate")
     assert (record.why == "majority_would_vote") == (len(before.pre_votes) >= truth.majority)
-    if record.waited_s is not None:
-        earlier = reversed([state for state in _states_so_far(record.node, truth) if state.seq <= before.seq])
-        *_, reset = takewhile(lambda state: state.election_deadline == before.election_deadline, earlier)
-        start = next(state for state in truth.history.states[record.node] if state.incarnation == after.incarnation)
-        tolerance_s = MAX_STARTUP_DELAY_S if reset.ts == start.ts else 0.01
-        assert abs(after.monotonic_s - reset.monotonic_s - record.waited_s) < tolerance_s
+    if record.waited_s is not None and abs(record.waited_s - before.election_timeout_s) > 0.001:
+        overdue_s = after.monotonic_s - before.election_deadline
+        assert overdue_s > 0.001, "only a node that was delayed or paused waits longer than its timeout"
+        assert abs(before.election_timeout_s + overdue_s - record.waited_s) < 0.1
 
 
 @checks(election_records.BecameLeader)
@@ -168,15 +163,13 @@ def _check_rejection(record: replication_records.AppendRejected, truth: Truth) -
     steps = _steps(record, truth)
     terms_led = [term for term, leader in truth.history.leaders.items() if leader == record.sender]
     assert any(state.term == record.term for state in steps)
-    match record.conflict:
-        case None:
-            assert any(term < record.term for term in terms_led)
-        case 0, _:
-            assert terms_led
-            assert any(state.last_index == record.last_index for state in steps)
-        case term, index:
-            assert terms_led
-            assert any((run[0], run[2]) == (index, term) for state in steps for run in state.log)
+    if record.last_index is not None:
+        assert any(state.last_index == record.last_index and state.leader_id == record.sender for state in steps)
+    elif record.conflict is not None:
+        assert terms_led
+        assert any((term, first) == record.conflict for state in steps for first, _, term in state.log)
+    else:
+        assert any(term < record.term for term in terms_led)
 
 
 @checks(replication_records.NoopAppended)

@@ -46,6 +46,7 @@ def _read_server(server: Server) -> TrueNode:
         pre_votes=frozenset(filter(poll.votes.get, poll.votes) if poll else ()),
         voters=server.voters,
         election_deadline=server.election_deadline,
+        election_timeout_s=server.election_timeout_s,
         monotonic_s=server.now,
         log=tuple(server.log.index_ranges_by_term),
         snapshot_index=server.log.base.index,

@@ -39,6 +39,7 @@ class TrueNode(NamedTuple):
     process: Literal["running", "paused", "killed"] = "killed"
     incarnation: int = 0
     election_deadline: float = math.inf
+    election_timeout_s: float = 0.0
     monotonic_s: float = 0.0
     ts: float = -math.inf
     seq: int = 0
