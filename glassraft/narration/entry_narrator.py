@@ -32,6 +32,8 @@ NAMED_JOBS_BURST: Final = 60
 NAMED_JOBS_PER_S: Final = 2.0
 CHANGES_PER_JOB: Final = 30
 """The changes of a job that uses all ten default attempts. This limits the lines while a backlog is drained."""
+MAX_NAMED_PER_EVENT: Final = 300
+"""The most changes that are named in one step, because writing their lines delays the Raft loop."""
 
 NAMED_DEATHS_PER_MINUTE: Final = 60
 DEATH_COUNTS_BURST: Final = 1000
@@ -88,6 +90,7 @@ class EntryNarrator:
         if not fields["jobs"]:
             return []
         counts = count_job_changes(fields)
+        was_busy = now < self._busy_until
         if self._may_name(counts, now):
             earlier = self.take_summary()
             self._latest_time_and_term = ts, term
@@ -99,7 +102,8 @@ class EntryNarrator:
             self._counts[before, after] += count
             if after == "dead":
                 deaths += count
-        return self._report_deaths(fields, deaths, now) if deaths else []
+        lines = self._report_deaths(fields, deaths, now) if deaths else []
+        return lines if was_busy else lines + self.take_summary()  # The start of a burst is visible at once.
 
     def take_summary(self) -> list[Line]:
         """Return the lines for the collected events, and forget those."""
@@ -127,7 +131,7 @@ class EntryNarrator:
                 submissions += count
         has_few_submissions = self._submissions.take(now, submissions)
         has_few_changes = self._changes.take(now, changes)
-        if not (has_few_submissions and has_few_changes):
+        if not (has_few_submissions and has_few_changes) or changes > MAX_NAMED_PER_EVENT:
             self._busy_until = now + SUMMARY_INTERVAL_S
         return now >= self._busy_until
 

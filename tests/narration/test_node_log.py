@@ -128,7 +128,7 @@ def test_summary_is_written_if_no_event_follows_as_in_a_cluster_of_one(node):
         node.replicate()
     node.now += 11
     node.writer.flush()
-    assert read_messages(node.path)[-1] == "applies entries 61 to 100: 40 jobs submitted"
+    assert read_messages(node.path)[-1] == "applies entries 62 to 100: 39 jobs submitted"
 
 
 def test_two_jobs_per_second_are_named_at_once_through_their_retries(node):
@@ -151,9 +151,14 @@ def test_sixty_jobs_at_once_are_named_every_thirty_seconds(node):
 
 def test_drained_backlog_is_summarised_although_nothing_is_submitted(node):
     for _ in range(20):
-        node.apply("ready", "running", "taken", 500)
+        node.apply("ready", "running", "taken", 250)
     node.idle(10)
-    assert read_messages(node.path)[-1] == "applies entries 4 to 20: 8,500 jobs claimed"
+    assert read_messages(node.path)[-1] == "applies entries 9 to 20: 3,000 jobs claimed"
+
+
+def test_large_step_is_counted_at_once(node):
+    node.apply("scheduled", "ready", "came_due", 1000)
+    assert read_messages(node.path) == ["applies entry 1: 1,000 jobs due"]
 
 
 def test_removal_of_old_jobs_does_not_hide_a_new_one(node):
@@ -172,8 +177,8 @@ def test_busy_node_names_sixty_deaths_per_minute_and_counts_the_others_at_once(n
         node.apply("running", "dead", "failed", 70)
         rows = read_lines(node.path)
         assert sum("is dead" in row["msg"] for row in rows) == 60 * minute
-        assert rows[-1]["msg"].endswith("500 jobs submitted, 70 dead")
-        assert {row["level"] for row in rows} == {"warning"}
+        assert rows[-1]["msg"].endswith(": 70 jobs dead")
+        assert {row["level"] for row in rows[-61:]} == {"warning"}
         node.now += 60
 
 
@@ -190,12 +195,14 @@ def test_flood_of_deaths_is_counted_twice_per_second(node):
 
 def test_summary_does_not_include_the_entries_of_a_snapshot(node):
     node.apply("", "ready", "submitted", 100)
+    node.apply("ready", "running", "taken", 5)
     node.index = 50
     node.write("install", index=50, base_term=1, keeps_log=False)
     node.apply("", "ready", "submitted", 200)
     node.writer.close()
     assert [row["msg"] for row in read_lines(node.path) if row["kind"] == "job"] == [
         "applies entry 1: 100 jobs submitted",
+        "applies entry 2: 5 jobs claimed",
         "applies entry 51: 200 jobs submitted",
     ]
 

@@ -157,4 +157,6 @@ def _find_reported_changes(lines: Sequence[Line], history: History) -> tuple[set
 def _was_busy(applied: AppliedChanges, ts: float) -> bool:
     """Return whether the average over 30 s can have exceeded the documented rates in the last 10 s."""
     recent = [change for at, change in applied if ts - 41 <= at <= ts]
-    return sum(not change.before for change in recent) > 60 or len(recent) > 1800
+    simultaneous = Counter(at for at, _ in applied if ts - 11 <= at <= ts)
+    submissions = sum(not change.before for change in recent)
+    return submissions > 60 or len(recent) > 1800 or max(simultaneous.values()) > 300
