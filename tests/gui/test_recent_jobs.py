@@ -3,6 +3,8 @@
 import json
 from types import SimpleNamespace
 
+import pytest
+
 from glassraft.explain import Answer
 from glassraft.gui.event_sources.base import JobDetails, JobQueueOverview
 from glassraft.gui.event_sources.job_details import MAX_JOBS_PER_FETCH, MAX_PENDING_JOBS, JobDetailsFetcher
@@ -95,6 +97,50 @@ def test_earlier_job_disappears_when_it_is_deleted():
     cluster.report(10, {OLD: "succeeded"})
     cluster.apply(1, (11, OLD, "succeeded", ""))
     assert cluster.read_jobs() == []
+
+
+@pytest.mark.parametrize(("index", "ready"), [(10, 100), (11, 101), (12, 100)])
+@pytest.mark.parametrize("is_report_first", [True, False])
+def test_counts_are_those_of_the_displayed_moment_whenever_the_report_arrives(index, ready, is_report_first):
+    cluster = RestartedCluster()
+    overview = JobQueueOverview({"ready": ready, "running": int(index == 12)}, counts_index=index)
+    assert cluster.model.metrics.job_counts_by_state() is None
+    if is_report_first:
+        cluster.model.enqueue_event_source_items([overview])
+    cluster.apply(1, (11, NEW, "", "ready"), (12, NEW, "ready", "running"))
+    if not is_report_first:
+        cluster.model.enqueue_event_source_items([overview])
+    assert cluster.model.metrics.job_counts_by_state() == {"ready": 100, "running": 1}
+    cluster.playback.seek(cluster.script.start_time + 0.5)
+    assert cluster.playback.model.metrics.job_counts_by_state() == {"ready": 100}
+
+
+def test_change_is_not_lost_among_many_deletions():
+    cluster = RestartedCluster()
+    cluster.apply(1, (11, NEW, "", "running"))
+    deletions = [[f"old {number}", "succeeded", ""] for number in range(100)]
+    cluster.script.apply(1, 12, 12, [NEW, "running", "dead"], *deletions)
+    cluster.replay()
+    assert cluster.read_jobs() == [("11", "pi", "dead", "")]
+
+
+def test_jobs_are_unknown_after_missed_entries_until_a_node_lists_them():
+    cluster = RestartedCluster()
+    cluster.apply(1, (11, NEW, "", "ready"))
+    cluster.apply(1, (15, OLD, "succeeded", ""))
+    assert cluster.read_jobs() == []
+    cluster.report(15, {NEW: "dead"})
+    assert cluster.read_jobs() == [("11", "pi", "dead", "")]
+    assert cluster.read_jobs(at_s=1.5) == [("11", "pi", "ready", "")]
+
+
+def test_error_of_a_second_death_is_not_shown_for_the_first():
+    cluster = RestartedCluster()
+    cluster.apply(1, (11, NEW, "", "running"), (12, NEW, "running", "dead"))
+    cluster.apply(1, (13, NEW, "dead", "ready"), (14, NEW, "ready", "running"), (15, NEW, "running", "dead"))
+    cluster.report(15, {}, [JobDetails(NEW, "pi", "dead", "KeyError", token=14)])
+    assert cluster.read_jobs() == [("11", "pi", "dead", "KeyError")]
+    assert cluster.read_jobs(at_s=1.5) == [("11", "pi", "dead", "")]
 
 
 def test_explanation_of_a_job_uses_its_name():

@@ -1,5 +1,6 @@
 """Tests that the events of a simulated cluster refer to each job by its name in the script."""
 
+from contextlib import closing
 from pathlib import Path
 
 import visualizer
@@ -61,3 +62,16 @@ def test_response_for_a_job_does_not_resolve_a_job_whose_name_is_its_prefix():
         ]
     finally:
         playground.close()
+
+
+def test_result_that_was_reported_with_a_stale_token_is_not_the_jobs_result():
+    script = ["cluster 3 leader=n1", "propose n1 a", "take w1 n1", "fail w1 n1", "take w2 n1"]
+    with closing(Playground([*script, "complete w1 n1 result=stale", "complete w2 n1 result=fresh"])) as playground:
+        assert playground.current.job_results == {"a": "fresh"}
+
+
+def test_response_belongs_to_the_first_of_two_equal_requests():
+    with closing(Playground.with_node_count(3)) as playground:
+        for line in ("timeout n1", "flow", "propose n1 a", "release n1 -> n2", "propose n1 a", "release n2 -> n1"):
+            playground.run_without_delivering_messages(line)
+        assert [each.text for each in find_client_requests(playground.current)] == ["n1 acknowledges a", "no response"]

@@ -121,9 +121,12 @@ class BusyWorld(RandomWorld):
     def _end_attempts(self, claims: Sequence[Sequence[Any]]) -> None:
         match self._job_random.choices(("complete", "fail", "release", "let the lease expire"), (4, 5, 1, 1))[0]:
             case "complete":
-                self._send("Complete", commands.check_complete_jobs_command([[*each, "sent"] for each in claims]))
+                self._send(
+                    "Complete",
+                    commands.check_complete_jobs_command([[job, token, f"sent {token}"] for job, token in claims]),
+                )
             case "fail":
-                failures = [[*each, "ValueError: secret", "", True] for each in claims]
+                failures = [[job, token, f"ValueError: secret {token}", "", True] for job, token in claims]
                 self._send("Fail", commands.check_fail_jobs_command(failures))
             case "release":
                 self._send("Release", commands.check_release_jobs_command([[*each, 1_000] for each in claims]))

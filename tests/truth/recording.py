@@ -236,7 +236,7 @@ class Recorder:
         run(node)
 
     def _watch_request(self, node: Node, command: CommandRequest) -> CommandRequest:
-        request = TrueRequest(node.id, command.op, _read_time(node))
+        request = TrueRequest(node.id, command.op, json.loads(command.arguments), _read_time(node))
         self.history.requests.append(request)
 
         def respond(result: RequestResult) -> None:

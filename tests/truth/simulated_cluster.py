@@ -14,7 +14,9 @@ from glassraft.gui.event_sources.base import (
     NodeConnectionStatus,
     wall_clock,
 )
+from glassraft.gui.event_sources.job_details import MAX_JOBS_PER_FETCH, summarise_job
 from glassraft.gui.event_sources.live_cluster import JOB_QUEUE_POLL_INTERVAL_S, MAX_JOBS_IN_QUEUE_OVERVIEW
+from glassraft.jobqueue.states import FINISHED_STATES
 from glassraft.service.log_summary import read_newest_entries, summarise_entries
 from glassraft.simulation.world.node import Node
 from tests.truth.activity import START_TIME, BusyWorld
@@ -69,7 +71,11 @@ class SimulatedCluster(ReadOnlyClusterControls):
         if node.machine.applied_index != self._overview.applied_index:
             node.commit_transaction()
             jobs = node.queue_reader.list_jobs(limit=MAX_JOBS_IN_QUEUE_OVERVIEW)["jobs"]
-            self._overview = JobQueueOverview(node.queue_reader.stats()["states"], jobs, node.machine.applied_index)
+            stats = node.queue_reader.stats()
+            finished = [row["id"] for row in jobs if row["state"] in FINISHED_STATES][:MAX_JOBS_PER_FETCH]
+            details = [summarise_job(id, node.queue_reader.get_job(id)) for id in finished]
+            index = stats["applied_index"]
+            self._overview = JobQueueOverview(stats["states"], jobs, index, details, counts_index=index)
         yield replace(self._overview, entries=list(self._poll_entries()))
 
     def _poll_entries(self) -> Iterator[EntrySummary]:

@@ -76,6 +76,7 @@ class TrueRequest:
 
     node: int
     operation: str
+    arguments: Mapping[str, Any]
     arrived_at: float
     answered_at: float = math.inf
     result: RequestResult | None = None

@@ -6,9 +6,9 @@ is. The jobs that changed last are read first.
 
 import json
 import threading
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from typing import Final
+from typing import Any, Final
 
 from glassraft.gui.event_sources.base import JobDetails
 from glassraft.jobqueue.states import SUCCEEDED
@@ -47,10 +47,14 @@ class JobDetailsFetcher:
         for id in due:
             with suppress(Fault):  # The job has been deleted, for example.
                 job = json.loads(connection.call("Get", id, True, timeout_s=2.0)["job"])
-                value = job["result"] if job["state"] == SUCCEEDED else job.get("error", "")
-                token = max((event.get("token", 0) for event in job.get("history", ())), default=0)
-                found.append(JobDetails(id, job["task"], job["state"], _format_result(value), token))
+                found.append(summarise_job(id, job))
         return found
+
+
+def summarise_job(id: str, job: Mapping[str, Any]) -> JobDetails:
+    value = job["result"] if job["state"] == SUCCEEDED else job.get("error", "")
+    token = max((event["token"] for event in job.get("history", ())), default=0)
+    return JobDetails(id, job["task"], job["state"], _format_result(value), token)
 
 
 def _format_result(value: object) -> str:

@@ -4,6 +4,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
+from glassraft.explain import ClusterState
+from glassraft.explain.commit import find_nodes_with_entry
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.entry_jobs import EntryJobs
 from glassraft.narration.entry_names import BOOKKEEPING_NAMES_AND_MEANINGS, name_operation
@@ -64,6 +66,23 @@ class EntryLabel(Statement):
     @property
     def text(self) -> str:
         return f"{self.action} {self.subject}" if self.subject else self.action
+
+
+@dataclass(frozen=True, slots=True)
+class EntryCopies(Statement):
+    """The number of voters that store an entry, and of those whose commitIndex has reached it."""
+
+    log_index: int
+    term: int
+    stored: int
+    committed: int
+    voter_count: int
+
+    @property
+    def text(self) -> str:
+        if self.committed:
+            return f"committed on {self.committed} of {self.voter_count}"
+        return f"on {self.stored} of {self.voter_count}, not committed"
 
 
 class CellText(NamedTuple):
@@ -131,6 +150,14 @@ def _find_entry_jobs(context: RenderContext, index: int, term: int, operation: s
         return None
     node = max(context.model.fold.nodes.values(), key=lambda node: node.last_index)
     return EntryJobs(earlier.job_count, earlier.job, shorten_job_id(earlier.job, node))
+
+
+def count_copies(context: RenderContext, index: int, term: int) -> EntryCopies:
+    model = context.model
+    holder_ids = find_nodes_with_entry(ClusterState(model.fold.nodes), index, term)
+    holders = [model.node(id) for id in model.voters if id in holder_ids]
+    committed = sum(node.commit_index >= index for node in holders)
+    return EntryCopies(index, term, len(holders), committed, len(model.voters))
 
 
 def word_cell(first: EntryLabel, count: int, *, names_only: bool) -> CellText:

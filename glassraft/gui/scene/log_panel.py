@@ -11,8 +11,6 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from glassraft.events import ReplayedNode
-from glassraft.explain import ClusterState
-from glassraft.explain.commit import find_nodes_with_entry
 from glassraft.gui.drawing.layout import NARROW_PANEL_WIDTH, Box, LogGrid, layout_log_grid
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Polygon, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import blend_colours
@@ -20,7 +18,7 @@ from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.client_requests import find_job_names
 from glassraft.gui.scene.lesson_focus import LessonFocus, find_lesson_focus
 from glassraft.gui.scene.log_columns import MAX_EXAMINED_ENTRIES, LogColumns, find_columns
-from glassraft.gui.scene.log_labels import CellText, EntryLabel, is_scripted, label_entry, word_cell
+from glassraft.gui.scene.log_labels import CellText, EntryLabel, count_copies, is_scripted, label_entry, word_cell
 from glassraft.gui.scene.render_context import RenderContext
 
 HOVER_HINTS = ("point at an entry for details, or click it for an explanation", "point at an entry, or click it")
@@ -367,17 +365,5 @@ def describe_entry(context: RenderContext, id: int, index: int) -> str:
     if not term:
         return HOVER_HINTS[0]
     label = label_entry(context, index, term, _find_job_names(context))
-    text = f"index {index}, term {term}: {label.text}, {_describe_commit_status(context, index, term)}"
+    text = f"index {index}, term {term}: {label.text}, {count_copies(context, index, term).text}"
     return " · ".join(filter(None, (text, label.task, label.detail)))
-
-
-def _describe_commit_status(context: RenderContext, index: int, term: int) -> str:
-    voters, holder_ids = (
-        context.model.voters,
-        find_nodes_with_entry(ClusterState(context.model.fold.nodes), index, term),
-    )
-    holders = [context.model.node(id) for id in voters if id in holder_ids]
-    committed = [node for node in holders if node.commit_index >= index]
-    if committed:
-        return f"committed on {len(committed)} of {len(voters)}"
-    return f"on {len(holders)} of {len(voters)}, not committed"

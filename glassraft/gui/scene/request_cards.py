@@ -94,9 +94,9 @@ def _find_replayed_cards(context: RenderContext) -> Sequence[Card]:
 
 def _animate_response(request: ClientRequest | ReplayedRequest, age_s: float) -> Card:
     """Return a request's card `age_s` seconds after its node responded. That is negative if it has not responded."""
-    if age_s >= MESSAGE_TRAVEL_TIME_S:
+    if not 0 <= age_s < MESSAGE_TRAVEL_TIME_S:
         return Card(request)
-    return Card(request, "no response yet", None if age_s < 0 else 1 - age_s / MESSAGE_TRAVEL_TIME_S)
+    return Card(request, "no response yet", 1 - age_s / MESSAGE_TRAVEL_TIME_S)
 
 
 def _find_scripted_cards(context: RenderContext) -> Iterator[Card]:

@@ -1,0 +1,104 @@
+"""Checks of the labels of the log panel's cells, and of their hover texts."""
+
+from dataclasses import replace
+from random import Random
+
+from glassraft.gui.scene import log_panel
+from glassraft.gui.scene.log_labels import EntryCopies, EntryLabel, count_copies
+from tests.truth.card_checks import find_name, read_texts
+from tests.truth.registry import check, checks, each_frame
+from tests.truth.state import TrueChange, TrueEntry, Truth
+
+CAUSE_BY_OPERATION = {
+    "Submit": "submitted",
+    "Take": "taken",
+    "Complete": "completed",
+    "Fail": "failed",
+    "Release": "released",
+}
+IRREGULAR_NAMES = {
+    "Take": "claim",
+    "Complete": "done",
+    "Noop": "no-op",
+    "Tick": "clock",
+    "Extend": "lease",
+    "SetMachineVersion": "upgrade",
+}
+
+
+def find_own_changes(entry: TrueEntry, truth: Truth) -> list[TrueChange]:
+    """Return the changes that an entry's command makes, as opposed to the timers that it fires."""
+    if truth.history.committed.get(entry.log_index) is not entry:
+        return []
+    changes = truth.history.changes_by_index[entry.log_index]
+    return [change for change in changes if change.cause == CAUSE_BY_OPERATION.get(entry.operation)]
+
+
+@checks(EntryLabel)
+def check_entry_label(label: EntryLabel, truth: Truth) -> None:
+    entry = truth.history.entries[label.log_index, label.term]
+    if not label.operation:
+        assert label.text == "earlier entry"
+        return
+    assert label.action == IRREGULAR_NAMES.get(entry.operation, entry.operation.lower())
+    assert label.text == f"{label.action} {label.subject}".rstrip()
+    if not label.subject:
+        return
+    changes = find_own_changes(entry, truth)
+    names = [find_name(change, truth) for change in changes]
+    if label.job_count is None:
+        assert label.subject in [f"job {name}" for name in names or _name_requested_jobs(entry, truth)[:1]]
+    elif (entry.log_index, entry.term) in truth.context.model.metrics.catalog.entries:  # A node read the command.
+        assert label.subject in (_word_jobs(names), _word_jobs(_name_requested_jobs(entry, truth)))
+    else:
+        assert label.subject == _word_jobs(names)
+        assert label.first_job == next(iter(names), "")
+    assert not label.task or label.task == truth.changes_of(label.first_job_id)[0].task
+
+
+def _name_requested_jobs(entry: TrueEntry, truth: Truth) -> list[str]:
+    """Return the names of the jobs in an entry's command, which may never take effect."""
+    if entry.operation != "Submit":
+        return [find_name(truth.history.changes_by_job[job][0], truth) for job, *_ in entry.arguments.get("items", ())]
+    jobs = entry.arguments["jobs"]
+    if truth.history.setting == "playground":
+        return [job["task"] for job in jobs]
+    return [f"{entry.log_index}.{position}".removesuffix(".0") for position in range(len(jobs))]
+
+
+def _word_jobs(names: list[str]) -> str:
+    if len(names) > 1:
+        return f"{len(names):,} jobs"
+    return f"job {names[0]}" if names else "no job"
+
+
+@checks(EntryCopies)
+def check_entry_copies(copies: EntryCopies, truth: Truth) -> None:
+    holders = truth.holders(truth.history.entries[copies.log_index, copies.term])
+    committed = sum(truth.nodes[id].commit_index >= copies.log_index for id in holders)
+    if committed:
+        assert copies.text == f"committed on {committed} of {len(truth.nodes)}"
+    else:
+        assert copies.text == f"on {len(holders)} of {len(truth.nodes)}, not committed"
+
+
+@each_frame
+def check_log_panel(truth: Truth) -> None:
+    if Random(truth.ts).random() > 0.2:  # The panel is expensive, and a label stays for many frames.
+        return
+    context = replace(truth.context, width=700, height=600, measure=lambda text, font: len(text))
+    logs = log_panel._find_visible_logs(context)
+    are_all_nodes_visible = all(map(context.model.is_node_running, truth.nodes))
+    for label in logs.labels.values():
+        check(label, truth)
+        if are_all_nodes_visible:
+            check(count_copies(context, label.log_index, label.term), truth)
+    texts = read_texts(log_panel.draw(context))
+    for id in filter(context.model.is_node_running, truth.nodes):
+        for column, indexes in logs.find_cells(context.model.node(id)):
+            term = truth.entry(id, indexes.start).term
+            label = logs.labels[indexes.start, term]
+            subject = label.subject if len(indexes) == 1 else f"+{len(indexes) - 1:,} more"
+            assert texts[f"row {id} {column} term"] == str(term)
+            assert texts[f"row {id} {column} command"] == label.action
+            assert texts.get(f"row {id} {column} job", "") in (subject, f"{subject} {label.task}")
