@@ -14,11 +14,13 @@ from glassraft.gui.scene import jobs_tab, queue_panel
 from glassraft.gui.state.job_cards import JobCard, JobCount
 from glassraft.gui.state.metrics import format_duration
 from glassraft.gui.state.playback import Playback
+from glassraft.gui.state.recent_jobs import MAX_RECENT_JOBS
 from glassraft.jobqueue.ids import IDS_PER_LOG_ENTRY, parse_job_id
 from glassraft.jobqueue.states import FINISHED_STATES
 from tests.truth.registry import check, checks, each_frame
 from tests.truth.state import TrueChange, Truth
 
+COLUMN_WIDTH = 500
 STATES_BY_COLUMN = {
     "waiting": {"waiting", "scheduled", "ready"},
     "running on a worker": {"running"},
@@ -51,7 +53,9 @@ def find_name(change: TrueChange, truth: Truth) -> str:
 
 def _has_seen_everything(truth: Truth) -> bool:
     """Return whether the window has no excuse for an unknown fact."""
-    return truth.context.model.metrics.submitted == len(truth.jobs) < 60 and truth.history.setting != "late"
+    return (
+        truth.context.model.metrics.submitted == len(truth.jobs) < MAX_RECENT_JOBS and truth.history.setting != "late"
+    )
 
 
 @checks(JobCard)
@@ -132,7 +136,7 @@ def _check_appearance(card: JobCard, changes: Sequence[TrueChange]) -> None:
     }
     assert conditions.get((style, status))
     assert WORDS_BY_CAUSE.get(card.cause, "") in note
-    assert is_queued or "retried" not in note
+    assert is_queued or "retry" not in note
     is_attempt_notable = (card.attempt or 0) > (0 if status else 1)
     assert re.findall(r"\d+", note) == ([str(card.attempt)] if is_attempt_notable else [])
 
@@ -151,12 +155,16 @@ def _check_details(card: JobCard) -> None:
 def check_job_count(count: JobCount, truth: Truth) -> None:
     assert set(count.states) in ({count.label}, STATES_BY_COLUMN.get(count.label))
     actual = sum(job.after in count.states for job in truth.jobs.values())
-    assert count.text == (count.label if count.count is None else f"{count.label}: {actual:,}")
+    expected = count.label if count.count is None else f"{count.label}: {actual:,}"
+    dead = sum(job.after == "dead" for job in truth.jobs.values())
+    if count.label == "done" and count.count and dead:
+        expected += f" ({dead:,} dead)"
+    assert count.text == expected
 
 
 @each_frame
 def check_queue_panel(truth: Truth) -> None:
-    context = replace(truth.context, width=1530, height=200)
+    context = replace(truth.context, width=3 * COLUMN_WIDTH + 2 * queue_panel.MARGIN, height=200)
     drawn = queue_panel.draw(context)
     texts = read_texts(drawn)
     cards = queue_panel.list_cards(context)
@@ -171,9 +179,11 @@ def check_queue_panel(truth: Truth) -> None:
         check(card, truth)
         assert texts[f"job {card.id} name"] == card.title
         column = next(number for number, count in enumerate(counts) if card.state in count.states)
-        distance = column - (area.region.x0 - queue_panel.MARGIN) / 500
+        distance = column - (area.region.x0 - queue_panel.MARGIN) / COLUMN_WIDTH
         assert 0 <= distance <= 1, "a card is in its column, or is moving there"
         if distance == 0:
+            [frame] = [shape for shape in drawn.shapes if shape.key == f"job {card.id}"]
+            assert (frame.outline == context.theme.warning) == (card.appearance.style in ("troubled", "dead"))
             assert texts.get(f"job {card.id} detail", card.name) == card.details[0]
             assert texts.get(f"job {card.id} note", "") == card.appearance.note
 
@@ -181,7 +191,7 @@ def check_queue_panel(truth: Truth) -> None:
 @each_frame
 def check_jobs_tab(truth: Truth) -> None:
     """Check the counts and a few rows, which are scrolled so that every recent job is checked sooner or later."""
-    view = replace(truth.context.view, jobs_scroll=Random(truth.ts).randrange(60))
+    view = replace(truth.context.view, jobs_scroll=Random(truth.ts).randrange(MAX_RECENT_JOBS))
     context = replace(truth.context, view=view, width=900, height=220)
     texts = read_texts(jobs_tab.draw(context))
     assert "jobs empty" not in texts or not truth.jobs
@@ -202,13 +212,13 @@ def check_jobs_tab(truth: Truth) -> None:
 
 @each_frame
 def check_rewound_jobs(truth: Truth) -> None:
-    """Now and then, rewind a second playback to a random moment."""
+    """Now and then, rewind a second playback to a moment since the window opened and could read all nodes."""
     playback = truth.context.playback
     random = Random(truth.ts)
     if truth.history.setting not in ("live", "late") or random.random() > 0.03:
         return
     rewound = Playback(playback.present, playback._history, live=True)
-    rewound.seek(truth.ts - random.uniform(0, 30))
+    rewound.seek(random.uniform(playback.present.watched_since, playback.present.now))
     past = truth.history.shown_in(replace(truth.context, model=rewound.model, playback=rewound))
     check_queue_panel(past)
     check_jobs_tab(past)

@@ -69,7 +69,10 @@ def count_jobs(context: RenderContext, card_count: int) -> Sequence[JobCount]:
     counts = context.model.metrics.job_counts_by_state()
     if counts is None or counts.total() <= card_count:
         return [JobCount(column.title, column.states, None) for column in COLUMNS]
-    return [JobCount(column.title, column.states, sum(counts[state] for state in column.states)) for column in COLUMNS]
+    *unfinished, done = (
+        JobCount(title, states, sum(counts[state] for state in states)) for title, _, states in COLUMNS
+    )
+    return [*unfinished, replace(done, dead_count=counts["dead"])]
 
 
 def _find_column(state: JobState) -> int:
@@ -80,10 +83,11 @@ def _draw_column_titles(context: RenderContext, counts: Sequence[JobCount], colu
     theme = context.theme
     for column, count in enumerate(counts):
         x = MARGIN + column * column_width
+        ink = theme.warning if count.dead_count else theme.muted
         text = count.text
         if context.measure(text, "strong") >= column_width - 10:
             text = replace(count, label=COLUMNS[column].short_title).text
-        yield Text(f"column {column}", x, TITLES_Y, text, theme.muted, "strong")
+        yield Text(f"column {column}", x, TITLES_Y, text, ink, "strong", max_width=column_width - 6)
         if column:
             yield Line(f"divider {column}", ((x - 5, TITLES_Y - 7), (x - 5, context.height - 8)), theme.border)
 

@@ -64,7 +64,7 @@ class JobCard(Statement):
     @property
     def _queued_appearance(self) -> Appearance:
         if self.cause in FAILURE_CAUSES:
-            return Appearance("troubled", "failed", f"{self._explanation}; will be retried")
+            return Appearance("troubled", "failed", f"{self._explanation}; awaits a retry")
         if self.cause or self.attempt:
             return Appearance("troubled", "to retry", self._explanation)
         if self.state == "scheduled":
@@ -113,7 +113,12 @@ class JobCount(Statement):
     label: str
     states: tuple[JobState, ...]
     count: int | None
+    dead_count: int = 0
+    """The number of dead jobs among them, if the label would hide those."""
 
     @property
     def text(self) -> str:
-        return self.label if self.count is None else f"{self.label}: {self.count:,}"
+        if self.count is None:
+            return self.label
+        dead = f" ({self.dead_count:,} dead)" if self.dead_count else ""
+        return f"{self.label}: {self.count:,}{dead}"
