@@ -118,6 +118,8 @@ def test_jobs_from_before_a_restart_and_new_jobs_have_their_results(
     ]
     assert model.metrics.jobs[earlier].name.isdecimal()
     assert model.metrics.submitted == 1
+    poll_until(model, source, lambda: model.metrics.job_counts_by_state() is not None)
+    assert model.metrics.job_counts_by_state().total() == 2
     entries = model.metrics.catalog.entries.values()
     assert [each.operation for each in entries if each.job == earlier] == ["Submit", "Take", "Complete"]
     assert "hello" not in cluster.config.log_file(1).read_text("utf-8")

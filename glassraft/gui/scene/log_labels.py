@@ -146,10 +146,12 @@ def _find_entry_jobs(context: RenderContext, index: int, term: int, operation: s
     earlier = metrics.catalog.entries.get((index, term))
     if jobs is not None or earlier is None or not earlier.job_count:
         return jobs
-    if operation == "Take" and earlier.job_count > 1:  # The node has counted only the jobs that later entries name.
+    is_count_exact = operation != "Take"  # For a claim, the node has counted only the jobs that later entries name.
+    if not is_count_exact and earlier.job_count > 1:
         return None
+    count = earlier.job_count if is_count_exact else None
     node = max(context.model.fold.nodes.values(), key=lambda node: node.last_index)
-    return EntryJobs(earlier.job_count, earlier.job, shorten_job_id(earlier.job, node))
+    return EntryJobs(count, earlier.job, shorten_job_id(earlier.job, node))
 
 
 def count_copies(context: RenderContext, index: int, term: int) -> EntryCopies:

@@ -26,9 +26,9 @@ _CAUSE_BY_OPERATION: Final = {
 
 
 class EntryJobs(NamedTuple):
-    """The number of jobs that an entry affected, and the ID and short name of the first."""
+    """The number of jobs that an entry affected, if known, and the ID and short name of the first."""
 
-    job_count: int
+    job_count: int | None
     id: str = ""
     name: str = ""
 
