@@ -16,8 +16,10 @@ def list_leaders(truth: Truth) -> list[TrueNode]:
 
 
 def _list_candidates(truth: Truth) -> list[TrueNode]:
-    term = max(node.term for node in truth.running)
-    return [node for node in truth.running if node.role == "candidate" and node.term == term]
+    """Return the candidates of the highest term, among the nodes that have reported to the window."""
+    nodes = [node for node in truth.running if truth.context.model.node(node.id).last_seq]
+    term = max(node.term for node in nodes)
+    return [node for node in nodes if node.role == "candidate" and node.term == term]
 
 
 def _list_groups(truth: Truth) -> list[set[int]]:
@@ -162,9 +164,8 @@ def check_rival(statement: leadership.RivalCandidate, truth: Truth) -> None:
 def check_disruption(statement: LeaderDisrupted, truth: Truth) -> None:
     assert statement.node == truth.subject
     states = truth.history.states
-    before, *later = truth.steps(statement.node)
-    assert before.role == "leader"
-    assert any((each.role, each.term) == ("follower", statement.term) for each in later)
+    changes = [(old.role, new.role, new.term) for old, new in pairwise(states[statement.node]) if new.ts <= truth.ts]
+    assert ("leader", "follower", statement.term) in changes
     assert any((each.role, each.term) == ("candidate", statement.term) for each in states[statement.disruptor])
     last_term = max(term for term in truth.history.leaders if term < statement.term)
     assert truth.history.leaders[last_term] == statement.node, "a leader that had been replaced was not healthy"

@@ -3,7 +3,7 @@
 from glassraft.gui.scene.simple_view import choose_statements
 from glassraft.gui.state import leadership_statements as leadership
 from glassraft.gui.state import replication_statements as replication
-from glassraft.gui.state.job_summary import JobProgress
+from glassraft.gui.state.job_summary import JobProgress, describe_job
 from glassraft.gui.state.summary import RecentEvent
 from glassraft.jobqueue.states import FINISHED_STATES
 from glassraft.narration.statement import Statement
@@ -37,6 +37,9 @@ def check_panel(truth: Truth) -> None:
     assert isinstance(headline, replication.CopiesConfirmed) == isinstance(explanation, STAGES_OF_AN_ENTRY)
     if isinstance(headline, replication.CopiesConfirmed):
         assert explanation.entry == headline.entry
+    if isinstance(explanation, JobProgress):
+        assert len(truth.reachable_from(truth.leader.id)) >= truth.majority
+        assert find_latest_job(explanation.name, truth)
     if _has_window_seen(latest := _find_latest_submission(truth), truth):
         _check_submission_is_not_hidden(latest, explanation, truth)
 
@@ -46,6 +49,15 @@ def _check_submission_is_not_hidden(index: int, explanation: Statement | None, t
         assert truth.history.committed[index].appended_at <= explanation.at
     elif explanation is None or isinstance(explanation, leadership.LeaderIdle):
         assert any(truth.changes_of(job)[-1].after in FINISHED_STATES for job in _list_submitted_jobs(index, truth))
+
+
+@each_frame
+def check_other_jobs(truth: Truth) -> None:
+    """Check the sentence for one job in each state, because random activity seldom leaves the panel to a job."""
+    model = truth.context.model
+    if model.leader is not None:
+        for job in {job.state: job for job in model.metrics.jobs.values()}.values():
+            check(describe_job(model, job, model.leader), truth)
 
 
 @checks(RecentEvent)
@@ -79,14 +91,19 @@ def _has_window_seen(index: int, truth: Truth) -> bool:
     return index > 0 and truth.history.committed[index].appended_at > opened_at
 
 
-def find_latest_job(name: str, truth: Truth) -> list[TrueChange]:
-    """Assert that a job belongs to the latest submission that the window can know, and return its changes."""
+def _find_changes(name: str, truth: Truth) -> list[TrueChange]:
     if truth.history.setting == "playground":
         changes = truth.changes_of(name)
     else:
         index, _, position = name.partition(".")
         changes = truth.changes_of(_list_submitted_jobs(int(index), truth)[int(position or 0)])
     assert changes
+    return changes
+
+
+def find_latest_job(name: str, truth: Truth) -> list[TrueChange]:
+    """Assert that a job belongs to the latest submission that the window can know, and return its changes."""
+    changes = _find_changes(name, truth)
     latest = _find_latest_submission(truth)
     assert changes[0].log_index == latest or not _has_window_seen(latest, truth)
     return changes
@@ -94,9 +111,8 @@ def find_latest_job(name: str, truth: Truth) -> list[TrueChange]:
 
 @checks(JobProgress)
 def check_job(job: JobProgress, truth: Truth) -> None:
-    changes = find_latest_job(job.name, truth)
+    changes = _find_changes(job.name, truth)
     latest = changes[-1]
-    assert len(truth.reachable_from(truth.leader.id)) >= truth.majority
     assert job.state == latest.after
     reason = next(change for change in reversed(changes) if change.cause != "came_due")
     attempt = latest.failures + (latest.after in ("running", "succeeded"))

@@ -223,6 +223,13 @@ class ClusterModel:
         """Return whether messages can pass between two nodes in both directions, so that an RPC can complete."""
         return not (self.link_fault(one, other).is_cut or self.link_fault(other, one).is_cut)
 
+    def find_reachable_voters(self, id: int) -> list[int]:
+        """Return the running voters with which a node can communicate, including itself."""
+        return [other for other in self.voters if self.is_node_running(other) and self.can_communicate(id, other)]
+
+    def _reaches_majority(self, id: int) -> bool:
+        return len(self.find_reachable_voters(id)) >= self.majority
+
     def has_link_fault(self, one: int, other: int) -> bool:
         """Return whether delay or loss is injected into the messages between two nodes in either direction."""
         return self.link_fault(one, other) != NO_LINK_FAULT or self.link_fault(other, one) != NO_LINK_FAULT
@@ -471,7 +478,7 @@ class ClusterModel:
 
     def _replay_event(self, event: Event, name: str, at: float, *, animate: bool) -> None:
         self._narrate_event(event, at)
-        if disruption := self.leader_changes.record_event(event, self.fold, at):
+        if disruption := self.leader_changes.record_event(event, self.fold, at, self._reaches_majority):
             sentence = self._narrator.create_sentence(
                 at, event["node"], event["term"], disruption, DISRUPTION_RULE, position=self._position
             )

@@ -1,6 +1,7 @@
 """The facts about recent changes of leader that the nodes' states no longer show, but that the summary explains."""
 
 from collections import Counter
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
@@ -63,7 +64,9 @@ class LeaderChanges:
         self._disruptors: dict[int, int] = {}
         """The node that timed out while a leader was healthy, by the ID of that leader."""
 
-    def record_event(self, event: Event, fold: Fold, at: float) -> LeaderDisrupted | None:
+    def record_event(
+        self, event: Event, fold: Fold, at: float, reaches_majority: Callable[[int], bool]
+    ) -> LeaderDisrupted | None:
         """Record an event, and return a statement if it deposes a leader needlessly."""
         name = event["event"]
         if name in ("role", "state") and event.get("role") == "leader":
@@ -73,7 +76,7 @@ class LeaderChanges:
             return None
         if name == "truncate":
             self._record_deletion(node, event["from"], event["last"], at)
-        elif name == "role" and (statement := self._detect_disruption(event, node, fold)):
+        elif name == "role" and (statement := self._detect_disruption(event, node, fold)) and reaches_majority(node.id):
             self.disruption = Disruption(at, statement)
             return statement
         return None
@@ -109,6 +112,7 @@ class LeaderChanges:
         disruptor = self._disruptors.pop(node.id, 0)
         if not disruptor or node.role != "leader" or event.get("why") != "term_is_newer":
             return None
-        if fold.nodes[disruptor].term != event["term"]:
+        was_replaced = self.leaders_by_term.get(max(self.leaders_by_term, default=0)) != node.id
+        if was_replaced or fold.nodes[disruptor].term != event["term"]:
             return None
         return LeaderDisrupted(node.id, disruptor, event["term"])

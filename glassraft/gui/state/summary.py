@@ -69,7 +69,7 @@ def summarise(
         summary = _summarise_election(model, running)
         return Summary(summary.headline, _explain_disruption(model) or summary.explanation)
     leaders = leadership.Leaders({node.id: node.term for node in model.leaders})
-    if urgent := _explain_failing_leader(model, running, namer) or _explain_traffic(model, leader, request):
+    if urgent := _explain_failing_leader(model, namer) or _explain_traffic(model, leader, request):
         return Summary(leaders, urgent)
     if (index := find_request_in_progress(model, leader)) is not None:
         return _summarise_request(model, leader, _name_entry(leader, index, namer))
@@ -84,6 +84,9 @@ def summarise(
 
 def _summarise_election(model: ClusterModel, running: Sequence[ReplayedNode]) -> Summary:
     newest = max(running, key=lambda node: (node.term, node.leader_id or 0))
+    supported = {node.leader_id or node.voted_for for node in running if node.term == newest.term}
+    if any(model.node_availability(id) in ("unknown", "unreachable") for id in supported if id):
+        return Summary(leadership.NodesAwaited())  # A node whose events the window lacks may be the leader.
     if ids := tuple(node.id for node in running if node.role == "candidate" and node.term == newest.term):
         headline = leadership.Candidates(ids, newest.term)
         if len(ids) > 1:
@@ -95,17 +98,13 @@ def _summarise_election(model: ClusterModel, running: Sequence[ReplayedNode]) ->
     if not newest.leader_id:
         return Summary(leadership.NoLeader(), leadership.TimeoutAwaited())
     state = model.node_availability(newest.leader_id)
-    if state in ("unknown", "unreachable"):  # It may still lead, although the window receives none of its events.
-        return Summary(leadership.NodesAwaited())
     return Summary(leadership.NoLeader(), leadership.TimeoutAwaited(newest.leader_id, state))
 
 
-def _explain_failing_leader(
-    model: ClusterModel, running: Sequence[ReplayedNode], namer: EntryNamer
-) -> Statement | None:
+def _explain_failing_leader(model: ClusterModel, namer: EntryNamer) -> Statement | None:
     """Describe the oldest leader if it is cut off or is about to step down."""
     old, *newer = model.leaders
-    reachable = [node for node in running if node.id in model.voters and model.can_communicate(old.id, node.id)]
+    reachable = [model.node(id) for id in model.find_reachable_voters(old.id)]
     if len(reachable) < model.majority:
         index = _find_stuck_entry(model, old, reachable)
         stuck = None if index is None else _name_entry(old, index, namer)
