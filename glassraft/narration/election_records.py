@@ -5,6 +5,9 @@ from dataclasses import dataclass
 from glassraft.narration.node_and_job_wording import PRE_VOTE_DENIAL_REASONS, VOTE_DENIAL_TEMPLATES, format_nodes
 from glassraft.narration.node_records import Level, NodeRecord
 
+RULES_WITHOUT_TIMEOUT = ("majority_would_vote", "leader_wants_it")
+"""The reasons for becoming a candidate other than an election timeout."""
+
 
 @dataclass(frozen=True)
 class TermUpdated(NodeRecord):
@@ -26,7 +29,7 @@ class BecameCandidate(NodeRecord):
 
     @property
     def rule(self) -> str:
-        return self.why if self.why in ("majority_would_vote", "leader_wants_it") else "election_timeout_elapsed"
+        return self.why if self.why in RULES_WITHOUT_TIMEOUT else "election_timeout_elapsed"
 
     @property
     def text(self) -> str:

@@ -125,7 +125,7 @@ class DamageFound(NodeRecord):
 class RepairProgressed(NodeRecord):
     stage: str
     detail: str | None
-    """What the node reported, or None if that adds nothing to the stage."""
+    """The node's report, or None if that adds nothing to the stage."""
 
     @property
     def text(self) -> str:

@@ -107,7 +107,7 @@ class EventDescriber:
         term, why, was = event["term"], event.get("why", ""), event.get("was", node.role)
         match event["role"]:
             case "candidate":
-                waited_s = _time_since_timer_reset_s(event, node)
+                waited_s = None if why in election_records.RULES_WITHOUT_TIMEOUT else _measure_wait_s(event, node)
                 return election_records.BecameCandidate(node.id, term, why, was == "candidate", waited_s)
             case "leader":
                 self._failed_elections.pop(node.id, None)
@@ -266,16 +266,17 @@ class EventDescriber:
         return is_repeat
 
 
-def _time_since_timer_reset_s(event: Event, node: ReplayedNode) -> float | None:
+def _measure_wait_s(event: Event, node: ReplayedNode) -> float | None:
     """Return the node's timeout, or the time that has really passed if the node noticed it late, as after a pause.
 
-    The two also differ slightly because a reset within half a heartbeat interval of the last one is not logged.
+    A smaller difference comes from the events: they omit a reset that closely follows another, and date the first late.
     """
     waited_s: float = event["mono"] - node.timer_started_mono
-    if abs(waited_s - node.timer_duration) < node.settings.get("heartbeat_s", 0.0):
-        waited_s = node.timer_duration
     shortest_s, longest_s = PLAUSIBLE_ELECTION_TIMEOUTS_S
-    return waited_s if node.timer_kind and shortest_s < waited_s < longest_s else None
+    if not node.timer_kind or not shortest_s < waited_s < longest_s:
+        return None
+    is_late = waited_s > node.timer_duration + node.settings.get("heartbeat_s", 0.0)
+    return waited_s if is_late else node.timer_duration
 
 
 def majority_match_index(event: Event, node: ReplayedNode) -> int:

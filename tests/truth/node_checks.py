@@ -84,8 +84,8 @@ def _check_candidate(record: election_records.BecameCandidate, truth: Truth) -> 
     assert (record.why == "majority_would_vote") == (len(before.pre_votes) >= truth.majority)
     if record.waited_s is not None and abs(record.waited_s - before.election_timeout_s) > 0.001:
         overdue_s = after.monotonic_s - before.election_deadline
-        assert abs(overdue_s) > 0.001, "the wait is the timeout, unless the node was delayed or a user forced it"
-        assert abs(before.election_timeout_s + overdue_s - record.waited_s) < 0.1
+        assert overdue_s > 0.001, "only a node that was delayed or paused waits longer than its timeout"
+        assert 0 < record.waited_s - before.election_timeout_s < overdue_s + 0.1
 
 
 @checks(election_records.BecameLeader)
