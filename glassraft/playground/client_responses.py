@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from glassraft.replica.loop_inputs import RequestResult
+from glassraft.simulation.client_outcome import ClientOutcome
 
 
 class ClientResponse(NamedTuple):
@@ -11,10 +11,8 @@ class ClientResponse(NamedTuple):
     node: int
     label: str
     number: int
-    result: RequestResult
+    outcome: ClientOutcome
     claimed_jobs: tuple[str, ...]
     """The names of the jobs that a worker has received."""
-    token: int | None
-    """The fencing token of the claimed jobs."""
     ts: float
     """The timestamp of the last event before the response."""

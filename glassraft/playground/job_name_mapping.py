@@ -15,6 +15,7 @@ from glassraft.raft.ready import TraceEvent
 from glassraft.raft.server import Server
 from glassraft.replica.loop_inputs import RequestResult
 from glassraft.simulation.scenario import Scenario
+from glassraft.simulation.transcript_format import classify_client_result
 from glassraft.simulation.world.node import Node
 
 
@@ -57,8 +58,7 @@ class ScenarioWithJobNames(Scenario):
         self, node: Node, label: str, number: int, result: RequestResult, claims: Sequence[tuple[str, int]]
     ) -> None:
         names = tuple(self._look_up_job_name(node.id, job) for job, _ in claims)
-        token = next((token for _, token in claims), None)
-        self.responses.append(ClientResponse(node.id, label, number, result, names, token, self.now))
+        self.responses.append(ClientResponse(node.id, label, number, classify_client_result(result), names, self.now))
 
     def noted(self, node: Node, note: TraceEvent) -> None:
         """Handle a node's trace event. On a commit, record the names of new jobs, because their IDs are then final."""

@@ -12,7 +12,7 @@ Reading order:
     real_workers/: runs with the real worker's core, and their checks.
     faults/: the kinds of fault, fault schedules and scripted fault sequences.
     checks/, queue_model/: the invariants, and the reference model of the job queue.
-    coverage.py, transcript_format.py: coverage counters, and the formatting of transcripts.
+    coverage.py, transcript_format.py, client_outcome.py: coverage counters, and the formatting of transcripts.
     multi_seed_runner.py, shrink.py, __main__.py: running many seeds, shrinking a failure, and the command line.
     mutants/: deliberately broken rules, which the checks must detect.
     scenario/: hand-written scripts that control every step of a cluster.

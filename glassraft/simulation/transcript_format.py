@@ -31,6 +31,7 @@ from glassraft.replica.loop_inputs import (
     ReadConfirmed,
     RequestResult,
 )
+from glassraft.simulation.client_outcome import ClientOutcome
 
 OUTCOME_UNKNOWN_REASONS = frozenset({"deposed", "no_quorum", "shutting_down"})
 """Reasons for a failed request, such as lost leadership, after which its command may still take effect."""
@@ -234,26 +235,27 @@ TRACE_EVENT_FORMATTERS: Final[dict[str, Callable[[TraceEvent], str | None]]] = {
 
 
 def format_client_result(request: str, result: RequestResult) -> str:
-    """Format a node's response to a client request. If the outcome is unknown, the request may still take effect."""
+    return classify_client_result(result).describe(request)
+
+
+def classify_client_result(result: RequestResult) -> ClientOutcome:
     if isinstance(result, ReadConfirmed):
-        return f"serves read {request}, lastApplied={result.index}"
+        return ClientOutcome("read", last_applied=result.index)
     if isinstance(result, LeadershipTransferResult):
-        return f"acknowledges {request}, n{result.leader_id} is leader in term {result.term}"
+        return ClientOutcome("transferred", leader=result.leader_id, term=result.term)
     if isinstance(result, NoJobsReady):
-        return f"responds to {request}, no job is ready"
+        return ClientOutcome("no_job")
     if isinstance(result, CommandApplied):
-        return _format_applied_result(request, result)
-    if result.reason in OUTCOME_UNKNOWN_REASONS:
-        return f"reports unknown outcome for {request}, {format_rejection_reason(result.reason)}"
-    return f"rejects {request}, {format_rejection_reason(result.reason)}"
+        return _classify_applied_result(result)
+    is_unknown = result.reason in OUTCOME_UNKNOWN_REASONS
+    return ClientOutcome("unknown" if is_unknown else "rejected", format_rejection_reason(result.reason))
 
 
-def _format_applied_result(request: str, result: CommandApplied) -> str:
+def _classify_applied_result(result: CommandApplied) -> ClientOutcome:
     rejection = result.outcome.rejection
     if rejection is not None:
-        return f"rejects {request}, {format_rejection_reason(rejection.code_name)}"
+        return ClientOutcome("rejected", format_rejection_reason(rejection.code_name))
     [first, *_] = (result.outcome.response or {}).get("jobs") or [None]
     if isinstance(first, dict) and not first["ok"]:
-        return f"rejects {request}, {format_rejection_reason(first['why'])}"
-    token_suffix = f", token {first[1]}" if isinstance(first, list) else ""
-    return f"acknowledges {request}{token_suffix}"
+        return ClientOutcome("rejected", format_rejection_reason(first["why"]))
+    return ClientOutcome("acknowledged", token=first[1] if isinstance(first, list) else None)

@@ -3,7 +3,8 @@
 from glassraft.gui.scene import jobs_tab, request_cards
 from glassraft.gui.scene.client_requests import ClientRequest
 from glassraft.gui.scene.request_cards import ReplayedRequest
-from glassraft.replica.loop_inputs import CommandApplied
+from glassraft.replica.loop_inputs import CommandApplied, NoJobsReady
+from glassraft.simulation.transcript_format import OUTCOME_UNKNOWN_REASONS
 from tests.truth.entry_label_checks import find_own_changes
 from tests.truth.registry import check, checks, each_frame
 from tests.truth.state import Truth
@@ -60,18 +61,20 @@ def check_client_request(request: ClientRequest, truth: Truth) -> None:
         assert actual.answered_at >= truth.ts
         return
     assert actual.answered_at <= truth.ts
-    assert request.response.result is actual.result
     node, verb, subject, *_ = request.text.split()
     assert node == f"n{actual.node}"
+    if isinstance(actual.result, NoJobsReady):
+        assert request.text.endswith("no job is ready")
+        return
     if not isinstance(actual.result, CommandApplied):
-        assert verb in ("rejects", "reports", "responds")
+        assert verb == ("reports" if actual.result.reason in OUTCOME_UNKNOWN_REASONS else "rejects")
         return
     changes = find_own_changes(truth.history.committed[actual.result.index], truth)
     if actual.operation == "Take" and changes:
         assert (verb, subject) == ("gives", changes[0].task)
         assert request.text.endswith(f"to {changes[0].worker}, token {changes[0].log_index}")
-    elif changes:
-        assert verb == "acknowledges"
+    elif actual.operation != "Take":
+        assert verb == ("acknowledges" if changes else "rejects")
 
 
 @each_frame

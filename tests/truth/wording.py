@@ -11,11 +11,9 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import fields, is_dataclass
 from itertools import pairwise
 from pathlib import Path
-from typing import get_args
 
-from glassraft.jobqueue.machine.state_machine import EntryApplyResult, Rejection
 from glassraft.narration.statement import Statement
-from glassraft.replica.loop_inputs import RequestResult
+from glassraft.simulation.client_outcome import ClientOutcome
 
 EXAMPLES_FILE = Path(__file__).with_name("wordings.txt")
 
@@ -59,9 +57,7 @@ def check_text(statement: Statement) -> None:
 
 def read_examples() -> dict[str, Statement | None]:
     """Return the statement that each line of fields denotes, or None if its class or its fields no longer exist."""
-    classes: dict[str, type] = {
-        each.__name__: each for each in (Counter, EntryApplyResult, Rejection, *get_args(RequestResult))
-    }
+    classes: dict[str, type] = {each.__name__: each for each in (Counter, ClientOutcome)}
     for name, module in sorted(sys.modules.items()):
         if name.startswith(("glassraft.events.", "glassraft.gui.", "glassraft.narration.", "glassraft.site.app.")):
             classes |= {key: each for key, each in vars(module).items() if isinstance(each, type)}

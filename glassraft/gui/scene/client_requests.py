@@ -14,7 +14,6 @@ from glassraft.narration.records import decode_append
 from glassraft.narration.statement import Statement
 from glassraft.playground.client_responses import ClientResponse
 from glassraft.playground.history_tree import HistoryStep
-from glassraft.simulation.transcript_format import format_client_result
 
 ANONYMOUS_CLIENT: Final = "client"
 """The name under which requests without a client session are shown."""
@@ -63,9 +62,9 @@ class ClientRequest(Statement):
         if response is None:
             return ""
         if response.claimed_jobs:
-            return f"gives {'+'.join(response.claimed_jobs)} to {self.client}, token {response.token}"
+            return f"gives {'+'.join(response.claimed_jobs)} to {self.client}, token {response.outcome.token}"
         name = f"{self.client}'s claim" if self.operation == "Take" else self.label
-        return format_client_result(name, response.result)
+        return response.outcome.describe(name)
 
 
 class _RequestParser:

@@ -139,7 +139,7 @@ def _draw_card(context: RenderContext, card: JobCard, box: Box, *, is_about_to_m
 
 
 def _draw_note(context: RenderContext, card: JobCard, box: Box) -> Iterator[Shape]:
-    """Draw a job's attempt and cause beside its card, where the row is empty."""
+    """Draw a job's attempt and cause next to its card, where the row is empty."""
     theme, key = context.theme, f"job {card.id} note"
     style, _, note = card.appearance
     is_on_left = card.state in COLUMNS[-1].states
