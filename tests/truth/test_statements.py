@@ -1,11 +1,19 @@
 """Everything that the windows and the logs say about random activity is true. `GLASSRAFT_SEEDS` runs more seeds."""
 
+import inspect
 import os
+import sys
+from collections.abc import Iterator, Sequence
 
 import pytest
 
+from glassraft.events import Event
+from glassraft.gui.state.playground_state import PlaygroundDisplayState
+from glassraft.narration.statement import Statement
 from tests.support.sampling import mostly_thorough
-from tests.truth.runs import check_seed, choose_setting
+from tests.truth import wording
+from tests.truth.registry import CHECKS, checked_statements
+from tests.truth.runs import SETTINGS, check_seed, choose_setting
 
 SEEDS = int(os.environ.get("GLASSRAFT_SEEDS", "24"))
 QUICK_SEEDS = 4
@@ -18,3 +26,38 @@ QUICK_SEEDS = 4
 )
 def test_every_statement_is_true(seed: int) -> None:
     check_seed(seed)
+
+
+def list_kinds(base: type[Statement] = Statement) -> Iterator[type[Statement]]:
+    """Yield the product's concrete statements. `dataclass(slots=True)` leaves behind a class that no module has."""
+    for kind in base.__subclasses__():
+        is_current = getattr(sys.modules[kind.__module__], kind.__name__, None) is kind
+        if is_current and kind.__module__.startswith("glassraft.") and not inspect.isabstract(kind):
+            yield kind
+        yield from list_kinds(kind)
+
+
+def test_every_kind_of_statement_has_a_check() -> None:
+    assert [kind.__name__ for kind in list_kinds() if kind not in CHECKS] == []
+
+
+def test_statements_are_worded_as_in_the_reviewed_examples(request: pytest.FixtureRequest) -> None:
+    """With `--update-transcripts`, add the new wordings of the seeds that have run."""
+    examples = wording.read_examples()
+    if request.config.getoption("--update-transcripts"):
+        examples = wording.add_examples(examples, checked_statements.values())
+        wording.EXAMPLES_FILE.write_text(wording.format_examples(examples), "utf-8")
+    expected = wording.EXAMPLES_FILE.read_text("utf-8").splitlines()
+    assert wording.format_examples(examples).splitlines() == expected, "run --update-transcripts, and read the diff"
+
+
+def test_playground_that_stops_before_the_commit_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
+    find_next_stop = PlaygroundDisplayState._find_next_stop
+
+    def stop_before_commit(state: PlaygroundDisplayState, events: Sequence[Event], first: int) -> int:
+        end = find_next_stop(state, events, first)
+        return end - 1 if end - first > 1 and events[end - 1]["event"] == "commit" else end
+
+    monkeypatch.setattr(PlaygroundDisplayState, "_find_next_stop", stop_before_commit)
+    with pytest.raises(AssertionError, match=r"a majority without a commit|is false"):
+        check_seed(SETTINGS.index("playground"))

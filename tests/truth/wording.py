@@ -8,6 +8,7 @@ import re
 import sys
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from itertools import pairwise
 from pathlib import Path
@@ -55,18 +56,16 @@ def check_text(statement: Statement) -> None:
     assert not re.search(r"\bn?None\b", text)
 
 
-def read_examples() -> dict[str, Statement | None]:
-    """Return the statement that each line of fields denotes, or None if its class or its fields no longer exist."""
+def read_examples() -> list[Statement]:
+    """Return the statements of the examples, except those whose class or fields no longer exist."""
     classes: dict[str, type] = {each.__name__: each for each in (Counter, ClientOutcome)}
     for name, module in sorted(sys.modules.items()):
         if name.startswith(("glassraft.events.", "glassraft.gui.", "glassraft.narration.", "glassraft.site.app.")):
             classes |= {key: each for key, each in vars(module).items() if isinstance(each, type)}
-    examples: dict[str, Statement | None] = {}
+    examples = []
     for line in EXAMPLES_FILE.read_text("utf-8").splitlines()[::2]:
-        try:
-            examples[line] = eval(line, classes)
-        except (NameError, TypeError):
-            examples[line] = None
+        with suppress(NameError, TypeError):
+            examples.append(eval(line, classes))
     return examples
 
 
