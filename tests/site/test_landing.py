@@ -144,3 +144,15 @@ def test_restarted_leader_is_never_shown_with_its_old_role():
             landing.window._update_model_and_view()
             assert model.leader is None or model.leader.id != first
         assert model.is_node_running(first)
+
+
+def test_request_in_slow_motion_gets_its_response():
+    with open_landing() as landing:
+        window = landing.window
+        while window.playback.client_call is None or not window.playback.client_call.outcome:
+            assert window.cluster.age_s < 60
+            landing.now += MAX_STEP_S
+            window._update_model_and_view()
+            window.model.advance_to_wall_time(landing.now, budget_s=60)
+            window._follow_present(MAX_STEP_S)
+        assert window.playback.client_call.outcome == "ok"
