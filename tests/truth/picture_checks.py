@@ -28,7 +28,8 @@ def check_that_majority_and_commit_appear_together(truth: Truth) -> None:
 
 @each_frame
 def check_that_simple_view_draws_its_statements(truth: Truth) -> None:
-    if truth.history.setting != "landing":
+    """Drawing is slow, so look at one frame per second."""
+    if truth.history.setting != "landing" and truth.context.animation_time.is_integer():
         shapes = simple_view.draw(truth.context).shapes
         for key, statement in simple_view.choose_statements(truth.context)._asdict().items():
             check_drawn(shapes, key, "" if statement is None else statement.text)

@@ -67,8 +67,7 @@ def each_run(collector: Callable[[Run], None]) -> Callable[[Run], None]:
 def check(statement: Statement, truth: Truth) -> None:
     """Assert that a statement is true."""
     kind = type(statement)
-    if kind not in CHECKS:  # A test of its own reports that.
-        return
+    assert kind in CHECKS, f"{kind.__name__} has no check"
     check_counts[kind] += 1
     try:
         CHECKS[kind](statement, truth)

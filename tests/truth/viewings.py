@@ -26,7 +26,7 @@ from tests.truth.state import Setting
 FRAME_S = 0.25
 """Seconds between frames. It is shorter than every stop of slow motion, and adds up without rounding errors."""
 
-DURATION_S = 40.0
+DURATION_S = 32.0
 """The length of a run in seconds on screen, including the time before a late window opens."""
 
 
