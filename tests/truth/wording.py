@@ -10,7 +10,6 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
-from itertools import pairwise
 from pathlib import Path
 
 from glassraft.narration.statement import Statement
@@ -69,10 +68,16 @@ def read_examples() -> list[Statement]:
     return examples
 
 
-def _list_phrases(statement: Statement) -> set[tuple[object, ...]]:
-    """Return the pairs of adjacent words in a statement's text, without the numbers and names that vary."""
-    text = re.sub(r"\w*\d[\w.]*|(?<=[Jj]ob )[a-z]\b|\b[b-z]\b", "0", statement.text)
-    return {(type(statement), *pair) for pair in pairwise(["", *re.findall(r"\w+", text), ""])}
+def _format_fields(statement: Statement) -> str:
+    """Return the expression that creates a statement. That is its `repr`, except for members of enumerations."""
+    return re.sub(r"<(\w+\.\w+): [^>]*>", r"\1", repr(statement))
+
+
+def _list_traits(statement: Statement) -> set[tuple[type, str]]:
+    """Return the words of a statement's text, and those values of its fields that may select a wording."""
+    words = re.findall(r"\b[A-Za-z]{2,}\b", statement.text)
+    choices = re.findall(r"\w+=(?:[A-Z][\w.]+|'[A-Za-z_]{2,}')", _format_fields(statement))
+    return {(type(statement), trait) for trait in (*words, *choices)}
 
 
 def add_examples(examples: Iterable[Statement], candidates: Iterable[Statement]) -> list[Statement]:
@@ -83,13 +88,13 @@ def add_examples(examples: Iterable[Statement], candidates: Iterable[Statement])
         return len(numbers) - len(set(numbers)), len(repr(statement)), repr(statement)
 
     chosen = list(examples)
-    known = {phrase for each in chosen for phrase in _list_phrases(each)}
+    known = {trait for each in chosen for trait in _list_traits(each)}
     for candidate in sorted(candidates, key=rank):
-        if new := _list_phrases(candidate) - known:
+        if new := _list_traits(candidate) - known:
             known |= new
             chosen.append(candidate)
     return chosen
 
 
 def format_examples(examples: Iterable[Statement]) -> str:
-    return "".join(f"{each!r}\n    {each.text}\n" for each in sorted(examples, key=repr))
+    return "".join(f"{_format_fields(each)}\n    {each.text}\n" for each in sorted(examples, key=repr))
