@@ -24,7 +24,7 @@ from glassraft.raft.server import Server
 from glassraft.replica.event_recorder import EventRecorder
 from glassraft.replica.loop_inputs import CommandRequest, JobClaimRequest, RequestResult
 from glassraft.simulation.scenario.world import ScenarioWorld
-from glassraft.simulation.world.event_recording import MAX_EVENT_FILE_BYTES
+from glassraft.simulation.world.event_recording import EVENT_RING_SIZE, MAX_EVENT_FILE_BYTES
 from glassraft.simulation.world.membership_admin import RequestResultForwarder
 from glassraft.simulation.world.node import Node
 from glassraft.simulation.world.world import World
@@ -136,7 +136,7 @@ class Recorder:
             directory / f"node-{node.id}.jsonl",
             max_bytes=MAX_EVENT_FILE_BYTES,
             keep=0,
-            ring=RING_SIZE,
+            ring=RING_SIZE if self.history.setting in ("live", "late") else EVENT_RING_SIZE,
             whole_state=lambda: node._state_for_event_file() | describe_links(node),
             now=date_event,
             mono=node.clock.monotonic,

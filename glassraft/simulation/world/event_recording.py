@@ -16,6 +16,8 @@ from glassraft.replica.loop_inputs import MessageMetadata
 MAX_EVENT_FILE_BYTES = 64 * 1024 * 1024
 """Size in bytes at which an event file would rotate. No run reaches it, so each node writes one file."""
 
+EVENT_RING_SIZE = 1 << 16
+
 TraceEventCallback = Callable[[Sequence[TraceEvent]], None]
 
 
@@ -91,7 +93,7 @@ def make_event_writer(
         directory / f"node-{node}.jsonl",
         max_bytes=MAX_EVENT_FILE_BYTES,
         keep=0,
-        ring=1 << 16,
+        ring=EVENT_RING_SIZE,
         whole_state=whole_state,
         now=now,
         mono=mono,
