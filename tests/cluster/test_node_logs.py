@@ -24,7 +24,7 @@ def test_logs_tell_of_a_job_and_a_failover_and_the_trace_has_no_gap(make_config)
         cluster.restart(old.id)
         cluster.wait_until_caught_up()
     logs = {id: config.log_file(id).with_suffix(".log").read_text("utf-8") for id in config.members()}
-    assert f"job {job.id} is submitted (task nap)" in logs[new.id]
+    assert f"({job.id}) is submitted (task nap)" in logs[new.id]
     assert f'role=leader term={new.term} kind=election msg="becomes leader of term {new.term}' in logs[new.id]
     assert "its last run logged no shutdown" in logs[old.id]
     LogPrinter(config.folders.logs, LogFilter(), io.StringIO(), pytest.fail).print_existing()
