@@ -1,12 +1,15 @@
 """Checks of the cards of clients and workers, and of a playground's list of submissions."""
 
-from glassraft.gui.scene import jobs_tab, request_cards
+from dataclasses import replace
+from random import Random
+
+from glassraft.gui.scene import cluster_panel, jobs_tab, request_cards
 from glassraft.gui.scene.client_requests import ClientRequest
 from glassraft.gui.scene.request_cards import ReplayedRequest
 from glassraft.replica.loop_inputs import CommandApplied, NoJobsReady
 from glassraft.simulation.transcript_format import OUTCOME_UNKNOWN_REASONS
 from tests.truth.entry_label_checks import find_own_changes
-from tests.truth.registry import check, checks, each_frame
+from tests.truth.registry import check, check_drawn, checks, each_frame
 from tests.truth.state import Truth
 
 
@@ -77,9 +80,19 @@ def check_client_request(request: ClientRequest, truth: Truth) -> None:
         assert verb == ("acknowledges" if changes else "rejects")
 
 
+def _check_drawn_card(card: request_cards.Card, truth: Truth) -> None:
+    request = card.request
+    drawn = cluster_panel.draw(replace(truth.context, width=900, height=700, measure=lambda text, font: len(text)))
+    text = f"{request.client} → n{request.node}: {request.description} {card.progress_text or request.text}"
+    check_drawn(drawn.shapes, f"client {request.client} text", text)
+
+
 @each_frame
 def check_request_cards(truth: Truth) -> None:
-    for card in request_cards.list_cards(truth.context):
+    cards = request_cards.list_cards(truth.context)
+    if cards and Random(truth.ts).random() < 0.1:  # The panel is expensive.
+        _check_drawn_card(cards[-1], truth)
+    for card in cards:
         check(card.request, truth)
         assert card.progress_text in (None, "…") or card.position is not None, "only a travelling message hides a fact"
         assert card.progress_text in (None, "…", "sending the request", "no response yet")
