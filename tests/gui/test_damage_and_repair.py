@@ -12,7 +12,7 @@ from glassraft.gui.scene import RenderContext, cluster_panel, node_details
 from glassraft.gui.scene.undelivered_messages import choose_timer_command
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
-from glassraft.gui.state.summary import compute_quorum_status, find_missing_voters
+from glassraft.gui.state.summary import compute_quorum_status, describe_missing_voters
 from glassraft.gui.state.view_state import ViewState
 from glassraft.playground.cluster_state_import import cluster_state_to_script
 from glassraft.playground.playground import Playground
@@ -59,7 +59,7 @@ def test_waiting_node_is_missing_from_the_quorum_and_says_why(playground: Playgr
     model = model_after(playground, f"{LOSE_VOTE}\ncrash n1\nrepair n2")
     quorum = compute_quorum_status(model)
     assert quorum.is_lost
-    assert find_missing_voters(model, quorum).causes == "n1 killed, n2 waiting for repair"
+    assert describe_missing_voters(model, quorum) == "n1 killed, n2 waiting for repair"
     texts = [shape.text for shape in drawn_texts(node_details, model).values()]
     assert {"the term and vote do not match their checksum", "no leader can be reached"} <= set(texts)
     assert choose_timer_command(model.node(2)) == "repair"

@@ -167,7 +167,7 @@ def check_disruption(statement: LeaderDisrupted, truth: Truth) -> None:
     changes = [(old.role, new.role, new.term) for old, new in pairwise(states[statement.node]) if new.ts <= truth.ts]
     assert ("leader", "follower", statement.term) in changes
     assert any((each.role, each.term) == ("candidate", statement.term) for each in states[statement.disruptor])
-    last_term = max(term for term in truth.history.leaders if term < statement.term)
+    last_term = max(entry.term for entry in truth.history.entries.values() if entry.appended_at < truth.ts)
     assert truth.history.leaders[last_term] == statement.node, "a leader that had been replaced was not healthy"
     assert len(truth.reachable_from(statement.node)) >= truth.majority
     assert statement.text == (

@@ -4,6 +4,7 @@ from glassraft.gui.scene.simple_view import choose_statements
 from glassraft.gui.state import leadership_statements as leadership
 from glassraft.gui.state import replication_statements as replication
 from glassraft.gui.state.job_summary import JobProgress, describe_job
+from glassraft.gui.state.recent_jobs import MAX_RECENT_JOBS
 from glassraft.gui.state.summary import RecentEvent
 from glassraft.jobqueue.states import FINISHED_STATES
 from glassraft.narration.statement import Statement
@@ -116,7 +117,9 @@ def check_job(job: JobProgress, truth: Truth) -> None:
     assert job.state == latest.after
     reason = next(change for change in reversed(changes) if change.cause != "came_due")
     attempt = latest.failures + (latest.after in ("running", "succeeded"))
-    is_cause_known = _has_window_seen(reason.log_index, truth)
+    later_jobs = {change.job for change in truth.changes_in(reason.log_index, latest.log_index)}
+    may_be_forgotten = reason is not latest and len(later_jobs) > MAX_RECENT_JOBS
+    is_cause_known = _has_window_seen(reason.log_index, truth) and not may_be_forgotten
     cause = reason.cause if is_cause_known or job.cause not in (None, "came_due") else None
     if not is_cause_known or cause not in (*FAILURES, "taken"):  # No other event records the attempt.
         attempt = job.attempt and attempt

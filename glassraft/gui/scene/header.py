@@ -13,7 +13,7 @@ from glassraft.gui.scene import glyphs, playback_controls, verdict_banner
 from glassraft.gui.scene.buttons import draw_button
 from glassraft.gui.scene.jobs_tab import format_rate
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.summary import compute_quorum_status, find_missing_voters
+from glassraft.gui.state.summary import compute_quorum_status, describe_missing_voters
 from glassraft.gui.state.view_state import ClickTarget
 
 HEADER_CENTRE_Y = 29.0
@@ -97,7 +97,7 @@ def _draw_status(context: RenderContext, x: float, right: float) -> tuple[Sequen
         shapes.append(Text(f"{name} value", x + label_width, HEADER_CENTRE_Y, value, colour, "value"))
         x += width
     if shapes and quorum_status.is_lost and (available := right - x - 21) > 0:
-        why = find_missing_voters(context.model, quorum_status).causes
+        why = describe_missing_voters(context.model, quorum_status)
         shapes.append(Text("why", x, HEADER_CENTRE_Y, why, theme.ink, "label", max_width=available))
         x += min(available, context.measure(why, "label")) + 20
     return shapes, x

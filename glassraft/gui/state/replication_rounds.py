@@ -67,8 +67,7 @@ class RoundLog:
         missed = range(event.get("first", 0), min(event.get("first", 0) + event["count"], leader.commit_index + 1))
         if all(leader.recent.get(index, ("", ""))[1] in BOOKKEEPING_OPERATIONS for index in missed):
             return
-        latest = self._rounds[-1] if self._rounds else None
-        if latest is None or at > latest.start + CROWDED_INTERVAL_S:  # Otherwise that round is still being drawn.
+        if not self.has_later(at - CROWDED_INTERVAL_S):  # Otherwise a round is being drawn, or there are too many.
             self._begin(Round(at - ROUND_LEAD_IN_S, leader.id, leader.term, leader.commit_index))
 
     def next_slowed(self, after: float) -> Round | None:

@@ -61,7 +61,7 @@ def summarise(
     quorum = compute_quorum_status(model)
     if quorum.is_lost:
         headline = leadership.NoQuorum(len(quorum.reachable), len(quorum.voters))
-        return Summary(headline, find_missing_voters(model, quorum))
+        return Summary(headline, _find_missing_voters(model, quorum))
     if len(quorum.reachable) < model.majority:
         return Summary(leadership.NodesAwaited())
     running = [model.node(id) for id in model.node_ids if model.is_node_running(id)]
@@ -237,9 +237,14 @@ def compute_quorum_status(model: ClusterModel) -> QuorumStatus:
     return QuorumStatus(model.voters, max(groups, key=len, default=[]), unknown)
 
 
-def find_missing_voters(model: ClusterModel, status: QuorumStatus) -> leadership.VotersMissing:
+def _find_missing_voters(model: ClusterModel, status: QuorumStatus) -> leadership.VotersMissing:
     missing = sorted(set(status.voters) - set(status.reachable))
     return leadership.VotersMissing({id: model.node_availability(id) for id in missing}, model.majority)
+
+
+def describe_missing_voters(model: ClusterModel, status: QuorumStatus) -> str:
+    """Describe why voters are missing from the quorum, for example "n1 and n2 killed, n4 cut off"."""
+    return _find_missing_voters(model, status).causes
 
 
 def describe_cluster(model: ClusterModel) -> Sequence[str]:
