@@ -151,8 +151,9 @@ def _check_denied_vote(record: election_records.VoteDenied, truth: Truth) -> Non
 @checks(election_records.MajorityMissing)
 def _check_missing_majority(record: election_records.MajorityMissing, truth: Truth) -> None:
     assert record.needed == truth.majority
-    since = truth.ts - record.duration_s
-    assert not any(state.leader_id for state in _states_so_far(record.node, truth) if since < state.ts < truth.ts)
+    now = truth.nodes[record.node].monotonic_s  # The playground's timestamps count events, not seconds.
+    since = now - record.duration_s
+    assert not any(state.leader_id for state in _states_so_far(record.node, truth) if since < state.monotonic_s < now)
 
 
 # The log

@@ -118,7 +118,7 @@ class History:
     def _find_shown_state(self, id: int, context: RenderContext) -> TrueNode:
         """Return a node's state at the displayed time. Slow motion can stop between two events of the same time.
 
-        Nobody can observe when a node died after its last action, so a window may show the kill from that action on.
+        A window cannot see when a node died after its last action, so it may show the kill from that action on.
         A pause from before the window opened leaves no trace at all.
         """
         model = context.model
@@ -147,7 +147,7 @@ class Truth:
     subject: int = 0
     """The node that a log line or a listed event is about, or 0."""
     context: RenderContext | None = field(default=None, repr=False)
-    """What the window draws from, if the statement is in a window."""
+    """The input of the window's panels, if the statement is in a window."""
 
     def about(self, subject: int) -> "Truth":
         return replace(self, subject=subject)
