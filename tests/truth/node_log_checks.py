@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
 
 from glassraft.jobqueue.ids import IDS_PER_LOG_ENTRY, parse_job_id
 from glassraft.narration.entry_statements import LeaderCommitted
@@ -24,13 +25,17 @@ def _states_so_far(truth: Truth) -> list[TrueNode]:
 @checks(EntriesAppended)
 def check_append(appended: EntriesAppended, truth: Truth) -> None:
     states = _states_so_far(truth)
-    node = truth.nodes[truth.subject]
+    steps = truth.steps(truth.subject)
+    # A leader that resumes after a pause can append entries and lose them in the same instant.
+    leading = [step for step in steps if step.role == "leader" and appended.sender is None]
+    node = (leading or steps)[-1]
+    truth = replace(truth, nodes={**truth.nodes, node.id: node})
     assert appended.first <= appended.last <= node.last_index
     assert {appended.first - 1, appended.last} <= {state.last_index for state in states}
     if appended.operations is not None:
         entries = [truth.entry(node.id, index) for index in range(appended.first, appended.last + 1)]
         assert appended.operations == tuple(entry and entry.operation for entry in entries)
-    leaders = {truth.history.leaders.get(step.term) for step in truth.steps(node.id)}
+    leaders = {truth.history.leaders.get(step.term) for step in steps}
     assert (appended.sender or node.id) in leaders
     assert appended.sender != node.id
     assert appended.replicates == (appended.sender is None and len(node.voters) > 1)
