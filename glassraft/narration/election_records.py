@@ -176,7 +176,7 @@ class MajorityMissing(NodeRecord):
 
     @property
     def text(self) -> str:
-        return f"has found neither a leader nor a majority ({self.needed} votes) in the last {self.duration_s} s"
+        return f"has found neither a leader nor a majority ({self.needed} votes needed) in the last {self.duration_s} s"
 
 
 @dataclass(frozen=True)

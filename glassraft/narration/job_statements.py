@@ -11,7 +11,7 @@ from glassraft.narration.statement import Statement
 from glassraft.util.plurals import format_count, format_list
 
 CAUSE_PHRASES: Final[Mapping[str | None, str]] = {
-    "failed": "its worker reported an error",
+    "failed": "its worker reported a failure",
     "released": "its worker released it",
     "lease_expired": "its lease expired",
     "never_started": "its lease expired without a renewal",

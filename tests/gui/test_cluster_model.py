@@ -111,6 +111,14 @@ def test_new_pid_without_stop_event_marks_node_killed() -> None:
     assert [mark.kind for mark in model.timelines[1].markers] == []
 
 
+def test_killed_node_is_not_paused_if_its_port_becomes_silent() -> None:
+    script = EventScript()
+    script.start(1)
+    killed = NodeConnectionStatus(1, "refusing", script.start_time + 1)
+    silent = NodeConnectionStatus(1, "silent", script.start_time + 2)
+    assert build_model(script, killed, silent).node_availability(1) == "killed"
+
+
 def test_event_written_before_pause_does_not_end_pause() -> None:
     script = EventScript()
     script.start(1)

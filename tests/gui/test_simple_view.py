@@ -317,7 +317,7 @@ BURST = [f"burst-{number}" for number in range(100)]
 @pytest.mark.parametrize(
     ("state", "cause", "expected"),
     [
-        ("scheduled", "failed", "Job x failed in attempt 1: its worker reported an error. Its retry waits for a delay"),
+        ("scheduled", "failed", "Job x failed in attempt 1: its worker reported a failure. Its retry waits for a delay"),
         ("ready", "lease_expired", "Job x failed in attempt 1: its lease expired. Its retry waits for a worker."),
         ("dead", "timed_out", "Job x is dead after attempt 1: the attempt timed out."),
         ("ready", "released", "Job x is committed"),

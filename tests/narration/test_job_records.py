@@ -60,7 +60,7 @@ def test_records_have_every_state_of_the_queue():
         ("ready", "running", "taken", 1, "is claimed"),
         ("running", "running", "cancel_requested", None, "is asked to stop"),
         ("running", "ready", "released", None, "is returned to the queue (its worker released it)"),
-        ("running", "scheduled", "failed", 1, "is scheduled for a retry (attempt 1, its worker reported an error)"),
+        ("running", "scheduled", "failed", 1, "is scheduled for a retry (attempt 1, its worker reported a failure)"),
         ("running", "succeeded", "completed", 2, "has succeeded (attempt 2)"),
         ("running", "dead", "timed_out", 3, "is dead (attempt 3, the attempt timed out)"),
         ("running", "dead", None, None, "is dead"),

@@ -38,7 +38,7 @@ def test_crash_is_inferred_only_if_no_event_is_missing():
 @pytest.mark.parametrize("name", ["votes", "pre_votes"])
 @pytest.mark.parametrize(("before", "after_s"), [([START], 20), ([START, LEADER], 3)])
 def test_lost_majority_is_one_warning(name, before, after_s):
-    text = f"has found neither a leader nor a majority (3 votes) in the last {after_s} s"
+    text = f"has found neither a leader nor a majority (3 votes needed) in the last {after_s} s"
     assert describe(*before, *elections(*range(60), name=name))[len(before) :] == [("warning", text)]
 
 

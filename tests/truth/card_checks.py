@@ -28,7 +28,7 @@ STATES_BY_COLUMN = {
 }
 FAILURES = ("failed", "lease_expired", "timed_out")
 WORDS_BY_CAUSE = {
-    "failed": "reported an error",
+    "failed": "reported a failure",
     "lease_expired": "lease expired",
     "never_started": "without a renewal",
     "timed_out": "timed out",

@@ -1,6 +1,6 @@
 """Checks that a window shows a moment that the cluster was in, and draws the text of the statements that it chose."""
 
-from glassraft.gui.scene import simple_view
+from glassraft.gui.scene import partition_sides, simple_view
 from glassraft.site.app.landing_notice import LandingNotice, choose_notice
 from tests.truth.registry import check, check_drawn, checks, each_frame
 from tests.truth.state import Truth
@@ -24,6 +24,13 @@ def check_that_majority_and_commit_appear_together(truth: Truth) -> None:
         for index in range(leader.commit_index + 1, leader.durable_index + 1):
             if truth.entry(leader.id, index).term == leader.term:
                 assert len(truth.confirmed_copies(leader.id, index)) < truth.majority, "a majority without a commit"
+
+
+@each_frame
+def check_sides_of_partition(truth: Truth) -> None:
+    model = truth.context.model
+    for side in partition_sides.find_sides(model):
+        assert partition_sides.name_side(model, side) == ("majority" if len(side) >= truth.majority else "minority")
 
 
 @each_frame

@@ -186,7 +186,8 @@ def check_overwritten_entries(statement: replication.EntriesOverwritten, truth: 
         subjects = [each for entry in deleted if entry.operation == "Submit" for each in _list_subjects(entry, truth)]
         assert subjects
         assert statement.jobs in (None, *subjects)
-        ending = f"wins, so {statement.jobs or 'a job'} is gone. It was never committed: its client must retry."
+        ending = f"wins, so that request for {statement.jobs or 'a job'} is gone. "
+        ending += "It was never committed, so only a retry by its client can create the job."
     assert statement.text == (
         f"{format_nodes(statement.nodes)} deleted {format_entry_range(statement.first, statement.last)} "
         f"because of a conflict with n{truth.leader.id}'s log. The newest leader's log {ending}"

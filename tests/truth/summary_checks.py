@@ -14,7 +14,7 @@ from tests.truth.state import TrueChange, Truth
 STAGES_OF_AN_ENTRY = (replication.EntryOnLeaderOnly, replication.EntryOnFollowers, replication.EntryOnMajority)
 
 FAILURES = {
-    "failed": ": its worker reported an error",
+    "failed": ": its worker reported a failure",
     "lease_expired": ": its lease expired",
     "timed_out": ": the attempt timed out",
 }

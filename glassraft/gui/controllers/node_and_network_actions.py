@@ -30,7 +30,7 @@ class NodeAction(NamedTuple):
 
 
 KILL_NODE_ACTION = NodeAction("kill", "Kill", "n{} was killed")
-RESTART_NODE_ACTION = NodeAction("restart", "Restart", "n{} was restarted")
+RESTART_NODE_ACTION = NodeAction("restart", "Restart", "n{} is starting")
 PAUSE_NODE_ACTION = NodeAction("pause", "Pause", "n{} is paused")
 RESUME_NODE_ACTION = NodeAction("resume", "Resume", "n{} was resumed")
 MAKE_NODE_LEADER_ACTION = NodeAction("make_leader", "Transfer leadership to", "leadership transfer to n{} started")

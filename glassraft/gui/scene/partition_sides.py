@@ -31,6 +31,10 @@ def find_sides(model: ClusterModel) -> Sequence[Sequence[int]]:
     return sorted(sides, key=len, reverse=True) if len(sides) > 1 else ()
 
 
+def name_side(model: ClusterModel, side: Sequence[int]) -> str:
+    return "majority" if len(set(side).intersection(model.voters)) >= model.majority else "minority"
+
+
 def draw(context: RenderContext, layout: NodeRingLayout, sides: Sequence[Sequence[int]]) -> Iterator[Shape]:
     """Draw each side's area. A side of several nodes also says whether it has a majority."""
     theme = context.theme
@@ -42,11 +46,10 @@ def draw(context: RenderContext, layout: NodeRingLayout, sides: Sequence[Sequenc
 
 
 def draw_labels(context: RenderContext, layout: NodeRingLayout, sides: Sequence[Sequence[int]]) -> Iterator[Text]:
-    theme, voters = context.theme, context.model.voters
+    theme = context.theme
     for number, side in enumerate(sides):
         centres = [layout.centres[id] for id in side]
-        has_majority = 2 * len(set(side) & set(voters)) > len(voters)
-        text = "majority" if has_majority else "minority"
+        text = name_side(context.model, side)
         x, y = (sum(values) / len(side) for values in zip(*centres, strict=True))
         if len(side) == 2:  # Keep the link between the two nodes from striking through the label.
             (x0, y0), (x1, y1) = sorted(centres)

@@ -562,6 +562,8 @@ class ClusterModel:
 
     def _apply_node_connection_status(self, status: NodeConnectionStatus) -> None:
         id, previous, was_killed = status.node, self.statuses.get(status.node), self._status_shows_node_killed(status)
+        if previous is not None and previous.state == "refusing" and status.state == "silent":
+            return  # A dead node cannot be paused. It is still starting, or another program has its port.
         self.statuses[id] = status
         if (previous.state if previous else None) == status.state:
             return

@@ -154,6 +154,6 @@ class EntriesOverwritten(Statement):
         if not self.has_submission:
             return f"{start} The newest leader's log always wins. A deleted entry was never committed."
         return (
-            f"{start} The newest leader's log wins, so {self.jobs or 'a job'} is gone. "
-            "It was never committed: its client must retry."
+            f"{start} The newest leader's log wins, so that request for {self.jobs or 'a job'} is gone. "
+            "It was never committed, so only a retry by its client can create the job."
         )
