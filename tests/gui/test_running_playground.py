@@ -219,7 +219,7 @@ def test_job_can_be_submitted_to_a_follower_and_to_a_deposed_leader(driver: Play
     submit_to(old)
     driver.wait_until(lambda: "cannot commit entry 2 (submit job b)" in " ".join(panel_texts(driver, "tabs")))
     driver.press("h")
-    driver.wait_until(lambda: "so job b is gone" in " ".join(panel_texts(driver, "tabs")))
+    driver.wait_until(lambda: "for job b is gone" in " ".join(panel_texts(driver, "tabs")))
     assert "side 0" not in shapes(driver)
 
 

@@ -271,7 +271,7 @@ def summarise_script(*lines):
         ([*PARTITION_WITH_TWO_LEADERS, "heal"], "Two leaders: .* / n1 steps down as soon as"),
         (
             [*PARTITION_WITH_TWO_LEADERS, "heal", "run 1"],
-            "n5 is the leader .* n1 and n2 deleted entry 2 because of a conflict .* so a job is gone",
+            "n5 is the leader .* n1 and n2 deleted entry 2 because of a conflict .* for a job is gone",
         ),
         (
             ["cluster 3 leader=n1", "propose n1 x", "crash n1", "restart n1", "timeout n1"],
