@@ -62,6 +62,7 @@ class SimulatedViewing:
             self.present.advance_to_wall_time(self.now, budget_s=math.inf)
             self.playback.advance_playback_time(frame_s)
             self.playback.follow_present(frame_s)
+            self.view.update_skip_banner(self.playback.take_skipped_events(), self.now)
             yield
 
     def wait(self, duration_s: float) -> None:

@@ -76,14 +76,13 @@ def test_job_moves_through_the_queue_and_the_hints_lead_through_the_kill():
         hints.append(draw(viewing, "tabs")["hint 0"].text)
         assert columns[-1] is None or viewing.playback.model.commit_index >= 2, "only a committed job is in the queue"
     assert without_repeats(column for column in columns if column is not None) == [0, 1, 2]
-    assert [hint.split(",")[0].rstrip(".") for hint in without_repeats(hints)][:7] == [
+    assert [hint.split(",")[0].rstrip(".") for hint in without_repeats(hints)][:6] == [
         "Click “Submit a job”",
         "Watch the entry reach a majority",
         "Watch the commit take effect",
         "Click the leader to kill it while job 2 runs",
         "Watch the election",
         "Watch job 2 finish anyway",
-        "Watch the entry reach a majority",
     ]
 
 

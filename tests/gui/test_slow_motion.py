@@ -168,7 +168,7 @@ def test_election_without_pre_vote_is_drawn_in_causal_order(viewing: SimulatedVi
 
 
 def test_election_before_the_window_opened_is_not_replayed_unless_the_window_asks() -> None:
-    assert open_window(make_script()).playback.slow_motion_lag_s is None
+    assert open_window(make_script()).playback.lag_s is None
 
 
 def test_actions_see_the_present_while_the_view_lags(viewing: SimulatedViewing) -> None:
@@ -202,6 +202,8 @@ def test_pause_freezes_slow_motion_and_resuming_continues_it(viewing: SimulatedV
     frames = watch(viewing, 1.5)
     viewing.playback.toggle_pause()
     paused = watch(viewing, 3.0)
+    assert paused[0].texts.pop("slow motion text") == "paused · 1 s behind"
+    assert paused[-1].texts.pop("slow motion text") == "paused · 4 s behind"
     assert paused[0] == paused[-1]
     assert paused[0].messages
     assert not viewing.playback.is_showing_present
@@ -254,7 +256,7 @@ def test_endless_retries_are_not_slowed_but_the_one_that_wins_is() -> None:
         script.elapsed_s += 1.0
     elect(script, 2)
     viewing = open_window(script)
-    lags = [viewing.playback.slow_motion_lag_s for _ in viewing.frames(19.9)]
+    lags = [viewing.playback.lag_s for _ in viewing.frames(19.9)]
     assert any(lags[:100])
     assert not any(lags[250:])
     viewing.wait(0.26)
@@ -269,7 +271,7 @@ def test_lag_is_bounded_while_leaders_keep_changing() -> None:
         elect(script, 2 + number % 3)
         script.elapsed_s += 0.7
     viewing = open_window(script)
-    lags = [viewing.playback.slow_motion_lag_s or 0.0 for _ in viewing.frames(70.0, FRAME_S)]
+    lags = [viewing.playback.lag_s or 0.0 for _ in viewing.frames(70.0, FRAME_S)]
     assert max(lags) <= MAX_LAG_S
     assert viewing.playback.model is viewing.present
 

@@ -92,7 +92,7 @@ class UserActionRunner:
     def __init__(
         self, controls: ClusterControls, model: ClusterModel, show_present: Callable[[], None] = lambda: None
     ) -> None:
-        """`show_present` is called before an action on a node or link, whose effect slow motion would delay."""
+        """`show_present` is called before an action changes the cluster, since slow motion would hide its effect."""
         self._controls, self._model, self._show_present = controls, model, show_present
         self._notices: queue.SimpleQueue[str] = queue.SimpleQueue()
         self._in_progress: dict[str, float] = {}
@@ -222,20 +222,14 @@ class UserActionRunner:
 
     def submit_sample_jobs(self) -> None:
         permission = self._controls.can_perform_operation("submit", 0)
-        self._start_action_or_report_refusal(
-            "submit a job", permission, self._controls.submit_sample_jobs, "a job was submitted"
-        )
+        self._start_change("submit a job", permission, self._controls.submit_sample_jobs, "a job was submitted")
 
     def submit_many_jobs(self) -> None:
         permission = self._controls.can_perform_operation("submit", 0)
-        self._start_action_or_report_refusal(
-            "submit jobs", permission, self._controls.submit_many_jobs, "sample jobs were submitted"
-        )
+        self._start_change("submit jobs", permission, self._controls.submit_many_jobs, "sample jobs were submitted")
 
     def add_node(self) -> None:
-        self._start_action_or_report_refusal(
-            "add a node", self._controls.can_perform_operation("add_node", 0), self._controls.add_node
-        )
+        self._start_change("add a node", self._controls.can_perform_operation("add_node", 0), self._controls.add_node)
 
     @property
     def can_explain_waiting_jobs(self) -> bool:
@@ -259,7 +253,7 @@ class UserActionRunner:
         return [(job, answer) for job, answer in found if job == self.queried_job]
 
     def _start_change(
-        self, description: str, permission: tuple[bool, str], callback: Callable[[], str | None], done_message: str
+        self, description: str, permission: tuple[bool, str], callback: Callable[[], str | None], done_message: str = ""
     ) -> None:
         if permission[0]:
             self._show_present()

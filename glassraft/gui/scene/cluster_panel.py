@@ -27,6 +27,7 @@ from glassraft.gui.scene import (
     node_perspective,
     partition_sides,
     request_cards,
+    skip_banner,
     undelivered_messages,
 )
 from glassraft.gui.scene.lesson_focus import find_lesson_focus
@@ -82,7 +83,8 @@ def draw(context: RenderContext) -> DisplayList:
     fault_shapes, heal_areas = network_links.draw_fault_summary(context)
     shapes += fault_shapes
     areas[:0] = heal_areas
-    shapes += _draw_legend(context)
+    skipped = context.view.skipped_events
+    shapes += _draw_legend(context) if skipped is None else skip_banner.draw(context, skipped)
     return DisplayList(tuple(shapes), tuple(areas))
 
 
@@ -102,22 +104,28 @@ def _draw_title_row(context: RenderContext) -> Iterator[Shape]:
         hint = hint if _hovered_element_has_hint(context) or not context.shows("details") else SHORT_USAGE_HINT
     badge = _slow_motion_text(context)
     badge_width = context.measure(badge, "strong") + 20
-    if badge and (not notice or context.measure(notice, "label") + badge_width + 10 <= available):
+    if badge:
         yield Rect("slow motion", left, 8, left + badge_width, 32, fill=theme.highlight, radius=5)
         yield Text("slow motion text", left + badge_width / 2, 20, badge, theme.ink, "strong", "center")
         hint = notice
+        available -= badge_width + 10
     elif context.measure(hint, "label") + note_width <= available:
         yield Text("sampled", left, 20, note, theme.muted, "label")
     yield Text("hint", context.width - 17, 20, context.word_hint(hint), colour, "label", "e", max_width=available)
 
 
 def _slow_motion_text(context: RenderContext) -> str:
-    """Return the text of the badge that is shown in slow motion and while catching up afterwards, or ""."""
+    """Return the text of the badge that is shown in slow motion and whenever the picture is behind, or ""."""
     playback = context.playback
-    if playback is None or playback.slow_motion_lag_s is None:
+    if playback is None or playback.lag_s is None:
         return "slow motion" if playback is not None and playback.is_in_slow_motion else ""
-    text = "slow motion" if playback.is_in_slow_motion else "catching up"
-    return f"{text} · {playback.slow_motion_lag_s:.0f} s behind"
+    if playback.is_in_slow_motion:
+        text = "slow motion"
+    elif playback.is_showing_present:
+        text = "catching up"
+    else:
+        text = "replay" if playback.is_playing else "paused"
+    return f"{text} · {playback.lag_s:.0f} s behind"
 
 
 def _hovered_element_has_hint(context: RenderContext) -> bool:

@@ -111,8 +111,8 @@ def _draw_play_pause_button(context: RenderContext, x: float, *, is_hovered: boo
 def _time_label_and_colour(context: RenderContext) -> tuple[str, str]:
     """Return the label for the displayed time, such as "live" or "12.840 s", and its colour."""
     if context.shows_latest_state:
-        if context.playback is not None and context.playback.slow_motion_lag_s is not None:
-            return f"{context.playback.slow_motion_lag_s:.0f} s behind", context.theme.ink
+        if context.playback is not None and context.playback.lag_s is not None:
+            return f"{context.playback.lag_s:.0f} s behind", context.theme.ink
         if context.features.is_live and context.model.event_replay_lag_s > DISPLAY_LAG_WARNING_S:
             return f"{context.model.event_replay_lag_s:.0f} s behind", context.theme.ink
         return ("live", context.theme.success) if context.features.is_live else ("recorded", context.theme.muted)

@@ -1,8 +1,8 @@
 """Playback control, which lets a window pause, rewind and replay the cluster's history or follow the present.
 
 The present model continues to receive events while the past is shown. That includes an episode in a running cluster,
-which is an election or a round of replication: the window replays it in slow motion and then catches up, while the
-user's actions still apply to the present.
+which is an election or a round of replication: the window replays it in slow motion and then catches up. The user's
+actions apply to the present, so each of them ends the replay, and the window reports what was skipped.
 """
 
 import math
@@ -10,10 +10,11 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
 from glassraft.gui.event_sources.base import ConnectionState, NodeConnectionStatus
-from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.state.cluster_model import DISPLAY_DELAY_S, ClusterModel
 from glassraft.gui.state.elections import Election
 from glassraft.gui.state.event_history import EventHistory, TimestampedHistoryRecord, position_after_time
 from glassraft.gui.state.message_animation import NO_MESSAGE_FATES, MessageAnimator, MessageFate
+from glassraft.gui.state.skipped_events import EventsSkipped, SeenMoment
 from glassraft.gui.state.slow_motion import ClientCall, Episode, SlowMotionReplay, find_next_episode
 from glassraft.narration.history_position import HISTORY_START_POSITION, HistoryPosition
 from glassraft.narration.narrator import EventSentence
@@ -67,7 +68,13 @@ class Playback:
         self._missed_election: Election | None = None
         """The election that a cluster held before the window opened, while it is being shown."""
         self._is_pause_of_present = False
-        """Whether the user paused a running cluster and has not moved in time since."""
+        """Whether the user paused a running cluster and has at most stepped through events since."""
+        self._resumed_at = math.inf
+        """The present's time when the user last resumed playback."""
+        self._seen: SeenMoment | None = None
+        """The picture from which the window skipped, until the present model reaches the time `_skipped_at`."""
+        self._skipped_at = -math.inf
+        self._skipped_events: EventsSkipped | None = None
 
     @property
     def is_showing_present(self) -> bool:
@@ -80,13 +87,15 @@ class Playback:
         return self._replay is not None and self._replay.is_slowed and (self._is_trailing or self.is_playing)
 
     @property
-    def slow_motion_lag_s(self) -> float | None:
-        """Seconds by which slow motion has delayed the view of a running cluster, or None if it is not delayed."""
-        return self.present.now - self.model.now if self._is_trailing else None
+    def lag_s(self) -> float | None:
+        """Seconds by which the picture of a running cluster is behind, or None if it is not."""
+        if self.model is self.present or self.present.watched_since is None:
+            return None
+        return self.present.now - self.model.now
 
     @property
     def client_call(self) -> ClientCall | None:
-        """The request of a client or worker that began the latest episode of the replay, if any."""
+        """The request of a client that began the latest episode of the replay, if any."""
         return None if self._replay is None else self._replay.call
 
     @property
@@ -128,9 +137,33 @@ class Playback:
         self._shown_until = self.present.now
         self._show_present()
 
+    def skip_to_present(self) -> None:
+        """Show the newest state because the user acts, and keep what was missed for `take_skipped_events`."""
+        is_blurred = self.model.now < self.model.rounds.crowded_until  # No single entry can be followed then.
+        if self.model.now and not is_blurred:
+            self._seen = SeenMoment(self.model)
+            self._skipped_at = self.present.now + DISPLAY_DELAY_S
+            self._note_skipped_events()
+        self.go_to_present()
+
+    def _note_skipped_events(self) -> None:
+        """Compare the skipped picture with the present model, which itself is `DISPLAY_DELAY_S` behind the action."""
+        if self.present.now >= self._skipped_at:
+            self._seen = None
+        if self._seen is not None:
+            self._skipped_events = self._seen.find_skipped_events(self.present) or self._skipped_events
+
+    def take_skipped_events(self) -> EventsSkipped | None:
+        """Return any new report of what had already happened when the picture skipped. Call this in every frame."""
+        self._note_skipped_events()
+        skipped = self._skipped_events
+        self._skipped_events = None
+        return skipped
+
     def _show_present(self) -> None:
         self.model, self.is_playing = self.present, False
         self._replay, self._is_trailing, self._missed_election = None, False, None
+        self._is_pause_of_present = False
 
     def toggle_pause(self) -> None:
         """Pause or resume playback. At the end of a recorded run, play it from the beginning."""
@@ -139,6 +172,7 @@ class Playback:
             self._is_trailing, self._is_pause_of_present = False, True
         elif not self.is_showing_present:
             self.is_playing = not self.is_playing
+            self._resumed_at = self.present.now
         elif self._live:
             self.seek(self.present.now)
             self._is_pause_of_present = True
@@ -152,6 +186,7 @@ class Playback:
         if earliest is None:
             return
         self.is_playing = False
+        self._is_pause_of_present = False
         timestamp = min(max(timestamp, earliest), self.present.now)
         self._show_history_position(position_after_time(timestamp))
         self.model.traffic.place_messages_for_paused_view(self.model.fold.messages.values(), timestamp, timestamp)
@@ -196,14 +231,27 @@ class Playback:
         if not self.is_scripted_scenario:
             self._replay = self._replay or SlowMotionReplay(self.model, self._position, self.present, self._history)
             self._advance_replay(self._replay, elapsed_s, self.speed)
-            is_uneventful = not self._replay.is_slowed and self.present.elections.next_slowed(self.model.now) is None
-            has_ended = self._replay.has_reached_present or (self._is_pause_of_present and is_uneventful)
+            if self._has_played_enough(self._replay):
+                return self.skip_to_present()
+            has_ended = self._replay.has_reached_present
         elif not (has_ended := timestamp >= self.present.now):
             self._show_history_position(position_after_time(timestamp))
         if has_ended:
             self.go_to_present()
         else:
             self._reading_pause_s = READING_TIME_PER_WORD_S * self._count_script_comment_words(before)
+
+    def _has_played_enough(self, replay: SlowMotionReplay) -> bool:
+        """Return whether to leave the past of a running cluster, whose present playback would never reach.
+
+        After a pause at normal speed, only missed elections are played. Otherwise all that preceded Resume is.
+        """
+        if self.lag_s is None or replay.is_slowed:
+            return False
+        if self.model.now >= self._resumed_at:
+            return True
+        is_uneventful = self.present.elections.next_slowed(self.model.now) is None
+        return is_uneventful and self._is_pause_of_present and self.speed == PLAYBACK_SPEEDS[0]
 
     # Slow motion of a running cluster
 
@@ -295,7 +343,8 @@ class Playback:
         else:
             items = self._history.records_between_positions(self._position, position)
         self._replay_history_items(model, items, position.at)
-        self.model, self._position, self._is_pause_of_present = model, position, False
+        self.model = model
+        self._position = position
         self._replay, self._is_trailing = None, False
 
     def _replay_history_items(

@@ -11,6 +11,7 @@ from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.message_animation import find_message_fates
 from glassraft.gui.state.playback import Playback
 from glassraft.gui.state.replication_progress import find_pending_entry
+from glassraft.gui.state.skipped_events import EventsSkipped, SeenMoment
 from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
 from glassraft.simulation.scenario.network import TICK_MS
@@ -72,6 +73,15 @@ class PlaygroundDisplayState:
         self.step, self._applied_count = path[-1], end
         # Node statuses are known, so kills need not be inferred.
         self.playback = Playback(self.model, self._history, live=True)
+
+    def finish_displayed_step(self) -> EventsSkipped | None:
+        """Apply the events that a stop at a reply has held back, and return what the user has missed."""
+        assert self.step is not None
+        seen = SeenMoment(self.playback.model)
+        if held_back := self.step.events[self._applied_count :]:
+            self.model.apply_playground_step(held_back, self.step.timers)
+            self._applied_count = len(self.step.events)
+        return seen.find_skipped_events(self.model)
 
     def _find_next_stop(self, events: Sequence[Event], first: int) -> int:
         """Return the position after the next counted copy, and after the commit if that copy completes a majority."""

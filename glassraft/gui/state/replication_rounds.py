@@ -1,4 +1,4 @@
-"""The rounds of replication that are shown in slow motion: a request about a job, and a follower that catches up."""
+"""The rounds of replication that are shown in slow motion: a client's request, and a follower that catches up."""
 
 import math
 from bisect import bisect_right, insort
@@ -44,7 +44,7 @@ class Round(NamedTuple):
     term: int
     entry_index: int
     operation: str = ""
-    """The operation that a client or worker requested, or "" if the round has no request."""
+    """The operation that a client requested, or "" if the round has no request."""
 
 
 class RoundLog:
@@ -57,17 +57,23 @@ class RoundLog:
         """The time until which the traffic counts as too heavy to draw."""
 
     def record_append(self, event: Event, at: float) -> None:
-        """Begin a round if a leader's new entries include a request about a job."""
-        for index, term, _, operation in event["entries"]:
-            if operation in REQUESTS_BY_OPERATION:
+        """Begin a round if a leader's new entries include a client's request.
+
+        A worker's request only counts as traffic. It is replicated in the same way, and every job has several.
+        """
+        requests = [entry for entry in event["entries"] if entry[3] in REQUESTS_BY_OPERATION]
+        for index, term, _, operation in requests:
+            if REQUESTS_BY_OPERATION[operation].sender == "client":
                 return self._begin(Round(at - ROUND_LEAD_IN_S, event["node"], term, index, operation))
+        if requests:
+            self._count_traffic(at)
 
     def record_catch_up(self, event: Event, at: float, leader: ReplayedNode) -> None:
         """Begin a round for the `send` event of a snapshot or of entries that were committed without their receiver."""
         missed = range(event.get("first", 0), min(event.get("first", 0) + event["count"], leader.commit_index + 1))
         if all(leader.recent.get(index, ("", ""))[1] in BOOKKEEPING_OPERATIONS for index in missed):
             return
-        if not self.has_later(at - CROWDED_INTERVAL_S):  # Otherwise a round is being drawn, or there are too many.
+        if all(start <= at - CROWDED_INTERVAL_S for start in self._recent_starts):  # Otherwise a request caused it.
             self._begin(Round(at - ROUND_LEAD_IN_S, leader.id, leader.term, leader.commit_index))
 
     def next_slowed(self, after: float) -> Round | None:
@@ -76,18 +82,21 @@ class RoundLog:
         return self._rounds[position] if position < len(self._rounds) else None
 
     def has_later(self, after: float) -> bool:
-        """Return whether any round starts later than `after`, even one that is not slowed."""
-        return bool(self._recent_starts) and self._recent_starts[-1] > after
+        """Return whether another round, or traffic that is too heavy to draw, comes later than `after`."""
+        return self.next_slowed(after) is not None or self.crowded_until > after
 
     def _begin(self, round: Round) -> None:
-        starts = self._recent_starts
-        starts.append(round.start)
-        if len(starts) > MAX_ROUNDS_PER_INTERVAL and round.start < starts[0] + CROWDED_INTERVAL_S:
-            self.crowded_until = round.start + CROWDED_INTERVAL_S
-            del self._rounds[bisect_right(self._rounds, starts[0], key=_start_time) :]
-        elif round.start > self.crowded_until:
+        self._count_traffic(round.start)
+        if round.start > self.crowded_until:
             insort(self._rounds, round, key=_start_time)
             del self._rounds[:-MAX_RETAINED_ROUNDS]
+
+    def _count_traffic(self, at: float) -> None:
+        starts = self._recent_starts
+        starts.append(at)
+        if len(starts) > MAX_ROUNDS_PER_INTERVAL and at < starts[0] + CROWDED_INTERVAL_S:
+            self.crowded_until = at + CROWDED_INTERVAL_S
+            del self._rounds[bisect_right(self._rounds, starts[0], key=_start_time) :]
 
 
 def _start_time(round: Round) -> float:

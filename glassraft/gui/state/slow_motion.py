@@ -219,7 +219,7 @@ class SlowMotionReplay:
         return bool(round.operation) and any(index == round.entry_index for index, *_ in event["entries"])
 
     def _is_response(self, event: Event, round: Round) -> bool:
-        """Return whether an `answer` event responds to a round's request. The answer to a claim has no index."""
+        """Return whether an `answer` event responds to a round's request."""
         is_due = event["outcome"] != "ok" or self.model.node(round.leader).commit_index >= round.entry_index
         return is_due and event["node"] == round.leader and bool(event["method"].startswith(round.operation))
 

@@ -6,6 +6,10 @@ from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
+from glassraft.narration.statement import Statement
+
+SKIP_BANNER_DURATION_S = 9.0
+
 TabName = Literal["lesson", "story", "jobs", "messages", "node", "rules", "script"]
 DEFAULT_TABS: tuple[tuple[TabName, str], ...] = (
     ("story", "What happened and why"),
@@ -114,6 +118,9 @@ class ViewState:
     """The node from whose perspective the cluster is shown, or None to show everything."""
     notice: str = ""
     notice_until: float = 0.0
+    skipped_events: Statement | None = None
+    """What had already happened when the picture last skipped to the present, for as long as that is shown."""
+    skipped_events_until: float = 0.0
     commit_indexes: dict[int, int] = field(default_factory=dict)
     """Each node's commit index, sampled when the header was last drawn, so that all panels show the same values."""
     held_message_positions: dict[tuple[str, int], float] = field(default_factory=dict)
@@ -154,6 +161,16 @@ class ViewState:
             return False
         self.notice = ""
         return True
+
+    def update_skip_banner(self, skipped: Statement | None, now: float) -> bool:
+        """Show any newly skipped events, or hide those that have expired. Return whether the banner has changed."""
+        before = self.skipped_events
+        if skipped is not None:
+            self.skipped_events = skipped
+            self.skipped_events_until = now + SKIP_BANNER_DURATION_S
+        elif now >= self.skipped_events_until:
+            self.skipped_events = None
+        return self.skipped_events is not before
 
     def extend_selection_lasso(self, point: tuple[float, float]) -> None:
         """Add a point to the loop that the user is drawing around nodes, once the pointer has moved far enough."""

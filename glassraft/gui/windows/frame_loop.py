@@ -119,7 +119,7 @@ class ClusterWindowBase(Window):
         self._source, self.model = source, ClusterModel(self._members, history)
         self._polled_source = source if isinstance(source, PolledEventSource) else None
         self.playback = Playback(self.model, history, live=source.is_live, fates=fates)
-        self.runner = UserActionRunner(self._controls, self.model, self.playback.go_to_present)
+        self.runner = UserActionRunner(self._controls, self.model, self.playback.skip_to_present)
 
     def start(self) -> None:
         """Start the event source and schedule the first frame."""
@@ -188,6 +188,8 @@ class ClusterWindowBase(Window):
             yield
         if self._live:
             self._follow_present(elapsed_s)
+        if self.view.update_skip_banner(self.playback.take_skipped_events(), time.monotonic()):
+            self.panels.request_redraw("cluster")
         self._redraw_all_panels_if_moment_changed()
         if self.surface.is_visible:
             yield from self.panels.paint(

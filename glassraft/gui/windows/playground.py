@@ -139,6 +139,7 @@ class PlaygroundWindow(MainWindow):
         if self.playground.current is not self._playground_state.step:
             if not is_worker_step(self.playground.current):
                 self.clock.reset_idle_time()
+                self._report_skipped_events()
             self._playground_state.refresh()
             self._show_current_step()
             self._submit_waiting_jobs()
@@ -147,6 +148,13 @@ class PlaygroundWindow(MainWindow):
             self.panels.request_redraw()
         elif self.clock.is_running:
             self._run_simulation(min(time.monotonic() - self._advanced_at, MAX_PLAYBACK_STEP_S))
+
+    def _report_skipped_events(self) -> None:
+        """Show what had happened unseen before the user's new step. After an undo, any earlier report is outdated."""
+        if self._playground_state.find_unshown_commands():
+            self.view.update_skip_banner(self._playground_state.finish_displayed_step(), time.monotonic())
+        else:
+            self.view.skipped_events = None
 
     def _show_simulated_events(self) -> None:
         state = self._playground_state
