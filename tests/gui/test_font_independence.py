@@ -80,7 +80,7 @@ def test_window_prefers_an_installed_font_to_a_substitute(
     installed: set[str], expected: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     import_tkinter_or_skip()
-    from glassraft.gui.tk.canvas import _create_font
+    from glassraft.gui.tk.fonts import _create_font
 
     monkeypatch.setattr("tkinter.font.Font", lambda root, family, **options: family)
     assert _create_font(None, FONTS["body"], 1.0, installed) == expected

@@ -9,10 +9,9 @@ import ctypes
 import math
 import sys
 import tkinter
-import tkinter.font
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Final, Literal, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from glassraft.gui import DisplayMissing
 from glassraft.gui.drawing import raster
@@ -29,18 +28,13 @@ from glassraft.gui.drawing.shapes import (
     ZOrder,
     text_after_truncation,
 )
-from glassraft.gui.drawing.theme import FALLBACK_FONTS, FONT_FAMILIES, FONTS, Font, Theme
+from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.surface import MenuItem
+from glassraft.gui.tk.fonts import WindowFonts, prepare_fonts
 
 MAX_CACHED_IMAGES = 800
 _MAX_ROUNDED_RECT_IMAGE_AREA = 40_000
 """Area in pixels above which a rounded rectangle is drawn as a polygon with cut corners instead of as an image."""
-
-ASCII_FALLBACK_BY_CHARACTER: Final[Mapping[str, str]] = {
-    "…": "...", "“": '"', "„": '"', "”": '"',
-    "←": "<-", "→": "->", "↑": "Up", "↓": "Down", "◀": "<", "▶": ">", "▾": "v",
-}  # fmt: skip
-"""ASCII replacements for the characters in the interface that a font may lack."""
 
 
 def display_scale(root: tkinter.Tk) -> float:
@@ -90,6 +84,7 @@ def create_root_window() -> tkinter.Tk:
     except tkinter.TclError as error:
         raise DisplayMissing(f"cannot open a window: {error}") from error
     _TCL_INTERPRETERS.append(root.tk)
+    prepare_fonts(root)
     return root
 
 
@@ -98,54 +93,6 @@ def enable_dpi_awareness() -> None:
     if sys.platform == "win32":
         with contextlib.suppress(AttributeError, OSError):
             ctypes.windll.shcore.SetProcessDpiAwareness(1)
-
-
-class WindowFonts:
-    """The Tk fonts of a window, with cached text measurement."""
-
-    def __init__(self, root: tkinter.Misc, scale: float) -> None:
-        self._scale = scale
-        installed = set(tkinter.font.families(root))
-        self.fonts = {name: _create_font(root, font, scale, installed) for name, font in FONTS.items()}
-        self._fallbacks = {name: _build_ascii_fallback_table(font) for name, font in self.fonts.items()}
-        self._widths: dict[tuple[str, str], float] = {}
-
-    def measure_text_width(self, text: str, font: str) -> float:
-        """Return the width of `text` in logical pixels."""
-        key = (text, font)
-        width = self._widths.get(key)
-        if width is None:
-            if len(self._widths) > 8000:
-                self._widths.clear()
-            width = self._widths[key] = (
-                self.fonts[font].measure(self.replace_missing_characters(text, font)) / self._scale
-            )
-        return width
-
-    def replace_missing_characters(self, text: str, font: str) -> str:
-        return text.translate(self._fallbacks[font])
-
-
-def _build_ascii_fallback_table(font: tkinter.font.Font) -> dict[int, str]:
-    """Return a translation table for the characters in `ASCII_FALLBACK_BY_CHARACTER` that a font lacks.
-
-    Without Xft, as in conda's Python, Tk draws a missing character as an escape sequence, which its width reveals.
-    """
-    widest = 2 * font.measure("m")
-    return str.maketrans(
-        {char: plain for char, plain in ASCII_FALLBACK_BY_CHARACTER.items() if font.measure(char) > widest}
-    )
-
-
-def _create_font(root: tkinter.Misc, font: Font, scale: float, installed: set[str]) -> tkinter.font.Font:
-    family = next((name for name in FONT_FAMILIES[font.family] if name in installed), FALLBACK_FONTS[font.family])
-    named = {"medium": f"{family} Medium", "semibold": f"{family} SemiBold"}
-    alternatives = {"semibold": f"{family} Semi Bold"}
-    for candidate in (named.get(font.weight), alternatives.get(font.weight)):
-        if candidate in installed:
-            return tkinter.font.Font(root, family=candidate, size=-round(font.size * scale), weight="normal")
-    weight: Literal["normal", "bold"] = "bold" if font.weight in ("semibold", "bold") else "normal"
-    return tkinter.font.Font(root, family=family, size=-round(font.size * scale), weight=weight)
 
 
 class ImageCache:
@@ -187,10 +134,12 @@ def create_menu(parent: tkinter.Misc, items: Sequence[MenuItem], theme: Theme, f
         activeborderwidth=3,
     )
     for item in items:
+        label = fonts.replace_missing_characters(f"{item.label}: {item.reason}" if item.reason else item.label)
+        shortcut = fonts.replace_missing_characters(item.key)
         if item.reason:
-            menu.add_command(label=f"{item.label}: {item.reason}", accelerator=item.key, state="disabled")
+            menu.add_command(label=label, accelerator=shortcut, state="disabled")
         elif item.callback is not None:
-            menu.add_command(label=item.label, accelerator=item.key, command=item.callback)
+            menu.add_command(label=label, accelerator=shortcut, command=item.callback)
     return menu
 
 
@@ -377,7 +326,7 @@ class CanvasPainter:
         s = self._scale
         options = {
             "text": self._fonts.replace_missing_characters(
-                text_after_truncation(shape, self._fonts.measure_text_width), shape.font
+                text_after_truncation(shape, self._fonts.measure_text_width)
             ),
             "fill": shape.colour,
             "font": self._fonts.fonts[shape.font],

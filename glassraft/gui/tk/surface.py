@@ -38,7 +38,6 @@ from glassraft.gui.surface import (
 from glassraft.gui.tk.canvas import (
     CanvasPainter,
     ImageCache,
-    WindowFonts,
     create_menu,
     create_root_window,
     display_scale,
@@ -46,6 +45,7 @@ from glassraft.gui.tk.canvas import (
     usable_screen_size,
     zoomed_display_scale,
 )
+from glassraft.gui.tk.fonts import WindowFonts
 
 if TYPE_CHECKING:
     TkEvent = tkinter.Event[tkinter.Misc]
@@ -117,16 +117,20 @@ class TkSurface:
         self._on_input, self._is_page = on_input, is_page
         self._set_scale(self._choose_scale(theme.zoom), theme)
         if is_page:
-            root.minsize(*map(min, MIN_WINDOW_SIZE, usable_screen_size(root)))
+            root.minsize(*(round(side * zoomed_display_scale(root, 1.0)) for side in MIN_WINDOW_SIZE))
             self.size_px = set_default_window_size(root, display_scale(root) * theme.zoom)
             bind_smooth_scrolling(root, lambda notches_up: self._on_input(Scrolled("body", notches_up)))
         else:
-            root.minsize(*(round(side * self.scale) for side in MIN_WINDOW_SIZE))
+            self.set_min_size(MIN_WINDOW_SIZE)
             self.size_px = set_default_window_size(root, self.scale)
         root.protocol("WM_DELETE_WINDOW", self.close)
         root.report_callback_exception = self._handle_callback_error
         root.bind("<Configure>", self._on_resize)
         root.bind("<Key>", self._on_key_press)
+
+    def set_min_size(self, size: tuple[int, int]) -> None:
+        scale = zoomed_display_scale(self.root, self._theme.zoom)
+        self.root.minsize(*(round(side * scale) for side in size))
 
     def set_title(self, title: str) -> None:
         self.root.title(title)
@@ -331,7 +335,7 @@ class TkSurface:
         if not text:
             return tooltip.place_forget()
         tooltip.configure(
-            text=self.fonts.replace_missing_characters(text, "body"), wraplength=round(TOOLTIP_WIDTH * self.scale)
+            text=self.fonts.replace_missing_characters(text), wraplength=round(TOOLTIP_WIDTH * self.scale)
         )
         canvas = self.painters[panel].canvas
         pointer = self._to_physical_box(Box(x, y, x, y), canvas.winfo_x(), canvas.winfo_y())

@@ -1,0 +1,106 @@
+"""The fonts of a Tk window.
+
+On Windows and macOS, Tk draws a font at the size that it is asked for. On X11 it either uses Xft, which scales fonts
+by a resolution of its own, or was built without Xft and has only the X server's bitmap fonts.
+"""
+
+import math
+import sys
+import tkinter
+import tkinter.font
+from collections.abc import Mapping
+from functools import cache
+from typing import Final, Literal
+
+from glassraft.gui.drawing.theme import FALLBACK_FONTS, FONT_FAMILIES, FONTS, Font
+
+ASCII_FALLBACK_BY_CHARACTER: Final[Mapping[str, str]] = {
+    "…": "...", "“": '"', "„": '"', "”": '"', "•": "*", "≥": ">=", "€": "EUR",
+    "←": "<-", "→": "->", "↑": "Up", "↓": "Down", "◀": "<", "▶": ">", "▾": "v",
+}  # fmt: skip
+"""ASCII replacements for the characters in the interface that are not in Latin-1."""
+
+BITMAP_FONTS_WARNING: Final = (
+    "this Python's Tk has no scalable fonts, so the window's text is small; use your system's Python, "
+    'or with conda run: conda install -c conda-forge "tk=*=xft_*"'
+)
+
+# Tk passes these X font names to Xft without converting their sizes.
+_FONT_OF_100_PIXELS: Final = "-*-sans-medium-r-normal--100-*-*-*-*-*-*-*"
+_FONT_OF_100_POINTS: Final = "-*-sans-medium-r-normal--*-1000-*-*-*-*-*-*"
+
+
+def prepare_fonts(root: tkinter.Misc) -> None:
+    """Make text scale with the layout, or print a warning if it cannot."""
+    if _has_only_bitmap_fonts(root):
+        _warn_once_about_bitmap_fonts()
+    elif _uses_xft(root):
+        _adopt_xft_resolution(root)
+
+
+def _uses_xft(root: tkinter.Misc) -> bool:
+    try:
+        return str(root.tk.call("::tk::pkgconfig", "get", "fontsystem")) == "xft"
+    except tkinter.TclError:  # Tk 8.6 has this command only if it uses Xft.
+        return False
+
+
+def _has_only_bitmap_fonts(root: tkinter.Misc) -> bool:
+    return root.tk.call("tk", "windowingsystem") == "x11" and not _uses_xft(root)
+
+
+@cache
+def _warn_once_about_bitmap_fonts() -> None:
+    print(BITMAP_FONTS_WARNING, file=sys.stderr)
+
+
+def _adopt_xft_resolution(root: tkinter.Misc) -> None:
+    """Set Tk's pixels per point to those of Xft.
+
+    Tk converts a font's pixels to points at the X server's resolution, and Xft converts them back at `Xft.dpi`.
+    A scaled desktop raises only the latter, which would enlarge the text and nothing else.
+    """
+    scaled_width = int(root.tk.call("font", "measure", _FONT_OF_100_POINTS, "Glassraft"))
+    plain_width = int(root.tk.call("font", "measure", _FONT_OF_100_PIXELS, "Glassraft"))
+    pixels_per_point = scaled_width / plain_width
+    if not math.isclose(pixels_per_point, root.winfo_fpixels("1p"), rel_tol=0.02):  # Widths are rounded.
+        root.tk.call("tk", "scaling", pixels_per_point)
+
+
+class WindowFonts:
+    """The Tk fonts of a window, with cached text measurement."""
+
+    def __init__(self, root: tkinter.Misc, scale: float) -> None:
+        self._scale = scale
+        installed = set(tkinter.font.families(root))
+        self.fonts = {name: _create_font(root, font, scale, installed) for name, font in FONTS.items()}
+        self._is_limited_to_latin_1 = _has_only_bitmap_fonts(root)
+        self._widths: dict[tuple[str, str], float] = {}
+
+    def measure_text_width(self, text: str, font: str) -> float:
+        """Return the width of `text` in logical pixels."""
+        key = (text, font)
+        width = self._widths.get(key)
+        if width is None:
+            if len(self._widths) > 8000:
+                self._widths.clear()
+            width = self._widths[key] = self.fonts[font].measure(self.replace_missing_characters(text)) / self._scale
+        return width
+
+    def replace_missing_characters(self, text: str) -> str:
+        """Replace or escape the characters for which a bitmap font may have a wrong symbol."""
+        if not self._is_limited_to_latin_1:
+            return text
+        plain = "".join(ASCII_FALLBACK_BY_CHARACTER.get(character, character) for character in text)
+        return plain.encode("latin-1", "backslashreplace").decode("latin-1")
+
+
+def _create_font(root: tkinter.Misc, font: Font, scale: float, installed: set[str]) -> tkinter.font.Font:
+    family = next((name for name in FONT_FAMILIES[font.family] if name in installed), FALLBACK_FONTS[font.family])
+    named = {"medium": f"{family} Medium", "semibold": f"{family} SemiBold"}
+    alternatives = {"semibold": f"{family} Semi Bold"}
+    for candidate in (named.get(font.weight), alternatives.get(font.weight)):
+        if candidate in installed:
+            return tkinter.font.Font(root, family=candidate, size=-round(font.size * scale), weight="normal")
+    weight: Literal["normal", "bold"] = "bold" if font.weight in ("semibold", "bold") else "normal"
+    return tkinter.font.Font(root, family=family, size=-round(font.size * scale), weight=weight)
