@@ -20,7 +20,7 @@ positions are in logical pixels; the display's scale and the zoom are the surfac
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Literal, NamedTuple, Protocol
+from typing import Literal, NamedTuple, Protocol, runtime_checkable
 
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import DisplayList
@@ -252,3 +252,11 @@ class Surface(Protocol):
         A lesson or the quiz takes the place of this window. The desktop opens other kinds beside it, and a browser
         navigates to them. `gui.windows.simulated.SimulatedWindows` creates the window for a request.
         """
+
+
+@runtime_checkable
+class ResizableSurface(Protocol):
+    """A surface that can limit its own size, as a desktop window can and a web page cannot."""
+
+    def set_min_size(self, size: tuple[int, int]) -> None:
+        """Keep the surface at least this large, in logical pixels. A smaller one grows."""

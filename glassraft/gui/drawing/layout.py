@@ -1,8 +1,8 @@
 """Geometry of the main window: its five panels, the ring of nodes, the log grid and the timeline.
 
 All lengths are in logical pixels. The layout is designed for `DEFAULT_WINDOW_SIZE` and shrinks proportionally
-down to `MIN_WINDOW_SIZE`. A web page can be much narrower, and then has its panels in one scrolling column. A surface
-magnifies a larger window by `zoom_for_size`.
+down to `MIN_WINDOW_SIZE`. The simple view has another arrangement for half a screen. A web page can be much narrower,
+and then has its panels in one scrolling column. A surface magnifies a larger window by `zoom_for_size`.
 """
 
 import math
@@ -12,6 +12,8 @@ from typing import NamedTuple
 
 DEFAULT_WINDOW_SIZE = (1360, 860)
 MIN_WINDOW_SIZE = (1024, 640)
+MIN_SIMPLE_WINDOW_SIZE = (640, 640)
+"""The smallest size of the simple view outside lessons. It is half as wide as a 1080p screen at 150%."""
 MIN_ZOOMED_WINDOW_SIZE = (1280, 640)
 """The logical size that a window keeps at least when it is magnified to fill a large screen."""
 ZOOM_STEP = 0.125
@@ -28,12 +30,18 @@ MIN_PAGE_HEIGHT_FOR_WIDE_HISTORY = 760
 COLUMN_MARGIN = 8
 """The space around and between the panels of the one-column layout."""
 NARROW_PANEL_WIDTH = 440
-"""The width below which a panel rearranges its content for a phone. No panel of the desktop window is this narrow."""
+"""The width below which a panel rearranges its content, as on a phone or on half a screen."""
 
 MIN_RING_HALF_WIDTH = 120.0
 """Half the width that the ring of nodes keeps in a panel of little height, so that captions do not overlap."""
-SUMMARY_HEIGHT, MIN_LESSON_TEXT_HEIGHT = 196.0, 350.0
-MIN_QUEUE_HEIGHT, MAX_QUEUE_HEIGHT = 86.0, 174.0
+SUMMARY_HEIGHT = 250.0
+HALF_SCREEN_SUMMARY_HEIGHT = 215.0
+WRAPPED_SUMMARY_HEIGHT = 290.0
+MIN_UNWRAPPED_SUMMARY_WIDTH = 480.0
+"""The width that the summary needs for each step of a submission to fit on one line."""
+MIN_LESSON_TEXT_HEIGHT = 350.0
+MIN_QUEUE_HEIGHT = 108.0
+PREFERRED_QUEUE_HEIGHT = 134.0
 MAX_SIMPLE_TIME_HEIGHT = 150.0
 CROWN_HEIGHT = 16.0
 MAX_LOG_COLUMNS = 36
@@ -64,6 +72,9 @@ class Box(NamedTuple):
     @property
     def height(self) -> float:
         return self.y1 - self.y0
+
+    def shift(self, dx: float, dy: float) -> "Box":
+        return Box(self.x0 + dx, self.y0 + dy, self.x1 + dx, self.y1 + dy)
 
     def contains(self, x: float, y: float) -> bool:
         return self.x0 <= x < self.x1 and self.y0 <= y < self.y1
@@ -227,51 +238,112 @@ def _stack_panels(width: float, heights: Mapping[str, float]) -> dict[str, Box]:
 
 
 def simplify_layout(
-    boxes: dict[str, Box], nodes: int, *, shown: Collection[str], is_lesson: bool, has_history: bool = True
+    boxes: dict[str, Box],
+    nodes: int,
+    window_width: float = math.inf,
+    *,
+    shown: Collection[str],
+    is_lesson: bool,
+    has_history: bool = True,
 ) -> dict[str, Box]:
     """Rearrange the five panels for the simple view, and keep those in `shown`.
 
-    The text is at the top right, with the queue and the logs below it. It keeps its place when another panel appears.
-    Without `has_history`, the time panel has room only for its buttons.
+    The text keeps its place when another panel appears. Without `has_history`, the time panel has room only for its
+    buttons.
     """
-    if not has_history:
-        boxes = boxes | {"time": boxes["time"]._replace(y0=boxes["time"].y1 - (80 if is_one_column(boxes) else 62))}
-    if is_one_column(boxes):  # A page shows a lesson's text below the column.
-        order = (
-            ("header", "cluster", "logs", "time")
-            if is_lesson
-            else ("header", "tabs", "cluster", "queue", "time", "logs")
-        )
-        heights = {name: box.height for name, box in boxes.items()} | {
-            "tabs": SUMMARY_HEIGHT - 20,
-            "queue": MIN_QUEUE_HEIGHT,
-        }
-        return _stack_panels(boxes["header"].width, {name: heights[name] for name in order if name in shown})
-    cluster, right, time = boxes["cluster"], boxes["logs"], boxes["time"]
-    bottom, text_bottom = time.y1, right.y0 + SUMMARY_HEIGHT
-    if is_lesson:
-        logs_height = min(right.height + 80, bottom - right.y0 - MIN_LESSON_TEXT_HEIGHT)
-        text_bottom = bottom - PANEL_GAP - max(min_logs_height(nodes), logs_height)
-    simple = {
-        "header": boxes["header"],
-        "cluster": cluster._replace(y1=bottom),
-        "logs": right._replace(y0=text_bottom + PANEL_GAP, y1=bottom),
-        "tabs": right._replace(y1=text_bottom),
-    }
-    has_queue = "queue" in shown and not is_lesson
-    if "time" in shown:  # If the logs can spare the space, the nodes need not move.
-        top = max(time.y0, bottom - MAX_SIMPLE_TIME_HEIGHT)
-        with_queue = MIN_QUEUE_HEIGHT + PANEL_GAP + 80 + COMPACT_LOG_ROW_HEIGHT * nodes
-        needed = with_queue if has_queue else min_logs_height(nodes)
-        above = "logs" if top - PANEL_GAP - simple["logs"].y0 >= needed else "cluster"
-        simple["time"] = simple[above]._replace(y0=top)
-        simple[above] = simple[above]._replace(y1=top - PANEL_GAP)
-    if has_queue:
-        top, spare = simple["logs"].y0, simple["logs"].height - PANEL_GAP - min_logs_height(nodes)
-        height = round(min(MAX_QUEUE_HEIGHT, max(MIN_QUEUE_HEIGHT, spare * 0.6)))
-        simple["queue"] = right._replace(y0=top, y1=top + height)
-        simple["logs"] = simple["logs"]._replace(y0=top + height + PANEL_GAP)
+    is_half_screen = window_width < boxes["header"].width and not is_lesson
+    if has_history:
+        time_height = min(boxes["time"].height, MAX_SIMPLE_TIME_HEIGHT)
+    else:
+        time_height = 80 if is_one_column(boxes) or is_half_screen else 62
+    if is_one_column(boxes):
+        return _simplify_one_column(boxes, shown, time_height, is_lesson=is_lesson)
+    if is_half_screen:
+        simple = _layout_half_screen(window_width, boxes["time"].y1 + WINDOW_MARGIN, nodes, shown, time_height)
+    else:
+        simple = _simplify_two_columns(boxes, nodes, shown, time_height, is_lesson=is_lesson)
     return {name: box for name, box in simple.items() if name in shown}
+
+
+def _simplify_one_column(
+    boxes: dict[str, Box], shown: Collection[str], time_height: float, *, is_lesson: bool
+) -> dict[str, Box]:
+    """Stack the simple view's panels. A page shows a lesson's text below them."""
+    order = (
+        ("header", "cluster", "logs", "time") if is_lesson else ("header", "tabs", "cluster", "queue", "time", "logs")
+    )
+    heights = {name: box.height for name, box in boxes.items()} | {
+        "tabs": summary_height(boxes["cluster"].width),
+        "queue": PREFERRED_QUEUE_HEIGHT,
+        "time": time_height,
+    }
+    return _stack_panels(boxes["header"].width, {name: heights[name] for name in order if name in shown})
+
+
+def _simplify_two_columns(
+    boxes: dict[str, Box], nodes: int, shown: Collection[str], time_height: float, *, is_lesson: bool
+) -> dict[str, Box]:
+    """Put the cluster on the left, and the text above the logs on the right.
+
+    The queue and the time panel take their space from the logs if those can spare it, and otherwise from the cluster.
+    """
+    bottom = boxes["time"].y1
+    right = boxes["logs"]._replace(y1=bottom)
+    if is_lesson:
+        logs_height = max(min_logs_height(nodes), min(boxes["logs"].height + 80, right.height - MIN_LESSON_TEXT_HEIGHT))
+        text, logs = _split_off_bottom(right, logs_height)
+    else:
+        text, logs = _split_off_top(right, summary_height(right.width))
+    simple = {"header": boxes["header"], "cluster": boxes["cluster"]._replace(y1=bottom), "logs": logs, "tabs": text}
+    if "queue" in shown and not is_lesson:
+        spare = logs.height - PANEL_GAP - min_logs_height(nodes)
+        if spare >= MIN_QUEUE_HEIGHT:
+            simple["queue"], simple["logs"] = _split_off_top(logs, _choose_queue_height(spare))
+        else:
+            simple["cluster"], simple["queue"] = _split_off_bottom(simple["cluster"], MIN_QUEUE_HEIGHT)
+    if "time" in shown:
+        above = "logs" if simple["logs"].height - PANEL_GAP - time_height >= min_logs_height(nodes) else "cluster"
+        simple[above], simple["time"] = _split_off_bottom(simple[above], time_height)
+    return simple
+
+
+def _layout_half_screen(
+    width: float, height: float, nodes: int, shown: Collection[str], time_height: float
+) -> dict[str, Box]:
+    """Put the text at the top, the cluster next to the logs, and the queue at the bottom."""
+    width = max(width, MIN_SIMPLE_WINDOW_SIZE[0])
+    boxes = {"header": Box(0, 0, width, HEADER_HEIGHT)}
+    rest = Box(COLUMN_MARGIN, HEADER_HEIGHT, width - COLUMN_MARGIN, height - COLUMN_MARGIN)
+    boxes["tabs"], rest = _split_off_top(rest, HALF_SCREEN_SUMMARY_HEIGHT, COLUMN_MARGIN)
+    if "queue" in shown:
+        spare = rest.height - COLUMN_MARGIN - min_cluster_height(nodes)
+        rest, boxes["queue"] = _split_off_bottom(rest, _choose_queue_height(spare), COLUMN_MARGIN)
+    middle = round(width / 2)
+    boxes["cluster"] = rest._replace(x1=middle)
+    boxes["logs"] = rest._replace(x0=middle + COLUMN_MARGIN)
+    if "time" in shown:
+        boxes["logs"], boxes["time"] = _split_off_bottom(boxes["logs"], time_height, COLUMN_MARGIN)
+    return boxes
+
+
+def _split_off_top(box: Box, height: float, gap: float = PANEL_GAP) -> tuple[Box, Box]:
+    """Divide a box into an upper one of the given height, and a lower one."""
+    return box._replace(y1=box.y0 + height), box._replace(y0=box.y0 + height + gap)
+
+
+def _split_off_bottom(box: Box, height: float, gap: float = PANEL_GAP) -> tuple[Box, Box]:
+    """Divide a box into an upper one, and a lower one of the given height."""
+    return _split_off_top(box, box.height - gap - height, gap)
+
+
+def _choose_queue_height(spare: float) -> float:
+    """Return the queue's share of the height that its neighbour can spare. It gets half of any surplus."""
+    surplus = max(0.0, spare - PREFERRED_QUEUE_HEIGHT)
+    return max(MIN_QUEUE_HEIGHT, spare - surplus // 2)
+
+
+def summary_height(width: float) -> float:
+    return SUMMARY_HEIGHT if width >= MIN_UNWRAPPED_SUMMARY_WIDTH else WRAPPED_SUMMARY_HEIGHT
 
 
 def min_cluster_height(nodes: int) -> float:

@@ -16,7 +16,7 @@ from glassraft.gui.controllers.key_bindings import (
     index_bindings_by_key_name,
 )
 from glassraft.gui.controllers.node_and_network_actions import KILL_NODE_ACTION, RESTART_NODE_ACTION, RESUME_NODE_ACTION
-from glassraft.gui.drawing.layout import Box, simplify_layout
+from glassraft.gui.drawing.layout import MIN_SIMPLE_WINDOW_SIZE, MIN_WINDOW_SIZE, Box, simplify_layout
 from glassraft.gui.drawing.shapes import DisplayList, TextWidthFunction
 from glassraft.gui.narration import explanation_popup_text
 from glassraft.gui.narration.explanation_popup_text import ButtonLabelAndCallback
@@ -47,6 +47,7 @@ from glassraft.gui.surface import (
     PointerMoved,
     PointerPressed,
     PointerReleased,
+    ResizableSurface,
     Scrolled,
     WindowRequest,
 )
@@ -119,6 +120,9 @@ class MainWindow(ClusterWindowBase):
         if options != self._simple_layout_options:
             self._simple_layout_options = options
             self.panels.simplify_layout = None if options is None else partial(simplify_layout, **options)
+            if isinstance(self.surface, ResizableSurface):
+                needs_full_width = options is None or options["is_lesson"]
+                self.surface.set_min_size(MIN_WINDOW_SIZE if needs_full_width else MIN_SIMPLE_WINDOW_SIZE)
             self.lay_out_panels()
 
     # Input

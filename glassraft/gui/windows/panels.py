@@ -36,8 +36,8 @@ class WindowPanels:
 
     def __init__(self, surface: Surface, theme: Theme) -> None:
         self.compute_layout: LayoutFunction = layout.layout_panels
-        self.simplify_layout: Callable[[dict[str, Box], int], dict[str, Box]] | None = None
-        """In the simple view, a function that rearranges the result of `compute_layout` for a number of nodes."""
+        self.simplify_layout: Callable[[dict[str, Box], int, float], dict[str, Box]] | None = None
+        """In the simple view, a function that rearranges the panels for a number of nodes and the window's width."""
         self.boxes: dict[str, Box] = {}
         self.display_lists: dict[str, DisplayList] = {}
         """The current content of each panel."""
@@ -62,7 +62,7 @@ class WindowPanels:
         banner_height = verdict_banner.measure_height(verdict, *size, self._surface.measure_text_width)
         boxes = self.compute_layout(*size, node_count)
         if self.simplify_layout is not None:
-            boxes = self.simplify_layout(boxes, node_count)
+            boxes = self.simplify_layout(boxes, node_count, size[0])
         before, self.boxes = self.boxes, layout.extend_header(boxes, banner_height)
         for name in before.keys() - self.boxes.keys():
             self._remove_panel(name)
