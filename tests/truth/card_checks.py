@@ -167,14 +167,17 @@ def check_queue_panel(truth: Truth) -> None:
     context = replace(truth.context, width=3 * COLUMN_WIDTH + 2 * queue_panel.MARGIN, height=200)
     drawn = queue_panel.draw(context)
     texts = read_texts(drawn)
-    cards = queue_panel.list_cards(context)
+    placed = queue_panel.place_cards(context)
+    cards = [each.card for each in placed]
     counts = queue_panel.count_jobs(context, len(cards))
     for column, count in enumerate(counts):
         check(count, truth)
         assert set(count.states) == STATES_BY_COLUMN[count.label]
         assert texts[f"column {column}"] == count.text
-    if _has_seen_everything(truth):
-        assert len(cards) == min(len(truth.jobs), 4)
+        if _has_seen_everything(truth):
+            bottoms = [each.box.y1 for each in placed if each.card.state in count.states]
+            is_full = max(bottoms, default=0) > context.height - 2 * queue_panel.CARD_HEIGHT
+            assert is_full or len(bottoms) == sum(job.after in count.states for job in truth.jobs.values())
     for card, area in zip(cards, drawn.clickable_areas, strict=True):
         check(card, truth)
         assert texts[f"job {card.id} name"] == card.title
@@ -185,7 +188,8 @@ def check_queue_panel(truth: Truth) -> None:
             [frame] = [shape for shape in drawn.shapes if shape.key == f"job {card.id}"]
             assert (frame.outline == context.theme.warning) == (card.appearance.style in ("troubled", "dead"))
             assert texts.get(f"job {card.id} detail", card.name) == card.details[0]
-            assert texts.get(f"job {card.id} note", "") == card.appearance.note
+            note_lines = [text for key, text in texts.items() if key.startswith(f"job {card.id} note")]
+            assert " ".join(note_lines) == card.appearance.note
 
 
 @each_frame

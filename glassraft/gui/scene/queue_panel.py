@@ -1,11 +1,11 @@
-"""The simple view's picture of the job queue. Each job has a row, in which it moves from waiting to running to done."""
+"""The simple view's picture of the job queue. Waiting, running and finished jobs each have a column of cards."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple, assert_never
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Line, Rect, Shape, Text
+from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Line, Rect, Shape, Text, wrap_text
 from glassraft.gui.drawing.theme import Theme, blend_colours
 from glassraft.gui.scene import playback_controls
 from glassraft.gui.scene.render_context import RenderContext
@@ -20,13 +20,27 @@ class _Column(NamedTuple):
     states: tuple[JobState, ...]
 
 
+class PlacedCard(NamedTuple):
+    """A job's card, its place in its column, and the lines into which its note is wrapped."""
+
+    card: JobCard
+    box: Box
+    note_lines: Sequence[str]
+
+
 COLUMNS: Final = (
     _Column("waiting", "waiting", ("waiting", "scheduled", "ready")),
     _Column("running on a worker", "running", ("running",)),
     _Column("done", "done", ("succeeded", "dead", "cancelled")),
 )
 
-MARGIN, TITLES_Y, ROWS_TOP, ROW_HEIGHT = 15.0, 41.0, 54.0, 29.0
+MARGIN: Final = 15.0
+TITLES_Y: Final = 40.0
+CARDS_TOP: Final = 51.0
+CARD_HEIGHT: Final = 23.0
+CARD_GAP: Final = 3.0
+CARD_PADDING: Final = 7.0
+NOTE_LINE_HEIGHT: Final = 15.0
 
 MOVE_DURATION_S, MIN_WAIT_DISPLAY_S = 0.5, 0.8
 """Seconds in which a job moves to the next column, and for which a job that is claimed at once is shown waiting."""
@@ -36,32 +50,67 @@ RECENT_CHANGE_S: Final = 1.0
 
 
 def draw(context: RenderContext) -> DisplayList:
-    theme, column_width = context.theme, (context.width - 2 * MARGIN) / len(COLUMNS)
+    theme = context.theme
     shapes: list[Shape] = [Text("title", MARGIN, 20, "Job queue", theme.ink, "panel")]
     note, room = "built by applying the committed entries", context.width - 130
     if context.measure(note, "label") <= room:
         shapes.append(Text("note", context.width - 17, 20, note, theme.muted, "label", "e"))
-    cards = list_cards(context)
-    shapes += _draw_column_titles(context, count_jobs(context, len(cards)), column_width)
+    cards = place_cards(context)
+    shapes += _draw_column_titles(context, count_jobs(context, len(cards)))
     jobs = context.model.metrics.jobs
+    is_busy = sum(_has_just_moved(context, job) for job in jobs.values()) > 1
     areas = []
-    for row, card in enumerate(cards):
-        position = _find_position(context, jobs[card.id])
-        left, top = MARGIN + position * column_width, ROWS_TOP + row * ROW_HEIGHT
-        box = Box(round(left), top, round(left) + round(column_width) - 10, top + ROW_HEIGHT - 4)
-        shapes += _draw_card(context, card, box, is_about_to_move=position == 0 and card.state == "running")
-        if card.appearance.note and position == _find_column(card.state):
-            shapes += _draw_note(context, card, box)
-        areas.append(ClickableArea(("job", card.id), box))
+    for placed in cards:
+        can_slide = not is_busy and _is_place_on_left_free(placed, cards)
+        remaining = _find_remaining_slide(context, jobs[placed.card.id], can_slide=can_slide)
+        box = placed.box.shift(-round(remaining * _column_width(context)), 0)
+        is_about_to_move = remaining == 1 and placed.card.state == "running"
+        shapes += _draw_card(context, placed._replace(box=box), is_about_to_move=is_about_to_move)
+        areas.append(ClickableArea(("job", placed.card.id), box))
     return DisplayList(tuple(shapes), tuple(areas))
 
 
-def list_cards(context: RenderContext) -> Sequence[JobCard]:
-    """Return the running jobs and those that changed last, in the order of their IDs, so that they keep their rows."""
-    limit = max(1, int((context.height - ROWS_TOP - 2) / ROW_HEIGHT))
-    jobs = sorted(context.model.metrics.recent_jobs(), key=lambda job: job.state != "running")
+def place_cards(context: RenderContext) -> Sequence[PlacedCard]:
+    """Fill each column with its own jobs. Those that await a retry have priority, and then those that changed last."""
     now = context.model.now if context.features.is_live else None
-    return [make_job_card(job, now) for job in sorted(jobs[:limit], key=lambda job: job.id)]
+    jobs = sorted(context.model.metrics.recent_jobs(), key=lambda job: job.interruption is None)
+    placed: list[PlacedCard] = []
+    for number, column in enumerate(COLUMNS):
+        cards = (make_job_card(job, now) for job in jobs if job.state in column.states)
+        left = round(MARGIN + number * _column_width(context))
+        top = CARDS_TOP
+        for each in sorted(_fit_cards(context, cards), key=lambda each: each.card.id):
+            placed.append(each._replace(box=each.box.shift(left, top)))
+            top += each.box.height + CARD_GAP
+    return placed
+
+
+def _fit_cards(context: RenderContext, cards: Iterable[JobCard]) -> Iterator[PlacedCard]:
+    """Yield the cards that fit into a column, at the origin. A note is cut only if it overflows an empty column."""
+    width = round(_column_width(context)) - 10
+    room = max(CARD_HEIGHT, context.height - CARDS_TOP - CARD_GAP)
+    max_lines = int((room - CARD_HEIGHT) / NOTE_LINE_HEIGHT)
+    for card in cards:
+        lines = _wrap_note(context, card.appearance.note, width - 2 * CARD_PADDING, max_lines)
+        height = CARD_HEIGHT + len(lines) * NOTE_LINE_HEIGHT
+        if height <= room:
+            yield PlacedCard(card, Box(0, 0, width, height), lines)
+            room -= height + CARD_GAP
+        if room < CARD_HEIGHT:
+            return
+
+
+def _wrap_note(context: RenderContext, note: str, width: float, max_lines: int) -> Sequence[str]:
+    if not note or not max_lines:
+        return ()
+    lines = wrap_text(note, "label", width, context.measure)
+    if len(lines) > max_lines:  # The last line shows the rest as a tooltip.
+        return [*lines[: max_lines - 1], " ".join(lines[max_lines - 1 :])]
+    return lines
+
+
+def _column_width(context: RenderContext) -> float:
+    return (context.width - 2 * MARGIN) / len(COLUMNS)
 
 
 def count_jobs(context: RenderContext, card_count: int) -> Sequence[JobCount]:
@@ -79,7 +128,8 @@ def _find_column(state: JobState) -> int:
     return next(number for number, column in enumerate(COLUMNS) if state in column.states)
 
 
-def _draw_column_titles(context: RenderContext, counts: Sequence[JobCount], column_width: float) -> Iterator[Shape]:
+def _draw_column_titles(context: RenderContext, counts: Sequence[JobCount]) -> Iterator[Shape]:
+    column_width = _column_width(context)
     theme = context.theme
     for column, count in enumerate(counts):
         x = MARGIN + column * column_width
@@ -92,18 +142,26 @@ def _draw_column_titles(context: RenderContext, counts: Sequence[JobCount], colu
             yield Line(f"divider {column}", ((x - 5, TITLES_Y - 7), (x - 5, context.height - 8)), theme.border)
 
 
-def _find_position(context: RenderContext, job: RecentJob) -> float:
-    """Return a job's column, or a place between two columns while it is moving to the next."""
-    column = _find_column(job.state)
-    if not column or not (playback_controls.is_playing(context) or context.is_simulation_running):
-        return column
+def _has_just_moved(context: RenderContext, job: RecentJob) -> bool:
+    return job.entered_at is not None and context.model.now < job.entered_at + RECENT_CHANGE_S
+
+
+def _is_place_on_left_free(placed: PlacedCard, cards: Sequence[PlacedCard]) -> bool:
+    previous = _find_column(placed.card.state) - 1
+    return all(other.box.y1 <= placed.box.y0 for other in cards if _find_column(other.card.state) == previous)
+
+
+def _find_remaining_slide(context: RenderContext, job: RecentJob, *, can_slide: bool) -> float:
+    """Return how far a job's card still is from its place, from 1 in the previous column to 0."""
+    if not _find_column(job.state) or not (playback_controls.is_playing(context) or context.is_simulation_running):
+        return 0.0
     if job.attempt == 0:  # It has ended without running.
-        return column
-    is_new = context.model.now < job.changed_at + RECENT_CHANGE_S
-    age_s = context.view.seconds_since_first_drawn((job.id, job.changed_at), context.animation_time, is_new=is_new)
-    if job.submitted_at == job.changed_at:
+        return 0.0
+    is_new = can_slide and _has_just_moved(context, job)
+    age_s = context.view.seconds_since_first_drawn((job.id, job.entered_at), context.animation_time, is_new=is_new)
+    if job.submitted_at == job.entered_at:
         age_s -= MIN_WAIT_DISPLAY_S
-    return column - 1 + min(1.0, max(0.0, age_s / MOVE_DURATION_S))
+    return min(1.0, max(0.0, 1 - age_s / MOVE_DURATION_S)) if can_slide else 0.0
 
 
 def _choose_colours(theme: Theme, style: CardStyle) -> tuple[str, str, str]:
@@ -125,27 +183,20 @@ def _choose_colours(theme: Theme, style: CardStyle) -> tuple[str, str, str]:
             assert_never(style)
 
 
-def _draw_card(context: RenderContext, card: JobCard, box: Box, *, is_about_to_move: bool) -> Iterator[Shape]:
-    theme, key, y = context.theme, f"job {card.id}", (box.y0 + box.y1) / 2
+def _draw_card(context: RenderContext, placed: PlacedCard, *, is_about_to_move: bool) -> Iterator[Shape]:
+    card, box, note_lines = placed
+    theme = context.theme
+    key = f"job {card.id}"
+    x, y = box.x0 + CARD_PADDING, box.y0 + CARD_HEIGHT / 2
     fill, outline, ink = _choose_colours(theme, "plain" if is_about_to_move else card.appearance.style)
     yield Rect(key, *box, fill, outline, 1, 5, theme.panel)
-    yield Text(f"{key} name", box.x0 + 8, y, card.title, ink, "lesson strong", max_width=box.width - 12)
-    left = box.x0 + 16 + context.measure(card.title, "lesson strong")
+    yield Text(f"{key} name", x, y, card.title, ink, "lesson strong", max_width=box.width - 12)
+    left = x + CARD_PADDING + context.measure(card.title, "lesson strong")
     room = box.x1 - 6 - left
     details = (card.task,) if is_about_to_move else card.details
     detail = next((each for each in details if context.measure(each, "label") <= room), details[-1])
     if room > 20 and detail != card.name:  # A script names its jobs after their tasks.
         yield Text(f"{key} detail", left, y, detail, ink, "label", max_width=room)
-
-
-def _draw_note(context: RenderContext, card: JobCard, box: Box) -> Iterator[Shape]:
-    """Draw a job's attempt and cause next to its card, where the row is empty."""
-    theme, key = context.theme, f"job {card.id} note"
-    style, _, note = card.appearance
-    is_on_left = card.state in COLUMNS[-1].states
-    room = (box.x0 if is_on_left else context.width - box.x1) - MARGIN - 10
-    width = min(room, context.measure(note, "label"))
-    left = box.x0 - 10 - width if is_on_left else box.x1 + 10
-    ink = theme.warning if style in ("troubled", "dead") else theme.muted
-    yield Rect(f"{key} background", left - 8, box.y0, left + width + 8, box.y1, theme.panel)  # It hides the dividers.
-    yield Text(key, left, (box.y0 + box.y1) / 2, note, ink, "label", max_width=room)
+    for i, line in enumerate(note_lines):
+        y += NOTE_LINE_HEIGHT
+        yield Text(f"{key} note {i}", x, y + 1, line, ink, "label", max_width=box.width - 2 * CARD_PADDING)

@@ -1,18 +1,21 @@
 """The jobs that changed last. A job changes its state only through an applied entry, never through a node's report."""
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from glassraft.events import ReplayedNode
 from glassraft.gui.event_sources.base import JobQueueOverview
-from glassraft.gui.state.job_catalog import Baseline, discard_oldest
+from glassraft.gui.state.job_catalog import Baseline
 from glassraft.jobqueue.states import FINISHED_STATES, RUNNING, SUCCEEDED
 from glassraft.narration.node_and_job_wording import locate_job, shorten_job_id
 from glassraft.narration.records import EntriesApplied, JobChange, JobState
 from glassraft.util.console import escape_to_single_line
 
 MAX_RECENT_JOBS: Final = 60
+MIN_JOBS_PER_STATE: Final = 8
+"""The number of jobs in each state that are kept however many others change, so that a delayed job keeps its card."""
 
 
 @dataclass(slots=True)
@@ -74,14 +77,17 @@ class RecentJobs:
     """The lowest log index at which a node's list of jobs lacks no change other than those in `_changed`."""
     _changed: dict[str, RecentJob] = field(default_factory=dict)
     """The jobs that changed last, in that order. A deleted job has the state ""."""
+    _outdated: set[str] = field(default_factory=set)
+    """The IDs of the baseline's jobs that have changed since."""
     _last_submitted: RecentJob | None = None
     """A separate record of the newest job, which changes to a backlog of older jobs may displace from `_changed`."""
 
     def list_jobs(self, baseline: Baseline) -> list[RecentJob]:
         """Return the recent jobs, least recently changed first."""
-        unchanged = [job for job in baseline.jobs.values() if job.id not in self._changed]
+        unchanged = [job for job in baseline.jobs.values() if job.id not in self._outdated]
         jobs = [*sorted(unchanged, key=lambda job: job.changed_at), *self._changed.values()]
-        return [job for job in jobs[-MAX_RECENT_JOBS:] if job.state]
+        recent = _select_recent({job.id: job.state for job in jobs})
+        return [job for job in jobs if job.id in recent and job.state]
 
     def find_latest(self, baseline: Baseline) -> RecentJob | None:
         """Return the job that was submitted last. Among the jobs of one entry, return the one that changed last."""
@@ -96,7 +102,10 @@ class RecentJobs:
             job = self._changed.pop(change.job, None) or self._begin_tracking(change, ts, node, baseline)
             job.record_change(change, ts)
             self._changed[job.id] = job
-        discard_oldest(self._changed, MAX_RECENT_JOBS)
+        self._outdated.update(change.job for change in applied.changes if change.job in baseline.jobs)
+        if len(self._changed) > 2 * MAX_RECENT_JOBS:  # Discarding in batches keeps the cost per change constant.
+            recent = _select_recent({id: job.state for id, job in self._changed.items()})
+            self._changed = {id: job for id, job in self._changed.items() if id in recent}
         if any(not change.after for change in applied.changes):
             self._oldest_usable_listing = applied.last
 
@@ -123,14 +132,14 @@ class RecentJobs:
                     job.record_change(change, ts)
 
     def _select_changes(self, changes: Sequence[JobChange], baseline: Baseline) -> list[JobChange]:
-        """Return all changes of the jobs that will be the recent ones. The deletion of old jobs displaces none."""
-        latest: set[str] = set()
-        for change in reversed(changes):
-            if change.after or change.job in self._changed or change.job in baseline.jobs:
-                latest.add(change.job)
-            if len(latest) == MAX_RECENT_JOBS:
-                break
-        return [change for change in changes if change.job in latest]
+        """Return all changes of the jobs that are or will be recent. The deletion of old jobs displaces none."""
+        states: dict[str, JobState] = {}
+        for change in changes:
+            states.pop(change.job, None)
+            if change.after or change.job in baseline.jobs:
+                states[change.job] = change.after
+        recent = _select_recent(states)
+        return [change for change in changes if change.job in recent or change.job in self._changed]
 
     def _begin_tracking(self, change: JobChange, ts: float, node: ReplayedNode, baseline: Baseline) -> RecentJob:
         """Return a job as it was before a change."""
@@ -139,7 +148,18 @@ class RecentJobs:
             return replace(job, submitted_at=ts, task=escape_to_single_line(change.task or ""), attempt=0)
         if self._remembers_every_change:
             return replace(baseline.jobs.setdefault(job.id, job))
-        return job
+        return job if job.id in self._outdated else replace(baseline.jobs.get(job.id, job))
+
+
+def _select_recent(states: Mapping[str, JobState]) -> set[str]:
+    """Return the IDs of the last jobs in `states`, and of the last few in each state."""
+    recent: set[str] = set()
+    counts: Counter[JobState] = Counter()
+    for id, state in reversed(list(states.items())):
+        if len(recent) < MAX_RECENT_JOBS or counts[state] < MIN_JOBS_PER_STATE:
+            recent.add(id)
+            counts[state] += 1
+    return recent
 
 
 def _make_job(id: str, state: JobState, ts: float, node: ReplayedNode, index: int | None = None) -> RecentJob:
