@@ -274,10 +274,14 @@ def _draw_inactive_node(
     yield Text(f"{key} name", x, y - r * 0.19, key, theme.faint, "node small" if small else "node", "center")
     state = context.model.node_availability(id)
     text = {"unknown": "…", "down": "down"}.get(state, NODE_STATE_LABELS[state])
-    if context.shows_latest_state and context.latest_cluster_model.is_node_starting(id, context.model):
+    if _is_starting(context, id):
         text = "starting"
     font = "label" if context.width >= NARROW_PANEL_WIDTH else "term small"
     yield Text(f"{key} term", x, y + r * 0.33, text, theme.muted, font, "center")
+
+
+def _is_starting(context: RenderContext, id: int) -> bool:
+    return context.shows_latest_state and context.latest_cluster_model.is_node_starting(id, context.model)
 
 
 def _remaining_timer_fraction(context: RenderContext, node: ReplayedNode, paused: bool) -> float:
@@ -320,7 +324,7 @@ def node_caption_text(context: RenderContext, node: ReplayedNode, state: str, *,
     if state == "outside":
         return ""
     if state in ("killed", "stopped", "down") and context.does_click_kill_node:
-        return context.word_hint("click to restart")
+        return "" if _is_starting(context, node.id) else context.word_hint("click to restart")
     if state == "stopped":
         return join(f"term {node.term}", f"commit {context.commit_index(node.id):,}")
     if state not in ("running", "waiting"):

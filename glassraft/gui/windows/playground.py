@@ -309,7 +309,7 @@ class PlaygroundWindow(MainWindow):
         self.panels.request_redraw()
 
     def _node_menu_items(self, id: int) -> Sequence[MenuItem]:
-        """Return a node's menu items, from submitting a job, which is common, to damaging its disk, which is not."""
+        """Return a node's menu items, the most common first. Only the detailed view offers to damage its disk."""
         common, rare = [], []
         if self.playground.current.process_states[id] == "running":
             description = undelivered_messages.describe_timer_expiry(self.model, id).partition(";")[0]
@@ -317,7 +317,7 @@ class PlaygroundWindow(MainWindow):
             rare.append(MenuItem(description, partial(self.fire_node_timer, id), "T"))
             if (student := self.playground.student_raft) and student.server.HAS_SNAPSHOTS:
                 rare.append(MenuItem(f"n{id} takes a snapshot", partial(self.run_commands, f"snapshot n{id}")))
-        if self.model.node(id).repair is None:
+        if self.view.shows_details and self.model.node(id).repair is None:
             faults = self._playground_controls.list_disk_faults(id).items()
             rare += [MenuItem(label, partial(self.run_commands, *lines)) for label, lines in faults]
         return [*common, *super()._node_menu_items(id), *rare]
