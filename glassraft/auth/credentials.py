@@ -33,6 +33,7 @@ def load_access_policy(config: Config) -> AccessPolicy | None:
     return AccessPolicy(
         (lambda: None) if config.secrets is None else AccountsFile(config.secrets, require_peer=True),
         ACCESS_RIGHTS_BY_ENDPOINT,
+        included_methods={"SubmitSlowly": "Submit"},
         open_pages=UNAUTHENTICATED_HTTP_PATHS,
         is_strict=config.access == "required",
         needs_tls=config.tls is not None,
@@ -130,7 +131,7 @@ _RPC_METHODS_BY_ACCESS_RIGHTS: Final[Mapping[tuple[AccessRight, ...], str]] = {
     "TaskStats ListWorkers",
     ("watch", "admin"): "State Events Entries Scrub /metrics /",
     _ADMIN_RIGHTS: "AddServer RemoveServer TransferLeadership SetCluster QuietWorker MakeBackup ReadBackup",
-    ("faults",): "SetLinks",
+    ("faults",): "SetLinks SubmitSlowly",
 }
 
 UNAUTHENTICATED_HTTP_PATHS: Final = frozenset({"/healthz", "/readyz"})

@@ -177,7 +177,7 @@ class Config:
         folders: The data and log directories.
         worker: Settings for the worker that cluster.py starts.
         log_events: Whether nodes write logs and event files. Without them, a run can be watched but not replayed.
-        allow_faults: Whether nodes let the window cut, delay or drop their messages (`SetLinks`).
+        allow_faults: Whether nodes let the window cut, delay or drop their messages (`SetLinks`, `SubmitSlowly`).
         path: The file from which the configuration was read.
         secrets: The secrets file. Without one, authentication is off.
         tls: The directory of certificates. Without one, TLS is off.

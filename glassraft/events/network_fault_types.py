@@ -3,7 +3,10 @@
 Nodes apply the faults (replica/network_fault_injection.py) and record them in their events, and the window shows them.
 """
 
-from typing import NamedTuple
+from typing import Literal, NamedTuple
+
+SlowReplicationEnding = Literal["finished", "unreachable", "other_request", "lease", "overdue", "transfer", "deposed"]
+"""The reason why a leader stopped sending an entry to one follower at a time."""
 
 
 class LinkFault(NamedTuple):

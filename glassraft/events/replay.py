@@ -84,6 +84,12 @@ class ReplayedNode:
     """The IDs of the peers from which fault injection has disconnected this node."""
     ways: dict[tuple[int, int], LinkFault] = field(default_factory=dict)
     """The delay and loss injected into this node's network links, including cut links, by (sender, receiver)."""
+    slow_index: int = 0
+    """The entry that fault injection makes this leader send to one follower at a time, or 0."""
+    slow_next: int = 0
+    """The follower that gets that entry `slow_step_s` after the wall-clock time `slow_step_started`; 0 if unknown."""
+    slow_step_started: float = 0.0
+    slow_step_s: float = 0.0
     pid: int = 0
     stop_reason: str = ""
     last_ts: float = 0.0
@@ -153,6 +159,7 @@ class ReplayedNode:
             "peers": {str(peer): [self.next_index[peer], self.match_index[peer]] for peer in self.next_index},
             "members": list(self.members),
             "learners": list(self.learners),
+            **({"slow_index": self.slow_index} if self.slow_index else {}),
             "pid": self.pid,
         }
 
@@ -196,6 +203,9 @@ class ReplayedNode:
         self.settings = event.get("settings", self.settings)
         self.pid = event.get("pid", self.pid)
         self._infer_messages_predating_replay(event.get("term", self.term))
+        if event.get("slow_index", 0) != self.slow_index:
+            self.slow_index = event.get("slow_index", 0)
+            self.slow_next = 0
         if "cut" in event:
             self._replay_link_faults_event(event)
         if (repair := event.get("repair")) is not None:
@@ -214,6 +224,12 @@ class ReplayedNode:
 
     def _replay_link_faults_event(self, event: Event) -> None:
         self.cut, self.ways = list(event["cut"]), parse_link_faults(event)
+
+    def _replay_slow_replication_event(self, event: Event) -> None:
+        self.slow_index = 0 if event["over"] else event["index"]
+        self.slow_next = event.get("next", 0)
+        self.slow_step_started = self.last_ts
+        self.slow_step_s = event.get("wait_s", 0.0)
 
     def _replay_node_stop_event(self, event: Event) -> None:
         self.alive = self.is_stopped_for_repair = False
@@ -254,6 +270,7 @@ class ReplayedNode:
     def _set_role(self, role: str, leader_id: int | None) -> None:
         self._clear_pre_votes()
         if role != self.role:
+            self.slow_index = self.slow_next = 0
             self.elected_by = self.votes_granted if role == "leader" else []
             self.votes_granted, self.votes_refused = [], []
             self.next_index, self.match_index = {}, {}
@@ -391,6 +408,7 @@ _REPLAY_HANDLERS_BY_EVENT_TYPE: Mapping[str, Callable[[ReplayedNode, Event], Non
     "start": ReplayedNode._replay_node_start_event,
     "state": ReplayedNode._replay_full_node_state_event,
     "links": ReplayedNode._replay_link_faults_event,
+    "slow_replication": ReplayedNode._replay_slow_replication_event,
     "stop": ReplayedNode._replay_node_stop_event,
     "damage": ReplayedNode._replay_damage_event,
     "repair": ReplayedNode._replay_repair_event,

@@ -257,6 +257,7 @@ EVENT_TYPES: Mapping[str, EventType] = _index_event_types_by_name(
             "pid": Field("int", "the process ID"),
             "cut": Field("ids", "the peers cut off by fault injection, as in `links`", optional=True),
             "ways": Field("ways", "the injected delay and loss, as in `links`", optional=True),
+            "slow_index": Field("int", "the entry of the `slow_replication` in progress", optional=True),
             "cluster_id": Field("str", "the cluster's ID, which distinguishes runs in one directory", optional=True),
             "repair": Field("repair", "the repair in progress, as in the `State` RPC", optional=True),
         },
@@ -273,6 +274,24 @@ EVENT_TYPES: Mapping[str, EventType] = _index_event_types_by_name(
         },
         "Fault injection cut, delayed, degraded or healed links, in one or both directions. A fault applies if "
         "either end of the link has it.",
+    ),
+    EventType(
+        "submission",
+        {
+            "request": Field("str", "the request's ID, which a retry repeats"),
+            "index": Field("int", "the index of its entry"),
+        },
+        "The leader appended the entry of a `SubmitSlowly` request, whether or not it delays that entry.",
+    ),
+    EventType(
+        "slow_replication",
+        {
+            "index": Field("int", "the index of the delayed entry"),
+            "over": Field("bool", "true if the fault has ended; `why` gives the reason"),
+            "next": Field("int", "the follower that gets the entry next", optional=True),
+            "wait_s": Field("float", "the seconds until then", optional=True),
+        },
+        "Fault injection makes the leader send an entry to one follower at a time. Each step has an event.",
     ),
     EventType(
         "remark",

@@ -15,7 +15,7 @@ EVENT_TYPES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {
     "job": ("apply",),
     "snapshot": ("compact", "snapshot", "doubt", "install"),
     "membership": ("membership",),
-    "network": ("links", "lost"),
+    "network": ("links", "slow_replication", "lost"),
     "node": ("start", "stop", "fault", "remark"),
     "repair": ("damage", "repair"),
     "warning": ("trouble", "answer"),

@@ -4,12 +4,22 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from glassraft.events.network_fault_types import NO_LINK_FAULT, LinkFault
+from glassraft.events.network_fault_types import NO_LINK_FAULT, LinkFault, SlowReplicationEnding
 from glassraft.narration import node_and_job_wording
 from glassraft.narration.node_records import NodeRecord
 
 FaultsByDirection = Mapping[tuple[int, int], LinkFault]
 """The injected network fault for each (sender ID, receiver ID)."""
+
+_SLOW_REPLICATION_ENDINGS: Mapping[SlowReplicationEnding, str] = {
+    "finished": "every available follower has had its turn",
+    "unreachable": "no other follower is available",
+    "other_request": "another request must not wait",
+    "lease": "a lease renewal cannot wait",
+    "overdue": "the commit is overdue",
+    "transfer": "a leadership transfer was requested",
+    "deposed": "it is no longer the leader",
+}
 
 
 def format_fault_label(fault: LinkFault) -> str:
@@ -43,6 +53,25 @@ class LinksChanged(NodeRecord):
         return "; ".join(
             _describe_faults_to_peers(outgoing, incoming, ids) for (outgoing, incoming), ids in peers_by_faults.items()
         )
+
+
+@dataclass(frozen=True)
+class SlowReplicationStarted(NodeRecord):
+    index: int
+
+    @property
+    def text(self) -> str:
+        return f"sends entry {self.index} to one follower at a time (an injected delay); heartbeats continue"
+
+
+@dataclass(frozen=True)
+class SlowReplicationEnded(NodeRecord):
+    index: int
+    ending: SlowReplicationEnding
+
+    @property
+    def text(self) -> str:
+        return f"ends the injected delay of entry {self.index}: {_SLOW_REPLICATION_ENDINGS[self.ending]}"
 
 
 class FaultChangeDescriber:

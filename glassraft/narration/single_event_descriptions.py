@@ -11,7 +11,7 @@ from glassraft.events.reader import seq_before
 from glassraft.events.replay import parse_link_faults
 from glassraft.narration import election_records, node_records, replication_records
 from glassraft.narration.failed_elections import STARTUP_GRACE_S, FailedElections
-from glassraft.narration.network_fault_text import FaultChangeDescriber
+from glassraft.narration.network_fault_text import FaultChangeDescriber, SlowReplicationEnded, SlowReplicationStarted
 from glassraft.narration.node_records import NodeRecord
 
 REPEATED_TEXT_SUPPRESSION_S = 10.0
@@ -94,6 +94,11 @@ class EventDescriber:
 
     def _describe_network_fault_change(self, event: Event, node: ReplayedNode) -> NodeRecord | None:
         return self._link_describer.describe(node.id, node.ways, parse_link_faults(event))
+
+    def _describe_slow_replication(self, event: Event, node: ReplayedNode) -> NodeRecord | None:
+        if event["over"]:
+            return SlowReplicationEnded(node.id, event["index"], event["why"])
+        return None if event["index"] == node.slow_index else SlowReplicationStarted(node.id, event["index"])
 
     def _describe_term_change(self, event: Event, node: ReplayedNode) -> NodeRecord | None:
         """Describe a new term, but only for the first follower to see it. Other roles get a role-change description."""
@@ -294,6 +299,7 @@ _DESCRIBERS_BY_EVENT: Mapping[str, Callable[[EventDescriber, Event, ReplayedNode
     "start": EventDescriber._describe_node_start,
     "stop": EventDescriber._describe_node_stop,
     "links": EventDescriber._describe_network_fault_change,
+    "slow_replication": EventDescriber._describe_slow_replication,
     "term": EventDescriber._describe_term_change,
     "role": EventDescriber._describe_role_change,
     "leader": EventDescriber._describe_leader_change,

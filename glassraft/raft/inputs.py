@@ -63,9 +63,9 @@ class TransferLeadership:
 
 @dataclass(frozen=True, slots=True)
 class PauseReplication:
-    """The followers to which a leader sends no entries or snapshots, because they are low on disk space.
+    """The followers to which a leader sends no entries or snapshots, usually because they are low on disk space.
 
-    Each input replaces the previous set. The caller must make sure that the remaining servers form a majority.
+    Each input replaces the previous set. Nothing is committed unless the remaining servers form a majority.
     """
 
     servers: frozenset[int]

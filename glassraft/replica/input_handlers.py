@@ -51,6 +51,7 @@ from glassraft.replica.low_disk_handling import submit_rejection_reason
 from glassraft.replica.peer_status import PeerStatus
 from glassraft.replica.proposals import propose
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S, Replica
+from glassraft.replica.slow_replication import on_slow_submission_appended
 from glassraft.replica.state_divergence_check import DIVERGENCE_ADVICE_MESSAGE, StateMachineDiverged
 from glassraft.util import host_port
 
@@ -75,10 +76,20 @@ def _handle_client_command(replica: Replica, item: CommandRequest, now: float) -
         item.completion.deliver_result(RequestNotServed("too_new"))
     elif item.op in COMMANDS_THAT_ADD_JOBS and (reason := _disk_full_rejection_reason(replica, item, now)):
         item.completion.deliver_result(RequestNotServed("no_room", reason))
+    elif item.slow_in_term and not replica.server.RUNS_STUDENT_CODE:
+        _propose_slow_submission(replica, item, now)
     else:
         propose(replica, item, now)
         if item.op == "Submit" and replica.server.role == "leader":
             replica.long_polls.record_job_submission(item.arguments, replica.server.log.last_index)
+
+
+def _propose_slow_submission(replica: Replica, item: CommandRequest, now: float) -> None:
+    """Propose a submission without announcing it to waiting workers, whose leases would run during the delay."""
+    last_index = replica.server.log.last_index
+    propose(replica, item, now)
+    if replica.server.log.last_index > last_index:
+        on_slow_submission_appended(replica, item, now)
 
 
 def _disk_full_rejection_reason(replica: Replica, item: CommandRequest, now: float) -> str:
@@ -219,6 +230,8 @@ def _check_address_conflict(replica: Replica, server: int, address: Address) -> 
 def _handle_leadership_transfer(replica: Replica, item: LeadershipTransferRequest, now: float) -> None:
     if replica.stopping:
         return item.completion.deliver_result(RequestNotServed("shutting_down"))
+    if replica.slow_replication is not None:
+        replica.slow_replication.end("transfer", now)
     replica.server.step(TransferLeadership(item.completion, item.target), now)
 
 

@@ -151,6 +151,7 @@ class CommandRequest(NamedTuple):
     """A validated client command, which the leader is to timestamp and propose.
 
     `session` and the sequence `number` identify retries. `low` is the lowest number that still awaits a response.
+    A Submit with `slow_in_term` asks the leader of that term to replicate it slowly (slow_replication.py).
     """
 
     op: str
@@ -159,6 +160,7 @@ class CommandRequest(NamedTuple):
     session: str = ""
     number: int = 0
     low: int = 0
+    slow_in_term: int = 0
 
 
 @dataclass(slots=True)

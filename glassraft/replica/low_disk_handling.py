@@ -51,18 +51,29 @@ def handle_low_disk(replica: "Replica", now: float) -> None:
     low_nodes = low_disk_nodes(replica, now)
     if not low_nodes and not server.flow_control.paused_followers:
         return
+    update_paused_followers(replica, now)
+    if server.id in low_nodes and majority_has_space(replica, low_nodes, now, strict=True):
+        try_transfer_leadership(replica, now)
+
+
+def update_paused_followers(replica: "Replica", now: float) -> None:
+    """Pause the followers that are low on disk space and not needed, and those that slow_replication.py holds."""
+    server = replica.server
+    low_nodes = low_disk_nodes(replica, now)
     has_majority = majority_has_space(replica, low_nodes, now, strict=True)
     paused = frozenset(low_nodes) - {server.id} if has_majority else frozenset[int]()
+    if replica.slow_replication is not None:
+        paused |= replica.slow_replication.held_followers
     if paused != server.flow_control.paused_followers:
         server.step(PauseReplication(paused), now)
-    if server.id in low_nodes and has_majority:
-        try_transfer_leadership(replica, now)
 
 
 def try_transfer_leadership(replica: "Replica", now: float) -> None:
     """Start a leadership transfer to any suitable node, unless one is in progress or was tried recently."""
     if replica.server.transfer is None and now >= replica.next_transfer_at:
         replica.next_transfer_at = now + LEADERSHIP_TRANSFER_RETRY_S
+        if replica.slow_replication is not None:
+            replica.slow_replication.end("transfer", now)
         replica.server.step(TransferLeadership(NULL_REQUEST_FUTURE), now)
 
 

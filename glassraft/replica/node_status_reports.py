@@ -73,6 +73,7 @@ def node_state_for_event_log(replica: Replica) -> dict[str, object]:
         ],
         "votes": sorted(voter for voter, granted in server.votes.items() if granted),
         "settings": asdict(server.settings),
+        **({"slow_index": replica.slow_replication.index} if replica.slow_replication else {}),
         **({"why": STUDENT_REASON} if server.RUNS_STUDENT_CODE else {}),
         "pid": os.getpid(),
     }

@@ -71,6 +71,8 @@ def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
     for _ in range(MAX_RAFT_OUTPUTS_PER_ITERATION):
         if replica.postponed_requests and replica.server.transfer is None:
             _resume_postponed_requests(replica, now)
+        if replica.slow_replication is not None:
+            replica.slow_replication.advance(now)
         ready = replica.server.ready()
         _record_trace_events(replica)
         all_applied = ready.is_empty or _process_raft_output(replica, ready, now)

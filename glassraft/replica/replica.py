@@ -25,6 +25,7 @@ from glassraft.replica.io_interfaces import (
 from glassraft.replica.loop_inputs import CommandRequest, JobClaimRequest, ReadRequest, RequestResultCallback
 from glassraft.replica.peer_status import PeerStatus, PeerStatusTable, StatusReportTimer
 from glassraft.replica.periodic_job_scheduler import PeriodicJobScheduler
+from glassraft.replica.slow_replication import SlowReplication
 from glassraft.replica.state_divergence_check import StateHashTracker
 from glassraft.replica.worker_long_polls import JobLongPolls
 
@@ -97,6 +98,7 @@ class Replica:
         self.version_upgrade_index = 0
         self.scheduler = PeriodicJobScheduler()
         self.disk_monitor = disk_monitor or DiskSpaceMonitor()
+        self.slow_replication: SlowReplication | None = None
         self.status_timer = StatusReportTimer()
         self.peer_statuses = PeerStatusTable()
         self.health = HealthMonitor()
@@ -125,6 +127,8 @@ class Replica:
         deadline = min(self.server.next_deadline, self.queue_commit_due)
         if self.pending_proposals:
             deadline = min(deadline, next(iter(self.pending_proposals.values())).deadline)
+        if self.slow_replication is not None:
+            deadline = min(deadline, self.slow_replication.next_deadline)
         if not self.server.accepts_proposals:
             return deadline
         deadline = min(deadline, self.long_polls.next_deadline)
@@ -142,6 +146,8 @@ class Replica:
     @property
     def commands_can_wait(self) -> bool:
         """True if a new command could not be sent before a follower's next reply anyway. Any thread may read this."""
+        if self.slow_replication is not None:
+            return False  # The command may end the fault.
         return bool(self.pending_proposals) and not self.server.flow_control.is_pipelining
 
     def _seconds_until_cluster_time(self, at_ms: int, now: float) -> float:

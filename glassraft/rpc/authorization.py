@@ -6,6 +6,7 @@ import hmac
 import secrets
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from types import MappingProxyType
 from typing import Final, Literal, get_args
 
 from glassraft.rpc.client_credentials import BAD_CREDENTIALS_MESSAGE, encode_basic_auth_token
@@ -70,6 +71,7 @@ class AccessPolicy:
         accounts: Callable[[], AccountAuthenticator | None],
         rights: Mapping[str, Collection[AccessRight]],
         *,
+        included_methods: Mapping[str, str] = MappingProxyType({}),
         open_pages: Collection[str] = (),
         is_strict: bool = True,
         needs_tls: bool = False,
@@ -79,10 +81,12 @@ class AccessPolicy:
         Args:
             accounts: Returns the current accounts, or None if no secret is required.
             rights: The rights for each method or page; any one suffices. Unlisted ones are open to all accounts.
+            included_methods: For a method that also does the work of another, that method. The rights of both apply.
             open_pages: Pages that need no authentication.
             is_strict: If False, count and log violations but allow the request.
         """
         self._accounts, self._rights, self._open_pages = accounts, rights, open_pages
+        self._included_methods = included_methods
         self._is_strict, self._needs_tls = is_strict, needs_tls
         self.tolerated_violations = 0
         """Number of unauthorised requests that were served only because access control is not enforced yet."""
@@ -91,6 +95,8 @@ class AccessPolicy:
     def denial_reason(self, resource: str, token: bytes | None, *, uses_tls: bool, host: str) -> str:
         """Return the reason to deny `host` access to a method or page, or "" if access is allowed."""
         reason = self._find_access_violation(resource, token, uses_tls)
+        if not reason and resource in self._included_methods:
+            reason = self._find_access_violation(self._included_methods[resource], token, uses_tls)
         if self._is_strict or not reason:
             return reason
         self.tolerated_violations += 1

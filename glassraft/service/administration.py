@@ -16,7 +16,9 @@ from glassraft.replica.loop_inputs import (
 )
 from glassraft.replica.network_fault_injection import FAULT_DIRECTIONS
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S
+from glassraft.rpc.method_argument_checking import DeferredResponse
 from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.service.queue_write_rpcs import QueueWriteRpcHandlers
 from glassraft.service.replica_access import MAX_LONG_POLL_S, ReplicatedQueueBackend, parse_json_param
 
 MAX_INJECTED_NETWORK_DELAY_MS = 10_000
@@ -143,10 +145,7 @@ class AdminRpcHandlers:
         `[from, to, delay_ms, loss]`.
         """
         links, id = self._backend.links, self._backend.id
-        if not links.allow_faults:
-            raise Fault.named(
-                "unauthorised", f"n{id} cannot inject network faults: its config.json does not allow faults"
-            )
+        self._require_faults_allowed()
         ids = parse_json_param(peers, "peers")
         if not isinstance(ids, list) or not all(type(each) is int and each != id for each in ids):
             raise BadArgument(f"peers must be a JSON list of other nodes' IDs, not {peers}")
@@ -160,3 +159,23 @@ class AdminRpcHandlers:
         cut_off, fault_rows = sorted(links.disconnected_peers), links.to_event_log_rows(id)
         self._backend.writer.write("links", self._backend.replica.server.current_term, cut=cut_off, ways=fault_rows)
         return {"cut": encode_json_without_validation(cut_off), "ways": encode_json_without_validation(fault_rows)}
+
+    def submit_slowly(
+        self, session: str, number: int, low: int, job: str, term: int
+    ) -> DeferredResponse[dict[str, Any]]:
+        """Submit a job like `Submit`, but send its entry to one follower at a time, as the window's button does.
+
+        It needs `allow_faults`, and both permissions `client` and `faults`. A majority has the entry after 4.2 s, and
+        another follower every 2 s after that. Only the leader of `term` delays it, so a retry is not delayed again.
+        There is no delay within a second of another submission, or while jobs of another task are running.
+
+        Further `SubmitSlowly` calls, completions and renewals wait behind the entry. The delay ends at once at another
+        client's command, a leadership transfer, or a renewal while any lease has less than 10 s left.
+        """
+        self._require_faults_allowed()
+        return QueueWriteRpcHandlers(self._backend).propose_slow_submission(session, number, low, job, term)
+
+    def _require_faults_allowed(self) -> None:
+        if not self._backend.links.allow_faults:
+            message = f"n{self._backend.id} cannot inject network faults: its config.json does not allow faults"
+            raise Fault.named("unauthorised", message)

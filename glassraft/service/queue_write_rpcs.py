@@ -65,7 +65,14 @@ class QueueWriteRpcHandlers:
         self._names = NameResolver(backend)
 
     def _propose_command(
-        self, op: str, arguments: str, build_response: ResponseBuilder, session: str = "", number: int = 0, low: int = 0
+        self,
+        op: str,
+        arguments: str,
+        build_response: ResponseBuilder,
+        session: str = "",
+        number: int = 0,
+        low: int = 0,
+        slow_in_term: int = 0,
     ) -> DeferredResponse[dict[str, Any]]:
         """Return a pending RPC response that, once started, proposes a command. `build_response` creates its value."""
         session = commands.validate_session_fields(session, number, low)
@@ -73,7 +80,7 @@ class QueueWriteRpcHandlers:
             version = self._backend.queue.machine.active_machine_version
             arguments = prepare_for_retries(arguments, may_keep_order=version >= STATE_MACHINE_V4)
         completion = CommandFuture(self._backend, build_response)
-        request = CommandRequest(op, arguments, completion, session, number, low)
+        request = CommandRequest(op, arguments, completion, session, number, low, slow_in_term)
         return DeferredResponse(completion, start=partial(self._backend.enqueue_loop_input, request))
 
     def _validate_with_payload_limit(self, check: Callable[..., str], *params: Any, **options: Any) -> str:
@@ -126,6 +133,13 @@ class QueueWriteRpcHandlers:
         """
         arguments = self._validate_submission([parse_json_param(job, "job")], by_job, by_token)
         return self._propose_command("Submit", arguments, build_submit_response, session, number, low)
+
+    def propose_slow_submission(
+        self, session: str, number: int, low: int, job: str, term: int
+    ) -> DeferredResponse[dict[str, Any]]:
+        """Submit a job for `SubmitSlowly`. The caller must check that faults are allowed."""
+        arguments = self._validate_submission([parse_json_param(job, "job")], by_job="", by_token=0)
+        return self._propose_command("Submit", arguments, build_submit_response, session, number, low, term)
 
     def submit_jobs(
         self, session: str, number: int, low: int, jobs: str, by_job: str = "", by_token: int = 0

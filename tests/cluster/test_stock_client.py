@@ -183,6 +183,8 @@ def call_transfer_and_link_methods(client: StdlibClient) -> None:
     assert response["term"] > client.leader.term
     with pytest.raises(xmlrpc.client.Fault, match="does not allow faults"):
         client.call("SetLinks", "[]", True)
+    with pytest.raises(xmlrpc.client.Fault, match="does not allow faults"):
+        client.call("SubmitSlowly", "", 1, 1, '{"task": "nap"}', response["term"])
 
 
 @pytest.mark.parametrize(

@@ -3,8 +3,9 @@
 from itertools import pairwise
 
 from glassraft.narration import election_records, node_records, replication_records
-from glassraft.narration.network_fault_text import LinksChanged
+from glassraft.narration.network_fault_text import LinksChanged, SlowReplicationEnded, SlowReplicationStarted
 from glassraft.narration.node_records import NodeRecord
+from glassraft.replica.slow_replication import MAJORITY_AFTER_S
 from tests.truth.registry import checks
 from tests.truth.state import TrueNode, Truth
 
@@ -244,6 +245,39 @@ def _check_reached_peer(record: replication_records.PeerReached, truth: Truth) -
 @checks(replication_records.NoQuorumReturned)
 def _check_no_quorum(record: replication_records.NoQuorumReturned, truth: Truth) -> None:
     assert sum(_recent_reachability(record.node, id, truth) == {True} for id in truth.nodes) < truth.majority
+
+
+@checks(SlowReplicationStarted)
+def _check_start_of_delay(record: SlowReplicationStarted, truth: Truth) -> None:
+    delaying = [step for step in truth.steps(record.node) if step.paused_followers]
+    assert delaying
+    leader = delaying[-1]
+    assert leader.role == "leader"
+    assert truth.history.entries[record.index, leader.term].operation == "Submit"
+    assert all(leader.match_index[id] < record.index for id in leader.paused_followers)
+
+
+@checks(SlowReplicationEnded)
+def _check_end_of_delay(record: SlowReplicationEnded, truth: Truth) -> None:
+    steps = truth.steps(record.node)
+    ends = [
+        (before, after) for before, after in pairwise(steps) if before.paused_followers and not after.paused_followers
+    ]
+    assert ends
+    before, after = ends[0]
+    entries = [truth.history.entries[index, before.term] for index in range(record.index, before.last_index + 1)]
+    assert entries[0].operation == "Submit"
+    later_operations = {entry.operation for entry in entries[1:]}
+    available = [id for id in before.paused_followers if _recent_reachability(record.node, id, truth) == {True}]
+    is_true_by_ending = {
+        "finished": len(available) <= 1 or len(truth.reachable_from(record.node)) < len(truth.nodes),
+        "unreachable": not available,
+        "other_request": bool(later_operations - {"Tick", "Extend", "Complete"}),
+        "lease": "Extend" in later_operations,
+        "overdue": after.commit_index < record.index and truth.ts - entries[0].appended_at > MAJORITY_AFTER_S,
+        "deposed": steps[-1].role != "leader",
+    }
+    assert is_true_by_ending[record.ending]
 
 
 @checks(LinksChanged)

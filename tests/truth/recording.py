@@ -53,6 +53,7 @@ def _read_server(server: Server) -> TrueNode:
         last_index=server.log.last_index,
         durable_index=server.durable_index,
         commit_index=server.commit_index,
+        paused_followers=server.flow_control.paused_followers if server.role == "leader" else frozenset(),
         match_index={id: progress.match_index for id, progress in server.progress.items()},
     )
 

@@ -33,6 +33,7 @@ class TrueNode(NamedTuple):
     durable_index: int = 0
     commit_index: int = 0
     match_index: Mapping[int, int] = {}
+    paused_followers: frozenset[int] = frozenset()
     applied_index: int = 0
     highest_commit_index: int = 0
     highest_applied_index: int = 0

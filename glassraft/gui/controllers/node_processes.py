@@ -13,6 +13,7 @@ from glassraft.gui.controllers.base import (
     NetworkLink,
     NodeOperation,
 )
+from glassraft.gui.controllers.slow_submitter import SlowSubmitter
 from glassraft.node.preflight import is_port_in_use
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import Supervisor
@@ -55,9 +56,13 @@ class NodeProcessControls:
         addresses = list(supervisor.config.addresses().values())
         self._client = LeaderClient(addresses, timeout_s=USER_ACTION_TIMEOUT_S, access=self._access)
         self._queue = JobQueue(self._client)
-        self.close = self._queue.close
+        self._submitter = SlowSubmitter(addresses, self._access)
         self.explain_waiting_job = self._queue.why
         self.event_log_path = supervisor.config.log_file
+
+    def close(self) -> None:
+        self._submitter.close()
+        self._queue.close()
 
     def can_perform_operation(self, action: ClusterOperation, id: int) -> tuple[bool, str]:
         if action in ("set_links", "disturb_links"):
@@ -107,7 +112,10 @@ class NodeProcessControls:
         )
 
     def submit_sample_jobs(self) -> str:
-        self._queue.submit_many([("nap", [SINGLE_JOB_SLEEP_S])])
+        if self._supervisor.config.allow_faults:
+            self._submitter.submit({"task": "nap", "args": [SINGLE_JOB_SLEEP_S]})
+        else:
+            self._queue.submit("nap", SINGLE_JOB_SLEEP_S)
         return "a job was submitted"
 
     def submit_many_jobs(self) -> str:

@@ -40,11 +40,15 @@ from glassraft.jobqueue.machine.state_machine_versions import (
     STATE_MACHINE_V4,
     STATE_MACHINE_V5,
 )
-from glassraft.jobqueue.machine.store import Job, PeriodicScheduleEvent, Rejection, Store
+from glassraft.jobqueue.machine.store import NEXT_LEASE_EXPIRY_SQL, Job, PeriodicScheduleEvent, Rejection, Store
 from glassraft.jobqueue.machine.workflows import job_batches
 
 TICK_INTERVAL_WHILE_JOBS_RUN_MS: Final = 1_000
 """Longest gap between log entries while jobs run, so that job leases keep ageing. A leader change takes longer."""
+
+OTHER_RUNNING_TASK_SQL: Final = (
+    "SELECT 1 FROM jobs INDEXED BY jobs_leased WHERE state = 'running' AND task != ? LIMIT 1"
+)
 
 
 class UnknownCommand(GlassraftError):
@@ -299,6 +303,14 @@ class StateMachine:
 
     def job_counts_by_state(self) -> dict[str, int]:
         return self._store.counts.by_state()
+
+    def is_other_task_running(self, task: str) -> bool:
+        return self._store.read(OTHER_RUNNING_TASK_SQL, (task,)).fetchone() is not None
+
+    def next_lease_expiry_ms(self) -> int | None:
+        """Return the cluster time at which the next lease expires, or None if no job is running."""
+        lease = self._store.read(NEXT_LEASE_EXPIRY_SQL).fetchone()
+        return lease[0] + self._store.lease_gap_ms if lease else None
 
     def metrics_by_task(self) -> Mapping[str, TaskMetrics]:
         """Return each task's metrics since the state machine was loaded. Safe to call from any thread."""

@@ -32,7 +32,7 @@ class FlowControlState:
     """A leader's state for pausing and deferring followers."""
 
     paused_followers: frozenset[int] = frozenset()
-    """The followers that are sent no entries, because they are low on disk space."""
+    """The followers that are sent no entries, usually because they are low on disk space."""
     entries_due: float = math.inf
     """The time at which the next deferred follower must be sent its entries, or the next pipelined batch is due."""
     is_pipelining: bool = False

@@ -1,0 +1,191 @@
+"""An injected fault for teaching: the leader sends a submission's entry to one follower at a time.
+
+A person can then kill the leader at any number of copies. The other followers are paused as if they were low on disk
+space, so heartbeats and reads continue, and no rule of Raft changes. Later entries wait behind the slow one. The
+fault therefore starts only on a quiet cluster, and ends as soon as an entry is appended that should not wait.
+"""
+
+import json
+from typing import TYPE_CHECKING, Final
+
+from glassraft.events.network_fault_types import SlowReplicationEnding
+from glassraft.jobqueue.commands.commands import parse_operation_name, parse_timestamp_ms
+from glassraft.raft.log import Log
+from glassraft.replica.loop_inputs import CommandRequest
+from glassraft.replica.low_disk_handling import low_disk_nodes, update_paused_followers
+
+if TYPE_CHECKING:
+    from glassraft.replica.replica import Replica
+
+MAJORITY_AFTER_S: Final = 4.2
+"""Seconds until the entry is sent to the follower that completes a majority. The earlier copies share them equally."""
+
+OVERDUE_AFTER_S: Final = 4.7
+"""Seconds after which an uncommitted entry is sent to all followers, so that it meets `COMMIT_OR_READ_TIMEOUT_S`."""
+
+EXTRA_COPY_INTERVAL_S: Final = 2.0
+"""Seconds between the copies that a majority does not need."""
+
+QUIET_PERIOD_MS: Final = 1_000
+MAX_ENTRIES_IN_QUIET_PERIOD: Final = 20
+
+MIN_REMAINING_LEASE_MS: Final = 10_000
+"""A renewal waits only if every lease lasts this long, because its worker sends no other renewal in the meantime."""
+
+OPERATIONS_THAT_CAN_WAIT: Final = frozenset(("Tick", "Extend", "Complete"))
+"""The commands that running jobs cause. A claim cannot wait, because its lease starts when it is appended."""
+
+
+class SlowReplication:
+    """The state of the fault on a leader, for the entry that it has just appended."""
+
+    def __init__(self, replica: "Replica", now: float) -> None:
+        server = replica.server
+        self._replica = replica
+        self._term = server.current_term
+        self._started_at = now
+        self._next_follower = 0
+        self.index = server.log.last_index
+        self.held_followers = set(server.voters) - {server.id}
+        self.next_deadline = now
+        self._checked_index = self.index
+        self._own_indexes: set[int] = set()
+
+    def admit_submission(self, index: int) -> None:
+        """Let the entry of another slow submission travel with the first, without ending or extending the fault."""
+        self._own_indexes.add(index)
+
+    def advance(self, now: float) -> None:
+        """End the fault if it would do harm, or else release the followers whose turn has come."""
+        server = self._replica.server
+        if server.role != "leader" or server.current_term != self._term:
+            self.end("deposed", now)
+        elif ending := self._check_new_entries():
+            self.end(ending, now)
+        elif not self._is_committed and now >= self._started_at + OVERDUE_AFTER_S:
+            self.end("overdue", now)
+        else:
+            self._release_due_followers(now)
+
+    def end(self, ending: SlowReplicationEnding, now: float) -> None:
+        """Resume replication to all followers, except those that are low on disk space."""
+        replica = self._replica
+        replica.slow_replication = None
+        if replica.server.role == "leader":
+            update_paused_followers(replica, now)
+        _record_event(replica, "slow_replication", ending, index=self.index, over=True)
+
+    @property
+    def _is_committed(self) -> bool:
+        return self._replica.server.commit_index >= self.index
+
+    def _check_new_entries(self) -> SlowReplicationEnding | None:
+        log = self._replica.server.log
+        new_indexes = range(self._checked_index + 1, log.last_index + 1)
+        self._checked_index = log.last_index
+        for index in new_indexes:
+            operation = parse_operation_name(_read_command(log, index))
+            if index in self._own_indexes or (operation == "Take" and self._is_committed):
+                continue
+            if ending := _find_reason_not_to_wait(self._replica, operation):
+                return ending
+        return None
+
+    def _release_due_followers(self, now: float) -> None:
+        """Release followers in order of ID. If one that was released becomes unavailable, the next takes its place."""
+        available = _find_available_followers(self._replica, now)
+        waiting = sorted(available & self.held_followers)
+        copies = 1 + len(available - self.held_followers)
+        for follower in waiting:
+            copies += 1
+            due_at = self._started_at + self._delay_of_copy_s(copies)
+            if now < due_at:
+                return self._wait_for_turn(follower, due_at, now)
+            self.held_followers.remove(follower)
+        self.end("finished" if waiting else "unreachable", now)
+
+    def _delay_of_copy_s(self, copies: int) -> float:
+        majority = len(self._replica.server.voters) // 2 + 1
+        if copies < majority:
+            return MAJORITY_AFTER_S * (copies - 1) / (majority - 1)
+        return MAJORITY_AFTER_S + (copies - majority) * EXTRA_COPY_INTERVAL_S
+
+    def _wait_for_turn(self, follower: int, due_at: float, now: float) -> None:
+        update_paused_followers(self._replica, now)
+        self.next_deadline = due_at if self._is_committed else min(due_at, self._started_at + OVERDUE_AFTER_S)
+        if follower != self._next_follower:
+            self._next_follower = follower
+            wait_s = round(due_at - now, 3)
+            _record_event(self._replica, "slow_replication", index=self.index, over=False, next=follower, wait_s=wait_s)
+
+
+def on_slow_submission_appended(replica: "Replica", request: CommandRequest, now: float) -> None:
+    """Record the request whose entry the leader has just appended, and start the fault if that is harmless."""
+    index = replica.server.log.last_index
+    # Only a part of the session ID is logged, because the whole ID would let a reader use the session.
+    _record_event(replica, "submission", request=f"{request.session[:8]}-{request.number}", index=index)
+    if replica.slow_replication is not None:
+        replica.slow_replication.admit_submission(index)
+    elif _may_start(replica, request, now):
+        replica.slow_replication = SlowReplication(replica, now)
+        replica.slow_replication.advance(now)
+
+
+def _may_start(replica: "Replica", request: CommandRequest, now: float) -> bool:
+    server = replica.server
+    machine = replica.queue.machine
+    if request.slow_in_term != server.current_term or machine.has_session_response(request.session, request.number):
+        return False  # This is a retry.
+    followers = _find_available_followers(replica, now)
+    if not followers or not server.rules.is_majority([server.id, *followers], server.voters):
+        return False
+    if any(server.progress[follower].transfer for follower in followers):
+        return False  # A pause would discard the snapshot that is being sent.
+    task = json.loads(request.arguments)["jobs"][0]["task"]
+    return _is_log_quiet(replica) and not machine.is_other_task_running(task)
+
+
+def _is_log_quiet(replica: "Replica") -> bool:
+    """Return True if few entries closely precede the new one, none is a submission, and uncommitted ones can wait."""
+    log = replica.server.log
+    quiet_since_ms = replica.now_ms() - QUIET_PERIOD_MS
+    for count, index in enumerate(reversed(range(log.first_index, log.last_index)), start=1):
+        command = _read_command(log, index)
+        operation = parse_operation_name(command)
+        is_committed = index <= replica.server.commit_index
+        if is_committed and parse_timestamp_ms(command) < quiet_since_ms:
+            break
+        if operation == "Submit" or count > MAX_ENTRIES_IN_QUIET_PERIOD:
+            return False
+        if not is_committed and _find_reason_not_to_wait(replica, operation):
+            return False
+    return True
+
+
+def _find_reason_not_to_wait(replica: "Replica", operation: str) -> SlowReplicationEnding | None:
+    if operation not in OPERATIONS_THAT_CAN_WAIT:
+        return "other_request"
+    if operation == "Extend":
+        expiry_ms = replica.queue.machine.next_lease_expiry_ms()
+        if expiry_ms is not None and expiry_ms < replica.now_ms() + MIN_REMAINING_LEASE_MS:
+            return "lease"
+    return None
+
+
+def _find_available_followers(replica: "Replica", now: float) -> set[int]:
+    """Return the voters that have replied recently, and that can store an entry."""
+    server = replica.server
+    cutoff = now - server.settings.election_shortest_s
+    responsive = {id for id, each in server.progress.items() if each.last_reply_at > cutoff and each.lost_entry is None}
+    return responsive.intersection(server.voters).difference(low_disk_nodes(replica, now))
+
+
+def _read_command(log: Log, index: int) -> str:
+    [entry] = log.slice(index, max_entries=1, max_bytes=1)
+    return entry.command
+
+
+def _record_event(replica: "Replica", event: str, why: str = "", **fields: object) -> None:
+    """Write an event after the Raft server's own events so far, which caused it."""
+    replica.recorder.record_trace_events(replica.server.take_trace_events())
+    replica.recorder.writer.write(event, replica.server.current_term, why, **fields)

@@ -1,0 +1,352 @@
+"""The injected fault that sends a submission's entry to one follower at a time."""
+
+import json
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from glassraft.events import Event, ReplayedNode
+from glassraft.events.types import validate_event
+from glassraft.jobqueue.commands import commands
+from glassraft.raft.messages import AppendEntries, RequestVote, TimeoutNow
+from glassraft.raft.progress import SnapshotTransfer
+from glassraft.replica.loop_inputs import (
+    CommandApplied,
+    CommandRequest,
+    DeadlineReached,
+    LeadershipTransferRequest,
+    MembershipChangeRequest,
+    ReadConfirmed,
+    ReadRequest,
+    RequestNotServed,
+)
+from glassraft.replica.low_disk_handling import try_transfer_leadership
+from glassraft.replica.node_status_reports import node_state_for_event_log
+from glassraft.replica.peer_status import PeerStatus
+from tests.replica.fakes import SETTINGS, FakeCompletion, ReplicaHarness, success_reply
+
+
+class Leader(ReplicaHarness):
+    """An elected leader whose followers reply at once, unless they are in `down`."""
+
+    def __init__(self, size: int = 5) -> None:
+        settings = replace(SETTINGS, heartbeat_s=0.25, election_shortest_s=0.6, election_longest_s=1.2)
+        super().__init__(size, settings=settings)
+        self.down: set[int] = set()
+        self.low_on_disk: set[int] = set()
+        self._clicks = 0
+        self.become_leader()
+        self.run_for(0.5)
+
+    def run_for(self, seconds: float) -> None:
+        end = self.clock.now + seconds
+        self.deliver_replies()
+        while (deadline := self.replica.next_deadline) <= end:
+            self.clock.now = deadline
+            self.run_once(DeadlineReached())
+            self.deliver_replies()
+        self.clock.now = end
+
+    def deliver_replies(self) -> None:
+        while requests := [each for each in self.network.pop_sent(AppendEntries) if each.receiver not in self.down]:
+            for request in requests:
+                shortage = "full" if request.receiver in self.low_on_disk else ""
+                status = PeerStatus(self.queue.machine.capabilities.version, shortage)
+                reply = self.incoming(success_reply(request))
+                self.run_once(reply._replace(metadata=reply.metadata._replace(status=status)))
+
+    def click(self, **changes: Any) -> FakeCompletion:
+        self._clicks += 1
+        request, completion = self.make_submit()
+        fields = {"session": f"{self._clicks:02}" * 16, "number": 1, "low": 1, "slow_in_term": self.server.current_term}
+        self.run_once(request._replace(**fields | changes))
+        self.deliver_replies()
+        return completion
+
+    def start_job(self, **options: Any) -> list[Any]:
+        """Submit and claim a job, let the cluster become quiet, and return the job's ID and token."""
+        self.submit(**options)
+        take, claimed = self.make_take()
+        self.run_once(take)
+        self.run_for(1.5)
+        return read_jobs(claimed)[0]
+
+    def send(self, operation: str, arguments: str) -> FakeCompletion:
+        completion = FakeCompletion()
+        self.run_once(CommandRequest(operation, arguments, completion))
+        return completion
+
+    def holders(self, index: int) -> set[int]:
+        return {self.id, *(id for id, progress in self.server.progress.items() if progress.match_index >= index)}
+
+    def events(self, name: str = "") -> list[Event]:
+        lines, _ = self.writer.since(0, 4096)
+        return [event for event in map(json.loads, lines) if name in ("", event["event"])]
+
+    def endings(self) -> list[str]:
+        return [event["why"] for event in self.events("slow_replication") if event["over"]]
+
+
+def read_jobs(completion: FakeCompletion) -> Any:
+    assert isinstance(completion.result, CommandApplied)
+    assert completion.result.outcome.response is not None
+    return completion.result.outcome.response["jobs"]
+
+
+@pytest.mark.parametrize(
+    ("size", "durations_s"), [(2, [4.2]), (3, [4.2, 2]), (4, [2.1, 2.1, 2]), (5, [2.1, 2.1, 2, 2])]
+)
+def test_each_count_of_copies_lasts_and_only_a_majority_responds(size: int, durations_s: list[float]) -> None:
+    leader = Leader(size)
+    response = leader.click()
+    index = leader.server.log.last_index
+    leader.run_for(0.01)
+    for copies, duration_s in enumerate(durations_s, start=1):
+        for step_s in (duration_s - 0.02, 0.02):
+            assert len(leader.holders(index)) == copies
+            assert isinstance(response.result, CommandApplied) == (copies > size / 2)
+            leader.run_for(step_s)
+    assert len(leader.holders(index)) == size
+    assert read_jobs(response)
+    assert leader.endings() == ["finished"]
+    assert leader.events("trouble") == []
+
+
+def test_replay_knows_the_entry_and_the_next_follower_until_the_end() -> None:
+    leader = Leader(3)
+    leader.click()
+    index = leader.server.log.last_index
+    late_reader = ReplayedNode(1)
+    late_reader.apply({"event": "state", **node_state_for_event_log(leader.replica)})
+    assert late_reader.slow_index == index
+    leader.run_for(7)
+    node = ReplayedNode(1)
+    steps = []
+    for event in leader.events():
+        assert validate_event(event) == []
+        node.apply(event)
+        if event["event"] == "slow_replication":
+            assert node.last_index == index
+            steps.append((node.slow_index, node.slow_next, node.slow_step_s))
+    assert steps == [(index, 2, 4.2), (index, 3, 2), (0, 0, 0)]
+
+
+def test_repeated_clicks_neither_extend_nor_end_the_delay() -> None:
+    leader = Leader()
+    responses = []
+    for _ in range(10):
+        responses.append(leader.click())
+        leader.run_for(0.4)
+    assert not any(response.result for response in responses)
+    leader.run_for(0.21)
+    assert len({read_jobs(response)[0] for response in responses}) == 10
+    leader.run_for(4)
+    assert leader.endings() == ["finished"]
+
+
+def test_retry_is_recorded_as_the_same_request_and_is_not_delayed() -> None:
+    leader = Leader(2)
+    first = leader.click(session="ab" * 16)
+    leader.run_for(6)
+    assert read_jobs(leader.click(session="ab" * 16)) == read_jobs(first)
+    assert [event["request"] for event in leader.events("submission")] == ["abababab-1"] * 2
+
+
+def test_request_for_another_term_is_not_delayed() -> None:
+    leader = Leader()
+    assert read_jobs(leader.click(slow_in_term=leader.server.current_term + 1))
+
+
+def test_single_node_responds_at_once() -> None:
+    leader = Leader(1)
+    assert read_jobs(leader.click())
+    assert leader.events("slow_replication") == []
+
+
+def test_student_raft_is_not_delayed(monkeypatch: pytest.MonkeyPatch) -> None:
+    leader = Leader()
+    monkeypatch.setattr(type(leader.server), "RUNS_STUDENT_CODE", True)
+    assert read_jobs(leader.click())
+
+
+def test_snapshot_in_transit_prevents_the_delay() -> None:
+    leader = Leader()
+    leader.server.progress[5].transfer = SnapshotTransfer()
+    assert read_jobs(leader.click())
+
+
+@pytest.mark.parametrize(("pause_s", "is_delayed"), [(0.9, False), (1.1, True)])
+def test_only_a_recent_submission_prevents_the_delay(pause_s: float, is_delayed: bool) -> None:
+    leader = Leader()
+    leader.submit()
+    leader.run_for(pause_s)
+    assert (leader.click().result is None) == is_delayed
+
+
+@pytest.mark.parametrize(("entries", "is_delayed"), [(5, True), (25, False)])
+def test_only_many_recent_entries_prevent_the_delay(entries: int, is_delayed: bool) -> None:
+    leader = Leader()
+    for _ in range(entries):
+        leader.send("Tick", commands.encode_time_tick_command())
+    assert (leader.click().result is None) == is_delayed
+
+
+@pytest.mark.parametrize(("task", "is_delayed"), [("nothing", True), ("other", False)])
+def test_only_a_running_job_of_another_task_prevents_the_delay(task: str, is_delayed: bool) -> None:
+    leader = Leader()
+    leader.start_job(task=task)
+    assert (leader.click().result is None) == is_delayed
+
+
+@pytest.mark.parametrize("claims_first", [True, False])
+def test_claim_of_an_earlier_job_does_not_wait(claims_first: bool) -> None:
+    leader = Leader()
+    leader.submit()
+    leader.run_for(1.5)
+    take, claimed = leader.make_take()
+    if claims_first:
+        leader.run_once(take)
+        response = leader.click()
+    else:
+        response = leader.click()
+        leader.run_once(take)
+    leader.deliver_replies()
+    assert read_jobs(claimed)
+    assert read_jobs(response)
+
+
+def test_waiting_worker_claims_the_job_after_the_commit_and_the_delay_continues() -> None:
+    leader = Leader()
+    take, claimed = leader.make_take()
+    leader.run_once(take)
+    leader.click()
+    index = leader.server.log.last_index
+    leader.run_for(4.1)
+    assert leader.server.log.last_index == index
+    leader.run_for(0.2)
+    assert read_jobs(claimed)
+    assert leader.holders(index) == {1, 2, 3}
+
+
+@pytest.mark.parametrize("after_s", [1, 5])
+def test_submission_of_another_client_ends_the_delay_at_once(after_s: float) -> None:
+    leader = Leader()
+    response = leader.click()
+    leader.run_for(after_s)
+    assert not leader.replica.commands_can_wait
+    assert read_jobs(leader.submit())
+    assert read_jobs(response)
+    assert leader.endings() == ["other_request"]
+
+
+@pytest.mark.parametrize(("lease_ms", "endings"), [(30_000, []), (5_000, ["lease"])])
+def test_renewal_ends_the_delay_only_if_some_lease_is_short(lease_ms: int, endings: list[str]) -> None:
+    leader = Leader()
+    claim = leader.start_job()
+    leader.start_job(lease_ms=lease_ms)
+    leader.click()
+    renewed = leader.send("Extend", commands.check_extend_leases_command("take", [claim], 30_000))
+    assert leader.endings() == endings
+    leader.run_for(0 if endings else 4.3)
+    assert read_jobs(renewed)[0]["ok"]
+
+
+def test_completion_and_tick_wait_but_read_is_served() -> None:
+    leader = Leader()
+    claim = leader.start_job()
+    leader.click()
+    completed = leader.send("Complete", commands.check_complete_jobs_command([[*claim, None]]))
+    read = FakeCompletion()
+    leader.run_once(ReadRequest(read))
+    leader.deliver_replies()
+    assert isinstance(read.result, ReadConfirmed)
+    leader.run_for(4.3)
+    assert read_jobs(completed)[0]["ok"]
+    assert leader.endings() == []
+
+
+def test_unreachable_follower_is_skipped() -> None:
+    leader = Leader()
+    leader.click()
+    leader.down = {2}
+    leader.run_for(4.3)
+    assert leader.holders(leader.server.log.last_index) == {1, 3, 4}
+
+
+def test_follower_that_fails_at_its_turn_causes_no_timeout() -> None:
+    leader = Leader()
+    response = leader.click()
+    leader.run_for(4.1)
+    leader.down = {3}
+    leader.run_for(0.7)
+    assert read_jobs(response)
+    assert leader.endings() == ["overdue"]
+
+
+def test_delay_ends_and_does_not_start_without_reachable_followers() -> None:
+    leader = Leader()
+    leader.click()
+    leader.down = {2, 3, 4, 5}
+    leader.run_for(0.9)
+    leader.click()
+    assert leader.endings() == ["unreachable"]
+    assert not leader.server.flow_control.paused_followers
+
+
+def test_minority_is_not_delayed() -> None:
+    leader = Leader()
+    leader.down = {3, 4, 5}
+    leader.run_for(0.7)
+    leader.click()
+    assert leader.holders(leader.server.log.last_index) == {1, 2}
+
+
+def test_follower_that_is_low_on_disk_space_is_skipped_and_stays_paused() -> None:
+    leader = Leader()
+    leader.low_on_disk = {2}
+    leader.run_for(1)
+    leader.click()
+    index = leader.server.log.last_index
+    leader.run_for(2.2)
+    assert leader.holders(index) == {1, 3}
+    leader.run_for(5)
+    assert leader.holders(index) == {1, 3, 4, 5}
+    assert leader.endings() == ["finished"]
+
+
+@pytest.mark.parametrize("is_automatic", [True, False])
+def test_leadership_transfer_ends_the_delay_and_proceeds(is_automatic: bool) -> None:
+    leader = Leader()
+    leader.click()
+    if is_automatic:
+        try_transfer_leadership(leader.replica, leader.clock.now)
+        leader.run_once()
+    else:
+        leader.run_once(LeadershipTransferRequest(FakeCompletion(), 5))
+    leader.deliver_replies()
+    assert leader.network.pop_sent(TimeoutNow)
+    assert leader.endings() == ["transfer"]
+
+
+def test_membership_change_ends_the_delay() -> None:
+    leader = Leader()
+    leader.click()
+    removed = FakeCompletion()
+    leader.run_once(MembershipChangeRequest("remove", 5, removed))
+    leader.deliver_replies()
+    assert isinstance(removed.result, CommandApplied)
+    assert leader.endings() == ["other_request"]
+
+
+def test_lost_leadership_ends_the_delay() -> None:
+    leader = Leader()
+    response = leader.click()
+    server = leader.server
+    leader.run_once(leader.incoming(RequestVote(2, 1, server.current_term + 1, server.log.last, transfer=True)))
+    assert response.result == RequestNotServed("deposed")
+    assert leader.endings() == ["deposed"]
+    assert leader.click().result == RequestNotServed("not_leader")
+    assert len(leader.events("submission")) == 1
+    leader.become_leader()
+    assert read_jobs(leader.submit())
