@@ -10,7 +10,7 @@ from glassraft.gui.controllers import node_and_network_actions as actions
 from glassraft.gui.windows.main import MainWindow
 from glassraft.jobqueue.commands import commands
 from glassraft.raft.settings import Settings as RaftSettings
-from glassraft.replica.loop_inputs import JobClaimRequest, RequestResultCallback
+from glassraft.replica.loop_inputs import CommandRequest, JobClaimRequest, RequestResultCallback
 from glassraft.simulation.actors.clients import Session
 from glassraft.simulation.actors.retrying_client_call import CallOutcome, ClientCall
 from glassraft.simulation.random_world import RandomWorld
@@ -24,6 +24,7 @@ START_TIME = START_WALL_CLOCK_MS / 1000
 LARGE_BURST_JOBS = 200
 LEASE_MS = 6_000
 LONG_POLL_S = 3.0
+BUTTON_WAIT_S = 10.0
 
 
 class BusyWorld(RandomWorld):
@@ -53,6 +54,8 @@ class BusyWorld(RandomWorld):
 
     def kill_node(self, node: Node) -> None:
         self._stop_process(node, power=False)
+        for call in list(self.open_calls):
+            call.reset_connection(node)
 
     def _send(self, operation: str, arguments: str, done: Callable[[CallOutcome], None] = lambda outcome: None) -> None:
         _, make_request = Session(self._job_random).make_numbered_request_factory(operation, arguments)
@@ -63,6 +66,20 @@ class BusyWorld(RandomWorld):
     def submit_jobs(self, count: int) -> None:
         jobs = [self._make_job() for _ in range(count)]
         self._send("Submit", commands.check_submit_jobs_command(jobs), self._on_submitted)
+
+    def submit_one_job(self) -> None:
+        """Submit a job like the window's button, which asks for slow replication, or else like any other client."""
+        if self._job_random.random() < 0.4:
+            return self.submit_jobs(1)
+        leader = self.newest_leader
+        term = 0 if leader is None else leader.server.current_term
+        arguments = commands.check_submit_jobs_command([self._make_job()])
+        _, make_command = Session(self._job_random).make_numbered_request_factory("Submit", arguments)
+
+        def make_request(node: Node, completion: RequestResultCallback) -> CommandRequest:
+            return make_command(node, completion)._replace(slow_in_term=term)
+
+        ClientCall(self, self._known_nodes, make_request, self._on_submitted, wait_s=BUTTON_WAIT_S)
 
     def submit_burst(self) -> None:
         """Submit a few jobs in overlapping requests, or hundreds in one or several. A run can afford hundreds once."""
@@ -130,6 +147,17 @@ class BusyWorld(RandomWorld):
                 self._send("Fail", commands.check_fail_jobs_command(failures))
             case "release":
                 self._send("Release", commands.check_release_jobs_command([[*each, 1_000] for each in claims]))
+
+
+def interrupt_slow_replication(window: MainWindow, random: Random) -> None:
+    """Kill the leader, or cut it off, either alone or with the followers that have its delayed entry."""
+    model = window.model
+    leader = model.leader
+    holders = [id for id in model.node_ids if model.node(id).term_at(leader.slow_index) == leader.term]
+    if random.random() < 0.7:
+        window.runner.run_on_node(actions.KILL_NODE_ACTION, leader.id)
+    else:
+        window.runner.partition_network(random.choice(([leader.id], holders)))
 
 
 def act_at_random(window: MainWindow, random: Random) -> None:

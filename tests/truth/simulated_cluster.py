@@ -126,7 +126,7 @@ class SimulatedCluster(ReadOnlyClusterControls):
                 node.record_event("links", **describe_links(node))
 
     def submit_sample_jobs(self) -> None:
-        self._world.submit_jobs(1)
+        self._world.submit_one_job()
 
     def submit_many_jobs(self) -> None:
         self._world.submit_burst()

@@ -1,4 +1,4 @@
-"""Checks of the banner that reports what a picture has skipped."""
+"""Checks of the banner that reports what a picture has skipped, and that slow replication needs none."""
 
 from glassraft.gui.state.skipped_events import EventsSkipped
 from tests.truth.registry import check, checks, each_frame
@@ -12,6 +12,12 @@ JUST_BEFORE_S = 1e-5
 def collect_skipped_events(truth: Truth) -> None:
     if (skipped := truth.context.view.skipped_events) is not None:
         check(skipped, truth)
+
+
+@each_frame
+def check_that_slow_replication_is_shown_at_once(truth: Truth) -> None:
+    present = truth.context.latest_cluster_model
+    assert truth.context.model is present or not present.is_replicating_slowly
 
 
 @checks(EventsSkipped)

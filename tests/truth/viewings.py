@@ -18,7 +18,7 @@ from glassraft.playground.playground import ALLOWED_CLUSTER_SIZES, Playground
 from glassraft.site.app.landing_cluster import HEAD_START_S
 from glassraft.site.app.landing_window import LandingWindow
 from tests.support.recording_surface import ManualClock, RecordingSurface
-from tests.truth.activity import START_TIME, BusyWorld, act_at_random
+from tests.truth.activity import START_TIME, BusyWorld, act_at_random, interrupt_slow_replication
 from tests.truth.recording import Recorder
 from tests.truth.simulated_cluster import SimulatedCluster
 from tests.truth.state import Setting
@@ -84,6 +84,8 @@ class Viewing:
 
     def _act(self, window: ClusterWindowBase) -> None:
         if isinstance(window, MainWindow):
+            if window.model.is_replicating_slowly and self._random.random() < 0.6:
+                return interrupt_slow_replication(window, self._random)
             return act_at_random(window, self._random)
         assert isinstance(window, LandingWindow)
         ids = window.cluster.node_ids

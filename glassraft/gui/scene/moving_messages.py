@@ -1,7 +1,7 @@
 """Drawing of the messages that travel between nodes, slowed down to be visible."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from glassraft.gui.drawing.layout import Box, NodeRingLayout
 from glassraft.gui.drawing.popups import expand_box
@@ -39,7 +39,29 @@ def draw(context: RenderContext, ring: NodeRingLayout) -> DisplayList:
         x, y = point_on_path(path, _nearest_position_clear_of_labels(obstacles, path, fraction))
         shapes += draw_message(context.theme, glide, x, y, f"m {id}")
         areas.append(ClickableArea(("flight", id), expand_box(Box(x, y, x, y), MESSAGE_CLICK_RADIUS_PX)))
+    if context.model.traffic.clock is None:  # A replay draws the request itself.
+        shapes += _draw_delayed_entries(context, ring)
     return DisplayList(tuple(shapes), tuple(areas))
+
+
+def _draw_delayed_entries(context: RenderContext, ring: NodeRingLayout) -> Iterator[Shape]:
+    """Draw a slowly replicated entry on its way to the next follower for as long as the fault delays it.
+
+    The real request then takes no time. Drawing that instead would put the picture behind the cluster.
+    """
+    model = context.model
+    for leader in model.leaders:
+        path = message_path(ring, leader.id, leader.slow_next)
+        if not leader.slow_index or path is None or context.view.perspective_node not in (None, leader.id):
+            continue
+        waited_s = model.now - leader.slow_step_started
+        fraction = waited_s / leader.slow_step_s if 0 <= waited_s < leader.slow_step_s else 1.0
+        reach = model.find_obstacle(leader.id, leader.slow_next) or 1.0
+        x, y = point_on_path(path, min(fraction, reach))
+        colour = context.theme.term_colour(leader.term)
+        ink = context.theme.text_colour_on_term(leader.term)
+        entry_count = leader.last_index - leader.slow_index + 1
+        yield from glyphs.draw_append_request(f"n{leader.id} delayed entry", x, y, colour, ink, entry_count)
 
 
 def find_areas_covered_by_labels(context: RenderContext, ring: NodeRingLayout) -> Sequence[Box]:

@@ -159,6 +159,12 @@ class ClusterModel:
         """The highest commit index on any node. An entry that one node knows to be committed is committed for all."""
         return max((node.commit_index for node in self.fold.nodes.values()), default=0)
 
+    @property
+    def is_replicating_slowly(self) -> bool:
+        """Whether a leader that can commit sends an entry to one follower at a time, as an injected fault."""
+        leader = self.leader
+        return leader is not None and leader.slow_index > 0 and self._reaches_majority(leader.id)
+
     def has_leader_died_before_reporting(self, id: int) -> bool:
         """Return whether a node went down as leader, and other nodes hold entries that it had not yet reported."""
         node = self.node(id)
@@ -454,6 +460,8 @@ class ClusterModel:
             return
         if event["event"] == "append":
             self.rounds.record_append(event, at)
+        elif event["event"] == "slow_replication":
+            self.rounds.record_slow_step(at)
         is_old_data = event["event"] == "send" and event.get("count") and event.get("first", 0) <= leader.commit_index
         if is_old_data and self.is_node_running(event["to"]) and self.can_communicate(leader.id, event["to"]):
             self.rounds.record_catch_up(event, at, leader)

@@ -3,6 +3,8 @@
 The present model continues to receive events while the past is shown. That includes an episode in a running cluster,
 which is an election or a round of replication: the window replays it in slow motion and then catches up. The user's
 actions apply to the present, so each of them ends the replay, and the window reports what was skipped.
+
+While a leader really replicates slowly, nothing is replayed, so that the user can act on the moment shown.
 """
 
 import math
@@ -262,6 +264,8 @@ class Playback:
         """
         if not self.is_showing_present or self.present.watched_since is None:
             return
+        if self.present.is_replicating_slowly:
+            return self.skip_to_present() if self._is_trailing else self.go_to_present()
         if (replay := self._replay) is not None:
             step_s = min(elapsed_s, MAX_SLOW_MOTION_STEP_S)
             if self._missed_election is None:

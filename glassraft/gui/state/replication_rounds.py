@@ -53,6 +53,8 @@ class RoundLog:
     def __init__(self) -> None:
         self._rounds: list[Round] = []
         self._recent_starts: deque[float] = deque(maxlen=MAX_ROUNDS_PER_INTERVAL + 1)
+        self._active_at = -math.inf
+        """The time of the latest request, round or step of slow replication."""
         self.crowded_until = -math.inf
         """The time until which the traffic counts as too heavy to draw."""
 
@@ -68,12 +70,16 @@ class RoundLog:
         if requests:
             self._count_traffic(at)
 
+    def record_slow_step(self, at: float) -> None:
+        """Note a step of slow replication, so that the followers that it delays do not seem to catch up."""
+        self._active_at = at
+
     def record_catch_up(self, event: Event, at: float, leader: ReplayedNode) -> None:
         """Begin a round for the `send` event of a snapshot or of entries that were committed without their receiver."""
         missed = range(event.get("first", 0), min(event.get("first", 0) + event["count"], leader.commit_index + 1))
         if all(leader.recent.get(index, ("", ""))[1] in BOOKKEEPING_OPERATIONS for index in missed):
             return
-        if all(start <= at - CROWDED_INTERVAL_S for start in self._recent_starts):  # Otherwise a request caused it.
+        if at >= self._active_at + CROWDED_INTERVAL_S:  # Otherwise the follower is merely the last to get a new entry.
             self._begin(Round(at - ROUND_LEAD_IN_S, leader.id, leader.term, leader.commit_index))
 
     def next_slowed(self, after: float) -> Round | None:
@@ -92,6 +98,7 @@ class RoundLog:
             del self._rounds[:-MAX_RETAINED_ROUNDS]
 
     def _count_traffic(self, at: float) -> None:
+        self._active_at = at
         starts = self._recent_starts
         starts.append(at)
         if len(starts) > MAX_ROUNDS_PER_INTERVAL and at < starts[0] + CROWDED_INTERVAL_S:

@@ -276,7 +276,7 @@ class ClusterWindowBase(Window):
         """Whether a running cluster only exchanges heartbeats, and the user only watches."""
         if not self._live or self.playback.model is not self.model or self.view.tab == "messages":
             return False
-        is_busy = self.model.now < self.model.rounds.crowded_until
+        is_busy = self.model.now < self.model.rounds.crowded_until or self.model.is_replicating_slowly
         return not is_busy and time.monotonic() > self._changed_at + QUIET_AFTER_S
 
     def _advance_playback(self) -> None:
