@@ -85,6 +85,8 @@ class ClientCall:
         self._long_poll_s = wait_s
         self._requests_sent = 0
         self._current_attempt = 0
+        self._last_delivery: tuple[Node, int] | None = None
+        """The node that last received the request, and the number of that attempt."""
         self._was_response_lost = False
         self.called_at = now = world.time.now
         world.open_calls[self] = None
@@ -144,6 +146,7 @@ class ClientCall:
             return
         if node.replica is None:
             return self._on_no_response(attempt, sent=False)
+        self._last_delivery = node, attempt
         self._pass_request_to_node(node, attempt)
 
     def _deliver_request_after_timeout(self, node: "Node", attempt: int) -> None:
@@ -166,6 +169,11 @@ class ClientCall:
             self._current_attempt += 1  # Ignore any later response to this attempt.
             self._search.on_no_response(self._node_index, self._world.time.now, "", sent=sent, timed_out=sent)
             self._try_next_node(self._current_attempt)
+
+    def reset_connection(self, node: "Node") -> None:
+        """Stop waiting for a node that was killed, as a real client does when its connection closes."""
+        if self._last_delivery == (node, self._current_attempt):
+            self._on_no_response(self._current_attempt, sent=True)
 
     # Responses
 
