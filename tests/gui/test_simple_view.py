@@ -236,7 +236,7 @@ PARTITION_WITH_TWO_LEADERS = ("cluster 5 leader=n1", "cut n1 n2 | n3 n4 n5", "pr
 def summarise_script(*lines):
     with closing(Playground.from_script("\n".join(lines))) as playground:
         model = PlaygroundDisplayState(playground).model
-    return " / ".join(each.text for each in summarise(model, model.sentences))
+    return " / ".join(each.text for each in summarise(model, model.sentences) if each is not None)
 
 
 @pytest.mark.parametrize(
@@ -253,12 +253,9 @@ def summarise_script(*lines):
             ["cluster 3 leader=n1", "cut n3 | n1 n2", "timeout n3"],
             "n1 is the leader .* n3 is cut off and gets no heartbeats",
         ),
-        (["cluster 3 leader=n1", "hold * -> *", "propose n1 x"], "1 of 3 copies confirmed / n1 appends entry 2 "),
-        (
-            ["cluster 5 leader=n1", "hold * -> n1", "propose n1 x", "release n2 -> n1"],
-            "2 of 5 copies confirmed / The followers store entry 2 ",
-        ),
-        (["cluster 3 leader=n1", "hold n3 -> n1", "propose n1 x"], "Committed: 2 of 3 copies confirmed / n1 now knows"),
+        (["cluster 3 leader=n1", "hold * -> *", "propose n1 x"], "1 of 3 copies confirmed$"),
+        (["cluster 5 leader=n1", "hold * -> n1", "propose n1 x", "release n2 -> n1"], "2 of 5 copies confirmed$"),
+        (["cluster 3 leader=n1", "hold n3 -> n1", "propose n1 x"], "Committed: 2 of 3 copies confirmed$"),
         (["cluster 3 leader=n1", "propose n1 x", "heartbeat n1"], "n1 is the leader .* Job x is committed: .* waits"),
         (
             ["cluster 3 leader=n1", "propose n1 x", "take w n1", "crash n1", "timeout n2"],
@@ -317,7 +314,11 @@ BURST = [f"burst-{number}" for number in range(100)]
 @pytest.mark.parametrize(
     ("state", "cause", "expected"),
     [
-        ("scheduled", "failed", "Job x failed in attempt 1: its worker reported a failure. Its retry waits for a delay"),
+        (
+            "scheduled",
+            "failed",
+            "Job x failed in attempt 1: its worker reported a failure. Its retry waits for a delay",
+        ),
         ("ready", "lease_expired", "Job x failed in attempt 1: its lease expired. Its retry waits for a worker."),
         ("dead", "timed_out", "Job x is dead after attempt 1: the attempt timed out."),
         ("ready", "released", "Job x is committed"),

@@ -28,6 +28,21 @@ def _can_kill_during_job(truth: Truth, name: str) -> bool:
     return _can_replace_leader(truth) and find_latest_job(name, truth)[-1].after == "running"
 
 
+def _can_kill_next_submission(truth: Truth) -> bool:
+    has_delay = any(state.paused_followers for states in truth.history.states.values() for state in states)
+    return _can_commit(truth) and _can_replace_leader(truth) and (has_delay or truth.history.setting == "playground")
+
+
+def _can_kill_before_commit(truth: Truth, id: str) -> bool:
+    present = truth.history.at(truth.context.latest_cluster_model.now).steps(int(id))[0]
+    is_still_uncommitted = present.commit_index < truth.leader.last_index
+    return truth.leader.id == int(id) and _can_replace_leader(truth) and is_still_uncommitted
+
+
+def _can_isolate_leader(truth: Truth, id: str) -> bool:
+    return truth.history.setting != "landing" and truth.leader.id == int(id) and len(truth.reachable_from(int(id))) > 1
+
+
 def _can_finish_despite_failure(truth: Truth, name: str) -> bool:
     has_failure = len(truth.running) < len(truth.nodes)
     return has_failure and _can_commit(truth) and find_latest_job(name, truth)[-1].after == "running"
@@ -90,6 +105,13 @@ CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Watch the entry reach a majority": _is_entry_on_its_way,
     r"Watch the commit take effect": _is_commit_spreading,
     r"Watch job (\S+) finish anyway": _can_finish_despite_failure,
+    r"Watch which nodes still reach a majority": lambda truth: bool(truth.cut_links),
+    r"Submit another job, and kill the leader at one copy": _can_kill_next_submission,
+    r"Click n(\d+) now, to kill it before the commit": _can_kill_before_commit,
+    r"Right-click n(\d+) and isolate it, to partition the network": _can_isolate_leader,
+    r"Right-click a node and open its log, to read what it did": lambda truth: (
+        truth.history.setting in ("live", "late")
+    ),
     r"Your job is next": _is_submission_unshown,
     r"Click “Submit a job”, and watch a majority store it": _can_commit,
     r"Right-click n(\d+) to submit a job to the old leader": _is_old_leader,

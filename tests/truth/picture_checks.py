@@ -38,7 +38,11 @@ def check_that_simple_view_draws_its_statements(truth: Truth) -> None:
     """Drawing is slow, so look at one frame per second."""
     if truth.history.setting != "landing" and truth.context.animation_time.is_integer():
         shapes = simple_view.draw(truth.context).shapes
-        for key, statement in simple_view.choose_statements(truth.context)._asdict().items():
+        statements = simple_view.choose_statements(truth.context)._asdict()
+        for number, step in enumerate(statements.pop("steps")):
+            check_drawn(shapes, f"step {number}", step.text)
+            assert f"step {number} {step.mark}" in [shape.key for shape in shapes]
+        for key, statement in statements.items():
             check_drawn(shapes, key, "" if statement is None else statement.text)
 
 

@@ -195,8 +195,9 @@ class Recorder:
         now = _read_time(self.world.nodes[server.id])
         for entry in entries:
             command = json.loads(entry.command)
+            request = command.get("s", ""), command.get("n", 0)
             self.history.entries[entry.index, entry.term] = TrueEntry(
-                entry.index, entry.term, command["op"], command.get("a", {}), now
+                entry.index, entry.term, command["op"], command.get("a", {}), now, request
             )
 
     def _on_applied(self, world: World, node: Node, entry: Entry, outcome: EntryApplyResult) -> None:
@@ -237,7 +238,8 @@ class Recorder:
         run(node)
 
     def _watch_request(self, node: Node, command: CommandRequest) -> CommandRequest:
-        request = TrueRequest(node.id, command.op, json.loads(command.arguments), _read_time(node))
+        arguments = json.loads(command.arguments)
+        request = TrueRequest(node.id, command.op, arguments, _read_time(node), (command.session, command.number))
         self.history.requests.append(request)
 
         def respond(result: RequestResult) -> None:

@@ -8,6 +8,7 @@ from glassraft.narration.node_and_job_wording import format_entry_range, format_
 from tests.truth.leadership_checks import list_leaders
 from tests.truth.registry import checks
 from tests.truth.state import TrueEntry, Truth
+from tests.truth.step_checks import list_created_jobs
 from tests.truth.summary_checks import name_job
 
 SENDERS_AND_VERBS = {
@@ -68,13 +69,10 @@ def _is_committed(named: replication.NamedEntry, truth: Truth) -> bool:
     return named.log_index <= truth.nodes[named.leader].commit_index
 
 
-@checks(replication.RequestArriving)
-def check_arriving_request(statement: replication.RequestArriving, truth: Truth) -> None:
-    leader = truth.nodes[statement.leader]
-    assert leader == truth.leader
-    assert leader.last_index < statement.log_index
-    sender, verb = SENDERS_AND_VERBS[truth.history.entries[statement.log_index, leader.term].operation]
-    assert statement.text == f"A {sender} sends the leader a request to {verb} a job."
+@checks(replication.SlowedOnPurpose)
+def check_delay(statement: replication.SlowedOnPurpose, truth: Truth) -> None:
+    assert statement.leader == truth.leader.id
+    assert any(state.paused_followers for state in (truth.leader, *truth.steps(statement.leader)))
 
 
 @checks(replication.TooManyRequests)
@@ -90,43 +88,6 @@ def check_copies(statement: replication.CopiesConfirmed, truth: Truth) -> None:
     copies = truth.confirmed_copies(statement.entry.leader, entry.log_index)
     commit = "Committed: " if _is_committed(statement.entry, truth) else ""
     assert statement.text == f"{commit}{len(copies)} of {len(truth.nodes)} copies confirmed"
-
-
-@checks(replication.EntryOnLeaderOnly)
-def check_entry_on_leader(statement: replication.EntryOnLeaderOnly, truth: Truth) -> None:
-    entry = _check_entry(statement.entry, truth)
-    leader = statement.entry.leader
-    assert truth.holders(entry) == {leader}
-    assert not _is_committed(statement.entry, truth)
-    following = truth.entry(leader, entry.log_index + 1)
-    claim = ", with a worker's claim," if following and following.operation == "Take" else ""
-    start = f"n{leader} appends {statement.entry}{claim} to its log"
-    if len(truth.nodes) == 1:
-        assert statement.text == f"{start}. It has no followers to wait for."
-    else:
-        assert statement.text == f"{start} and sends it to the followers. It can still be lost."
-
-
-@checks(replication.EntryOnFollowers)
-def check_entry_on_followers(statement: replication.EntryOnFollowers, truth: Truth) -> None:
-    assert len(truth.holders(_check_entry(statement.entry, truth))) > 1
-    assert not _is_committed(statement.entry, truth)
-    assert statement.text == (
-        f"The followers store {statement.entry} and reply. "
-        f"n{truth.leader.id} may commit it only when it knows of {truth.majority} copies, a majority."
-    )
-
-
-@checks(replication.EntryOnMajority)
-def check_entry_on_majority(statement: replication.EntryOnMajority, truth: Truth) -> None:
-    entry = _check_entry(statement.entry, truth)
-    assert len(truth.holders(entry)) >= truth.majority
-    assert _is_committed(statement.entry, truth)
-    assert any(node.commit_index < entry.log_index for node in truth.nodes.values())
-    assert statement.text == (
-        f"n{truth.leader.id} now knows that a majority stores {statement.entry}, so it cannot be lost. "
-        f"n{truth.leader.id} applies it to the job queue, responds, and informs the followers."
-    )
 
 
 @checks(replication.EntryPending)
@@ -181,14 +142,17 @@ def check_overwritten_entries(statement: replication.EntriesOverwritten, truth: 
     assert all(each == deleted for each in others)
     assert truth.commit_index >= statement.first
     assert all(truth.entry(truth.leader.id, entry.log_index) is not entry for entry in deleted)
-    ending = "always wins. A deleted entry was never committed."
+    ending = "The newest leader's log always wins. A deleted entry was never committed."
     if statement.has_submission:
         subjects = [each for entry in deleted if entry.operation == "Submit" for each in _list_subjects(entry, truth)]
         assert subjects
         assert statement.jobs in (None, *subjects)
-        ending = f"wins, so that request for {statement.jobs or 'a job'} is gone. "
+        ending = f"The newest leader's log wins, so that request for {statement.jobs or 'a job'} is gone. "
         ending += "It was never committed, so only a retry by its client can create the job."
+    if statement.retried_job is not None:
+        [job] = list_created_jobs(next(entry for entry in deleted if entry.operation == "Submit"), truth)
+        ending = f"No job is missing: the client's retry has already created job {job}."
     assert statement.text == (
         f"{format_nodes(statement.nodes)} deleted {format_entry_range(statement.first, statement.last)} "
-        f"because of a conflict with n{truth.leader.id}'s log. The newest leader's log {ending}"
+        f"because of a conflict with n{truth.leader.id}'s log. {ending}"
     )

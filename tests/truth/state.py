@@ -55,6 +55,8 @@ class TrueEntry(NamedTuple):
     operation: str
     arguments: Mapping[str, Any]
     appended_at: float
+    request: tuple[str, int]
+    """The client's session and sequence number, which a retry repeats."""
 
 
 class TrueChange(NamedTuple):
@@ -79,6 +81,7 @@ class TrueRequest:
     operation: str
     arguments: Mapping[str, Any]
     arrived_at: float
+    request: tuple[str, int]
     answered_at: float = math.inf
     result: RequestResult | None = None
 

@@ -10,8 +10,7 @@ from glassraft.jobqueue.states import FINISHED_STATES
 from glassraft.narration.statement import Statement
 from tests.truth.registry import check, checks, each_frame
 from tests.truth.state import TrueChange, Truth
-
-STAGES_OF_AN_ENTRY = (replication.EntryOnLeaderOnly, replication.EntryOnFollowers, replication.EntryOnMajority)
+from tests.truth.step_checks import is_committed_in_own_term, list_attempts
 
 FAILURES = {
     "failed": ": its worker reported a failure",
@@ -27,21 +26,19 @@ CAUSES_OF_DEATH = FAILURES | {
 
 @each_frame
 def check_panel(truth: Truth) -> None:
-    headline, explanation, hint = choose_statements(truth.context)
-    for statement in (headline, explanation, hint):
+    headline, explanation, steps, hint = choose_statements(truth.context)
+    for statement in (headline, explanation, *steps, hint):
         if statement is not None:
             check(statement, truth)
     if isinstance(headline, leadership.NodesAwaited):
         return
     assert isinstance(headline, leadership.NoQuorum) != truth.has_quorum
     assert isinstance(explanation, leadership.VotersMissing) != truth.has_quorum
-    assert isinstance(headline, replication.CopiesConfirmed) == isinstance(explanation, STAGES_OF_AN_ENTRY)
-    if isinstance(headline, replication.CopiesConfirmed):
-        assert explanation.entry == headline.entry
     if isinstance(explanation, JobProgress):
         assert len(truth.reachable_from(truth.leader.id)) >= truth.majority
         assert find_latest_job(explanation.name, truth)
-    if _has_window_seen(latest := _find_latest_submission(truth), truth):
+    is_submitting = isinstance(headline, replication.CopiesConfirmed) or any(step.mark == "pending" for step in steps)
+    if not is_submitting and _has_window_seen(latest := _find_latest_submission(truth), truth):
         _check_submission_is_not_hidden(latest, explanation, truth)
 
 
@@ -123,6 +120,11 @@ def check_job(job: JobProgress, truth: Truth) -> None:
     cause = reason.cause if is_cause_known or job.cause not in (None, "came_due") else None
     if not is_cause_known or cause not in (*FAILURES, "taken"):  # No other event records the attempt.
         attempt = job.attempt and attempt
+    submission = truth.history.committed[changes[0].log_index]
+    if job.origin == "retry":
+        assert submission in list_attempts(submission, truth)[1:]
+    elif job.origin is not None:
+        assert job.origin == ("own leader" if is_committed_in_own_term(submission, truth) else "later leader")
     if job.new_leader is not None:
         _check_survival(job, changes, truth)
     assert job.text == f"Job {job.name} {_word_job(job, cause, attempt, truth)}"
@@ -160,11 +162,14 @@ def _word_job(job: JobProgress, cause: str | None, attempt: int | None, truth: T
 
 
 def _word_safety(job: JobProgress, truth: Truth) -> str:
+    if job.origin == "retry":
+        return "exists only because the client retried."
+    if job.origin == "later leader":
+        return "was committed only after an election."
+    if job.new_leader and job.origin:
+        return "has survived: a majority stored it, and no node that lacks it can win their votes."
     if job.new_leader:
-        return (
-            "has survived: a majority stored it, and no node that lacks it could win their votes. "
-            f"So n{truth.leader.id} has it too."
-        )
+        return f"has survived: the new leader, n{truth.leader.id}, has it too."
     if len(truth.nodes) == 1:
         return "is committed: the only node stores it, so it survives a restart."
     return "is committed: a majority of the nodes store it, so it survives a dead leader."

@@ -2,7 +2,9 @@
 
 from dataclasses import dataclass
 from enum import Enum
+from typing import Final
 
+from glassraft.events import ReplayedNode
 from glassraft.gui.scene import playback_controls
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.cluster_model import ClusterModel
@@ -15,9 +17,13 @@ from glassraft.gui.state.leadership_statements import (
     RivalCandidate,
 )
 from glassraft.gui.state.replication_progress import find_pending_entry
-from glassraft.gui.state.replication_statements import CopiesConfirmed, RequestArriving
+from glassraft.gui.state.replication_statements import CopiesConfirmed
+from glassraft.gui.state.submissions import Submission
 from glassraft.gui.state.summary import Summary, compute_quorum_status
 from glassraft.narration.statement import Statement
+
+LINK_FAULT_WATCH_S: Final = 10.0
+"""Seconds on screen for which a network fault can take effect before the hint suggests healing it."""
 
 
 class Action(Enum):
@@ -32,11 +38,16 @@ class Action(Enum):
     WATCH_REPLICATION = "Watch the entry reach a majority."
     WATCH_COMMIT = "Watch the commit take effect."
     WATCH_JOB = "Watch job {job} finish anyway."
+    WATCH_PARTITION = "Watch which nodes still reach a majority."
     AWAIT_JOB = "Your job is next."
     SUBMIT = "{click} “Submit a job”, and watch a majority store it."
     SUBMIT_TO_OLD_LEADER = "{right_click} {node} to submit a job to the old leader."
     KILL_LEADER = "{click} the leader to kill it and see an election, or submit a job."
     KILL_LEADER_DURING_JOB = "{click} the leader to kill it while job {job} runs."
+    SUBMIT_AND_KILL = "Submit another job, and kill the leader at one copy."
+    KILL_LEADER_NOW = "{click} {node} now, to kill it before the commit."
+    PARTITION = "{right_click} {node} and isolate it, to partition the network."
+    READ_LOG = "{right_click} a node and open its log, to read what it did."
     RESTART = "{click} {node} to restart it."
     RESTART_OR_KILL = "{click} {node} to restart it, or another node to kill it."
     RESUME_NODE = "{click} {node} to resume it."
@@ -59,15 +70,15 @@ class Hint(Statement):
         return self.action.value.format(click=click, right_click=right_click, node=node, job=self.job)
 
 
-def choose_hint(context: RenderContext, summary: Summary) -> Hint | None:
-    """Return the hint to show below `summary`, or None if there is nothing to suggest."""
+def choose_hint(context: RenderContext, summary: Summary, submission: Submission | None) -> Hint | None:
+    """Return the hint to show below `summary` and the steps of `submission`, or None if there is nothing to suggest."""
     if context.is_message_delivery_manual:
         return _choose_manual_step(context)
     if context.features.is_live and not playback_controls.is_playing(context):
         return Hint(Action.RESUME_PLAYBACK)
     if not context.shows_latest_state or not (context.features.is_live or context.playground_step):
         return Hint(Action.SEEK)
-    return _choose_live_hint(context, summary) if context.does_click_kill_node else None
+    return _choose_live_hint(context, summary, submission) if context.does_click_kill_node else None
 
 
 def _choose_manual_step(context: RenderContext) -> Hint | None:
@@ -76,7 +87,7 @@ def _choose_manual_step(context: RenderContext) -> Hint | None:
     return Hint(Action.FIRE_TIMER) if _find_nodes(context.model, "running") else None
 
 
-def _choose_live_hint(context: RenderContext, summary: Summary) -> Hint | None:
+def _choose_live_hint(context: RenderContext, summary: Summary, submission: Submission | None) -> Hint | None:
     model = context.model
     if isinstance(summary.headline, NoLeader | Candidates):
         return Hint(Action.WATCH_ELECTION)
@@ -84,13 +95,15 @@ def _choose_live_hint(context: RenderContext, summary: Summary) -> Hint | None:
         return _choose_partition_hint(context)
     if isinstance(summary.headline, NoQuorum):
         return _choose_recovery(model, Action.RESTART)
-    if isinstance(summary.headline, NodesAwaited):
+    leader = model.leader
+    if leader is None or isinstance(summary.headline, NodesAwaited):
         return None
     return (
-        _choose_what_to_watch(summary)
-        or _choose_job_hint(context)
+        _choose_early_kill(context, summary)
+        or _choose_what_to_watch(summary, submission)
+        or _choose_job_hint(context, leader)
         or _choose_recovery(model, Action.RESTART_OR_KILL)
-        or _choose_experiment(context)
+        or _choose_experiment(context, leader)
     )
 
 
@@ -98,10 +111,34 @@ def _choose_partition_hint(context: RenderContext) -> Hint | None:
     leaders = context.model.leaders
     if context.playground_step is not None and len(leaders) > 1 and find_pending_entry(leaders[0]) is None:
         return Hint(Action.SUBMIT_TO_OLD_LEADER, leaders[0].id)
-    return Hint(Action.HEAL) if context.features.can_fault_links else None
+    if not context.features.can_fault_links:
+        return None
+    age_s = context.view.seconds_since_first_drawn(("link fault", context.model.link_fault_at), context.animation_time)
+    return Hint(Action.WATCH_PARTITION if age_s < LINK_FAULT_WATCH_S else Action.HEAL)
 
 
-def _choose_what_to_watch(summary: Summary) -> Hint | None:
+def _choose_early_kill(context: RenderContext, summary: Summary) -> Hint | None:
+    """Invite the kill while a later submission than the first is uncommitted, in the cluster as in the picture."""
+    model = context.model
+    copies = summary.headline
+    if not isinstance(copies, CopiesConfirmed) or copies.is_committed or len(model.submissions.recent) < 2:
+        return None
+    leader = context.latest_cluster_model.node(copies.entry.leader)
+    is_slow = context.playground_step is not None or leader.slow_index == copies.entry.log_index
+    if is_slow and leader.commit_index < copies.entry.log_index and _is_early_kill_next(context):
+        return Hint(Action.KILL_LEADER_NOW, leader.id)
+    return None
+
+
+def _is_early_kill_next(context: RenderContext) -> bool:
+    """Return whether the user has time to kill a leader before its commit, and has not done so yet."""
+    submissions = context.model.submissions.recent
+    if any(each.interruption == "killed" for each in submissions) or not _can_replace_leader(context.model):
+        return False
+    return context.playground_step is not None or any(each.was_slowed for each in submissions)
+
+
+def _choose_what_to_watch(summary: Summary, submission: Submission | None) -> Hint | None:
     match summary:
         case Summary(explanation=LeaderOutdated()):
             return Hint(Action.WATCH_STEP_DOWN)
@@ -109,19 +146,24 @@ def _choose_what_to_watch(summary: Summary) -> Hint | None:
             return Hint(Action.WATCH_ELECTION)
         case Summary(headline=CopiesConfirmed(is_committed=True)):
             return Hint(Action.WATCH_COMMIT)
-        case Summary(headline=CopiesConfirmed()) | Summary(explanation=RequestArriving()):
+        case Summary(headline=CopiesConfirmed()):
             return Hint(Action.WATCH_REPLICATION)
-    return None
+    is_arriving = submission is not None and not submission.holders
+    return Hint(Action.WATCH_REPLICATION) if is_arriving else None
 
 
-def _choose_job_hint(context: RenderContext) -> Hint | None:
-    """Return the next step in following the latest job through the loss of its leader, if that job is running."""
+def _choose_job_hint(context: RenderContext, leader: ReplayedNode) -> Hint | None:
+    """Return the next step in following the first job through the loss of its leader, if that job is running."""
     job = context.model.metrics.latest_job
     if job is None or job.state != "running" or context.is_traffic_too_heavy:
         return None
+    if len(context.model.submissions.recent) > 1:
+        return None
     if _find_dead_nodes(context.model):
         return Hint(Action.WATCH_JOB, job=job.name)
-    return Hint(Action.KILL_LEADER_DURING_JOB, job=job.name) if _can_replace_leader(context.model) else None
+    if job.entry_term == leader.term and _can_replace_leader(context.model):
+        return Hint(Action.KILL_LEADER_DURING_JOB, job=job.name)
+    return None
 
 
 def _choose_recovery(model: ClusterModel, restart: Action) -> Hint | None:
@@ -132,13 +174,24 @@ def _choose_recovery(model: ClusterModel, restart: Action) -> Hint | None:
     return None
 
 
-def _choose_experiment(context: RenderContext) -> Hint:
+def _choose_experiment(context: RenderContext, leader: ReplayedNode) -> Hint:
+    """Return the first experiment that is possible and untried: a job, a kill, a partition, and then the log files."""
+    model = context.model
     present = context.latest_cluster_model
-    if present.metrics.submitted > context.model.metrics.submitted and _has_new_job(present, present.watched_since):
+    if present.metrics.submitted > model.metrics.submitted and _has_new_job(present, present.watched_since):
         return Hint(Action.AWAIT_JOB)  # Slow motion has not reached the user's submission yet.
-    if _has_new_job(context.model, present.watched_since) and _can_replace_leader(context.model):
+    if not _has_new_job(model, present.watched_since):
+        return Hint(Action.SUBMIT)
+    if _is_early_kill_next(context):
+        return Hint(Action.SUBMIT_AND_KILL)
+    can_replace_leader = _can_replace_leader(model)
+    if can_replace_leader and len(model.leader_changes.leaders_by_term) < 2:
         return Hint(Action.KILL_LEADER)
-    return Hint(Action.SUBMIT)
+    if context.features.can_fault_links and len(model.voters) > 1 and model.link_fault_at is None:
+        return Hint(Action.PARTITION, leader.id)
+    if context.features.can_open_logs:
+        return Hint(Action.READ_LOG)
+    return Hint(Action.KILL_LEADER if can_replace_leader else Action.SUBMIT)
 
 
 def _has_new_job(model: ClusterModel, since: float | None) -> bool:

@@ -34,6 +34,7 @@ class WindowCapabilities:
     label: str = ""
     can_open_playground: bool = False
     """Whether the user can continue from the displayed cluster state in the interactive simulator."""
+    can_open_logs: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,6 +10,7 @@ from glassraft.gui.drawing.layout import Box, ClickableSegment, NodeRingLayout
 from glassraft.gui.drawing.shapes import Circle, Line, Point, Rect, Shape, Text, ZOrder, wrap_text
 from glassraft.gui.scene.client_requests import ClientRequest, find_client_requests
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.message_animation import MESSAGE_TRAVEL_TIME_S
 from glassraft.gui.state.replication_rounds import REQUESTS_BY_OPERATION
 from glassraft.narration.statement import Statement
@@ -78,10 +79,10 @@ def list_cards(context: RenderContext) -> Sequence[Card]:
 
 
 def _find_replayed_cards(context: RenderContext) -> Sequence[Card]:
-    """Return the card of the request that slow motion is showing, if any."""
+    """Return the card of the request that slow motion is showing, or else of one that is really slow."""
     call = None if context.playback is None else context.playback.client_call
     if call is None:
-        return ()
+        return _find_slowed_cards(context.model)
     round = call.round
     jobs = context.latest_cluster_model.metrics.entry_jobs.get((round.entry_index, round.term))
     job_count = None if jobs is None else jobs.job_count
@@ -90,6 +91,18 @@ def _find_replayed_cards(context: RenderContext) -> Sequence[Card]:
     if (progress := (now - call.sent_at) / MESSAGE_TRAVEL_TIME_S) < 1:
         return [Card(request, "sending the request", progress)]
     return [_animate_response(request, now - call.answered_at)]
+
+
+def _find_slowed_cards(model: ClusterModel) -> Sequence[Card]:
+    """Return the card of the latest submission during its delay, and for as long as a kill leaves it unanswered."""
+    latest = next(reversed(model.submissions.recent), None)
+    if latest is None or not latest.was_slowed or latest.may_have_failed or latest.interruption == "deposed":
+        return ()
+    is_delay_on = model.is_node_running(latest.leader) and model.node(latest.leader).slow_index == latest.log_index
+    if latest.deciding_term is not None and not is_delay_on:
+        return ()
+    outcome = "ok" if latest.is_acknowledged else ""
+    return [Card(ReplayedRequest(latest.leader, latest.log_index, latest.term, "Submit", None, outcome))]
 
 
 def _animate_response(request: ClientRequest | ReplayedRequest, age_s: float) -> Card:

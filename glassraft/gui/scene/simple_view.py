@@ -1,22 +1,24 @@
-"""The simple view: the parts of the picture that it shows, and its panel with a headline, an explanation and a hint.
+"""The simple view: the parts of the picture that it shows, and its panel with a summary, a list of steps and a hint.
 
 A part appears when it is first needed, and then stays. A lesson's needs are found in its texts, so lesson files need no
 markup for them.
 """
 
 import re
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Final, NamedTuple, TypedDict
 
 from glassraft.events import MessageRecord
 from glassraft.gui.drawing.layout import PANEL_NAMES
-from glassraft.gui.drawing.shapes import DisplayList, Rect, Shape, Text, ZOrder, wrap_text
+from glassraft.gui.drawing.shapes import Circle, DisplayList, Polygon, Rect, Shape, Text, ZOrder, wrap_text
 from glassraft.gui.scene.client_requests import find_job_names
+from glassraft.gui.scene.glyphs import CHECK_MARK_VERTICES, CROSS_VERTICES, scale_polygon
 from glassraft.gui.scene.hints import Hint, choose_hint
 from glassraft.gui.scene.log_labels import UNKNOWN_OPERATION, label_entry
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.state.submission_steps import Mark, Step, find_followed_submission, list_steps
 from glassraft.gui.state.summary import compute_quorum_status, summarise
 from glassraft.gui.state.view_state import OptionalPart
 from glassraft.narration.statement import Statement
@@ -30,18 +32,54 @@ PATTERNS_BY_PART: Final[Mapping[OptionalPart, re.Pattern[str]]] = {
 
 
 PADDING = 20.0
-HEADLINE_CENTRE_Y = 34.0
+MARK_RADIUS = 8.0
+STEP_INDENT = 24.0
 
-FONTS_LARGEST_FIRST = (("title", "large", "large strong", 24.0), ("brand", "lesson", "lesson strong", 19.0))
-"""The fonts of the headline, the explanation and the hint, and the line height. The first set that fits is used."""
+
+class TextStyle(NamedTuple):
+    headline_font: str
+    font: str
+    strong_font: str
+    line_height: float
+
+
+LARGE_STYLE: Final = TextStyle("title", "large", "large strong", 24.0)
+MEDIUM_STYLE: Final = TextStyle("brand", "lesson", "lesson strong", 19.0)
+SMALL_STYLE: Final = TextStyle("large strong", "label", "strong", 17.0)
+
+EXPLANATION_ROW: Final = 2.6
+"""The centre of the explanation's first line, in line heights from the top."""
+RESERVED_EXPLANATION_LINES: Final = 2
+"""The list of steps begins below this many lines, so that it stays in place when the explanation changes."""
+GAP_ROWS: Final = 0.4
 
 
 class PanelStatements(NamedTuple):
-    """The three texts of the panel, from top to bottom."""
+    """The texts of the panel, from top to bottom."""
 
     headline: Statement
     explanation: Statement | None
+    steps: Sequence[Step]
     hint: Hint | None
+
+
+class WrappedPanel(NamedTuple):
+    """The lines of the panel's texts in one style."""
+
+    style: TextStyle
+    explanation: list[str]
+    steps: list[tuple[Mark, list[str]]]
+    hint: list[str]
+
+    @property
+    def first_step_row(self) -> float:
+        return EXPLANATION_ROW + max(len(self.explanation), RESERVED_EXPLANATION_LINES) + GAP_ROWS
+
+    @property
+    def height(self) -> float:
+        step_rows = sum(len(lines) for _, lines in self.steps)
+        hint_row = self.first_step_row + step_rows + GAP_ROWS if self.steps else EXPLANATION_ROW + len(self.explanation)
+        return (hint_row + len(self.hint)) * self.style.line_height
 
 
 class LayoutOptions(TypedDict):
@@ -107,19 +145,19 @@ def draw(context: RenderContext) -> DisplayList:
     theme, width = context.theme, context.width - 2 * PADDING
     is_inverted = compute_quorum_status(context.model).is_lost
     ink = theme.button_text if is_inverted else theme.ink
-    headline, explanation, hint = ("" if each is None else each.text for each in choose_statements(context))
-    for headline_font, font, hint_font, line_height in FONTS_LARGEST_FIRST:
-        lines = wrap_text(explanation, font, width, context.measure)
-        hint_lines = wrap_text(hint, hint_font, width, context.measure)
-        top, hint_top = HEADLINE_CENTRE_Y + 1.4 * line_height, context.height - 2 - len(hint_lines) * line_height
-        if top + len(lines) * line_height <= hint_top and context.measure(headline, headline_font) <= width:
-            break
-    max_lines = max(1, int((hint_top - top) / line_height))
-    lines[max_lines - 1 :] = [" ".join(lines[max_lines - 1 :])]  # The last line shows the rest as a tooltip.
-    shapes: list[Shape] = [Text("headline", PADDING, HEADLINE_CENTRE_Y, headline, ink, headline_font, max_width=width)]
+    statements = choose_statements(context)
+    panel = _fit_panel(context, statements)
+    headline_font, font, hint_font, line_height = panel.style
+    top = EXPLANATION_ROW * line_height
+    hint_top = context.height - len(panel.hint) * line_height
+    headline = statements.headline.text
+    shapes: list[Shape] = [Text("headline", PADDING, top / 2, headline, ink, headline_font, max_width=width)]
+    last = max(0, int((hint_top - top) / line_height) - 1)
+    lines = [*panel.explanation[:last], " ".join(panel.explanation[last:])]  # A tooltip shows the rest of the last.
     for i, line in enumerate(lines):
         shapes.append(Text(f"explanation {i}", PADDING, top + i * line_height, line, ink, font, max_width=width))
-    for i, line in enumerate(hint_lines):
+    shapes += _draw_steps(context, panel, is_inverted)
+    for i, line in enumerate(panel.hint):
         colour = ink if is_inverted else theme.success
         shapes.append(Text(f"hint {i}", PADDING, hint_top + i * line_height, line, colour, hint_font))
     if is_inverted:
@@ -128,17 +166,67 @@ def draw(context: RenderContext) -> DisplayList:
     return DisplayList(tuple(shapes))
 
 
+def _fit_panel(context: RenderContext, statements: PanelStatements) -> WrappedPanel:
+    """Wrap the texts in the largest style that fits. If none does, leave out the steps."""
+    for shown in (statements, statements._replace(steps=())):
+        for style in (LARGE_STYLE, MEDIUM_STYLE, SMALL_STYLE):
+            panel = _wrap_panel(context, shown, style)
+            headline_width = context.measure(shown.headline.text, style.headline_font)
+            if panel.height <= context.height and headline_width <= context.width - 2 * PADDING:
+                return panel
+    return panel
+
+
+def _wrap_panel(context: RenderContext, statements: PanelStatements, style: TextStyle) -> WrappedPanel:
+    def wrap(statement: Statement | None, font: str, indent: float = 0.0) -> list[str]:
+        width = context.width - 2 * PADDING - indent
+        return [] if statement is None else wrap_text(statement.text, font, width, context.measure)
+
+    steps = [(step.mark, wrap(step, style.font, STEP_INDENT)) for step in statements.steps]
+    return WrappedPanel(
+        style, wrap(statements.explanation, style.font), steps, wrap(statements.hint, style.strong_font)
+    )
+
+
+def _draw_steps(context: RenderContext, panel: WrappedPanel, is_inverted: bool) -> Iterator[Shape]:
+    theme = context.theme
+    background = theme.button if is_inverted else theme.panel
+    mark_colours = {"pending": theme.muted, "done": theme.success, "failed": theme.warning}
+    y = panel.first_step_row * panel.style.line_height
+    for number, (mark, lines) in enumerate(panel.steps):
+        mark_colour = mark_colours[mark]
+        ink = theme.muted if mark == "pending" else theme.ink
+        if is_inverted:
+            mark_colour = ink = theme.button_text
+        yield _draw_mark(f"step {number} {mark}", y, mark, mark_colour, background)
+        for i, line in enumerate(lines):
+            yield Text(f"step {number} {i}", PADDING + STEP_INDENT, y, line, ink, panel.style.font)
+            y += panel.style.line_height
+
+
+def _draw_mark(key: str, y: float, mark: Mark, colour: str, background: str) -> Shape:
+    """Draw a ring, a tick or a cross. They are shapes because not every font has such characters."""
+    x = PADDING + MARK_RADIUS
+    if mark == "pending":
+        return Circle(key, x, y, MARK_RADIUS - 2, outline=colour, width=1.5, background=background, layer=ZOrder.TEXT)
+    corners = scale_polygon(CHECK_MARK_VERTICES if mark == "done" else CROSS_VERTICES, MARK_RADIUS)
+    return Polygon(key, x, y, corners, fill=colour, background=background, layer=ZOrder.TEXT)
+
+
 def choose_statements(context: RenderContext) -> PanelStatements:
     """Return what the panel says about the displayed moment. In a played scenario, the script's comments explain it."""
     sentences = context.narrated_events
     call = None if context.playback is None else context.playback.client_call
-    summary = summarise(context.model, sentences, partial(_name_entry, context), None if call is None else call.round)
+    round = None if call is None else call.round
+    submission = find_followed_submission(context.model, context.latest_cluster_model, round)
+    steps = () if submission is None else list_steps(context.model, submission)
+    summary = summarise(context.model, sentences, partial(_name_entry, context), submission)
     comment = next((each.statement for each in reversed(sentences) if not each.node), None)
     explanation = summary.explanation if comment is None or context.playground_step else comment
-    hint = choose_hint(context, summary)
+    hint = choose_hint(context, summary, submission)
     if hint is not None:
         hint = replace(hint, is_touch=context.is_touch)
-    return PanelStatements(summary.headline, explanation, hint)
+    return PanelStatements(summary.headline, explanation, steps, hint)
 
 
 def _name_entry(context: RenderContext, index: int, term: int) -> str:

@@ -6,4 +6,5 @@ selections. `slow_motion.py` replays what `elections.py` and `replication_rounds
 chooses the statements about a moment from `leadership_statements.py`, `replication_statements.py` and `job_summary.py`,
 with facts from `replication_progress.py` and `leader_changes.py`. `causality.py`, `playground_state.py`
 and `scripted_timers.py` each serve one view. `job_cards.py` words the facts about jobs that `metrics.py` collects.
+`submission_steps.py` lists the steps of a submission, whose fate `submissions.py` follows.
 """

@@ -42,6 +42,7 @@ from glassraft.gui.state.replication_rounds import RoundLog
 from glassraft.gui.state.role_timeline import RoleTimeline
 from glassraft.gui.state.rule_usage import RuleUse, record_rule_uses
 from glassraft.gui.state.scripted_timers import ScriptedTimers
+from glassraft.gui.state.submissions import SubmissionLog
 from glassraft.narration.history_position import HISTORY_START_POSITION
 from glassraft.narration.narrator import EventSentence, Narrator, insert_sentence
 from glassraft.narration.node_records import NodeStarted
@@ -96,6 +97,9 @@ class ClusterModel:
         self.client_latency = ClientLatencyTracker()
         self.elections, self.rounds = ElectionLog(), RoundLog()
         self.leader_changes = LeaderChanges()
+        self.submissions = SubmissionLog()
+        self.link_fault_at: float | None = None
+        """The time at which a node last reported a fault in one of its links, even if that has been healed."""
         self.traffic = MessageAnimator()
         self.metrics = ClusterMetrics()
         self.last_rule_uses: dict[str, RuleUse] = {}
@@ -436,6 +440,9 @@ class ClusterModel:
         node = self.fold.nodes.get(id)
         if node is None:
             return
+        self.submissions.record_event(event, node)
+        if name == "links" and node.ways:
+            self.link_fault_at = at
         if name in ("role", "state", "membership"):
             self._update_members(node)
         if name == "answer":
@@ -591,6 +598,7 @@ class ClusterModel:
             self._narrate_fault(change, status.since)
             self._narrator.on_node_back_online(id)
         elif was_killed:
+            self.submissions.record_exit(id, "killed")
             timeline.end_span(status.since, "killed")
             self._narrate_fault(change, status.since)
         elif status.state in ("unreachable", "closed"):

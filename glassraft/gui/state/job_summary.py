@@ -1,7 +1,7 @@
 """The simple view's sentence about the latest job: its state, any failure, and its survival of a change of leader."""
 
 from dataclasses import dataclass
-from typing import assert_never
+from typing import Literal, assert_never
 
 from glassraft.events import ReplayedNode
 from glassraft.gui.state.cluster_model import ClusterModel
@@ -9,6 +9,9 @@ from glassraft.gui.state.recent_jobs import RecentJob
 from glassraft.narration.job_statements import CAUSE_PHRASES
 from glassraft.narration.records import FAILURE_CAUSES, JobState
 from glassraft.narration.statement import Statement
+
+Origin = Literal["own leader", "later leader", "retry"]
+"""How a job came to be committed: by the leader that accepted it, by a later one, or only after it had been lost."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,6 +25,7 @@ class JobProgress(Statement):
     new_leader: int | None
     """The current leader, if another node is known to have accepted the job in an earlier term."""
     is_replicated: bool
+    origin: Origin | None = None
 
     @property
     def text(self) -> str:
@@ -57,11 +61,14 @@ class JobProgress(Statement):
 
     @property
     def _safety(self) -> str:
+        if self.origin == "retry":
+            return f"Job {self.name} exists only because the client retried."
+        if self.origin == "later leader":
+            return f"Job {self.name} was committed only after an election."
+        if self.new_leader is not None and self.origin == "own leader":
+            return f"Job {self.name} has survived: a majority stored it, and no node that lacks it can win their votes."
         if self.new_leader is not None:
-            return (
-                f"Job {self.name} has survived: a majority stored it, and no node that lacks it could win their votes. "
-                f"So n{self.new_leader} has it too."
-            )
+            return f"Job {self.name} has survived: the new leader, n{self.new_leader}, has it too."
         if self.is_replicated:
             return f"Job {self.name} is committed: a majority of the nodes store it, so it survives a dead leader."
         return f"Job {self.name} is committed: the only node stores it, so it survives a restart."
@@ -70,7 +77,17 @@ class JobProgress(Statement):
 def describe_job(model: ClusterModel, job: RecentJob, leader: ReplayedNode) -> JobProgress:
     new_leader = leader.id if _is_from_earlier_leader(model, job, leader) else None
     cause = job.interruption or job.cause
-    return JobProgress(job.name, job.state, cause, job.attempt, new_leader, is_replicated=len(model.voters) > 1)
+    is_replicated = len(model.voters) > 1
+    return JobProgress(job.name, job.state, cause, job.attempt, new_leader, is_replicated, _find_origin(model, job))
+
+
+def _find_origin(model: ClusterModel, job: RecentJob) -> Origin | None:
+    submission = model.submissions.find(job.entry_index, job.entry_term)
+    if submission is None or not submission.is_committed:
+        return None
+    if submission in model.submissions.list_attempts(submission.request)[1:]:
+        return "retry"
+    return "own leader" if submission.is_committed_in_own_term else "later leader"
 
 
 def _is_from_earlier_leader(model: ClusterModel, job: RecentJob, leader: ReplayedNode) -> bool:

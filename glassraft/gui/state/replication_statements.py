@@ -3,7 +3,6 @@
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from glassraft.gui.state.replication_rounds import REQUESTS_BY_OPERATION
 from glassraft.narration.entry_names import name_operation
 from glassraft.narration.node_and_job_wording import format_entry_range, format_nodes
 from glassraft.narration.statement import Statement
@@ -26,17 +25,14 @@ class NamedEntry(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class RequestArriving(Statement):
-    """A request is on its way to the leader, which will append it at `log_index`."""
+class SlowedOnPurpose(Statement):
+    """The leader is under the injected fault that delays an entry."""
 
     leader: int
-    log_index: int
-    operation: str
 
     @property
     def text(self) -> str:
-        request = REQUESTS_BY_OPERATION[self.operation]
-        return f"A {request.sender} sends the leader a request to {request.verb} a job."
+        return f"A delay is on: n{self.leader} sends the entry to one follower at a time."
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,50 +56,8 @@ class CopiesConfirmed(Statement):
 
 
 @dataclass(frozen=True, slots=True)
-class EntryOnLeaderOnly(Statement):
-    entry: NamedEntry
-    is_followed_by_claim: bool
-    has_followers: bool
-
-    @property
-    def text(self) -> str:
-        claim = ", with a worker's claim," if self.is_followed_by_claim else ""
-        start = f"n{self.entry.leader} appends {self.entry}{claim} to its log"
-        if self.has_followers:
-            return f"{start} and sends it to the followers. It can still be lost."
-        return f"{start}. It has no followers to wait for."
-
-
-@dataclass(frozen=True, slots=True)
-class EntryOnFollowers(Statement):
-    entry: NamedEntry
-    majority: int
-
-    @property
-    def text(self) -> str:
-        return (
-            f"The followers store {self.entry} and reply. "
-            f"n{self.entry.leader} may commit it only when it knows of {self.majority} copies, a majority."
-        )
-
-
-@dataclass(frozen=True, slots=True)
-class EntryOnMajority(Statement):
-    """The leader has committed an entry, and some followers do not know that yet."""
-
-    entry: NamedEntry
-
-    @property
-    def text(self) -> str:
-        return (
-            f"n{self.entry.leader} now knows that a majority stores {self.entry}, so it cannot be lost. "
-            f"n{self.entry.leader} applies it to the job queue, responds, and informs the followers."
-        )
-
-
-@dataclass(frozen=True, slots=True)
 class EntryPending(Statement):
-    """The leader has yet to commit an entry that is not a request about jobs, such as its no-op."""
+    """The leader has yet to commit an entry that is not a submission, such as its no-op."""
 
     entry: NamedEntry
     majority: int
@@ -146,6 +100,8 @@ class EntriesOverwritten(Statement):
     has_submission: bool
     jobs: str | None
     """The subject of the label of the first submission among the entries, such as "job 2"."""
+    retried_job: str | None = None
+    """The name of the job that a retry of that submission is known to have created."""
 
     @property
     def text(self) -> str:
@@ -153,6 +109,8 @@ class EntriesOverwritten(Statement):
         start = f"{format_nodes(self.nodes)} deleted {entries} because of a conflict with n{self.leader}'s log."
         if not self.has_submission:
             return f"{start} The newest leader's log always wins. A deleted entry was never committed."
+        if self.retried_job is not None:
+            return f"{start} No job is missing: the client's retry has already created job {self.retried_job}."
         return (
             f"{start} The newest leader's log wins, so that request for {self.jobs or 'a job'} is gone. "
             "It was never committed, so only a retry by its client can create the job."

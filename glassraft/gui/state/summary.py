@@ -14,7 +14,9 @@ from glassraft.gui.state import replication_statements as replication
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.job_summary import describe_job
 from glassraft.gui.state.replication_progress import find_confirmed_copies, find_pending_entry, find_request_in_progress
-from glassraft.gui.state.replication_rounds import REQUESTS_BY_OPERATION, Round
+from glassraft.gui.state.replication_rounds import REQUESTS_BY_OPERATION
+from glassraft.gui.state.submission_steps import name_created_job
+from glassraft.gui.state.submissions import Submission
 from glassraft.narration.narrator import EventSentence
 from glassraft.narration.node_and_job_wording import NODE_STATE_LABELS
 from glassraft.narration.statement import Statement
@@ -52,11 +54,11 @@ def summarise(
     model: ClusterModel,
     sentences: Sequence[EventSentence],
     namer: EntryNamer = lambda index, term: "",
-    request: Round | None = None,
+    submission: Submission | None = None,
 ) -> Summary:
-    """Describe a cluster. A lost quorum comes first, then an election, a request in progress and the latest job.
+    """Describe a cluster. A lost quorum comes first, then an election, a submission in progress and the latest job.
 
-    `sentences` describes the events up to the model's time. `request` is the round whose client is being drawn.
+    `sentences` describes the events up to the model's time. `submission` is the one whose steps are listed.
     """
     quorum = compute_quorum_status(model)
     if quorum.is_lost:
@@ -69,10 +71,14 @@ def summarise(
         summary = _summarise_election(model, running)
         return Summary(summary.headline, _explain_disruption(model) or summary.explanation)
     leaders = leadership.Leaders({node.id: node.term for node in model.leaders})
-    if urgent := _explain_failing_leader(model, namer) or _explain_traffic(model, leader, request):
-        return Summary(leaders, urgent)
-    if (index := find_request_in_progress(model, leader)) is not None:
-        return _summarise_request(model, leader, _name_entry(leader, index, namer))
+    if failure := _explain_failing_leader(model, namer):
+        return Summary(leaders, failure)
+    if model.now < model.rounds.crowded_until:
+        return Summary(leaders, replication.TooManyRequests())
+    if (index := _find_submission_in_progress(model, leader)) is not None:
+        return _summarise_submission(model, leader, _name_entry(leader, index, namer))
+    if submission is not None and not submission.holders:
+        return Summary(leaders)  # The request is still on its way, so any sentence would be about the past.
     explanation = (
         _explain_deletion(model, leader, namer)
         or _explain_disruption(model)
@@ -133,11 +139,10 @@ def _explain_rival(model: ClusterModel, leader: ReplayedNode, nodes: Sequence[Re
     return leadership.RivalCandidate(rival.id, rival.term, model.link_fault(leader.id, rival.id).is_cut)
 
 
-def _explain_traffic(model: ClusterModel, leader: ReplayedNode, request: Round | None) -> Statement | None:
-    """Describe the request that is on its way to the leader, or that there are too many to follow."""
-    if request is not None and request.term == leader.term and leader.last_index < request.entry_index:
-        return replication.RequestArriving(leader.id, request.entry_index, request.operation)
-    return replication.TooManyRequests() if model.now < model.rounds.crowded_until else None
+def _find_submission_in_progress(model: ClusterModel, leader: ReplayedNode) -> int | None:
+    """Return the index of the submission that is being replicated. Other requests pass too quickly to be read about."""
+    index = leader.slow_index or find_request_in_progress(model, leader)
+    return index if index is not None and leader.recent.get(index, ("", ""))[1] == "Submit" else None
 
 
 def _name_entry(leader: ReplayedNode, index: int, namer: EntryNamer) -> replication.NamedEntry:
@@ -147,18 +152,13 @@ def _name_entry(leader: ReplayedNode, index: int, namer: EntryNamer) -> replicat
     return replication.NamedEntry(leader.id, index, operation, namer(index, leader.term_at(index)) or None)
 
 
-def _summarise_request(model: ClusterModel, leader: ReplayedNode, entry: replication.NamedEntry) -> Summary:
-    """Describe the request about a job that the leader is replicating or has just committed."""
+def _summarise_submission(model: ClusterModel, leader: ReplayedNode, entry: replication.NamedEntry) -> Summary:
+    """Count the copies of a submission. The list of its steps explains them."""
     index = entry.log_index
     is_committed = index <= leader.commit_index
     copy_count = len(find_confirmed_copies(leader, index))
     headline = replication.CopiesConfirmed(entry, copy_count, len(model.voters), is_committed)
-    if is_committed:
-        return Summary(headline, replication.EntryOnMajority(entry))
-    if sum(model.node(id).term_at(index) == leader.term for id in model.node_ids) > 1:
-        return Summary(headline, replication.EntryOnFollowers(entry, model.majority))
-    _, next_operation = leader.recent.get(index + 1, ("", ""))
-    return Summary(headline, replication.EntryOnLeaderOnly(entry, next_operation == "Take", len(model.voters) > 1))
+    return Summary(headline, replication.SlowedOnPurpose(leader.id) if leader.slow_index else None)
 
 
 def _explain_deletion(model: ClusterModel, leader: ReplayedNode, namer: EntryNamer) -> Statement | None:
@@ -170,7 +170,9 @@ def _explain_deletion(model: ClusterModel, leader: ReplayedNode, namer: EntryNam
         return None  # Until another entry is committed in its place, a deleted entry can return (Figure 8).
     jobs = None if submission is None else namer(*submission) or None
     nodes = tuple(sorted(deletion.nodes))
-    return replication.EntriesOverwritten(nodes, first, last, leader.id, submission is not None, jobs)
+    attempt = None if submission is None else model.submissions.find(*submission)
+    retried_job = None if attempt is None else name_created_job(model, attempt)
+    return replication.EntriesOverwritten(nodes, first, last, leader.id, submission is not None, jobs, retried_job)
 
 
 def _explain_disruption(model: ClusterModel) -> Statement | None:

@@ -317,8 +317,16 @@ class ClusterWindowBase(Window):
             self._controls.can_perform_operation(action, 0)[0] for action in ("submit", "set_links", "add_node")
         )
         has_playground = self.surface.can_open("playground")
+        has_logs = self._controls.event_log_path(0) is not None
         offer = WindowCapabilities(
-            can_submit, can_cut, can_add, self.surface.can_open("course"), self._live, self._label, has_playground
+            can_submit,
+            can_cut,
+            can_add,
+            self.surface.can_open("course"),
+            self._live,
+            self._label,
+            has_playground,
+            has_logs,
         )
         size = box.width, box.height
         shown, measure = self.playback.model, self.surface.measure_text_width

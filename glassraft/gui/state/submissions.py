@@ -1,0 +1,112 @@
+"""The latest log entries that submit jobs, and what became of each."""
+
+from collections import deque
+from dataclasses import dataclass, field
+from typing import Final, Literal
+
+from glassraft.events import Event, ReplayedNode
+from glassraft.narration.records import decode_append
+
+MAX_RETAINED_SUBMISSIONS: Final = 32
+
+Interruption = Literal["killed", "stopped", "deposed"]
+
+
+@dataclass(slots=True)
+class Submission:
+    """One attempt of a client to submit jobs: the entry that a leader appends for it, and the fate of that entry."""
+
+    leader: int
+    term: int
+    log_index: int
+    voter_count: int
+    holders: set[int] = field(default_factory=set)
+    """The nodes that appended the entry in its own term."""
+    request: str | None = None
+    """The ID that all attempts of one request share. Nodes report it only for the window's button."""
+    was_slowed: bool = False
+    interruption: Interruption | None = None
+    """What happened to the leader before it had applied the entry."""
+    deciding_term: int | None = None
+    """The term in which this entry, or one that rules it out, was committed."""
+    is_committed: bool = False
+    is_acknowledged: bool = False
+    """Whether the leader has applied the entry in its own term, upon which it responds."""
+    may_have_failed: bool = False
+    """Whether the leader has since responded to a submission with an error. That event does not name the entry."""
+
+    @property
+    def is_committed_in_own_term(self) -> bool:
+        return self.deciding_term == self.term
+
+    def record_event(self, event: Event, node: ReplayedNode) -> None:
+        is_own_term = event["term"] == self.term
+        is_from_leader = node.id == self.leader
+        match event["event"]:
+            case "append" if is_own_term and node.term_at(self.log_index) == self.term:
+                self.holders.add(node.id)
+            case "submission" if is_own_term and event["index"] == self.log_index:
+                self.request = event["request"]
+            case "slow_replication" if is_own_term and event["index"] == self.log_index:
+                self.was_slowed = True
+            case "commit" if self.deciding_term is None:
+                self._record_commit(node)
+            case "apply" if is_from_leader and is_own_term and node.role == "leader":
+                self.is_acknowledged = event["last"] >= self.log_index
+            case "answer" if is_from_leader and self.interruption is None and event["method"].startswith("Submit"):
+                self.may_have_failed |= event["outcome"] != "ok"
+            case "role" if is_from_leader or (node.role == "leader" and node.term > self.term):
+                self.interruption = self.interruption or "deposed"
+
+    def _record_commit(self, node: ReplayedNode) -> None:
+        """Decide the entry's fate if possible. Terms never decrease along a log, so a later one rules the entry out."""
+        term = node.term_at(min(node.commit_index, self.log_index))
+        if term > self.term or (term and node.commit_index >= self.log_index):
+            self.deciding_term = node.term
+            self.is_committed = term == self.term
+
+
+class SubmissionLog:
+    """The latest submissions, oldest first. Pass each event to `record_event` after it has updated the node's state."""
+
+    def __init__(self) -> None:
+        self.recent: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
+        self._unsettled: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
+
+    def find(self, index: int | None, term: int | None) -> Submission | None:
+        return next((each for each in self.recent if (each.log_index, each.term) == (index, term)), None)
+
+    def list_attempts(self, request: str | None) -> list[Submission]:
+        return [each for each in self.recent if request is not None and each.request == request]
+
+    def find_committed_attempt(self, request: str | None) -> Submission | None:
+        """Return the attempt that created a request's job. The state machine ignores later ones as duplicates."""
+        return next((each for each in self.list_attempts(request) if each.is_committed), None)
+
+    def record_event(self, event: Event, node: ReplayedNode) -> None:
+        match event["event"]:
+            case "append" if node.role == "leader":
+                self._record_new_entries(event, node)
+            case "start":
+                self.record_exit(node.id, "killed")
+            case "stop":
+                self.record_exit(node.id, "stopped")
+            case "skimmed":  # The window has skipped events of a busy cluster.
+                self.recent.clear()
+                self._unsettled.clear()
+        for submission in list(self._unsettled):
+            submission.record_event(event, node)
+            if submission.is_acknowledged or (submission.deciding_term or 0) > submission.term:
+                self._unsettled.remove(submission)
+
+    def record_exit(self, id: int, cause: Interruption) -> None:
+        for submission in self._unsettled:
+            if submission.leader == id and submission.interruption is None:
+                submission.interruption = cause
+
+    def _record_new_entries(self, event: Event, leader: ReplayedNode) -> None:
+        for index, term, operation in decode_append(event):
+            if operation == "Submit":
+                submission = Submission(leader.id, term, index, len(leader.members))
+                self.recent.append(submission)
+                self._unsettled.append(submission)

@@ -1,0 +1,125 @@
+"""Tests of the list of a submission's steps, for each fate of its entry, and of the order of the hints."""
+
+from contextlib import closing
+from dataclasses import replace
+
+import pytest
+
+from glassraft.gui.drawing.theme import LIGHT_THEME
+from glassraft.gui.scene import simple_view
+from glassraft.gui.scene.hints import LINK_FAULT_WATCH_S, Action
+from glassraft.gui.scene.render_context import RenderContext, WindowCapabilities
+from glassraft.gui.state.playground_state import PlaygroundDisplayState
+from glassraft.gui.state.view_state import ViewState
+from glassraft.playground.playground import Playground
+from tests.gui.text_fit import find_text_problems, measure_widest_font
+
+ALL_FEATURES = WindowCapabilities(can_submit=True, can_fault_links=True, can_open_logs=True)
+
+FIVE_NODES = "cluster 5 leader=n1"
+KILL_AT_ONE_COPY = "cut n1 | n2 n3 n4 n5; submit c n1 x; crash n1; heal"
+KILL_AT_TWO_COPIES = "cut n1 n2 | n3 n4 n5; submit c n1 x; crash n1; heal"
+LOST_AND_RETRIED = f"{FIVE_NODES}; {KILL_AT_ONE_COPY}; timeout n2; again c n2; heartbeat n2"
+FINISHED_JOB = "propose n1 x; take w n1; complete w n1; heartbeat n1"
+
+
+def show(script, *, is_button=True):
+    """Return what a live window draws from after a script. With `is_button`, all submissions are one slowed request."""
+    with closing(Playground.from_script(script.replace("; ", "\n"))) as playground:
+        model = PlaygroundDisplayState(playground).model
+    if is_button:
+        for submission in model.submissions.recent:
+            submission.request = "c"
+            submission.was_slowed = True
+    view = ViewState(shows_details=False)
+    return RenderContext(model, view, LIGHT_THEME, measure_widest_font, 580, 250, features=ALL_FEATURES)
+
+
+def list_steps(script, **options):
+    return [f"{step.mark}: {step.text}" for step in simple_view.choose_statements(show(script, **options)).steps]
+
+
+def choose_action(context):
+    return simple_view.choose_statements(context).hint.action
+
+
+def test_steps_keep_their_words_when_ticked_off_and_outlast_the_job_and_its_leader():
+    before = list_steps(f"{FIVE_NODES}; hold * -> *; propose n1 x")
+    after = list_steps(f"{FIVE_NODES}; {FINISHED_JOB}; crash n1; timeout n2")
+    assert [step.partition(":")[0] for step in before] == ["done", "done", "pending", "pending"]
+    assert after == [step.replace("pending", "done") for step in before]
+
+
+def test_entry_with_one_copy_is_lost_and_the_retry_creates_the_job():
+    assert list_steps(LOST_AND_RETRIED) == [
+        "failed: n1 was killed at 1 of 5 copies, before the commit.",
+        "failed: The client got no response, so it must retry.",
+        "failed: n2 was elected without entry 2, so that entry is lost.",
+        "done: The retry reached a majority: exactly one job, job x.",
+    ]
+
+
+def test_deletion_names_the_job_that_the_retry_created():
+    explanation = simple_view.choose_statements(show(f"{LOST_AND_RETRIED}; restart n1; run 1")).explanation.text
+    assert explanation.startswith("n1 deleted entry 2")
+    assert explanation.endswith("retry has already created job x.")
+
+
+def test_entry_on_a_minority_can_survive_and_makes_the_retry_a_duplicate():
+    script = f"{FIVE_NODES}; {KILL_AT_TWO_COPIES}; timeout n2; again c n2; heartbeat n2"
+    assert list_steps(script)[2:] == [
+        "done: n2 happened to have entry 2, won, and committed it.",
+        "done: The retry was recognised as a duplicate: only job x exists.",
+    ]
+    assert "majority" not in simple_view.choose_statements(show(script)).explanation.text
+
+
+@pytest.mark.parametrize(
+    ("script", "expected"),
+    [
+        (f"{FIVE_NODES}; {KILL_AT_ONE_COPY}", "pending: Entry 2 survives if"),
+        (f"{FIVE_NODES}; {KILL_AT_TWO_COPIES}; timeout n3", "failed: n3 was elected without entry 2"),
+        (f"{FIVE_NODES}; cut n1 | n2 n3 n4 n5; submit c n1 x; timeout n2", "failed: n1 lost its leadership at 1 of 5"),
+        (
+            "cluster 2 leader=n1; cut n1 | n2; submit c n1 x; crash n1; heal; restart n1; timeout n1",
+            "done: n1 was elected again, and committed entry 2",
+        ),
+        ("cluster 1 leader=n1; submit c n1 x; crash n1", "done: Once a majority (1 of 1)"),
+    ],
+)
+def test_steps_give_the_outcome_that_occurred(script, expected):
+    assert any(step.startswith(expected) for step in list_steps(script))
+
+
+def test_submission_of_an_unknown_client_is_not_taken_for_a_retry():
+    assert list_steps(LOST_AND_RETRIED, is_button=False)[0] == "done: The client sends a job to the leader, n2."
+
+
+@pytest.mark.parametrize(("width", "height"), [(580, 250), (624, 215), (358, 290)])
+def test_lost_quorum_and_all_steps_fit_together(width, height):
+    context = show(f"{FIVE_NODES}; {KILL_AT_ONE_COPY}; crash n2; crash n3")
+    drawing = simple_view.draw(replace(context, width=width, height=height))
+    assert {"alarm", "explanation 0", "step 3 pending", "hint 0"} <= {shape.key for shape in drawing.shapes}
+    assert list(find_text_problems(drawing, width, height)) == []
+
+
+def test_hints_invite_the_early_kill_then_a_partition_then_the_logs():
+    first_job = f"{FIVE_NODES}; {FINISHED_JOB}"
+    early_kill = f"{first_job}; hold n1 -> *; propose n1 y; crash n1; timeout n2; release n1 -> *; restart n1; run 1"
+    partition = f"{early_kill}; cut n1 | n2; heal"
+    actions = [choose_action(show(script)) for script in (first_job, early_kill, partition)]
+    assert actions == [Action.SUBMIT_AND_KILL, Action.PARTITION, Action.READ_LOG]
+
+
+def test_hints_skip_what_is_impossible():
+    assert choose_action(show(f"{FIVE_NODES}; {FINISHED_JOB}", is_button=False)) == Action.KILL_LEADER
+    assert choose_action(show(f"cluster 1 leader=n1; {FINISHED_JOB}")) == Action.READ_LOG
+    two_nodes = show(f"cluster 2 leader=n1; {FINISHED_JOB}")
+    assert choose_action(two_nodes) == Action.PARTITION
+    assert choose_action(replace(two_nodes, features=WindowCapabilities(can_submit=True))) == Action.SUBMIT
+
+
+def test_partition_can_be_watched_before_the_hint_to_heal_it():
+    context = show(f"{FIVE_NODES}; cut n1 | n2 n3 n4 n5")
+    assert choose_action(context) == Action.WATCH_PARTITION
+    assert choose_action(replace(context, animation_time=LINK_FAULT_WATCH_S)) == Action.HEAL
