@@ -4,13 +4,17 @@ Each Raft term has a colour, and those hues are not used for anything else. Red 
 invariants. Sizes are in logical pixels, which the canvas scales to the screen.
 """
 
-from collections.abc import Mapping
+from bisect import bisect_right
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
 from typing import Final
 
 TERM_COLOURS = ("#0072B2", "#E69F00", "#009E73", "#CC79A7", "#56B4E9", "#6A51A3")
-"""Colour-blind-safe colours for Raft terms. They repeat every six terms, so the term's number is shown too."""
+"""Colour-blind-safe colours for Raft terms. They repeat, so the term's number is shown too."""
+
+TERM_HUES = ("blue", "orange", "green", "pink", "blue", "purple")
+"""The hue of each term colour. The two blues look alike in a leader's dark fill."""
 
 GREYSCALE_TERM_COLOURS = ("#1F1F1F", "#A6A6A6", "#5C5C5C", "#C9C9C9", "#818181", "#3D3D3D")
 """Greys that replace the term colours in print, ordered for the greatest contrast between consecutive terms."""
@@ -91,6 +95,8 @@ class Theme:
     """The background of the nodes and log entries that a lesson step talks about."""
     warning: str = "#8F4700"
     """The colour of a job that has failed."""
+    palette_skips: tuple[int, ...] = ()
+    """The terms at which one of the term colours is skipped, in ascending order."""
 
     def toggle_dark_mode(self) -> "Theme":
         """Return the dark theme if the current theme is light, and otherwise the light theme. The zoom is kept."""
@@ -98,7 +104,11 @@ class Theme:
 
     def term_colour(self, term: int) -> str:
         """Return the colour of a Raft term, or grey for term 0."""
-        return self.term_colours[(term - 1) % len(self.term_colours)] if term > 0 else self.faint
+        return (
+            self.term_colours[find_palette_index(term, self.palette_skips, len(self.term_colours))]
+            if term > 0
+            else self.faint
+        )
 
     def pale_term_colour(self, term: int, opacity: float) -> str:
         """Return a paler shade of a Raft term's colour. `opacity` runs from 0 (panel background) to 1 (full colour)."""
@@ -169,6 +179,10 @@ GREYSCALE_PRINT_THEME = replace(
 PROJECTOR_ZOOM_FACTOR: Final = 1.5
 
 THEMES: Mapping[str, Theme] = {theme.name: theme for theme in (LIGHT_THEME, DARK_THEME, GREYSCALE_PRINT_THEME)}
+
+
+def find_palette_index(term: int, skips: Sequence[int], palette_size: int = len(TERM_COLOURS)) -> int:
+    return (term - 1 + bisect_right(skips, term)) % palette_size
 
 
 @cache

@@ -9,6 +9,7 @@ simulation's script adds to them.
 """
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 
 from glassraft.gui.drawing.shapes import DisplayList, Rect, ZOrder
 from glassraft.gui.scene import cluster_panel, header, history_tree, log_panel, queue_panel, tabs, timeline
@@ -34,6 +35,8 @@ DRAW_FUNCTIONS_BY_PANEL: Mapping[str, Callable[[RenderContext], DisplayList]] = 
 
 def draw_panel(name: str, context: RenderContext) -> DisplayList:
     """Draw the named panel of the window, and add a background and border unless it is the header."""
+    if skips := context.latest_cluster_model.term_colours.skips:
+        context = replace(context, theme=replace(context.theme, palette_skips=skips))
     draw = queue_panel.draw if name == "queue" else DRAW_FUNCTIONS_BY_PANEL[name]  # Only the simple view has a queue.
     content, theme = draw(context), context.theme
     if name == "header":

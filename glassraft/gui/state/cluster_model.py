@@ -43,6 +43,7 @@ from glassraft.gui.state.role_timeline import RoleTimeline
 from glassraft.gui.state.rule_usage import RuleUse, record_rule_uses
 from glassraft.gui.state.scripted_timers import ScriptedTimers
 from glassraft.gui.state.submissions import SubmissionLog
+from glassraft.gui.state.term_colours import TermColours
 from glassraft.narration.history_position import HISTORY_START_POSITION
 from glassraft.narration.narrator import EventSentence, Narrator, insert_sentence
 from glassraft.narration.node_records import NodeStarted
@@ -100,6 +101,7 @@ class ClusterModel:
         self.submissions = SubmissionLog()
         self.link_fault_at: float | None = None
         """The time at which a node last reported a fault in one of its links, even if that has been healed."""
+        self.term_colours = TermColours()
         self.traffic = MessageAnimator()
         self.metrics = ClusterMetrics()
         self.last_rule_uses: dict[str, RuleUse] = {}
@@ -445,6 +447,8 @@ class ClusterModel:
             self.link_fault_at = at
         if name in ("role", "state", "membership"):
             self._update_members(node)
+        if name in ("role", "state", "term"):
+            self.term_colours.record_node(node)
         if name == "answer":
             self.client_latency.record_response_event(event, at)
         if self.watched_since is None:  # The timers of a running cluster follow its clock.

@@ -1,0 +1,34 @@
+"""The choice of each term's colour, so that a new leader never looks like the previous one.
+
+Terms take the palette's colours in turn. After some failed elections, that would lead back to the last leader's colour.
+"""
+
+from dataclasses import dataclass
+
+from glassraft.events import ReplayedNode
+from glassraft.gui.drawing.theme import TERM_HUES, find_palette_index
+
+
+@dataclass(slots=True)
+class TermColours:
+    """The terms at which the palette skips a colour. A term keeps its colour once it has been recorded."""
+
+    skips: tuple[int, ...] = ()
+    _highest_term: int = 0
+    _leader_term: int = 0
+
+    def record_node(self, node: ReplayedNode) -> None:
+        for _, _, term in node.log:
+            self._record_term(term, has_leader=True)
+        self._record_term(node.term, has_leader=node.role == "leader")
+
+    def _record_term(self, term: int, *, has_leader: bool) -> None:
+        if term > self._highest_term:
+            self._highest_term = term
+            if self._leader_term and self._find_hue(term) == self._find_hue(self._leader_term):
+                self.skips += (term,)
+        if has_leader:
+            self._leader_term = max(self._leader_term, term)
+
+    def _find_hue(self, term: int) -> str:
+        return TERM_HUES[find_palette_index(term, self.skips)]
