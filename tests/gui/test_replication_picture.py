@@ -5,8 +5,8 @@ from itertools import groupby
 import pytest
 
 from glassraft.gui.drawing import layout
+from glassraft.gui.drawing.routes import find_route
 from glassraft.gui.event_sources.base import NodeConnectionStatus
-from glassraft.gui.scene.request_cards import find_route
 from tests.gui.drawn_state import shapes_by_key
 from tests.gui.event_streams import MEMBERS, EventScript
 from tests.gui.simulated_viewing import FAULTY_NETWORK_RECORDING, JOB_DURATION_S, SimulatedViewing, watch_submission
@@ -178,10 +178,11 @@ def test_lost_heartbeat_is_marked_where_it_was_lost(script, fault, reach):
     assert is_marked
 
 
-@pytest.mark.parametrize("count", [3, 4, 5, 7])
+@pytest.mark.parametrize("count", [1, 3, 4, 5, 7, 9])
 @pytest.mark.parametrize("corner", [(120, 78), (580, 52)])
-def test_line_of_a_client_crosses_no_other_node(count, corner):
-    ring = layout.layout_node_ring(700, 650, tuple(range(1, count + 1)))
+@pytest.mark.parametrize("height", [470, 650, 790])
+def test_line_of_a_client_crosses_no_other_node(count, corner, height):
+    ring = layout.layout_node_ring(700, height, tuple(range(1, count + 1)))
     for id in ring.centres:
         route = find_route(ring, corner, id)
         legs = [layout.ClickableSegment(*route[i], *route[i + 1], ring.node_radius) for i in range(len(route) - 1)]

@@ -1,13 +1,12 @@
 """The cards of clients and workers in the cluster panel, each with a line on which its request and response travel."""
 
-import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from itertools import pairwise
 from typing import Final, NamedTuple
 
-from glassraft.gui.drawing.layout import Box, ClickableSegment, NodeRingLayout
-from glassraft.gui.drawing.shapes import Circle, Line, Point, Rect, Shape, Text, ZOrder, wrap_text
+from glassraft.gui.drawing.layout import Box, NodeRingLayout
+from glassraft.gui.drawing.routes import find_point_on_route, find_route
+from glassraft.gui.drawing.shapes import Circle, Line, Rect, Shape, Text, ZOrder, wrap_text
 from glassraft.gui.scene.client_requests import ClientRequest, find_client_requests
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.cluster_model import ClusterModel
@@ -67,10 +66,11 @@ def draw(context: RenderContext, layout: NodeRingLayout) -> Iterator[Shape]:
     """Draw the two clients that were active most recently. A client keeps its corner for as long as both stay."""
     if context.peer_knowledge is not None:
         return
-    width = min(MAX_CARD_WIDTH, context.width / 2 - layout.timer_arc_radius - 30)
+    margin = 5.0 if layout.is_narrow else 15.0
+    width = min(MAX_CARD_WIDTH, context.width / 2 - layout.timer_arc_radius - 2 * margin)
     cards = [card for card in list_cards(context) if card.request.node in layout.centres][-len(CARD_TOP_BY_CORNER) :]
     for corner, card in enumerate(sorted(cards, key=lambda each: each.request.client)):
-        left = 15.0 if corner else context.width - 15 - width
+        left = margin if corner else context.width - margin - width
         yield from _draw_card(context, layout, card, left, CARD_TOP_BY_CORNER[corner], width)
 
 
@@ -162,29 +162,5 @@ def _draw_card(
         y = top + 13 + i * LINE_HEIGHT
         yield Text(f"{key} text {i}", left + 8, y, text, theme.ink, font, max_width=width - 16, layer=ZOrder.TEXT)
     if card.position is not None:
-        x, y = _find_point_on_route(route, card.position, layout.timer_arc_radius)
+        x, y = find_point_on_route(route, card.position, layout.timer_arc_radius)
         yield Circle(f"{key} message", x, y, 8, theme.ink, layer=ZOrder.MASKS)
-
-
-def find_route(layout: NodeRingLayout, start: Point, id: int) -> tuple[Point, ...]:
-    """Return the shortest line from `start` to a node that avoids the others: straight, or between two neighbours."""
-    centres, end = list(layout.centres.values()), layout.centres[id]
-    gaps = [((x0 + x1) / 2, (y0 + y1) / 2) for (x0, y0), (x1, y1) in pairwise([*centres, centres[0]])]
-
-    def rate(route: tuple[Point, ...]) -> tuple[int, float]:
-        legs = [ClickableSegment(*a, *b, layout.timer_arc_radius + 4) for a, b in pairwise(route)]
-        crossings = sum(leg.contains(*centre) for leg in legs for centre in centres if centre != end)
-        return crossings, round(sum(math.dist(a, b) for a, b in pairwise(route)))
-
-    return min([(start, end), *((start, gap, end) for gap in gaps)], key=rate)
-
-
-def _find_point_on_route(route: Sequence[Point], fraction: float, node_radius: float) -> Point:
-    """Return the point at `fraction` of the way along a route that ends at the rim of a node."""
-    distance = fraction * (sum(math.dist(a, b) for a, b in pairwise(route)) - node_radius)
-    for (x0, y0), (x1, y1) in pairwise(route):
-        length = math.hypot(x1 - x0, y1 - y0)
-        if distance < length:
-            return x0 + (x1 - x0) * distance / length, y0 + (y1 - y0) * distance / length
-        distance -= length
-    return route[-1]
