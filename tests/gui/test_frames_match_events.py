@@ -268,8 +268,11 @@ def test_real_node_reads_starting_between_its_restart_and_its_first_event(live_w
     fake_controls.rejections.clear()
     source.kill(2)
     driver.wait_until(lambda: drawn(driver.window, "cluster")["n2 term"].text == "killed")
+    driver.window.toggle_details()
+    assert drawn(driver.window, "cluster")["n2 caption"].text == "click to restart"
     driver.press("2", "r")
     assert drawn(driver.window, "cluster")["n2 term"].text == "starting"
+    assert "n2 caption" not in drawn(driver.window, "cluster")
     source.revive(2)
     driver.wait_until(lambda: drawn(driver.window, "cluster")["n2 term"].text.startswith("term"))
     source.kill(2)

@@ -12,6 +12,7 @@ from glassraft.gui.narration.explanation_popup_text import explain_job_state
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.playback import Playback
+from glassraft.gui.state.recent_jobs import MAX_RECENT_JOBS
 from glassraft.jobqueue.ids import format_job_id, make_job_id
 from glassraft.rpc.xmlrpc_faults import Fault
 from tests.gui.event_streams import EventScript
@@ -122,6 +123,17 @@ def test_change_is_not_lost_among_many_deletions():
     cluster.script.apply(1, 12, 12, [NEW, "running", "dead"], *deletions)
     cluster.replay()
     assert cluster.read_jobs() == [("11", "pi", "dead", "")]
+
+
+def test_delayed_jobs_are_kept_while_many_others_finish_and_no_old_state_returns():
+    cluster = RestartedCluster()
+    cluster.report(10, {OLD: "scheduled", RUNNING: "running"})
+    cluster.apply(1, (11, NEW, "", "scheduled"), (12, RUNNING, "running", "succeeded"))
+    for index in range(13, 200):
+        cluster.apply(1, (index, f"other {index}", "running", "succeeded"))
+    jobs = cluster.model.metrics.jobs
+    assert [id for id, job in jobs.items() if job.state != "succeeded"] == [OLD, NEW]
+    assert len(jobs) == MAX_RECENT_JOBS + 2
 
 
 def test_jobs_are_unknown_after_missed_entries_until_a_node_lists_them():

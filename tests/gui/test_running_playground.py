@@ -231,3 +231,11 @@ def test_click_on_a_travelling_message_pauses_and_shows_its_fields(driver: Playg
     assert driver.window.panels.card.answer.question == f"RequestVote n{message.sender} → n{message.receiver}"
     driver.perform_step(lambda: driver.click_card_button("Drop"))
     assert f"m {message.id} ring" in shapes(driver)
+
+
+@pytest.mark.parametrize("shows_details", [False, True])
+def test_only_the_detailed_view_offers_to_damage_a_disk(driver: PlaygroundDriver, shows_details: bool) -> None:
+    driver.window.view.shows_details = shows_details
+    driver.wait_for_frames(2)
+    driver.click("cluster", ("node", 2), "right")
+    assert ("Corrupt n2's queue file" in driver.wait_for_menu()) == shows_details

@@ -415,3 +415,16 @@ def test_panels_of_the_simple_view_do_not_overlap(size, nodes, is_lesson):
     assert all(box.height > 50 and box.x1 <= size[0] for box in boxes.values())
     for one, other in combinations(boxes.values(), 2):
         assert one.x1 <= other.x0 or other.x1 <= one.x0 or one.y1 <= other.y0 or other.y1 <= one.y0
+
+
+@pytest.mark.parametrize("size", [layout.MIN_SIMPLE_WINDOW_SIZE, (680, 700), (960, 1040), layout.MIN_WINDOW_SIZE])
+@pytest.mark.parametrize("nodes", [1, 5, 9])
+@pytest.mark.parametrize("is_paused", [False, True])
+def test_narrow_window_has_room_for_the_nodes_and_their_logs(size, nodes, is_paused):
+    shown = {name for name in layout.PANEL_NAMES if name != "time" or is_paused}
+    boxes = layout.simplify_layout(layout.layout_panels(*size, nodes), nodes, size[0], shown=shown, is_lesson=False)
+    assert shown - boxes.keys() <= ({"queue"} if is_paused else set())
+    assert all(box.x1 <= size[0] and box.y1 <= size[1] for box in boxes.values())
+    assert layout.layout_log_grid(boxes["logs"].width, boxes["logs"].height, nodes).row_pitch > 12
+    ring = layout.layout_node_ring(boxes["cluster"].width, boxes["cluster"].height, tuple(range(nodes)))
+    assert all(math.dist(*pair) > 2 * ring.node_radius for pair in combinations(ring.centres.values(), 2))

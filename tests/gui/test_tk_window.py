@@ -33,7 +33,8 @@ from tests.support.scripts import ROOT
 tkinter = import_tkinter_or_skip()
 
 from glassraft.gui.tk import canvas, surface  # noqa: E402
-from glassraft.gui.tk.canvas import CanvasPainter, ImageCache, WindowFonts, create_root_window  # noqa: E402
+from glassraft.gui.tk.canvas import CanvasPainter, ImageCache, create_root_window  # noqa: E402
+from glassraft.gui.tk.fonts import WindowFonts  # noqa: E402
 
 pytestmark = pytest.mark.thorough
 
@@ -270,6 +271,22 @@ def test_resized_window_is_magnified_with_its_open_overlay(live_window: tuple[Wi
         assert tk.painters["header"].canvas.winfo_width() == tk.size_px[0]
         assert "Keys" in panel_texts(driver, "overlay")
         assert_texts_fit(driver, "cluster")
+
+
+@on_tk
+def test_simple_view_fits_half_a_screen_and_the_details_widen_the_window(
+    live_window: tuple[WindowDriver, FakeClusterSource],
+) -> None:
+    driver, _ = live_window
+    window = driver.window
+    window.toggle_details()
+    driver.screen.resize(680, 700)
+    driver.wait_for_frames(2)
+    assert max(box.x1 for box in window.panels.boxes.values()) == 680
+    for panel in ("header", "tabs", "queue"):
+        assert_texts_fit(driver, panel)
+    window.toggle_details()
+    driver.wait_until(lambda: window.surface.size == (1024, 700))
 
 
 @on_tk

@@ -49,6 +49,9 @@ MIN_LOG_CELL_WIDTH, MAX_LOG_CELL_HEIGHT = 20.0, 56.0
 LOG_CELL_WIDTH_BY_TEXT_LINES = {1: 88.0, 2: 64.0, 3: 64.0}
 """The least width of a log cell in which its term, its command and its job can all be read."""
 MAX_LESSON_LOG_ROW_HEIGHT = 38.0
+MIN_LOG_ROW_HEIGHT = 13.0
+LOG_GRID_MARGINS = 80.0
+"""The height of the logs panel without its rows."""
 
 LOG_ROW_HEIGHT, COMPACT_LOG_ROW_HEIGHT = 29.0, 21.0
 """Height in pixels of a node's row in a comparison page's log grid: normally, and in a window of little height."""
@@ -249,7 +252,7 @@ def simplify_layout(
     """Rearrange the five panels for the simple view, and keep those in `shown`.
 
     The text keeps its place when another panel appears. Without `has_history`, the time panel has room only for its
-    buttons.
+    buttons. The queue is left out if it would make the cluster or the logs unreadable.
     """
     is_half_screen = window_width < boxes["header"].width and not is_lesson
     if has_history:
@@ -295,35 +298,53 @@ def _simplify_two_columns(
     else:
         text, logs = _split_off_top(right, summary_height(right.width))
     simple = {"header": boxes["header"], "cluster": boxes["cluster"]._replace(y1=bottom), "logs": logs, "tabs": text}
-    if "queue" in shown and not is_lesson:
-        spare = logs.height - PANEL_GAP - min_logs_height(nodes)
-        if spare >= MIN_QUEUE_HEIGHT:
-            simple["queue"], simple["logs"] = _split_off_top(logs, _choose_queue_height(spare))
-        else:
-            simple["cluster"], simple["queue"] = _split_off_bottom(simple["cluster"], MIN_QUEUE_HEIGHT)
+    has_queue = "queue" in shown and not is_lesson
+    spare = logs.height - min_logs_height(nodes)
+    is_queue_above_logs = has_queue and spare >= MIN_QUEUE_HEIGHT + PANEL_GAP
+    if is_queue_above_logs:
+        spare -= MIN_QUEUE_HEIGHT + PANEL_GAP
     if "time" in shown:
-        above = "logs" if simple["logs"].height - PANEL_GAP - time_height >= min_logs_height(nodes) else "cluster"
+        above = "logs" if spare >= time_height + PANEL_GAP else "cluster"
         simple[above], simple["time"] = _split_off_bottom(simple[above], time_height)
+    if is_queue_above_logs:
+        simple["queue"], simple["logs"] = _share_with_queue(simple["logs"], nodes, PANEL_GAP)
+    elif has_queue and simple["cluster"].height - PANEL_GAP - MIN_QUEUE_HEIGHT >= _min_squeezed_cluster_height(nodes):
+        simple["cluster"], simple["queue"] = _split_off_bottom(simple["cluster"], MIN_QUEUE_HEIGHT)
     return simple
 
 
 def _layout_half_screen(
     width: float, height: float, nodes: int, shown: Collection[str], time_height: float
 ) -> dict[str, Box]:
-    """Put the text at the top, the cluster next to the logs, and the queue at the bottom."""
+    """Put the text at the top, and the cluster next to the logs and the time panel.
+
+    The queue spans the bottom if the cluster can spare the space, and is otherwise above the logs.
+    """
     width = max(width, MIN_SIMPLE_WINDOW_SIZE[0])
+    gap = COLUMN_MARGIN
     boxes = {"header": Box(0, 0, width, HEADER_HEIGHT)}
-    rest = Box(COLUMN_MARGIN, HEADER_HEIGHT, width - COLUMN_MARGIN, height - COLUMN_MARGIN)
-    boxes["tabs"], rest = _split_off_top(rest, HALF_SCREEN_SUMMARY_HEIGHT, COLUMN_MARGIN)
-    if "queue" in shown:
-        spare = rest.height - COLUMN_MARGIN - min_cluster_height(nodes)
-        rest, boxes["queue"] = _split_off_bottom(rest, _choose_queue_height(spare), COLUMN_MARGIN)
+    rest = Box(gap, HEADER_HEIGHT, width - gap, height - gap)
+    boxes["tabs"], rest = _split_off_top(rest, HALF_SCREEN_SUMMARY_HEIGHT, gap)
+    right_height = LOG_GRID_MARGINS + MIN_LOG_ROW_HEIGHT * nodes
+    if "time" in shown:
+        right_height += gap + time_height
+    has_queue = "queue" in shown and rest.height - gap - right_height >= MIN_QUEUE_HEIGHT
+    spare = rest.height - gap - max(right_height, _min_squeezed_cluster_height(nodes))
+    if has_queue and spare >= MIN_QUEUE_HEIGHT:
+        rest, boxes["queue"] = _split_off_bottom(rest, _choose_queue_height(spare), gap)
     middle = round(width / 2)
     boxes["cluster"] = rest._replace(x1=middle)
-    boxes["logs"] = rest._replace(x0=middle + COLUMN_MARGIN)
+    boxes["logs"] = rest._replace(x0=middle + gap)
     if "time" in shown:
-        boxes["logs"], boxes["time"] = _split_off_bottom(boxes["logs"], time_height, COLUMN_MARGIN)
+        boxes["logs"], boxes["time"] = _split_off_bottom(boxes["logs"], time_height, gap)
+    if has_queue and "queue" not in boxes:
+        boxes["queue"], boxes["logs"] = _share_with_queue(boxes["logs"], nodes, gap)
     return boxes
+
+
+def _share_with_queue(logs: Box, nodes: int, gap: float) -> tuple[Box, Box]:
+    """Divide the box of the logs into one for the queue, and one for the logs below it."""
+    return _split_off_top(logs, _choose_queue_height(logs.height - gap - min_logs_height(nodes)), gap)
 
 
 def _split_off_top(box: Box, height: float, gap: float = PANEL_GAP) -> tuple[Box, Box]:
@@ -351,8 +372,13 @@ def min_cluster_height(nodes: int) -> float:
     return 260 if nodes <= 3 else 310 if nodes <= 5 else 370
 
 
+def _min_squeezed_cluster_height(nodes: int) -> float:
+    """Return the height to which the cluster panel may shrink in favour of the queue."""
+    return min_cluster_height(nodes) - 15
+
+
 def min_logs_height(nodes: int) -> float:
-    return 80 + (LOG_ROW_HEIGHT if nodes <= 5 else COMPACT_LOG_ROW_HEIGHT) * max(nodes, 2)
+    return LOG_GRID_MARGINS + (LOG_ROW_HEIGHT if nodes <= 5 else COMPACT_LOG_ROW_HEIGHT) * max(nodes, 2)
 
 
 def is_one_column(boxes: dict[str, Box]) -> bool:
@@ -399,7 +425,7 @@ def layout_node_ring(width: float, height: float, ids: tuple[int, ...]) -> NodeR
     directions = [(-math.cos(2 * math.pi * i / count), math.sin(2 * math.pi * i / count)) for i in range(count)]
     highest, lowest = (min(direction[0] for direction in directions), max(direction[0] for direction in directions))
     available = bottom - top
-    radius = max(22.0, min(60.0, available * 0.088, width * 0.115, 480.0 / count))
+    radius = max(22.0, min(60.0, available * 0.088, width * 0.115, available * 0.56 / count, 480.0 / count))
     if is_ring_crowded(width, count):
         radius = 22.0
     outer_radius = radius + max(6.0, radius * 0.18)

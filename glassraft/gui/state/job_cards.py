@@ -64,7 +64,7 @@ class JobCard(Statement):
     @property
     def _queued_appearance(self) -> Appearance:
         if self.cause in FAILURE_CAUSES:
-            return Appearance("troubled", "failed", f"{self._explanation}; awaits a retry")
+            return Appearance("troubled", "failed", self._explanation)
         if self.cause or self.attempt:
             return Appearance("troubled", "to retry", self._explanation)
         if self.state == "scheduled":

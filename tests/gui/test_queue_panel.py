@@ -1,0 +1,60 @@
+"""Tests of the places of the cards in the queue panel. tests/truth checks what they say."""
+
+import pytest
+
+from glassraft.gui.drawing import layout
+from glassraft.gui.drawing.theme import LIGHT_THEME
+from glassraft.gui.scene import RenderContext, queue_panel
+from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.state.view_state import ViewState
+from tests.gui.drawn_state import shapes_by_key
+from tests.gui.event_streams import EventScript
+from tests.gui.text_fit import find_text_problems, measure_widest_font
+
+WIDTH = 620
+
+
+def apply_changes(*changes):
+    """Return a model that has just applied an entry with these changes, each of which is (job, before, after)."""
+    script = EventScript(members=[1])
+    script.start(1)
+    script.apply(1, 1, 1, *changes)
+    model = ClusterModel([1])
+    model.load_recorded_events(iter(script.events), budget_s=float("inf"))
+    return model
+
+
+def draw(model, height=layout.PREFERRED_QUEUE_HEIGHT):
+    return queue_panel.draw(RenderContext(model, ViewState(), LIGHT_THEME, measure_widest_font, WIDTH, height))
+
+
+def find_columns(drawn):
+    return {area.target[1]: int(3 * area.region.x0 / (WIDTH - 30)) for area in drawn.clickable_areas}
+
+
+@pytest.mark.parametrize(("height", "rows"), [(layout.MIN_QUEUE_HEIGHT, 2), (240, 7)])
+def test_burst_fills_each_column_with_its_own_jobs_and_all_are_counted(height, rows):
+    states = ("ready", "running", "succeeded")
+    submissions = [(f"{state} {number}", "", "ready") for state in states for number in range(100)]
+    claims = [(job, "ready", "running") for job, _, _ in submissions[100:]]
+    completions = [(job, "running", "succeeded") for job, _, _ in claims[100:]]
+    drawn = draw(apply_changes(*submissions, *claims, *completions), height)
+    columns = find_columns(drawn)
+    assert len(columns) == 3 * rows
+    assert all(job.startswith(states[column]) for job, column in columns.items())
+    assert shapes_by_key(drawn.shapes)["column 0"].text == "waiting: 100"
+
+
+def test_single_job_slides_in_from_the_previous_column():
+    assert find_columns(draw(apply_changes(("a", "", "ready"), ("a", "ready", "running")))) == {"a": 0}
+
+
+def test_failed_job_keeps_its_attempt_and_cause_among_newer_jobs():
+    model = apply_changes(*((job, "", "ready") for job in "abcdef"))
+    model.metrics.jobs["a"].attempt = 2
+    model.metrics.jobs["a"].interruption = "failed"
+    drawn = draw(model, layout.MIN_QUEUE_HEIGHT)
+    lines = [shape for shape in drawn.shapes if shape.key.startswith("job a note")]
+    assert " ".join(line.text for line in lines) == "attempt 2: its worker reported a failure"
+    assert all(line.x + line.max_width < WIDTH / 3 for line in lines)
+    assert not list(find_text_problems(drawn, WIDTH, layout.MIN_QUEUE_HEIGHT))

@@ -1,0 +1,53 @@
+"""Tests of Tk's fonts on a scaled Linux desktop, and in a build without Xft."""
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+from tests.support.requirements import import_tkinter_or_skip
+from tests.support.scripts import ROOT
+
+import_tkinter_or_skip()
+
+from glassraft.gui.tk import canvas, fonts  # noqa: E402
+
+pytestmark = pytest.mark.thorough
+
+MEASURING_SCRIPT = """
+from glassraft.gui.tk import canvas, fonts
+first, second = canvas.create_root_window(), canvas.create_root_window()
+scale = canvas.display_scale(second)
+print(scale, fonts.WindowFonts(second, scale).measure_text_width("n1 is the leader", "title"))
+"""
+
+
+def test_text_and_layout_follow_the_resolution_of_xft(display, tmp_path):
+    resources = tmp_path / "resources"
+    environment = {**os.environ, "DISPLAY": display, "XENVIRONMENT": str(resources)}
+    widths = []
+    for dpi in (96, 144, 192):
+        resources.write_text(f"Xft.dpi: {dpi}\n")
+        command = [sys.executable, "-c", MEASURING_SCRIPT]
+        result = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=True)
+        if fonts.BITMAP_FONTS_WARNING in result.stderr:
+            pytest.skip("this Tk was built without Xft")
+        scale, width = map(float, result.stdout.split())
+        assert scale == dpi / 96
+        widths.append(width)
+    assert max(widths) < 1.05 * min(widths)
+
+
+@pytest.mark.parametrize(("is_bitmap", "expected"), [(True, "ä -> \\u2211"), (False, "ä → ∑")])
+def test_only_bitmap_fonts_cause_replacements_and_one_warning(display, monkeypatch, capsys, is_bitmap, expected):
+    monkeypatch.setenv("DISPLAY", display)
+    monkeypatch.setattr(fonts, "_has_only_bitmap_fonts", lambda root: is_bitmap)
+    fonts._warn_once_about_bitmap_fonts.cache_clear()
+    root = canvas.create_root_window()
+    try:
+        fonts.prepare_fonts(root)
+        assert fonts.WindowFonts(root, 1.0).replace_missing_characters("ä → ∑") == expected
+    finally:
+        root.destroy()
+    assert capsys.readouterr().err.count("conda install") == is_bitmap
