@@ -14,6 +14,7 @@ import pytest
 from glassraft.auth import accounts, credentials
 from glassraft.auth.accounts import AccountsFile, parse_accounts
 from glassraft.auth.secret_generation import create_secrets_file, rotate_account_secret
+from glassraft.config.reader import parse
 from glassraft.errors import ConfigError
 from glassraft.rpc.authorization import AccessPolicy, AccountAuthenticator
 from glassraft.rpc.client import Connection
@@ -217,6 +218,19 @@ def test_change_secret_preserves_symlink_owner_and_mode(tmp_path: Path) -> None:
     assert link.is_symlink()
     assert len(parse_accounts(file.read_text(), file).by_name["apps"].secrets) == 2
     assert (file.stat().st_uid, file.stat().st_mode & 0o777) == (owner, 0o600)
+
+
+@pytest.mark.parametrize("rights", [["client"], ["faults"], ["client", "faults"]])
+def test_slow_submission_requires_both_rights(tmp_path: Path, rights: list[str]) -> None:
+    file = tmp_path / "secrets.json"
+    file.write_text(json.dumps(ACCOUNTS | {"apps": {"secret": APPS_SECRET, "may": rights}}))
+    file.chmod(0o600)
+    settings = {"nodes": [{"id": 1, "host": "127.0.0.1", "port": 7401}], "secrets": file.name}
+    policy = credentials.load_access_policy(parse(json.dumps(settings), tmp_path / "config.json"))
+    assert policy is not None
+    token = encode_basic_auth_token("apps", APPS_SECRET)
+    reason = policy.denial_reason("SubmitSlowly", token, uses_tls=False, host="127.0.0.1")
+    assert (reason == "") == (len(rights) == 2)
 
 
 def test_every_method_except_ping_requires_a_right() -> None:
