@@ -1,17 +1,18 @@
-"""The landing page's cluster runs by itself, and a click kills or restarts a node."""
+"""The landing page's cluster runs the jobs of its Submit button, and a click kills or restarts a node."""
 
 import gc
 import random
 import weakref
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 import pytest
 
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.site.app import landing_window
-from glassraft.site.app.landing_cluster import MAX_STEP_S, SelfRunningCluster
+from glassraft.site.app.landing_cluster import MAX_PENDING_SUBMISSIONS, MAX_STEP_S, SelfRunningCluster
 from glassraft.site.app.landing_window import LandingWindow
+from glassraft.site.app.landing_world import JOB_DURATION_S
 from tests.site.visitor import Visitor, visit
 
 
@@ -27,9 +28,25 @@ class Landing:
         for _ in range(round(seconds / MAX_STEP_S)):
             self.now += MAX_STEP_S
             self.window._update_model_and_view()
-            self.window.model.advance_to_wall_time(self.now, budget_s=60)
+            self.window.model.advance_to_wall_time(self.window.cluster.now, budget_s=60)
         self.window.playback.go_to_present()
         self.window._follow_present(0.0)
+
+    def run_until(self, condition: Callable[[], object]) -> None:
+        while not condition():
+            assert self.window.cluster.age_s < 100
+            self.run_for(MAX_STEP_S)
+
+    def read(self) -> str:
+        """Draw a frame, and return what a screen reader finds."""
+        self.visitor.wait_for_frame()  # This one may have begun earlier.
+        self.window.panels.request_redraw()
+        self.visitor.wait_for_frame()
+        return "\n".join(self.visitor.page.last("picture_text")["lines"])
+
+    @property
+    def job_states(self) -> list[str]:
+        return [job.state for job in self.window.model.metrics.jobs.values()]
 
 
 @contextmanager
@@ -54,10 +71,11 @@ def test_click_kills_the_leader_and_another_click_restarts_it():
         landing.visitor.click_node(first)
         landing.run_for(10)
         assert (model.node_availability(first), model.leader.id != first) == ("killed", True)
-        assert f"click n{first} to restart it" in landing.window.view.notice
+        assert f"Click n{first} to restart it" in landing.read()
         committed = model.commit_index
         landing.visitor.click_node(first)
-        landing.run_for(30)  # Until the client has submitted another job.
+        landing.visitor.press("s")
+        landing.run_for(12)
         assert model.is_node_running(first)
         assert model.node(first).commit_index > committed
 
@@ -66,7 +84,7 @@ def test_cluster_recovers_after_all_nodes_were_killed_with_the_keyboard():
     with open_landing() as landing:
         landing.visitor.press(*"12345")
         landing.run_for(20)
-        assert "no majority" in landing.window.view.notice
+        assert "Click a grey node to restart it" in landing.read()
         landing.visitor.press(*"12345")
         landing.run_for(10)
         assert landing.window.model.leader is not None
@@ -85,14 +103,14 @@ def test_cluster_does_not_catch_up_after_the_tab_was_hidden():
         landing.now += 86_400
         landing.run_for(2)
         assert landing.window.cluster.age_s == pytest.approx(age_s + 2)
-        assert landing.window.model.now == pytest.approx(landing.now, abs=1)
+        assert landing.window.model.now == pytest.approx(landing.now - 86_400, abs=1)
         assert landing.window.model.leader is not None
 
 
 def test_paused_picture_stands_still_until_it_is_resumed_or_clicked():
     with open_landing() as landing:
         window, visitor = landing.window, landing.visitor
-        for resume in (lambda: visitor.press(" "), lambda: visitor.click_node(2)):
+        for resume in (lambda: visitor.press(" "), lambda: visitor.press("s"), lambda: visitor.click_node(2)):
             visitor.press(" ")
             visitor.wait_for_frame()
             age_s, paints = window.cluster.age_s, len(visitor.page.received("paint"))
@@ -103,7 +121,7 @@ def test_paused_picture_stands_still_until_it_is_resumed_or_clicked():
             resume()
             landing.run_for(2)
             assert not visitor.page.last("landing")["is_paused"]
-            assert age_s + 2 <= window.cluster.age_s + 1e-6 < age_s + 3
+            assert window.cluster.age_s == pytest.approx(age_s + 2)
 
 
 def test_old_cluster_and_its_history_are_released(monkeypatch):
@@ -125,6 +143,8 @@ def test_random_clicks_break_no_invariant_and_the_picture_follows_them():
         window = landing.window
         for _ in range(100):
             window.toggle_node(choose(window.cluster.node_ids))
+            if choose((True, False, False)):
+                window.submit_job()
             landing.run_for(choose((0, 0.5, 1, 5)))
         landing.run_for(2)
         assert window.model.violations == []
@@ -146,13 +166,40 @@ def test_restarted_leader_is_never_shown_with_its_old_role():
         assert model.is_node_running(first)
 
 
-def test_request_in_slow_motion_gets_its_response():
+def test_submitted_job_gets_a_response_and_runs_until_it_succeeds():
     with open_landing() as landing:
-        window = landing.window
-        while window.playback.client_call is None or not window.playback.client_call.outcome:
-            assert window.cluster.age_s < 60
-            landing.now += MAX_STEP_S
-            window._update_model_and_view()
-            window.model.advance_to_wall_time(landing.now, budget_s=60)
-            window._follow_present(MAX_STEP_S)
-        assert window.playback.client_call.outcome == "ok"
+        assert "Submit a job" in landing.read()
+        landing.visitor.press("s")
+        landing.run_for(1)
+        assert "Step 4, pending" in landing.read()
+        assert "1 of 5 copies" in landing.visitor.page.last("picture_notice")["text"]
+        landing.run_until(lambda: landing.job_states == ["running"])
+        assert "Step 4, done" in landing.read()
+        landing.run_for(JOB_DURATION_S + 1)
+        assert "job 2: succeeded" in landing.read()
+
+
+@pytest.mark.parametrize(("copies", "survives"), [(1, False), (3, True)])
+def test_kill_acts_on_the_copies_that_are_shown_and_the_job_runs_once(copies, survives):
+    with open_landing() as landing:
+        model = landing.window.model
+        leader = model.leader
+        index = leader.last_index + 1
+        landing.visitor.press("s")
+        landing.run_until(lambda: sum(model.node(id).last_index >= index for id in model.node_ids) == copies)
+        landing.visitor.click_node(leader.id)
+        landing.run_until(lambda: "succeeded" in landing.job_states)
+        assert (model.leader.term_at(index) == leader.term) == survives
+        assert landing.job_states == ["succeeded"]
+
+
+@pytest.mark.thorough
+def test_limited_number_of_submissions_wait_for_a_leader():
+    with open_landing() as landing:
+        landing.visitor.press(*"12345", *"s" * (MAX_PENDING_SUBMISSIONS + 1))
+        assert landing.window.view.notice == "too many requests are waiting"
+        landing.run_for(10)
+        landing.visitor.press(*"12345")
+        landing.run_until(lambda: landing.job_states == ["succeeded"] * MAX_PENDING_SUBMISSIONS)
+        landing.visitor.press("s")
+        landing.run_until(lambda: "running" in landing.job_states)

@@ -192,12 +192,11 @@ def test_damaged_link_gets_a_message_that_is_only_text(page):
 
 def test_click_kills_a_node_of_the_landing_cluster_and_a_tap_restarts_it(page):
     go(page, "", "landing")
-    hint = wait_for(lambda: re.search(r"tap the leader, n(\d)", texts(page, "cluster")))
-    leader = int(hint[1])
+    leader = int(wait_for(lambda: re.search(r"n(\d) is the leader", texts(page, "tabs")))[1])
     page.mouse.click(**locate(page, "node", leader))
-    wait_for(lambda: re.search(rf"n\d leads; tap n{leader} to restart it", texts(page, "cluster")))
+    wait_for(lambda: f"Tap n{leader} to restart it" in texts(page, "tabs"))
     page.touchscreen.tap(**locate(page, "node", leader))
-    wait_for(lambda: "tap the leader" in texts(page, "cluster"))
+    wait_for(lambda: "Tap “Submit a job”" in texts(page, "tabs"))
 
 
 def test_landing_cluster_is_paused_and_resumed_with_a_button(page):

@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from tests.site.browsing import expect, go_to, locate, state
+from tests.site.browsing import expect, go_to, locate, state, texts, wait_for
 from tests.support.browser import open_page
 
 pytestmark = pytest.mark.thorough
@@ -126,6 +126,28 @@ def test_page_without_webassembly_says_so(chromium, site_url):
         expect_introduction(page)
         expect(page.get_by_text("need WebAssembly")).to_be_in_viewport()
         expect(page.get_by_role("progressbar")).to_be_hidden()
+
+
+def test_job_is_submitted_by_keyboard_on_the_landing_page(desktop):
+    go_to(desktop, "")
+    tab_to(desktop, desktop.get_by_role("button", name="Submit a job"))
+    desktop.keyboard.press("Enter")
+    expect(desktop.locator("#picture-text")).to_contain_text("Step 4, done")
+    wait_for(lambda: "job 2" in texts(desktop, "queue"))
+
+
+def test_wheel_over_the_summary_scrolls_the_landing_page(desktop):
+    go_to(desktop, "")
+    desktop.locator("canvas[data-panel=tabs]").hover()
+    desktop.mouse.wheel(0, 100)
+    desktop.wait_for_function("() => scrollY > 0")
+
+
+def test_landing_page_has_room_for_all_its_panels(phone, desktop):
+    for page in (phone, desktop):
+        go_to(page, "")
+        assert state(page)["panels"].keys() == {"cluster", "tabs", "queue", "logs"}
+        assert page.locator("#surface").evaluate("(surface) => surface.scrollHeight === surface.clientHeight")
 
 
 def test_lesson_is_completed_by_touch_on_a_phone(phone):

@@ -1,8 +1,7 @@
 """Checks that a window shows a moment that the cluster was in, and draws the text of the statements that it chose."""
 
 from glassraft.gui.scene import partition_sides, simple_view
-from glassraft.site.app.landing_notice import LandingNotice, choose_notice
-from tests.truth.registry import check, check_drawn, checks, each_frame
+from tests.truth.registry import check_drawn, each_frame
 from tests.truth.state import Truth
 
 
@@ -36,7 +35,7 @@ def check_sides_of_partition(truth: Truth) -> None:
 @each_frame
 def check_that_simple_view_draws_its_statements(truth: Truth) -> None:
     """Drawing is slow, so look at one frame per second."""
-    if truth.history.setting != "landing" and truth.context.animation_time.is_integer():
+    if truth.context.animation_time.is_integer():
         shapes = simple_view.draw(truth.context).shapes
         statements = simple_view.choose_statements(truth.context)._asdict()
         for number, step in enumerate(statements.pop("steps")):
@@ -44,19 +43,3 @@ def check_that_simple_view_draws_its_statements(truth: Truth) -> None:
             assert f"step {number} {step.mark}" in [shape.key for shape in shapes]
         for key, statement in statements.items():
             check_drawn(shapes, key, "" if statement is None else statement.text)
-
-
-@each_frame
-def check_that_landing_page_shows_its_notice(truth: Truth) -> None:
-    if truth.history.setting == "landing":
-        notice = choose_notice(truth.context.model)
-        check(notice, truth)
-        assert truth.context.view.notice == notice.text
-
-
-@checks(LandingNotice)
-def check_landing_notice(notice: LandingNotice, truth: Truth) -> None:
-    killed = [id for id, node in truth.nodes.items() if node.process == "killed"]
-    assert notice.leader == (truth.leader and truth.leader.id)
-    assert notice.killed_node in (killed or [None])
-    assert notice.has_majority == truth.has_quorum

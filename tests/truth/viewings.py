@@ -88,6 +88,8 @@ class Viewing:
                 return interrupt_slow_replication(window, self._random)
             return act_at_random(window, self._random)
         assert isinstance(window, LandingWindow)
+        if self._random.random() < 0.4:
+            return window.submit_job()
         ids = window.cluster.node_ids
         weights = [1 if window.cluster.is_node_running(id) else 3 for id in ids]
         window.toggle_node(self._random.choices(ids, weights)[0])

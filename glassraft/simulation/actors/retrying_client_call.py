@@ -138,7 +138,9 @@ class ClientCall:
             )
         else:
             world.call_later(world.random_client_latency_s(), partial(self._deliver_request, node, attempt))
-        world.call_later(ATTEMPT_TIMEOUT_S + self._long_poll_s, partial(self._on_no_response, attempt, sent=True))
+        world.call_later(
+            ATTEMPT_TIMEOUT_S + self._long_poll_s, partial(self._on_no_response, attempt, sent=True, timed_out=True)
+        )
 
     def _deliver_request(self, node: "Node", attempt: int) -> None:
         """Deliver a request to the node, unless the client has moved on, the message is lost or the node is down."""
@@ -163,11 +165,11 @@ class ClientCall:
             callback.operation = command.op
         node.deliver_input(request)
 
-    def _on_no_response(self, attempt: int, *, sent: bool) -> None:
-        """Try another node after a timeout (`sent` is true) or a failure to connect."""
+    def _on_no_response(self, attempt: int, *, sent: bool, timed_out: bool = False) -> None:
+        """Try another node after a timeout, a closed connection or a failure to connect."""
         if attempt == self._current_attempt:
             self._current_attempt += 1  # Ignore any later response to this attempt.
-            self._search.on_no_response(self._node_index, self._world.time.now, "", sent=sent, timed_out=sent)
+            self._search.on_no_response(self._node_index, self._world.time.now, "", sent=sent, timed_out=timed_out)
             self._try_next_node(self._current_attempt)
 
     def reset_connection(self, node: "Node") -> None:

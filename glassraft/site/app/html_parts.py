@@ -13,7 +13,6 @@ from typing import Final
 
 from glassraft.gui.drawing import layout
 from glassraft.gui.state.summary import describe_cluster
-from glassraft.gui.windows.frame_loop import ClusterWindowBase
 from glassraft.site.app.bridge import Bridge, ChangeSender, Message
 from glassraft.site.app.router import Router
 from glassraft.site.app.surface import BrowserSurface
@@ -58,15 +57,15 @@ class HtmlParts:
 
     def _send_changes(self) -> None:
         window = self._router.window
-        self._send_landing(is_paused=getattr(window, "is_paused", False))  # Importing `LandingWindow` is slow.
         if window is None or self._router.address.view == "landing":
             self._send_contents(page=None)
             self._send_lesson(content=None)
-            self._send_picture_text(
-                lines=describe_cluster(window.model) if isinstance(window, ClusterWindowBase) else []
-            )
-            self._send_picture_notice(text="")
             self._send_tab_text(**_NO_TABS)
+            if window is None:
+                self._send_picture_text(lines=[])
+                self._send_picture_notice(text="")
+            else:
+                self._send_landing_page(window)
             return
         from glassraft.site.app import contents, lesson_text, picture_text
 
@@ -77,6 +76,15 @@ class HtmlParts:
         self._send_picture_text(lines=picture_text.describe_picture(window))
         self._send_picture_notice(text=picture_text.describe_latest_change(window))
         self._send_tab_text(**(picture_text.describe_selected_tab(window) or _NO_TABS))
+
+    def _send_landing_page(self, window: object) -> None:
+        from glassraft.site.app.landing_window import LandingWindow  # A link to a lesson opens faster without it.
+
+        if not isinstance(window, LandingWindow):
+            return
+        self._send_landing(is_paused=window.is_paused)
+        self._send_picture_text(lines=[*window.summary_text.lines, *describe_cluster(window.playback.model)])
+        self._send_picture_notice(text=window.summary_text.announcement)
 
 
 class Appearance:

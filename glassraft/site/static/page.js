@@ -1,5 +1,5 @@
 // The frame of the page: the progress bar, the colours, the current link, the picture's text alternative, and the
-// landing cluster's pause button.
+// landing cluster's buttons.
 
 import { on, send } from "./bridge.js";
 import { element, setText } from "./elements.js";
@@ -53,6 +53,8 @@ on("tab_text", ({ tabs, selected, lines }) => {
   tabChoice.value = selected;
   setLines("tab-text", lines);
 });
+
+document.getElementById("submit").onclick = () => send({ kind: "key", key: "s" });
 
 const pauseButton = document.getElementById("pause");
 pauseButton.onclick = () => send({ kind: "key", key: " " });

@@ -108,6 +108,7 @@ onCanvas("contextmenu", (event) => event.preventDefault());
 onCanvas(
   "wheel",
   (event, canvas) => {
+    if (document.body.dataset.view === "landing") return; // None of its panels scrolls.
     const axis = SCROLL_AXES[canvas.dataset.panel];
     const isSideways = Math.abs(event.deltaX) > Math.abs(event.deltaY);
     const isForPanel = axis === "y" ? !isSideways : axis === "x" && (isSideways || !canScroll());

@@ -1,0 +1,26 @@
+"""Describes the simple view's summary and queue for screen readers."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from glassraft.gui.scene import RenderContext, simple_view
+from glassraft.gui.state.job_cards import make_job_card
+
+DESCRIBED_JOBS = 3
+
+
+class SummaryText(NamedTuple):
+    announcement: str = ""
+    """The short text that is spoken whenever it changes."""
+    lines: Sequence[str] = ()
+    """The texts that the user can read at any time."""
+
+
+def describe_summary(context: RenderContext) -> SummaryText:
+    headline, explanation, steps, hint = simple_view.choose_statements(context)
+    lines = [each.text for each in (headline, explanation, hint) if each is not None]
+    lines += [f"Step {number}, {step.mark}: {step.text}" for number, step in enumerate(steps, 1)]
+    cards = [make_job_card(job, None) for job in context.model.metrics.recent_jobs()[:DESCRIBED_JOBS]]
+    lines += [f"{card.title}: {card.state}" for card in cards]
+    skipped = context.view.skipped_events
+    return SummaryText(context.view.notice or (skipped or headline).text, lines)
