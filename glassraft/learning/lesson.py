@@ -11,7 +11,7 @@ appears, it is the choice without an expected line. A `# =` comment explains the
 expected line in the wording of an earlier release is translated when the lesson is parsed.
 
 A `# /` comment is a question under which the search finds the step. A final comment that begins with `Recap:` is a step
-without commands.
+without commands. `# Picture: queues` in the introduction selects a picture without the details of Raft.
 """
 
 import random
@@ -28,6 +28,7 @@ from glassraft.simulation.scenario import (
     read_comment,
     to_current_wording,
 )
+from glassraft.simulation.scenario.interpreter import PICTURES_BY_COMMENT, LessonPicture
 
 READING_TIME_PER_WORD_S: Final = 0.3
 THINKING_TIME_PER_QUESTION_S: Final = 15.0
@@ -95,6 +96,8 @@ class LessonPart:
     title: str
     setup_lines: Sequence[str]
     steps: Sequence[LessonStep]
+    picture: LessonPicture | None = None
+    """What the simple view draws instead of the usual picture of Raft."""
 
 
 def parse_lesson_part(lines: Iterable[str]) -> LessonPart:
@@ -116,8 +119,11 @@ def parse_lesson_part(lines: Iterable[str]) -> LessonPart:
     if comments and comments[0].startswith(RECAP_PREFIX):
         sections.append((comments, []))
     (title, *introduction), setup_lines = sections[0]
+    picture = next((PICTURES_BY_COMMENT[each] for each in introduction if each in PICTURES_BY_COMMENT), None)
+    introduction = [each for each in introduction if each not in PICTURES_BY_COMMENT]
     intro_steps = [_parse_lesson_step(introduction, ())] if introduction else []
-    return LessonPart(title, setup_lines, [*intro_steps, *(_parse_lesson_step(*each) for each in sections[1:])])
+    steps = [*intro_steps, *(_parse_lesson_step(*each) for each in sections[1:])]
+    return LessonPart(title, setup_lines, steps, picture)
 
 
 def _parse_lesson_step(comments: Sequence[str], commands: Sequence[str]) -> LessonStep:

@@ -60,6 +60,10 @@ class LessonRunner:
         return self.parts[0 if is_recap else record.part_index].title
 
     @property
+    def current_part(self) -> LessonPart:
+        return self.parts[self.current_step_with_outcome.part_index]
+
+    @property
     def current_step(self) -> LessonStep:
         return self.current_step_with_outcome.step
 

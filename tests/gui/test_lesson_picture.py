@@ -9,6 +9,7 @@ from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export import svg
 from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.scene.client_requests import find_client_requests, find_job_names
+from glassraft.gui.scene.lesson_queue_facts import find_queue_copies
 from glassraft.gui.scene.render_context import WindowCapabilities
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.gui.state.view_state import ViewState
@@ -126,3 +127,20 @@ def test_progress_is_abbreviated_if_the_title_needs_the_space(runner, character_
     shapes = draw_shapes(runner, "tabs", measure=lambda text, font: character_width * len(text), tab="lesson")
     assert shapes["lesson place"].text == progress
     assert shapes["lesson title"].max_width >= character_width * len("A picture")
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        "crash n2; propose n1 c; restart n2",
+        "cut n2; take w1 n1; heartbeat n1",
+        "cut n2; take w1 n1; propose n1 c d e f; heartbeat n1; heal; heartbeat n1; heartbeat n1",
+    ],
+)
+def test_picture_of_queues_agrees_with_the_database_of_each_node(script):
+    lines = ["cluster 3 leader=n1 kept=2 compact=1", "propose n1 a b", "heartbeat n1", *script.split("; "), "jobs"]
+    with closing(Playground(lines)) as playground:
+        assert not any(step.error for step in playground.steps)
+        for copy in find_queue_copies(PlaygroundDisplayState(playground).model, playground.current):
+            jobs = ", ".join(f"{job.name} {job.phase}" for job in copy.jobs)
+            assert f"n{copy.node} holds {jobs.replace('waiting', 'ready') or 'no job'}" in playground.current.transcript

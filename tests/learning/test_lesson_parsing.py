@@ -35,3 +35,12 @@ def test_played_lesson_does_not_narrate_its_search_questions(tmp_path):
     record_scenario("# Title\ncluster 3\n# n1 is first.\n# / Who wins?\ntimeout n1\n", tmp_path)
     events = "".join(file.read_text("utf-8") for file in tmp_path.glob("*.jsonl"))
     assert ("n1 is first." in events, "Who wins?" in events) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("comment", "picture", "text"),
+    [("Picture: queues", "queues", "Look."), ("Picture: a ring", None, "Look. Picture: a ring")],
+)
+def test_only_the_name_of_a_picture_is_taken_out_of_the_introduction(comment, picture, text):
+    part = parse_lesson_part(["# Title", "# Look.", f"# {comment}", "cluster 3"])
+    assert (part.picture, part.steps[0].text) == (picture, text)

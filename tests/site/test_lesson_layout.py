@@ -133,7 +133,7 @@ def find_problems_on_desktop(visitor: Visitor, size: tuple[int, int]) -> Iterato
         yield f"the text fits only at {FONTS[font].size * zoom:g} px; shorten it"
 
 
-@pytest.mark.parametrize("fragment", mostly_thorough(LESSONS, "lesson=1"))
+@pytest.mark.parametrize("fragment", mostly_thorough([*LESSONS, "lesson=86&lang=Deutsch"], "lesson=1"))
 def test_no_drawn_text_is_clipped_or_overlapped(fragment: str) -> None:
     problems = []
     for visitor, step in play(fragment):

@@ -5,14 +5,24 @@ read the five panels: header.py, cluster_panel.py, log_panel.py, tabs.py and tim
 playground, the interactive simulator). simple_view.py decides what the simple view leaves out, and draws the summary
 that replaces the tabs there, with a hint from hints.py and above queue_panel.py. The other modules draw tabs, popups
 and details of those panels; glyphs.py and buttons.py are shared, and client_requests.py and lesson_focus.py find what a
-simulation's script adds to them.
+simulation's script adds to them. Before Raft is introduced, a lesson draws lesson_queues.py and lesson_logs.py.
 """
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 from glassraft.gui.drawing.shapes import DisplayList, Rect, ZOrder
-from glassraft.gui.scene import cluster_panel, header, history_tree, log_panel, queue_panel, tabs, timeline
+from glassraft.gui.scene import (
+    cluster_panel,
+    header,
+    history_tree,
+    lesson_logs,
+    lesson_queues,
+    log_panel,
+    queue_panel,
+    tabs,
+    timeline,
+)
 from glassraft.gui.scene.render_context import RenderContext
 
 
@@ -31,6 +41,7 @@ DRAW_FUNCTIONS_BY_PANEL: Mapping[str, Callable[[RenderContext], DisplayList]] = 
     "tabs": tabs.draw,
     "time": _draw_timeline_or_history_tree,
 }
+_LESSON_PICTURE_FUNCTIONS_BY_PANEL = {"cluster": lesson_queues.draw, "logs": lesson_logs.draw}
 
 
 def draw_panel(name: str, context: RenderContext) -> DisplayList:
@@ -38,6 +49,8 @@ def draw_panel(name: str, context: RenderContext) -> DisplayList:
     if skips := context.latest_cluster_model.term_colours.skips:
         context = replace(context, theme=replace(context.theme, palette_skips=skips))
     draw = queue_panel.draw if name == "queue" else DRAW_FUNCTIONS_BY_PANEL[name]  # Only the simple view has a queue.
+    if context.lesson_picture:
+        draw = _LESSON_PICTURE_FUNCTIONS_BY_PANEL.get(name, draw)
     content, theme = draw(context), context.theme
     if name == "header":
         return content

@@ -44,7 +44,7 @@ def draw(context: RenderContext) -> DisplayList:
     if is_narrow:
         x, right = COLUMN_MARGIN, context.width - COLUMN_MARGIN
     controls_left = x if is_narrow else right - _min_controls_width(context, buttons, badge_width)
-    if not is_narrow:
+    if not is_narrow and not context.lesson_picture:
         status, x = _draw_status(context, x, controls_left)
         shapes += status
     areas: list[ClickableArea] = []
@@ -185,7 +185,7 @@ def _invariants_label(context: RenderContext) -> str:
 
 def _invariants_badge_width(context: RenderContext) -> float:
     """Return the width of the safety status label, including the gap after it, or 0 if it is not shown."""
-    if not context.shows("details") and not context.violated_invariants:
+    if context.lesson_picture or not (context.shows("details") or context.violated_invariants):
         return 0.0
     return (
         context.measure(_invariants_label(context), "strong") + 44 + GAP_AFTER_INVARIANTS_BADGE

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from glassraft.gui.state.playground_state import SimulationClock
     from glassraft.learning.lesson_runner_base import LessonRunner
     from glassraft.playground.history_tree import HistoryStep
+    from glassraft.simulation.scenario.interpreter import LessonPicture
 
 _KEYBOARD_CLAUSE: Final = re.compile(r"(,? or|[,;:]) press .*")
 _TOUCH_VERBS: Final = {"click": "tap", "Click": "Tap", "right-click": "long-press", "Right-click": "Long-press"}
@@ -121,6 +122,16 @@ class RenderContext:
         """Whether a click on a node kills or restarts it at once, as in the simple view of a running cluster."""
         is_watching = self.lesson_runner is None and self.shows_latest_state and not self.is_message_delivery_manual
         return is_watching and self.features.can_submit and not self.shows("details")  # Others are read-only.
+
+    @property
+    def lesson_picture(self) -> "LessonPicture | None":
+        """The picture that a lesson shows instead of the usual one, unless the learner is exploring Raft itself."""
+        runner = self.lesson_runner
+        if runner is None or self.playground_step is None:
+            return None
+        if self.view.shows_details or runner.is_learner_experimenting or self.view.perspective_node is not None:
+            return None
+        return runner.current_part.picture
 
     def shows(self, part: OptionalPart) -> bool:
         """Return whether to draw a part of the picture that the simple view leaves out until it is needed."""

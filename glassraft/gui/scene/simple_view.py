@@ -136,6 +136,8 @@ def choose_layout_options(context: RenderContext) -> LayoutOptions:
         needs_history = not (context.features.is_live and context.shows_latest_state)
     has_jobs = context.features.can_submit or bool(context.latest_cluster_model.metrics.jobs)
     is_needed = {"logs": context.shows("logs"), "time": needs_history, "queue": runner is None and has_jobs}
+    if context.lesson_picture:
+        is_needed["logs"] = context.lesson_picture == "queues and logs"
     shown = [name for name in PANEL_NAMES if is_needed.get(name, True)]
     return LayoutOptions(shown=shown, is_lesson=runner is not None, has_history=not context.is_simulation_running)
 

@@ -15,8 +15,9 @@ from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
 from glassraft.gui.lesson_catalog import EMPTY_WINDOW_LAUNCHERS, WindowLaunchers
-from glassraft.gui.scene import RenderContext
-from glassraft.gui.surface import KeyPressed, PointerPressed, Surface, WindowRequest
+from glassraft.gui.scene import RenderContext, lesson_logs
+from glassraft.gui.scene.lesson_queue_facts import find_queue_picture
+from glassraft.gui.surface import KeyPressed, PointerEvent, PointerPressed, Surface, WindowRequest
 from glassraft.gui.windows.main import MainWindow
 from glassraft.gui.windows.playground import PlaygroundWindow
 from glassraft.learning.lesson_runner_base import LessonRunner
@@ -63,6 +64,19 @@ class LessonWindowBase(MainWindow, ABC):
         self.panels.request_redraw("tabs")
         self._report_change()
 
+    @property
+    def shows_queues(self) -> bool:
+        """Whether the lesson's picture of queues has replaced the ring of nodes."""
+        return self._make_render_context(Box(0, 0, *self.surface.size)).lesson_picture is not None
+
+    def describe_queues(self) -> Sequence[str]:
+        """Return the picture of queues as lines of text in the learner's language."""
+        context = self._make_render_context(Box(0, 0, *self.surface.size))
+        lines = find_queue_picture(context).describe(self.guide.translate)
+        if context.lesson_picture == "queues and logs":
+            lines += lesson_logs.describe(context, self.guide.translate)
+        return lines
+
     def close_after_current_event(self) -> None:
         """Close the window in a timer, because the code that handles the current event may still draw."""
         self.surface.call_later(0, self.close)
@@ -91,6 +105,10 @@ class LessonWindowBase(MainWindow, ABC):
                 self.panels.request_redraw()
             case _:
                 super()._on_click(event)
+
+    def _on_selection_lasso_drag(self, event: PointerEvent) -> None:
+        if not self.shows_queues:  # A lasso selects nodes by their positions in the ring.
+            super()._on_selection_lasso_drag(event)
 
     def _on_key_press(self, event: KeyPressed) -> None:
         """Choose an answer if the key is one of the answer letters, and otherwise run the key's binding."""

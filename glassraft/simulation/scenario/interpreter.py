@@ -7,10 +7,10 @@ except those that define the initial state (commands/initial_state.py).
 
 import re
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import Final
+from typing import Final, Literal, get_args
 
 from glassraft.errors import BadArgument
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, Message, RequestVote, TimeoutNow
@@ -59,6 +59,9 @@ LESSON_EXPLANATION_PREFIX: Final = "= "
 """Prefix of a script comment that explains the result of a lesson step."""
 SEARCH_QUESTION_PREFIX: Final = "/ "
 """Prefix of a script comment with a question that a lesson step answers. Only the search shows it."""
+LessonPicture = Literal["queues", "queues and logs"]
+PICTURES_BY_COMMENT: Final[Mapping[str, LessonPicture]] = {f"Picture: {name}": name for name in get_args(LessonPicture)}
+"""The script comments with which a part of a lesson replaces the usual picture of Raft."""
 
 USAGE_COLUMN_WIDTH: Final = 34
 """Width of the usage column in the command help, in characters."""
@@ -130,7 +133,7 @@ class Scenario:
         if not tokens:
             remark = read_comment(line)
             is_narrated = line.startswith("#") and not remark.startswith((QUIZ_CHOICE_PREFIX, SEARCH_QUESTION_PREFIX))
-            if self.record is not None and is_narrated:
+            if self.record is not None and is_narrated and remark not in PICTURES_BY_COMMENT:
                 is_title = self._world is None and not self._pending_comment
                 stop = "." if is_title and remark[-1:] not in ".:?!" else ""
                 self._pending_comment.append(remark.removeprefix(LESSON_EXPLANATION_PREFIX) + stop)

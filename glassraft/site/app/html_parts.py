@@ -73,7 +73,9 @@ class HtmlParts:
         self._send_contents(page=contents.describe_course_page(window))
         self._send_lesson_place(**lesson_text.describe_lesson_place(window))
         self._send_lesson(content=lesson_text.describe_lesson_content(window))
-        self._send_picture_text(lines=picture_text.describe_picture(window))
+        self._send_picture_text(
+            lines=picture_text.describe_picture(window), language=picture_text.find_picture_language(window)
+        )
         self._send_picture_notice(text=picture_text.describe_latest_change(window))
         self._send_tab_text(**(picture_text.describe_selected_tab(window) or _NO_TABS))
 

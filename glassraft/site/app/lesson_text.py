@@ -37,7 +37,8 @@ def describe_lesson_content(window: object) -> Message | None:
         lesson = describe_lesson(
             window.guide, is_playing=window.playback.is_playing, has_next_lesson=window.has_next_lesson
         )
-        return {**_encode(lesson, window.guide.translate), "panel": _find_discussed_panel(lesson)}
+        panel = "cluster" if window.shows_queues else _find_discussed_panel(lesson)
+        return {**_encode(lesson, window.guide.translate), "panel": panel}
     if isinstance(window, CourseWindow) and (page := _comparison_in(window)):
         return _encode(page.describe(window.texts), window.texts)
     return None

@@ -16,6 +16,8 @@ from glassraft.site.app.bridge import Message
 
 def describe_picture(window: object) -> Sequence[str]:
     """Return a line for each node that the window shows."""
+    if isinstance(window, LessonWindowBase) and window.shows_queues:
+        return window.describe_queues()
     if isinstance(window, MainWindow):
         return describe_cluster(window.playback.model)
     if isinstance(window, CourseWindow) and isinstance(window.page, BrokenRuleComparisonPage):
@@ -23,6 +25,13 @@ def describe_picture(window: object) -> Sequence[str]:
         sides = zip(titles, window.page.displayed_models, strict=True)
         return [line for title, model in sides for line in (f"{title}:", *describe_cluster(model))]
     return []
+
+
+def find_picture_language(window: object) -> str:
+    """Return the language tag of the lines of `describe_picture`. Only a lesson's picture of queues is translated."""
+    if isinstance(window, LessonWindowBase) and window.shows_queues:
+        return window.guide.translate(ui_strings.LANGUAGE_TAG)
+    return ui_strings.LANGUAGE_TAG
 
 
 def describe_latest_change(window: object) -> str:

@@ -39,7 +39,10 @@ function setLines(id, lines) {
   document.getElementById(id).replaceChildren(...lines.map((line) => element("li", {}, line)));
 }
 
-on("picture_text", ({ lines }) => setLines("picture-text", lines));
+on("picture_text", ({ lines, language = "en" }) => {
+  setLines("picture-text", lines);
+  document.getElementById("picture-text").lang = language;
+});
 on("picture_notice", ({ text }) => setText(document.getElementById("picture-notice"), text));
 
 const tabChoice = document.getElementById("tab-choice");
