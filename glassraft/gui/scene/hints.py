@@ -100,7 +100,7 @@ def _choose_live_hint(context: RenderContext, summary: Summary, submission: Subm
         return None
     return (
         _choose_early_kill(context, summary)
-        or _choose_what_to_watch(summary, submission)
+        or _choose_what_to_watch(model, summary, submission)
         or _choose_job_hint(context, leader)
         or _choose_recovery(model, Action.RESTART_OR_KILL)
         or _choose_experiment(context, leader)
@@ -138,14 +138,15 @@ def _is_early_kill_next(context: RenderContext) -> bool:
     return context.playground_step is not None or any(each.was_slowed for each in submissions)
 
 
-def _choose_what_to_watch(summary: Summary, submission: Submission | None) -> Hint | None:
+def _choose_what_to_watch(model: ClusterModel, summary: Summary, submission: Submission | None) -> Hint | None:
     match summary:
         case Summary(explanation=LeaderOutdated()):
             return Hint(Action.WATCH_STEP_DOWN)
         case Summary(explanation=RivalCandidate()):
             return Hint(Action.WATCH_ELECTION)
         case Summary(headline=CopiesConfirmed(is_committed=True)):
-            return Hint(Action.WATCH_COMMIT)
+            commit_indexes = {model.node(id).commit_index for id in _find_nodes(model, "running")}
+            return Hint(Action.WATCH_COMMIT) if len(commit_indexes) > 1 else None
         case Summary(headline=CopiesConfirmed()):
             return Hint(Action.WATCH_REPLICATION)
     is_arriving = submission is not None and not submission.holders

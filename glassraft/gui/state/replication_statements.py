@@ -32,7 +32,7 @@ class SlowedOnPurpose(Statement):
 
     @property
     def text(self) -> str:
-        return f"A delay is on: n{self.leader} sends the entry to one follower at a time."
+        return f"An artificial delay is on: n{self.leader} sends to one follower at a time."
 
 
 @dataclass(frozen=True, slots=True)

@@ -39,7 +39,7 @@ class SendStep(Step):
 class AppendStep(Step):
     @property
     def text(self) -> str:
-        return f"n{self.leader} appends it as entry {self.log_index}, which could still be lost."
+        return f"n{self.leader} appends it as entry {self.log_index}. That alone does not make it safe."
 
 
 @dataclass(frozen=True, slots=True)
