@@ -134,7 +134,7 @@ def test_progress_is_abbreviated_if_the_title_needs_the_space(runner, character_
     [
         "crash n2; propose n1 c; restart n2",
         "cut n2; take w1 n1; heartbeat n1",
-        "cut n2; take w1 n1; propose n1 c d e f; heartbeat n1; heal; heartbeat n1; heartbeat n1",
+        "crash n2; take w1 n1; propose n1 c d e f; run 1; restart n2; run 1",
     ],
 )
 def test_picture_of_queues_agrees_with_the_database_of_each_node(script):

@@ -88,6 +88,12 @@ def test_usual_picture_is_shown_while_the_learner_explores(leave, come_back):
         assert not RAFT_DETAILS.search(read_everything(visitor))
 
 
+def test_notice_is_drawn_in_the_picture():
+    with visit("lesson=86") as visitor:
+        visitor.press("k")
+        assert "select a node first" in read_everything(visitor)
+
+
 def test_drag_in_the_picture_does_not_partition_the_hidden_ring():
     with visit("lesson=86&step=3") as visitor:
         window = visitor.window

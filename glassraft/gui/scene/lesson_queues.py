@@ -85,7 +85,9 @@ class _Painter:
             shapes += self._draw_server(server)
         for caller, box in zip(callers, self._lay_out_row(len(callers), CALLER_ROW), strict=True):
             shapes += self._draw_caller(caller, box)
-        if outcome is not None:
+        if self._context.view.notice:
+            shapes.append(self._draw_notice())
+        elif outcome is not None:
             shapes += self._draw_outcome(outcome)
         areas = (ClickableArea(("node", id), box) for id, box in self._server_boxes.items())
         return DisplayList(tuple(shapes), tuple(areas))
@@ -247,6 +249,13 @@ class _Painter:
         else:
             yield Line(key, (start, neck), colour, 2, dash=(4, 4))
         yield self._draw_symbol(f"{key} head", end, glyphs.rotate_polygon(ARROWHEAD_VERTICES, angle), 10, colour)
+
+    def _draw_notice(self) -> Text:
+        """Draw the window's notice, such as the error of a step, in the place of the outcome."""
+        context = self._context
+        text = context.word_hint(context.view.notice)
+        y = self._y(sum(OUTCOME_ROW) / 2)
+        return Text("hint", context.width / 2, y, text, self._theme.ink, "label", "center", context.width - 2 * MARGIN)
 
     def _draw_outcome(self, outcome: RunCount) -> Iterator[Shape]:
         colour = self._choose_run_colour([outcome.job])
