@@ -1,4 +1,4 @@
-"""Render the README's animation: a job is committed, its leader is killed, and the job finishes anyway.
+"""Render the README's animation: an entry is lost at one copy and retried, and another is safe at three.
 
     python -m tests.gui.readme_animation
 
@@ -19,27 +19,27 @@ from glassraft.gui.drawing.shapes import DisplayList
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export import png, typeface
 from glassraft.gui.state.view_state import LEGEND_PARTS
-from tests.gui.simulated_viewing import JOB_DURATION_S, watch_submission
+from tests.gui.simulated_viewing import SLOW_RECORDING, watch_submission
 from tests.support.scripts import ROOT
 
 OUTPUT = ROOT / "docs" / "job-survives.gif"
 SIZE = 1200, 680
 FRAME_S = 0.1
-BEFORE_SUBMISSION_S, AFTER_JOB_S = 1.5, 6.5
+BEFORE_SUBMISSION_S = 1.0
+UNUSED_END_S = 3.0
 LAST_FRAME_S = 3.0
 PALETTE_SAMPLE_COUNT = 12
 
 
 def render_frames() -> Iterator[Image.Image]:
-    """Yield the frames of the simple view from just before the submission until the job is done."""
-    viewing = watch_submission(BEFORE_SUBMISSION_S)
+    """Yield the frames of the simple view from just before the first submission until the last election is over."""
+    viewing = watch_submission(BEFORE_SUBMISSION_S, SLOW_RECORDING)
     viewing.view.shows_details = False
     viewing.view.revealed = {*LEGEND_PARTS, "lost"}
-    job = next(event["jobs"][0][0] for event in viewing.events if event["event"] == "apply" and event["jobs"])
-    viewing.present.metrics.catalog.results[job] = str(JOB_DURATION_S)  # Events do not record results.
+    duration_s = viewing.events[-1]["ts"] - viewing.now - UNUSED_END_S
     shown = ("header", "cluster", "logs", "tabs", "queue")
     boxes = simplify_layout(viewing.panel_boxes(SIZE), len(viewing.present.node_ids), shown=shown, is_lesson=False)
-    for number, _ in enumerate(viewing.frames(BEFORE_SUBMISSION_S + JOB_DURATION_S + AFTER_JOB_S, FRAME_S / 4)):
+    for number, _ in enumerate(viewing.frames(duration_s, FRAME_S / 4)):
         if number % 4:
             continue
         frame = Image.new("RGB", SIZE, LIGHT_THEME.window)

@@ -11,11 +11,13 @@ import tempfile
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path
 
 from glassraft.client.client import JobQueue
+from glassraft.gui.controllers.slow_submitter import SlowSubmitter
 from glassraft.supervisor.admin_client import set_network_faults
-from tests.gui.simulated_viewing import FAULTY_NETWORK_RECORDING, JOB_DURATION_S, JOB_RECORDING
+from tests.gui.simulated_viewing import FAULTY_NETWORK_RECORDING, JOB_DURATION_S, JOB_RECORDING, SLOW_RECORDING
 from tests.support.live_cluster import Cluster, PortAllocator, write_config
 from tests.support.scripts import ROOT
 
@@ -34,6 +36,33 @@ def run_job_through_leader_kill(cluster: Cluster, queue: JobQueue) -> None:
     time.sleep(JOB_DURATION_S - KILL_AFTER_S)
     queue.complete(claim["id"], claim["token"], JOB_DURATION_S)
     time.sleep(7)
+
+
+def kill_at_one_copy_and_at_three(cluster: Cluster, queue: JobQueue) -> None:
+    """Kill the leader at one copy of a slow submission, and restart it. Kill the next at three copies of another."""
+    job = {"task": "nap", "args": []}
+    addresses = list(cluster.config.addresses().values())
+    with ThreadPoolExecutor() as pool, closing(SlowSubmitter(addresses)) as button:
+        first_leader = cluster.leader().id
+        claims = pool.submit(queue.take, "worker", lease=60, wait=20)
+        time.sleep(4)
+        pool.submit(button.submit, job)
+        time.sleep(1.8)
+        cluster.kill(first_leader)
+        [claim] = claims.result()
+        time.sleep(3)
+        queue.complete(claim["id"], claim["token"])
+        time.sleep(9)  # The window replays the election and the retry.
+        cluster.restart(first_leader)
+
+        second_leader = cluster.leader().id
+        claims = pool.submit(queue.take, "worker", lease=60, wait=20)
+        time.sleep(6)
+        button.submit(job)
+        time.sleep(1.7)
+        cluster.kill(second_leader)
+        claims.result()
+        time.sleep(11)
 
 
 def submit_jobs_on_faulty_network(cluster: Cluster, queue: JobQueue) -> None:
@@ -79,4 +108,5 @@ def record(run: Callable[[Cluster, JobQueue], None], destination: Path) -> None:
 
 if __name__ == "__main__":
     record(run_job_through_leader_kill, JOB_RECORDING)
+    record(kill_at_one_copy_and_at_three, SLOW_RECORDING)
     record(submit_jobs_on_faulty_network, FAULTY_NETWORK_RECORDING)

@@ -26,11 +26,14 @@ PRE_VOTE_RECORDING = Path(__file__).with_name("leader_kill_with_pre_vote")
 
 JOB_RECORDING = Path(__file__).with_name("job_through_leader_kill")
 FAULTY_NETWORK_RECORDING = Path(__file__).with_name("faulty_network")
-"""Two runs of five real nodes that `recordings.py` describes and records."""
+SLOW_RECORDING = Path(__file__).with_name("slow_replication")
+"""Runs of five real nodes that `recordings.py` describes and records."""
 
 JOB_DURATION_S = 20
 
 KILL_DETECTION_DELAY_S = 0.06
+
+MAX_SILENCE_S = 5.0
 
 ALL_CAPABILITIES = WindowCapabilities(
     can_submit=True, can_fault_links=True, can_add_node=True, has_lessons=True, can_open_playground=True
@@ -98,7 +101,13 @@ def watch_submission(lead_s: float, recording: Path = JOB_RECORDING) -> Simulate
 
 
 def _find_kills(events: Sequence[Event]) -> list[NodeConnectionStatus]:
-    """Return a status for each node whose events end long before the recording does."""
-    last_times = {event["node"]: event["ts"] for event in events}
-    killed = [(id, at) for id, at in last_times.items() if at < events[-1]["ts"] - 5]
-    return [NodeConnectionStatus(id, "refusing", at + KILL_DETECTION_DELAY_S) for id, at in killed]
+    """Return a status for each node whose events stop for a long time, or long before the recording ends."""
+    last_times: dict[int, float] = {}
+    killed = []
+    for event in events:
+        id = event["node"]
+        if event["ts"] > last_times.get(id, math.inf) + MAX_SILENCE_S:
+            killed.append((last_times[id], id))
+        last_times[id] = event["ts"]
+    killed += [(at, id) for id, at in last_times.items() if at < events[-1]["ts"] - MAX_SILENCE_S]
+    return [NodeConnectionStatus(id, "refusing", at + KILL_DETECTION_DELAY_S) for at, id in sorted(killed)]

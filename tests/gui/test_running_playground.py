@@ -239,3 +239,17 @@ def test_only_the_detailed_view_offers_to_damage_a_disk(driver: PlaygroundDriver
     driver.wait_for_frames(2)
     driver.click("cluster", ("node", 2), "right")
     assert ("Corrupt n2's queue file" in driver.wait_for_menu()) == shows_details
+
+
+@pytest.mark.thorough
+def test_kill_while_replies_are_being_counted_reports_the_commit(
+    driver: PlaygroundDriver, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    show_simple_view(driver)
+    leader = wait_for_leader(driver)
+    driver.wait_until(lambda: driver.window.model.commit_index == 1)
+    monkeypatch.setattr("glassraft.gui.windows.playground.REPLY_INTERVAL_S", 1000.0)
+    driver.press("s")
+    driver.wait_until(lambda: 2 in driver.window.model.node(leader).match_index.values())
+    driver.click("cluster", ("node", leader))
+    driver.wait_until(lambda: "entry 2 (submit) was already committed" in " ".join(panel_texts(driver, "cluster")))
