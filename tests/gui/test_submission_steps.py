@@ -84,6 +84,10 @@ def test_entry_on_a_minority_can_survive_and_makes_the_retry_a_duplicate():
             "cluster 2 leader=n1; cut n1 | n2; submit c n1 x; crash n1; heal; restart n1; timeout n1",
             "done: n1 was elected again, and committed entry 2",
         ),
+        (
+            f"{FIVE_NODES}; cut n1 | n2 n3 n4 n5; timeout n2; submit c n1 x; heartbeat n2; crash n1",
+            "failed: n2 was elected without entry 2",
+        ),
         ("cluster 1 leader=n1; submit c n1 x; crash n1", "done: Once a majority (1 of 1)"),
     ],
 )

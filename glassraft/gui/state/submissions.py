@@ -39,6 +39,12 @@ class Submission:
     def is_committed_in_own_term(self) -> bool:
         return self.deciding_term == self.term
 
+    @property
+    def is_settled(self) -> bool:
+        """Whether later events can add nothing to what is known."""
+        is_decided_by_successor = self.deciding_term is not None and self.deciding_term > self.term
+        return self.is_acknowledged or (is_decided_by_successor and self.interruption is not None)
+
     def record_event(self, event: Event, node: ReplayedNode) -> None:
         is_own_term = event["term"] == self.term
         is_from_leader = node.id == self.leader
@@ -72,6 +78,7 @@ class SubmissionLog:
     def __init__(self) -> None:
         self.recent: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
         self._unsettled: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
+        self._highest_committed_term = 0
 
     def find(self, index: int | None, term: int | None) -> Submission | None:
         return next((each for each in self.recent if (each.log_index, each.term) == (index, term)), None)
@@ -87,6 +94,8 @@ class SubmissionLog:
         match event["event"]:
             case "append" if node.role == "leader":
                 self._record_new_entries(event, node)
+            case "commit":
+                self._highest_committed_term = max(self._highest_committed_term, node.term_at(node.commit_index))
             case "start":
                 self.record_exit(node.id, "killed")
             case "stop":
@@ -96,7 +105,7 @@ class SubmissionLog:
                 self._unsettled.clear()
         for submission in list(self._unsettled):
             submission.record_event(event, node)
-            if submission.is_acknowledged or (submission.deciding_term or 0) > submission.term:
+            if submission.is_settled:
                 self._unsettled.remove(submission)
 
     def record_exit(self, id: int, cause: Interruption) -> None:
@@ -108,5 +117,7 @@ class SubmissionLog:
         for index, term, operation in decode_append(event):
             if operation == "Submit":
                 submission = Submission(leader.id, term, index, len(leader.members))
+                if term < self._highest_committed_term:  # The leader does not know that it has been replaced.
+                    submission.deciding_term = self._highest_committed_term
                 self.recent.append(submission)
                 self._unsettled.append(submission)
