@@ -273,7 +273,7 @@ def _simplify_one_column(
 ) -> dict[str, Box]:
     """Stack the simple view's panels. A page shows a lesson's text below them."""
     order = (
-        ("header", "cluster", "logs", "time") if is_lesson else ("header", "tabs", "cluster", "queue", "time", "logs")
+        ("header", "cluster", "logs", "time") if is_lesson else ("header", "cluster", "tabs", "queue", "time", "logs")
     )
     heights = {name: box.height for name, box in boxes.items()} | {
         "tabs": summary_height(boxes["cluster"].width),

@@ -17,6 +17,7 @@ from glassraft.narration.statement import Statement
 CARD_TOP_BY_CORNER: Final = (36.0, 62.0)
 """The y of the cards in the top right and top left corners. The left one stays below the "Heal all" button."""
 MAX_CARD_WIDTH: Final = 210.0
+TOP_CAPTION_HALF_WIDTH: Final = 44.0
 LINE_HEIGHT: Final = 16.0
 MAX_STATUS_LINES: Final = 3
 
@@ -67,7 +68,8 @@ def draw(context: RenderContext, layout: NodeRingLayout) -> Iterator[Shape]:
     if context.peer_knowledge is not None:
         return
     margin = 5.0 if layout.is_narrow else 15.0
-    width = min(MAX_CARD_WIDTH, context.width / 2 - layout.timer_arc_radius - 2 * margin)
+    clearance = max(layout.timer_arc_radius + margin, TOP_CAPTION_HALF_WIDTH)
+    width = min(MAX_CARD_WIDTH, context.width / 2 - clearance - margin)
     cards = [card for card in list_cards(context) if card.request.node in layout.centres][-len(CARD_TOP_BY_CORNER) :]
     for corner, card in enumerate(sorted(cards, key=lambda each: each.request.client)):
         left = margin if corner else context.width - margin - width
