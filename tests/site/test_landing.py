@@ -8,6 +8,7 @@ from contextlib import contextmanager
 
 import pytest
 
+from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.site.app import landing_window
 from glassraft.site.app.landing_cluster import MAX_PENDING_SUBMISSIONS, MAX_STEP_S, SelfRunningCluster
@@ -88,6 +89,22 @@ def test_cluster_recovers_after_all_nodes_were_killed_with_the_keyboard():
         landing.visitor.press(*"12345")
         landing.run_for(10)
         assert landing.window.model.leader is not None
+
+
+def test_no_hint_offers_a_menu():
+    with visit("") as visitor:
+        shapes = visitor.window.panels.display_lists["cluster"].shapes
+        assert not any("right-click" in each.text for each in shapes if isinstance(each, Text))
+
+
+@pytest.mark.parametrize("width", [288, 358])
+def test_first_sentence_is_complete_on_a_phone(width):
+    with open_landing() as landing:
+        landing.visitor.page.send("resize", width=width, height=976)
+        sentences = landing.read().splitlines()[:3]
+        texts = [each for each in landing.window.panels.display_lists["tabs"].shapes if isinstance(each, Text)]
+        assert " ".join(each.text for each in texts if each.text) == " ".join(sentences)
+        assert all(each.x + landing.window.surface.measure_text_width(each.text, each.font) < width for each in texts)
 
 
 def test_double_click_leaves_the_node_running():

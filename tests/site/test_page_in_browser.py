@@ -136,6 +136,13 @@ def test_job_is_submitted_by_keyboard_on_the_landing_page(desktop):
     wait_for(lambda: "job 2" in texts(desktop, "queue"))
 
 
+def test_submission_brings_its_steps_into_view_on_a_phone(phone):
+    go_to(phone, "")
+    phone.get_by_role("button", name="Submit a job").tap()
+    for panel in ("tabs", "cluster"):
+        expect(phone.locator(f"canvas[data-panel={panel}]")).to_be_in_viewport(ratio=0.99)
+
+
 def test_wheel_over_the_summary_scrolls_the_landing_page(desktop):
     go_to(desktop, "")
     desktop.locator("canvas[data-panel=tabs]").hover()

@@ -36,6 +36,7 @@ class WindowCapabilities:
     can_open_playground: bool = False
     """Whether the user can continue from the displayed cluster state in the interactive simulator."""
     can_open_logs: bool = False
+    has_menus: bool = True
 
 
 @dataclass(frozen=True, slots=True)

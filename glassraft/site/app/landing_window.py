@@ -3,6 +3,7 @@
 import math
 import time
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from typing import Final
 
 from glassraft.gui.drawing.layout import (
@@ -16,6 +17,7 @@ from glassraft.gui.drawing.layout import (
 )
 from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.event_sources.base import wall_clock
+from glassraft.gui.scene import RenderContext
 from glassraft.gui.state.cluster_model import INITIAL_EVENT_BUFFERING_S
 from glassraft.gui.state.view_state import LEGEND_PARTS
 from glassraft.gui.surface import InputEvent, KeyPressed, PointerMoved, PointerPressed, Surface
@@ -141,6 +143,10 @@ class LandingWindow(ClusterWindowBase):
 
     def _event_replay_target_time(self) -> float:
         return self.cluster.now
+
+    def _make_render_context(self, box: Box) -> RenderContext:
+        context = super()._make_render_context(box)
+        return replace(context, features=replace(context.features, has_menus=False))
 
     # Reduced motion
 

@@ -33,7 +33,7 @@ SETTINGS: Final = Settings(
 )
 """The timers are slow enough to watch, elections are those of the paper, and no client gives up."""
 
-JOB_DURATION_S: Final = 15.0
+JOB_DURATION_S: Final = 20.0
 """Seconds for which a job runs, which is enough to replace the leader meanwhile."""
 
 RESPONSE_WAIT_S: Final = 30.0

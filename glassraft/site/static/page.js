@@ -57,7 +57,11 @@ on("tab_text", ({ tabs, selected, lines }) => {
   setLines("tab-text", lines);
 });
 
-document.getElementById("submit").onclick = () => send({ kind: "key", key: "s" });
+document.getElementById("submit").onclick = () => {
+  send({ kind: "key", key: "s" });
+  // On a phone, the steps of the submission are below the first screen.
+  document.querySelector("canvas[data-panel=tabs]").scrollIntoView({ block: "nearest" });
+};
 
 const pauseButton = document.getElementById("pause");
 pauseButton.onclick = () => send({ kind: "key", key: " " });
