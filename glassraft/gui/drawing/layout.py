@@ -41,7 +41,7 @@ MIN_UNWRAPPED_SUMMARY_WIDTH = 480.0
 """The width that the summary needs for each step of a submission to fit on one line."""
 MIN_LESSON_TEXT_HEIGHT = 350.0
 MIN_QUEUE_HEIGHT = 108.0
-PREFERRED_QUEUE_HEIGHT = 134.0
+PREFERRED_QUEUE_HEIGHT = 138.0
 MAX_SIMPLE_TIME_HEIGHT = 150.0
 CROWN_HEIGHT = 16.0
 MAX_LOG_COLUMNS = 36
@@ -307,9 +307,13 @@ def _simplify_two_columns(
         above = "logs" if spare >= time_height + PANEL_GAP else "cluster"
         simple[above], simple["time"] = _split_off_bottom(simple[above], time_height)
     if is_queue_above_logs:
-        simple["queue"], simple["logs"] = _share_with_queue(simple["logs"], nodes, PANEL_GAP)
-    elif has_queue and simple["cluster"].height - PANEL_GAP - MIN_QUEUE_HEIGHT >= _min_squeezed_cluster_height(nodes):
-        simple["cluster"], simple["queue"] = _split_off_bottom(simple["cluster"], MIN_QUEUE_HEIGHT)
+        queue_height = _choose_queue_height(simple["logs"].height - PANEL_GAP - min_logs_height(nodes))
+        simple["queue"], simple["logs"] = _split_off_top(simple["logs"], queue_height)
+    elif has_queue:
+        spare = simple["cluster"].height - PANEL_GAP - _min_squeezed_cluster_height(nodes)
+        if spare >= MIN_QUEUE_HEIGHT:
+            queue_height = min(spare, PREFERRED_QUEUE_HEIGHT)
+            simple["cluster"], simple["queue"] = _split_off_bottom(simple["cluster"], queue_height)
     return simple
 
 
@@ -338,13 +342,9 @@ def _layout_half_screen(
     if "time" in shown:
         boxes["logs"], boxes["time"] = _split_off_bottom(boxes["logs"], time_height, gap)
     if has_queue and "queue" not in boxes:
-        boxes["queue"], boxes["logs"] = _share_with_queue(boxes["logs"], nodes, gap)
+        spare = boxes["logs"].height - gap - LOG_GRID_MARGINS - COMPACT_LOG_ROW_HEIGHT * nodes
+        boxes["queue"], boxes["logs"] = _split_off_top(boxes["logs"], _choose_queue_height(spare), gap)
     return boxes
-
-
-def _share_with_queue(logs: Box, nodes: int, gap: float) -> tuple[Box, Box]:
-    """Divide the box of the logs into one for the queue, and one for the logs below it."""
-    return _split_off_top(logs, _choose_queue_height(logs.height - gap - min_logs_height(nodes)), gap)
 
 
 def _split_off_top(box: Box, height: float, gap: float = PANEL_GAP) -> tuple[Box, Box]:

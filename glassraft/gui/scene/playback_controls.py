@@ -1,6 +1,5 @@
 """The playback controls above the timeline: step, skip to a notable event, pause, resume and set the speed."""
 
-import math
 from collections.abc import Iterator
 from typing import Final
 
@@ -56,7 +55,7 @@ def draw(context: RenderContext) -> DisplayList:
     text, colour = _time_label_and_colour(context)
     shapes.append(Text("live", left, CONTROLS_CENTRE_Y, text, colour, "strong"))
     status = list(_draw_status_text(context, areas)) if context.width >= MIN_WIDTH_FOR_STATUS_TEXT else []
-    right = min((each.x - context.measure(each.text, each.font) for each in status), default=math.inf)
+    right = min((each.x - context.measure(each.text, each.font) for each in status), default=context.width)
     left += context.measure(text, "strong") + 18
     back = f"{'back to live' if context.features.is_live else 'to the end'}  {BINDINGS_BY_KEY_NAME['n'].label}"
     width = context.measure(back, "strong")

@@ -10,6 +10,7 @@ from glassraft.gui.scene.render_context import RenderContext
 ROW_HEIGHT = 22.0
 WRAPPED_LINE_HEIGHT = 16.0
 MIN_COLUMN_WIDTH = 400.0
+MIN_WRAPPED_COLUMN_WIDTH = 300.0
 MAX_ROWS_PER_COLUMN = 20
 
 SHORTCUT_DESCRIPTION_INDENT = 96.0
@@ -35,12 +36,21 @@ def draw_source_code_popup(context: RenderContext, title: str, lines: Sequence[s
 def measure_list_popup(
     rows: Sequence[tuple[str, str]], measure: TextWidthFunction, max_width: float = math.inf
 ) -> tuple[float, float]:
-    """Return the popup's size. If its columns need more than `max_width`, it has one column of wrapped rows."""
+    """Return the popup's size. If its columns need more than `max_width`, their rows are wrapped."""
+    columns, column_width = _choose_columns(rows, measure, max_width)
+    extra_lines = [len(_wrap_description(description, column_width, measure)) - 1 for _, description in rows]
+    heights = [ROW_HEIGHT + count * WRAPPED_LINE_HEIGHT for count in extra_lines]
+    length = math.ceil(len(rows) / columns)
+    tallest = max(sum(heights[first : first + length]) for first in range(0, len(rows), length))
+    return columns * column_width, 62 + tallest
+
+
+def _choose_columns(rows: Sequence[tuple[str, str]], measure: TextWidthFunction, max_width: float) -> tuple[int, float]:
+    """Return the number of columns and their width."""
     columns = math.ceil(len(rows) / MAX_ROWS_PER_COLUMN)
-    if (width := columns * _column_width(rows, measure)) <= max_width:
-        return width, 62 + math.ceil(len(rows) / columns) * ROW_HEIGHT
-    extra_lines = sum(len(_wrap_description(description, max_width, measure)) - 1 for _, description in rows)
-    return max_width, 62 + len(rows) * ROW_HEIGHT + extra_lines * WRAPPED_LINE_HEIGHT
+    if max_width / columns < MIN_WRAPPED_COLUMN_WIDTH:
+        return 1, max_width
+    return columns, min(_column_width(rows, measure), max_width / columns)
 
 
 def _wrap_description(description: str, width: float, measure: TextWidthFunction) -> list[str]:
@@ -59,9 +69,7 @@ def draw_list_popup(
 ) -> DisplayList:
     """Draw (key cap, description) rows in columns. Descriptions listed in `alarms` are highlighted as violations."""
     shapes: list[Shape] = [Text("title", 22, 26, title, context.theme.ink, "panel")]
-    columns, column_width = math.ceil(len(rows) / MAX_ROWS_PER_COLUMN), _column_width(rows, context.measure)
-    if columns * column_width > context.width:
-        columns, column_width = 1, context.width
+    columns, column_width = _choose_columns(rows, context.measure, context.width)
     column_length, y = math.ceil(len(rows) / columns), 0.0
     for row, (key, description) in enumerate(rows):
         x = row // column_length * column_width
