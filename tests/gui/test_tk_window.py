@@ -312,6 +312,7 @@ class CoreFont(tkinter.font.Font):
 def test_characters_missing_from_font_fall_back_to_ascii(display: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("DISPLAY", display)
     monkeypatch.setattr(tkinter.font, "Font", CoreFont)
+    monkeypatch.setattr("glassraft.gui.tk.fonts._has_only_bitmap_fonts", lambda root: True)
     root = create_root_window()
     try:
         canvas, fonts = tkinter.Canvas(root), WindowFonts(root, 1.0)

@@ -405,7 +405,7 @@ class NodeRingLayout:
         (x, y), offset = self.centres[id], self.timer_arc_radius + 14
         is_above = math.cos(angle) > (0.7 if self.is_narrow else 0.01)
         x += math.sin(angle) * max(0.0, width / 2 - self.node_radius / 2)
-        return x, y - offset - CROWN_HEIGHT * has_crown if is_above else y + offset
+        return x, round(y - offset - CROWN_HEIGHT * has_crown if is_above else y + offset)
 
     @property
     def needs_small_fonts(self) -> bool:
@@ -425,7 +425,7 @@ def layout_node_ring(width: float, height: float, ids: tuple[int, ...]) -> NodeR
     directions = [(-math.cos(2 * math.pi * i / count), math.sin(2 * math.pi * i / count)) for i in range(count)]
     highest, lowest = (min(direction[0] for direction in directions), max(direction[0] for direction in directions))
     available = bottom - top
-    radius = max(22.0, min(60.0, available * 0.088, width * 0.115, available * 0.56 / count, 480.0 / count))
+    radius = max(22.0, min(60.0, available * 0.088, width * 0.115, available * 0.57 // count, 480.0 / count))
     if is_ring_crowded(width, count):
         radius = 22.0
     outer_radius = radius + max(6.0, radius * 0.18)

@@ -100,11 +100,8 @@ def _draw_title_row(context: RenderContext) -> Iterator[Shape]:
     available = context.width - 17 - left
     hint, colour = notice or _usage_hint_text(context), theme.ink if notice else theme.muted
     note_width = context.measure(note, "label") + 14 if note else 0
-    if (
-        not notice
-        and context.measure(hint, "label") + note_width > available
-        and not _hovered_element_has_hint(context)
-    ):
+    is_too_long = context.measure(hint, "label") + note_width > available
+    if is_too_long and not notice and not _hovered_element_has_hint(context):
         hint = SHORT_USAGE_HINT if context.shows("details") else ""
     badge = _slow_motion_text(context)
     badge_width = context.measure(badge, "strong") + 20
