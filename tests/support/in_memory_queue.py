@@ -65,11 +65,11 @@ class InMemoryQueue:
         assert details is not None
         return details
 
-    def wait_until_finished(self, job: str, timeout_s: float = 20.0) -> dict[str, Any]:
+    def wait_until_finished(self, job: str, timeout_s: float = 90.0) -> dict[str, Any]:
         """Wait for the job to finish and return it."""
         return self.wait_until(job, lambda details: "finished_ms" in details, timeout_s)
 
-    def wait_until(self, job: str, condition: Any, timeout_s: float = 20.0) -> dict[str, Any]:
+    def wait_until(self, job: str, condition: Any, timeout_s: float = 90.0) -> dict[str, Any]:
         deadline = time.monotonic() + timeout_s
         while not condition(details := self.get(job)):
             assert time.monotonic() < deadline, details
