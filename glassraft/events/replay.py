@@ -84,12 +84,6 @@ class ReplayedNode:
     """The IDs of the peers from which fault injection has disconnected this node."""
     ways: dict[tuple[int, int], LinkFault] = field(default_factory=dict)
     """The delay and loss injected into this node's network links, including cut links, by (sender, receiver)."""
-    slow_index: int = 0
-    """The entry that fault injection makes this leader send to one follower at a time, or 0."""
-    slow_next: int = 0
-    """The follower that gets that entry `slow_step_s` after the wall-clock time `slow_step_started`; 0 if unknown."""
-    slow_step_started: float = 0.0
-    slow_step_s: float = 0.0
     pid: int = 0
     stop_reason: str = ""
     last_ts: float = 0.0
@@ -103,6 +97,12 @@ class ReplayedNode:
     cluster_id: str = ""
     omits_heartbeats: bool = False
     """Whether the events come from a file without routine heartbeats, in which a running node can be silent."""
+    slow_index: int = 0
+    """The entry that fault injection makes this leader send to one follower at a time, or 0."""
+    slow_next: int = 0
+    """The follower that gets that entry `slow_step_s` after the wall-clock time `slow_step_started`; 0 if unknown."""
+    slow_step_started: float = 0.0
+    slow_step_s: float = 0.0
 
     @property
     def last_index(self) -> int:

@@ -167,7 +167,7 @@ class AdminRpcHandlers:
 
         It needs `allow_faults`, and both permissions `client` and `faults`. A majority has the entry after 4.2 s, and
         another follower every 2 s after that. Only the leader of `term` delays it, so a retry is not delayed again.
-        There is no delay within a second of another submission, or while jobs of another task are running.
+        Nothing is delayed within a second of another submission, or while jobs of another task are running.
 
         Further `SubmitSlowly` calls, completions and renewals wait behind the entry. The delay ends at once at another
         client's command, a leadership transfer, or a renewal while any lease has less than 10 s left.

@@ -79,6 +79,8 @@ LINK_DELAY_AND_LOSS_ACTIONS = (
     ),
 )
 
+SUBMIT_DESCRIPTION = "submit a job"
+
 SLOW_ACTION_THRESHOLD_S = 1.0
 """Seconds after which a status message reports that an action is still running."""
 
@@ -102,6 +104,8 @@ class UserActionRunner:
 
     def drain_status_messages(self) -> list[str]:
         """Return the new status messages about finished and slow actions, without blocking."""
+        if self._model.is_replicating_slowly:
+            self._in_progress.pop(SUBMIT_DESCRIPTION, None)  # That wait is intended, and the window explains it.
         in_progress = list(self._in_progress.items())  # Copy, because the action threads remove entries.
         late = [description for description, since in in_progress if time.monotonic() - since > SLOW_ACTION_THRESHOLD_S]
         found = [
@@ -222,7 +226,7 @@ class UserActionRunner:
 
     def submit_sample_jobs(self) -> None:
         permission = self._controls.can_perform_operation("submit", 0)
-        self._start_change("submit a job", permission, self._controls.submit_sample_jobs, "a job was submitted")
+        self._start_change(SUBMIT_DESCRIPTION, permission, self._controls.submit_sample_jobs, "a job was submitted")
 
     def submit_many_jobs(self) -> None:
         permission = self._controls.can_perform_operation("submit", 0)

@@ -32,7 +32,7 @@ class SlowSubmitter:
     def submit(self, job: Mapping[str, Any]) -> str:
         """Submit a job exactly once and return its ID, or raise `GlassraftError`.
 
-        It is an ordinary submission if there is no leader now, or if the leader is too old or may not inject faults.
+        It is an ordinary submission if no leader responds, or if the leader is too old or may not inject faults.
         """
         session = Session(SESSION_TTL_S)  # In a shared session, later clicks would wait for the first response.
         send = partial(self._send, session, json.dumps(job))
