@@ -97,7 +97,7 @@ class LessonPart:
     setup_lines: Sequence[str]
     steps: Sequence[LessonStep]
     picture: LessonPicture | None = None
-    """What the simple view draws instead of the usual picture of Raft."""
+    """The picture that the simple view draws instead of the usual one of Raft."""
 
 
 def parse_lesson_part(lines: Iterable[str]) -> LessonPart:

@@ -1,4 +1,4 @@
-"""What a lesson's picture of queues shows: each server's own copy of the queue, and the jobs that workers received.
+"""The facts in a lesson's picture of queues: each server's copy of the queue, and the jobs that workers received.
 
 The other panels show one queue for the whole cluster. Here the copies are kept apart, because they can disagree.
 """
