@@ -10,6 +10,7 @@ from glassraft.gui.scene import simple_view
 from glassraft.gui.scene.hints import LINK_FAULT_WATCH_S, Action
 from glassraft.gui.scene.render_context import RenderContext, WindowCapabilities
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
+from glassraft.gui.state.submission_steps import RETRY_EXPECTED_S
 from glassraft.gui.state.view_state import ViewState
 from glassraft.playground.playground import Playground
 from tests.gui.text_fit import find_text_problems, measure_widest_font
@@ -113,6 +114,13 @@ def test_hints_invite_the_early_kill_then_a_partition_then_the_logs():
     partition = f"{early_kill}; cut n1 | n2; heal"
     actions = [choose_action(show(script)) for script in (first_job, early_kill, partition)]
     assert actions == [Action.SUBMIT_AND_KILL, Action.PARTITION, Action.READ_LOG]
+
+
+def test_hint_waits_for_the_retry_but_not_for_a_client_that_gave_up():
+    context = show(f"{FIVE_NODES}; {KILL_AT_ONE_COPY}; timeout n2")
+    assert choose_action(context) == Action.WATCH_RETRY
+    context.model.now += RETRY_EXPECTED_S + 1
+    assert choose_action(context) == Action.RESTART_OR_KILL
 
 
 def test_hints_skip_what_is_impossible():

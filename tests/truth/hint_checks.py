@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable
 
 from glassraft.gui.scene.hints import Hint
+from glassraft.replica.loop_inputs import CommandApplied
 from tests.truth.leadership_checks import list_leaders
 from tests.truth.registry import checks
 from tests.truth.state import Truth
@@ -70,6 +71,12 @@ def _is_commit_spreading(truth: Truth) -> bool:
     return _can_commit(truth) and any(node.commit_index < truth.leader.commit_index for node in truth.running)
 
 
+def _is_retry_due(truth: Truth) -> bool:
+    sent = [each for each in truth.history.requests if each.operation == "Submit" and each.arrived_at <= truth.ts]
+    served = {each.request for each in sent if each.answered_at < truth.ts and isinstance(each.result, CommandApplied)}
+    return _can_commit(truth) and any(each.request not in served for each in sent)
+
+
 def _is_submission_unshown(truth: Truth) -> bool:
     shown = truth.applied_index
     return any(entry.operation == "Submit" and index > shown for index, entry in truth.history.committed.items())
@@ -104,6 +111,7 @@ CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Watch the old leader step down": _has_outdated_leader,
     r"Watch the entry reach a majority": _is_entry_on_its_way,
     r"Watch the commit take effect": _is_commit_spreading,
+    r"Watch the client retry": _is_retry_due,
     r"Watch job (\S+) finish anyway": _can_finish_despite_failure,
     r"Watch which nodes still reach a majority": lambda truth: bool(truth.cut_links),
     r"Submit another job, and kill the leader at one copy": _can_kill_next_submission,

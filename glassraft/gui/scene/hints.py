@@ -18,6 +18,7 @@ from glassraft.gui.state.leadership_statements import (
 )
 from glassraft.gui.state.replication_progress import find_pending_entry
 from glassraft.gui.state.replication_statements import CopiesConfirmed
+from glassraft.gui.state.submission_steps import is_retry_expected
 from glassraft.gui.state.submissions import Submission
 from glassraft.gui.state.summary import Summary, compute_quorum_status
 from glassraft.narration.statement import Statement
@@ -37,6 +38,7 @@ class Action(Enum):
     WATCH_STEP_DOWN = "Watch the old leader step down."
     WATCH_REPLICATION = "Watch the entry reach a majority."
     WATCH_COMMIT = "Watch the commit take effect."
+    WATCH_RETRY = "Watch the client retry."
     WATCH_JOB = "Watch job {job} finish anyway."
     WATCH_PARTITION = "Watch which nodes still reach a majority."
     AWAIT_JOB = "Your job is next."
@@ -149,6 +151,8 @@ def _choose_what_to_watch(model: ClusterModel, summary: Summary, submission: Sub
             return Hint(Action.WATCH_COMMIT) if len(commit_indexes) > 1 else None
         case Summary(headline=CopiesConfirmed()):
             return Hint(Action.WATCH_REPLICATION)
+    if is_retry_expected(model, submission):
+        return Hint(Action.WATCH_RETRY)
     is_arriving = submission is not None and not submission.holders
     return Hint(Action.WATCH_REPLICATION) if is_arriving else None
 

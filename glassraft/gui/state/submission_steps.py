@@ -15,6 +15,9 @@ from glassraft.narration.statement import Statement
 
 Mark = Literal["pending", "done", "failed"]
 
+RETRY_EXPECTED_S: Final = 6.0
+"""Seconds after an election within which a client finds the new leader, unless it has given up."""
+
 INTERRUPTION_PHRASES: Final = {"killed": "was killed", "stopped": "stopped", "deposed": "lost its leadership"}
 
 
@@ -121,7 +124,7 @@ def find_followed_submission(model: ClusterModel, present: ClusterModel, round: 
     """
     if model.now < model.rounds.crowded_until:
         return None
-    if round is not None and round.operation == "Submit" and is_request_arriving(model, round):
+    if round is not None and round.operation == "Submit" and _is_request_arriving(model, round):
         latest = Submission(round.leader, round.term, round.entry_index, len(model.voters))
     elif model.submissions.recent:
         latest = model.submissions.recent[-1]
@@ -131,9 +134,20 @@ def find_followed_submission(model: ClusterModel, present: ClusterModel, round: 
     return next(iter(model.submissions.list_attempts(known.request)), latest)
 
 
-def is_request_arriving(model: ClusterModel, round: Round) -> bool:
+def _is_request_arriving(model: ClusterModel, round: Round) -> bool:
     leader = model.node(round.leader)
     return leader.term == round.term and leader.last_index < round.entry_index
+
+
+def is_retry_expected(model: ClusterModel, first: Submission | None) -> bool:
+    """Return whether the client of an interrupted submission is about to get its response from a new leader."""
+    if first is None or first.request is None or first.interruption is None or _has_response(model, first):
+        return False
+    return model.now < model.leader_changes.elected_at + RETRY_EXPECTED_S
+
+
+def _has_response(model: ClusterModel, first: Submission) -> bool:
+    return any(each.is_acknowledged for each in model.submissions.list_attempts(first.request))
 
 
 def list_steps(model: ClusterModel, submission: Submission) -> Sequence[Step]:
@@ -179,7 +193,7 @@ def _describe_retry(model: ClusterModel, first: Submission) -> Sequence[RetrySte
     if first.request is None:
         return []
     entry = first.leader, first.term, first.log_index
-    if not any(each.is_acknowledged for each in model.submissions.list_attempts(first.request)):
+    if not _has_response(model, first):
         return [RetryStep(*entry, "pending")]
     return [RetryStep(*entry, "done", name_created_job(model, first), is_duplicate=first.is_committed)]
 

@@ -15,7 +15,7 @@ from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.job_summary import describe_job
 from glassraft.gui.state.replication_progress import find_confirmed_copies, find_pending_entry, find_request_in_progress
 from glassraft.gui.state.replication_rounds import REQUESTS_BY_OPERATION
-from glassraft.gui.state.submission_steps import name_created_job
+from glassraft.gui.state.submission_steps import is_retry_expected, name_created_job
 from glassraft.gui.state.submissions import Submission
 from glassraft.narration.narrator import EventSentence
 from glassraft.narration.node_and_job_wording import NODE_STATE_LABELS
@@ -77,7 +77,7 @@ def summarise(
         return Summary(leaders, replication.TooManyRequests())
     if (index := _find_submission_in_progress(model, leader)) is not None:
         return _summarise_submission(model, leader, _name_entry(leader, index, namer))
-    if submission is not None and not submission.holders:
+    if submission is not None and (not submission.holders or is_retry_expected(model, submission)):
         return Summary(leaders)  # The request is still on its way, so any sentence would be about the past.
     explanation = (
         _explain_deletion(model, leader, namer)
@@ -193,14 +193,14 @@ def _is_still_news(model: ClusterModel, at: float) -> bool:
 def _explain_latest_change(
     model: ClusterModel, leader: ReplayedNode, sentences: Sequence[EventSentence]
 ) -> Statement | None:
-    """Describe the latest job, the election or a later event, whichever is newest."""
+    """Describe the latest job, the election or a later event, whichever is newest. A running job comes first."""
     elected_at = model.leader_changes.elected_at
     event = next(filter(_is_notable, reversed(sentences)), None)
     if event is not None and event.ts <= elected_at:
         event = None
     job = model.metrics.latest_job
     is_job_current = job is not None and (job.finished_at is None or job.finished_at > elected_at)
-    if job is not None and is_job_current and (event is None or event.ts <= job.changed_at):
+    if job is not None and is_job_current and (job.state == "running" or event is None or event.ts <= job.changed_at):
         return describe_job(model, job, leader)
     if (index := find_pending_entry(leader)) is not None:
         return replication.EntryPending(replication.NamedEntry(leader.id, index), model.majority)
