@@ -23,7 +23,7 @@ def draw_cluster(viewing):
 
 
 def read_banner(viewing):
-    return " ".join(shape.text for key, shape in draw_cluster(viewing).items() if key.startswith("skipped "))
+    return " ".join(shape.text for key, shape in draw_cluster(viewing).items() if key.startswith("banner "))
 
 
 def wait_until(viewing, condition):
@@ -68,6 +68,7 @@ def test_commit_within_the_display_delay_is_reported_only_if_it_preceded_the_act
     assert read_banner(viewing) == report
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("step", [-1, 1])
 def test_resume_after_a_step_returns_to_the_present(step):
     viewing = watch_submission(0.0)
@@ -88,11 +89,13 @@ def test_resume_after_a_rewind_shows_the_badge_until_it_returns_to_the_present(s
     viewing.view.notice = "a long notice " * 20
     viewing.wait(0.2)
     assert draw_cluster(viewing)["slow motion text"].text.startswith("replay · ")
+    assert read_banner(viewing) == viewing.view.notice.strip()
     viewing.wait(2)
     assert "slow motion text" not in draw_cluster(viewing)
     assert viewing.playback.model is viewing.present
 
 
+@pytest.mark.thorough
 def test_completion_is_not_replayed():
     viewing = watch_submission(1.5 - JOB_DURATION_S)
     assert all(viewing.playback.model is viewing.present for _ in viewing.frames(4, FRAME_S))

@@ -21,13 +21,13 @@ from glassraft.gui.drawing.layout import (
 from glassraft.gui.drawing.shapes import Arc, Circle, ClickableArea, DisplayList, Point, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import Theme, blend_colours
 from glassraft.gui.scene import (
+    cluster_banner,
     glyphs,
     moving_messages,
     network_links,
     node_perspective,
     partition_sides,
     request_cards,
-    skip_banner,
     undelivered_messages,
 )
 from glassraft.gui.scene.lesson_focus import find_lesson_focus
@@ -55,7 +55,7 @@ TIMER_ARC_RESOLUTION = 1 / 120
 
 def draw(context: RenderContext) -> DisplayList:
     layout = layout_node_ring(context.width, context.height, context.model.node_ids)
-    shapes: list[Shape] = list(_draw_title_row(context))
+    shapes: list[Shape] = list(_draw_title_and_footer(context))
     are_held = context.is_message_delivery_manual or context.is_simulation_running
     message_list = (undelivered_messages if are_held else moving_messages).draw(context, layout)
     shapes += partition_sides.draw(context, layout, partition_sides.find_sides(context.model))
@@ -83,12 +83,11 @@ def draw(context: RenderContext) -> DisplayList:
     fault_shapes, heal_areas = network_links.draw_fault_summary(context)
     shapes += fault_shapes
     areas[:0] = heal_areas
-    skipped = context.view.skipped_events
-    shapes += _draw_legend(context) if skipped is None else skip_banner.draw(context, skipped)
     return DisplayList(tuple(shapes), tuple(areas))
 
 
-def _draw_title_row(context: RenderContext) -> Iterator[Shape]:
+def _draw_title_and_footer(context: RenderContext) -> Iterator[Shape]:
+    """Draw the top and bottom rows. A notice that does not fit next to the badge moves to the bottom."""
     theme = context.theme
     title = "Cluster" if context.playground_step is None else "Simulated cluster"
     if context.view.perspective_node is not None:
@@ -108,11 +107,17 @@ def _draw_title_row(context: RenderContext) -> Iterator[Shape]:
     if badge:
         yield Rect("slow motion", left, 8, left + badge_width, 32, fill=theme.highlight, radius=5)
         yield Text("slow motion text", left + badge_width / 2, 20, badge, theme.ink, "strong", "center")
-        hint = notice
-        available -= badge_width + 10
+        hint = notice if badge_width + 10 + context.measure(notice, "label") <= available else ""
     elif context.measure(hint, "label") + note_width <= available:
         yield Text("sampled", left, 20, note, theme.muted, "label")
     yield Text("hint", context.width - 17, 20, context.word_hint(hint), colour, "label", "e", max_width=available)
+    yield from _draw_footer(context, displaced_notice="" if hint else notice)
+
+
+def _draw_footer(context: RenderContext, displaced_notice: str) -> Iterator[Shape]:
+    skipped = context.view.skipped_events
+    text = displaced_notice if skipped is None else skipped.text
+    return cluster_banner.draw(context, text) if text else _draw_legend(context)
 
 
 def _slow_motion_text(context: RenderContext) -> str:

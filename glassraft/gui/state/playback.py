@@ -70,7 +70,7 @@ class Playback:
         self._missed_election: Election | None = None
         """The election that a cluster held before the window opened, while it is being shown."""
         self._is_pause_of_present = False
-        """Whether the user paused a running cluster and has at most stepped through events since."""
+        """Whether the user paused a running cluster and has at most stepped forward since."""
         self._resumed_at = math.inf
         """The present's time when the user last resumed playback."""
         self._seen: SeenMoment | None = None
@@ -202,6 +202,7 @@ class Playback:
         later = [each for each in stops if each > current]
         earlier = [each for each in stops if first <= each < current]
         if by < 0:
+            self._is_pause_of_present = False
             self._pause_at(max(earlier, default=first), stops)
         elif later:
             self._pause_at(min(later), stops)

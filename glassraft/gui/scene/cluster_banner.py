@@ -1,0 +1,23 @@
+"""A banner in place of the Cluster panel's legend, for what the picture has skipped or for a long notice."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from glassraft.gui.drawing.shapes import Rect, Shape, Text, ZOrder, wrap_text
+from glassraft.gui.scene.render_context import RenderContext
+
+FONT: Final = "lesson strong"
+LINE_HEIGHT: Final = 18.0
+MARGIN: Final = 5.0
+PADDING: Final = 5.0
+
+
+def draw(context: RenderContext, text: str) -> Iterator[Shape]:
+    theme = context.theme
+    lines = wrap_text(text, FONT, context.width - 2 * (MARGIN + PADDING), context.measure)
+    bottom = context.height - MARGIN
+    top = bottom - len(lines) * LINE_HEIGHT - 2 * PADDING
+    yield Rect("banner", MARGIN, top, context.width - MARGIN, bottom, theme.button, radius=5, layer=ZOrder.MARKS)
+    for i, line in enumerate(lines):
+        y = top + PADDING + (i + 0.5) * LINE_HEIGHT
+        yield Text(f"banner {i}", context.width / 2, y, line, theme.button_text, FONT, "center", layer=ZOrder.TOP)
