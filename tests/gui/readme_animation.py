@@ -6,19 +6,17 @@ This is a script, not a test. It needs no display, and takes its fonts from matp
 the code and on the recording of five real nodes that `recordings.py` makes.
 """
 
-import io
 from collections.abc import Iterator, Sequence
-from functools import lru_cache
 from pathlib import Path
 
 import matplotlib as mpl
 from PIL import Image
 
-from glassraft.gui.drawing.layout import Box, simplify_layout
-from glassraft.gui.drawing.shapes import DisplayList
+from glassraft.gui.drawing.layout import simplify_layout
 from glassraft.gui.drawing.theme import LIGHT_THEME
-from glassraft.gui.export import png, typeface
+from glassraft.gui.export import typeface
 from glassraft.gui.state.view_state import LEGEND_PARTS
+from tests.gui.frame_renderer import measure_text, render_panel
 from tests.gui.simulated_viewing import SLOW_RECORDING, watch_submission
 from tests.support.scripts import ROOT
 
@@ -44,15 +42,9 @@ def render_frames() -> Iterator[Image.Image]:
             continue
         frame = Image.new("RGB", SIZE, LIGHT_THEME.window)
         for name, box in boxes.items():
-            shapes = DisplayList(viewing.draw(name, box, png.measure_text).shapes)
-            frame.paste(_render_panel(round(box.width), round(box.height), shapes), (round(box.x0), round(box.y0)))
+            panel = render_panel(box, LIGHT_THEME.window, viewing.draw(name, box, measure_text))
+            frame.paste(panel, (round(box.x0), round(box.y0)))
         yield frame
-
-
-@lru_cache(maxsize=10)
-def _render_panel(width: int, height: int, shapes: DisplayList) -> Image.Image:
-    data = png.render_png((width, height), LIGHT_THEME.window, [(Box(0, 0, width, height), shapes)])
-    return Image.open(io.BytesIO(data))
 
 
 def save_gif(frames: Sequence[Image.Image], file: Path) -> None:

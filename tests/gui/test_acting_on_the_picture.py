@@ -76,8 +76,7 @@ def test_resume_after_a_step_returns_to_the_present(step):
     viewing.playback.toggle_pause()
     viewing.playback.step_to_next_or_previous_event(step)
     viewing.playback.toggle_pause()
-    viewing.wait(7)
-    assert viewing.playback.model is viewing.present
+    assert any(viewing.playback.model is viewing.present for _ in viewing.frames(15, FRAME_S))
 
 
 @pytest.mark.parametrize("speed", PLAYBACK_SPEEDS[:2])

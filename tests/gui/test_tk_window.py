@@ -135,7 +135,7 @@ def test_lasso_partitions_network_and_button_heals_it(
     assert sorted(fake_controls.links) == [(4, 1), (4, 2), (4, 3), (5, 1), (5, 2), (5, 3)]
     driver.wait_until(lambda: "n4 and n5 partitioned from the rest" in panel_texts(driver, "cluster"))
     driver.screen.drag("cluster", (x5 - 80, y5 - 70), (x5 - 80, y5 + 70), (x5 - 60, y5 + 70))
-    driver.wait_until(lambda: any("but not all" in text for text in panel_texts(driver, "cluster")))
+    driver.wait_until(lambda: "but not all" in " ".join(panel_texts(driver, "cluster")))
     source.script.write(1, "links", cut=[4, 5])
     driver.wait_until(lambda: "2 cut" in panel_texts(driver, "cluster"))
     driver.click("cluster", ("key", "h"))
