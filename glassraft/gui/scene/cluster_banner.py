@@ -1,6 +1,6 @@
 """A banner in place of the Cluster panel's legend, for what the picture has skipped or for a long notice."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from glassraft.gui.drawing.shapes import Rect, Shape, Text, ZOrder, wrap_text
@@ -12,9 +12,10 @@ MARGIN: Final = 5.0
 PADDING: Final = 5.0
 
 
-def draw(context: RenderContext, text: str) -> Iterator[Shape]:
+def draw(context: RenderContext, texts: Sequence[str]) -> Iterator[Shape]:
     theme = context.theme
-    lines = wrap_text(text, FONT, context.width - 2 * (MARGIN + PADDING), context.measure)
+    width = context.width - 2 * (MARGIN + PADDING)
+    lines = [line for text in texts for line in wrap_text(text, FONT, width, context.measure)]
     bottom = context.height - MARGIN
     top = bottom - len(lines) * LINE_HEIGHT - 2 * PADDING
     yield Rect("banner", MARGIN, top, context.width - MARGIN, bottom, theme.button, radius=5, layer=ZOrder.MARKS)

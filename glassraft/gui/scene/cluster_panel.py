@@ -116,8 +116,10 @@ def _draw_title_and_footer(context: RenderContext) -> Iterator[Shape]:
 
 def _draw_footer(context: RenderContext, displaced_notice: str) -> Iterator[Shape]:
     skipped = context.view.skipped_events
-    text = displaced_notice if skipped is None else skipped.text
-    return cluster_banner.draw(context, text) if text else _draw_legend(context)
+    texts = [] if skipped is None else [skipped.text]
+    if displaced_notice:
+        texts.append(displaced_notice)
+    return cluster_banner.draw(context, texts) if texts else _draw_legend(context)
 
 
 def _slow_motion_text(context: RenderContext) -> str:
