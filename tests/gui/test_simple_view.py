@@ -7,11 +7,14 @@ from itertools import combinations, groupby
 
 import pytest
 
+from glassraft.events import ReplayedNode
 from glassraft.gui.controllers.key_bindings import BINDINGS_BY_KEY_NAME
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import Rect
 from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.state.job_summary import describe_job
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
+from glassraft.gui.state.recent_jobs import RecentJob
 from glassraft.gui.state.summary import summarise
 from glassraft.gui.surface import PointerPressed, WindowRequest
 from glassraft.gui.windows.simulated import SimulatedWindows
@@ -326,6 +329,16 @@ BURST = [f"burst-{number}" for number in range(100)]
 )
 def test_summary_gives_the_attempt_and_cause_of_a_failure(state, cause, expected):
     assert explain_changes(*start_jobs(["x"]), (["x"], "running", state, cause)).startswith(expected)
+
+
+@pytest.mark.parametrize(("completion_index", "has_outlived"), [(3, False), (5, True), (None, False)])
+def test_job_has_outlived_a_leader_only_if_its_completion_is_of_the_new_term(completion_index, has_outlived):
+    model = ClusterModel([1, 2, 3])
+    model.leader_changes.leaders_by_term[1] = 1
+    model.leader_changes.elected_at = 10.0
+    leader = ReplayedNode(2, term=2, log=[[1, 3, 1], [4, 5, 2]])
+    job = RecentJob("x", "succeeded", 11.0, entered_at=11.0, entry_index=1, entry_term=1, change_index=completion_index)
+    assert ("outlived" in describe_job(model, job, leader).text) == has_outlived
 
 
 def test_old_delayed_job_does_not_hide_a_burst_that_outlived_no_leader():

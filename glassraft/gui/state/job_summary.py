@@ -6,6 +6,7 @@ from typing import Literal, assert_never
 from glassraft.events import ReplayedNode
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.recent_jobs import RecentJob
+from glassraft.jobqueue.states import FINISHED_STATES
 from glassraft.narration.job_statements import CAUSE_PHRASES
 from glassraft.narration.records import FAILURE_CAUSES, JobState
 from glassraft.narration.statement import Statement
@@ -94,7 +95,6 @@ def _is_from_earlier_leader(model: ClusterModel, job: RecentJob, leader: Replaye
     """Return whether another node is known to have accepted the job, which was unfinished at the leader's election."""
     if job.entry_term is None or job.entry_term >= leader.term:
         return False
-    changes = model.leader_changes
-    if job.finished_at is not None and not 0 < changes.elected_at < job.finished_at:
-        return False
-    return changes.leaders_by_term.get(job.entry_term) not in (None, leader.id)
+    if job.state in FINISHED_STATES and leader.term_at(job.change_index or 0) != leader.term:
+        return False  # Times cannot decide this, because a lagging node applies old entries after its election.
+    return model.leader_changes.leaders_by_term.get(job.entry_term) not in (None, leader.id)

@@ -45,6 +45,8 @@ class RecentJob:
     entry_index: int | None = None
     """The index of the log entry that submitted the job."""
     entry_term: int | None = None
+    change_index: int | None = None
+    """The index of the log entry of the latest change."""
 
     @property
     def finished_at(self) -> float | None:
@@ -53,6 +55,7 @@ class RecentJob:
     def record_change(self, change: JobChange, ts: float) -> None:
         self.state = change.after
         self.cause = change.cause
+        self.change_index = change.log_index
         self.changed_at = ts
         if change.after == change.before:
             return
