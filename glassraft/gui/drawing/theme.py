@@ -1,7 +1,7 @@
 """Colour themes and fonts.
 
 Each Raft term has a colour, and those hues are not used for anything else. Red is reserved for violated
-invariants. Sizes are in logical pixels, which the canvas scales to the screen.
+invariants and lost or repeated jobs. Sizes are in logical pixels, which the canvas scales to the screen.
 """
 
 from bisect import bisect_right

@@ -1,4 +1,4 @@
-"""What the user missed when a picture that was behind the cluster skipped to the present.
+"""The events that the user missed when a picture that was behind the cluster skipped to the present.
 
 An action always applies to the present. Without this report, a user who kills a leader at a replayed "1 of 5 copies"
 would conclude that one copy is enough.
@@ -32,7 +32,7 @@ class SkippedEntry(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class EventsSkipped(Statement):
-    """What happened between the wall-clock times `seen_at` and `at`."""
+    """The events between the wall-clock times `seen_at` and `at`."""
 
     seen_at: float
     at: float

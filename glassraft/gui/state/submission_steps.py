@@ -1,7 +1,7 @@
 """The simple view's list of the steps of a submission.
 
 A step has the same words before and after it is ticked off, so the reader sets the pace. If the leader fails before the
-commit, a second list takes over, which follows the entry and the client's retry.
+commit, a second list follows the entry and the client's retry.
 """
 
 from collections.abc import Sequence

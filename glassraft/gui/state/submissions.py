@@ -26,7 +26,7 @@ class Submission:
     """The ID that all attempts of one request share. Nodes report it only for the window's button."""
     was_slowed: bool = False
     interruption: Interruption | None = None
-    """What happened to the leader before it had applied the entry."""
+    """The fate of the leader before it had applied the entry."""
     deciding_term: int | None = None
     """The term in which this entry, or one that rules it out, was committed."""
     is_committed: bool = False

@@ -119,7 +119,7 @@ class ViewState:
     notice: str = ""
     notice_until: float = 0.0
     skipped_events: Statement | None = None
-    """What had already happened when the picture last skipped to the present, for as long as that is shown."""
+    """The events that the picture last skipped, for as long as they are reported."""
     skipped_events_until: float = 0.0
     commit_indexes: dict[int, int] = field(default_factory=dict)
     """Each node's commit index, sampled when the header was last drawn, so that all panels show the same values."""
