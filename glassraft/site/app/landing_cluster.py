@@ -55,7 +55,7 @@ class SelfRunningCluster(ReadOnlyClusterControls):
 
     @property
     def now(self) -> float:
-        """The time on the clock that the events use. It stands still while the cluster is paused."""
+        """The time on the clock that the events use. It stops while the cluster is paused."""
         return self._epoch + self.age_s
 
     def is_node_running(self, id: int) -> bool:

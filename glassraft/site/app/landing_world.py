@@ -34,7 +34,7 @@ SETTINGS: Final = Settings(
 """The timers are slow enough to watch, elections are those of the paper, and no client gives up."""
 
 JOB_DURATION_S: Final = 20.0
-"""Seconds for which a job runs, which is enough to replace the leader meanwhile."""
+"""Seconds for which a job runs, which is enough to replace the leader before it ends."""
 
 RESPONSE_WAIT_S: Final = 30.0
 """Seconds for which a request waits at one node: for slow replication, or for a job to claim."""
