@@ -8,8 +8,8 @@ from glassraft.gui.scene.render_context import RenderContext
 
 FONT: Final = "lesson strong"
 LINE_HEIGHT: Final = 18.0
-MARGIN: Final = 5.0
-PADDING: Final = 5.0
+MARGIN: Final = 3.0
+PADDING: Final = 3.0
 
 
 def draw(context: RenderContext, texts: Sequence[str]) -> Iterator[Shape]:
