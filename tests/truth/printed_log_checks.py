@@ -42,10 +42,10 @@ def check_leader_appended(statement: LeaderAppended, truth: Truth):
 
 @checks(FollowerCatchesUp)
 def check_follower_catches_up(statement: FollowerCatchesUp, truth: Truth):
-    follower = truth.nodes[truth.subject]
-    assert truth.history.leaders[follower.term] == statement.leader
+    steps = [step for step in truth.steps(truth.subject) if truth.history.leaders.get(step.term) == statement.leader]
+    follower = next((step for step in steps if step.last_index == statement.last), None)
+    assert follower is not None
     assert statement.first <= statement.last
-    assert statement.last in [step.last_index for step in truth.steps(follower.id)]
     if statement.has_caught_up:
         states = truth.history.states[follower.id]
         joined_at = next(each.ts for each in states if each.term == follower.term)

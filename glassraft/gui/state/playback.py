@@ -303,6 +303,9 @@ class Playback:
         """Advance until a leader has committed an entry, however far behind that is, and then skip to the present."""
         speed = FIRST_TIMEOUT_SPEED if self.model.now < election.start else 1.0
         self._advance_replay(replay, elapsed_s, speed)
+        followed = {node.leader_id for node in self.model.fold.nodes.values() if node.leader_id}
+        if any(self.model.node_availability(id) == "unknown" for id in followed):
+            return self._show_present()  # The winner no longer has its events from that time.
         leader = self.model.leader
         is_decided = leader is not None and leader.term_at(leader.commit_index) == leader.term
         if not replay.is_slowed and (is_decided or self.model.now > election.start + MAX_LAG_S):
