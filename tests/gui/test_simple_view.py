@@ -12,6 +12,7 @@ from glassraft.gui.controllers.key_bindings import BINDINGS_BY_KEY_NAME
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import Rect
 from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.state.elections import Election
 from glassraft.gui.state.job_summary import describe_job
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.gui.state.recent_jobs import RecentJob
@@ -196,6 +197,26 @@ class LateSource(FakeClusterSource):
         followers = [id for id in self.members if id != self.leader]
         script.elect(self.leader, *followers)
         script.commit(self.leader, 1, 0, self.members)
+
+
+@pytest.mark.thorough
+def test_first_election_is_not_played_past_a_winner_whose_events_are_missing(open_window):
+    class SourceWithoutWinner(LateSource):
+        def start(self):
+            super().start()
+            self.script.events[:] = [event for event in self.script.events if event["node"] != self.leader]
+            for follower in set(self.members) - {self.leader}:
+                self.script.write(follower, "leader", leader_id=self.leader)
+
+    driver = open_window(SourceWithoutWinner(600), MEMBERS)
+    window = driver.window
+    driver.wait_until(lambda: window.model.now)
+    window.model.elections.first_since_startup = Election(1, window.model.start_time + 1, is_retry=False)
+    window.playback.start_missed_election()
+    assert window.playback.model is not window.model
+    while window.playback.model is not window.model:
+        assert window.playback.model.node(1).leader_id is None
+        driver.wait_for_frames(1)
 
 
 @pytest.mark.thorough

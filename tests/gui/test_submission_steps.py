@@ -97,7 +97,9 @@ def test_steps_give_the_outcome_that_occurred(script, expected):
 
 
 def test_submission_of_an_unknown_client_is_not_taken_for_a_retry():
-    assert list_steps(LOST_AND_RETRIED, is_button=False)[0] == "done: The client sends a job to the leader, n2."
+    assert (
+        list_steps(LOST_AND_RETRIED, is_button=False)[0] == "done: The client sends a job to n2, the leader of term 2."
+    )
 
 
 @pytest.mark.parametrize(("width", "height"), [(580, 250), (624, 215), (358, 290)])

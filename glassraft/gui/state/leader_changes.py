@@ -113,6 +113,7 @@ class LeaderChanges:
         if not disruptor or node.role != "leader" or event.get("why") != "term_is_newer":
             return None
         was_replaced = self.leaders_by_term.get(max(self.leaders_by_term, default=0)) != node.id
-        if was_replaced or fold.nodes[disruptor].term != event["term"]:
+        candidate = fold.nodes[disruptor]
+        if was_replaced or candidate.term != event["term"] or candidate.voted_for != disruptor:
             return None
         return LeaderDisrupted(node.id, disruptor, event["term"])

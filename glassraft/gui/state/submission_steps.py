@@ -35,7 +35,7 @@ class Step(Statement):
 class SendStep(Step):
     @property
     def text(self) -> str:
-        return f"The client sends a job to the leader, n{self.leader}."
+        return f"The client sends a job to n{self.leader}, the leader of term {self.term}."
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +52,7 @@ class CommitStep(Step):
 
     @property
     def text(self) -> str:
-        return f"Once a majority ({self.majority} of {self.voter_count}) has it, it is committed and safe."
+        return f"Once a majority ({self.majority} of {self.voter_count}) confirms, it is committed and safe."
 
 
 @dataclass(frozen=True, slots=True)
