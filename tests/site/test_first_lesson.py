@@ -100,3 +100,16 @@ def test_drag_in_the_picture_does_not_partition_the_hidden_ring():
         window.view.lasso = [(1, 1)]
         window._on_input(PointerMoved("cluster", 200, 200, is_dragging=True))
         assert window.view.lasso == [(1, 1)]
+
+
+@pytest.mark.parametrize("step", [5, 8])
+def test_partition_is_shown_before_the_question_about_it(step):
+    with visit(f"lesson=86&step={step}") as visitor:
+        assert "n1 is cut off from n2, n3." in read_aloud(visitor)[0]
+
+
+def test_hover_over_an_answer_does_not_outlast_its_question():
+    with visit("lesson=86&step=5&result") as visitor:
+        visitor.window.view.hovered = ("choice", 1)
+        visitor.press(" ")
+        assert visitor.window.view.hovered is None

@@ -81,6 +81,10 @@ class LessonWindowBase(MainWindow, ABC):
         """Close the window in a timer, because the code that handles the current event may still draw."""
         self.surface.call_later(0, self.close)
 
+    def _forget_hovered_choice(self) -> None:
+        if self.view.hovered and self.view.hovered[0] == "choice":
+            self._set_hovered_element("tabs", None)  # Otherwise it would shade an answer to the next question.
+
     def _use_lesson_layout(self, bottom_height: float = 112.0) -> None:
         """Switch to the lesson layout and show the Lesson tab. `bottom_height` is the height of the bottom panel."""
         self.set_layout(partial(layout.layout_lesson_panels, max_time_height=bottom_height))
@@ -112,6 +116,7 @@ class LessonWindowBase(MainWindow, ABC):
 
     def _on_key_press(self, event: KeyPressed) -> None:
         """Choose an answer if the key is one of the answer letters, and otherwise run the key's binding."""
+        self._forget_hovered_choice()
         letter = event.character.lower()
         if not letter or letter not in ANSWER_CHOICE_LETTERS or event.shift:
             return super()._on_key_press(event)
