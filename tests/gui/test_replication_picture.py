@@ -54,6 +54,13 @@ def test_submission_plays_in_causal_order_with_a_count_up_to_the_majority():
     assert len(set(first_frames.values())) == len(stages), first_frames
 
 
+def test_small_log_cell_shows_its_command_instead_of_a_bare_job_number():
+    viewing = watch_submission(0.0)
+    viewing.wait(2.0)
+    drawn = viewing.draw("logs", layout.Box(0, 0, 324, 190), lambda text, font: 6.0 * len(text))
+    assert shapes_by_key(drawn.shapes)[f"row {viewing.present.leader.id} 1 command"].text == "submit"
+
+
 def test_request_stays_inside_the_panel_from_the_first_frame():
     viewing = watch_submission(0.0)
     dots = [dot for _ in viewing.frames(1.0) if (dot := draw(viewing, "cluster").get("client client message"))]

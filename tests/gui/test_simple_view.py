@@ -462,3 +462,21 @@ def test_narrow_window_has_room_for_the_nodes_and_their_logs(size, nodes, is_pau
     assert layout.layout_log_grid(boxes["logs"].width, boxes["logs"].height, nodes).row_pitch > 12
     ring = layout.layout_node_ring(boxes["cluster"].width, boxes["cluster"].height, tuple(range(nodes)))
     assert all(math.dist(*pair) > 2 * ring.node_radius for pair in combinations(ring.centres.values(), 2))
+
+
+def layout_running_view(size, nodes):
+    shown = set(layout.PANEL_NAMES) - {"time"}
+    return layout.simplify_layout(layout.layout_panels(*size, nodes), nodes, size[0], shown=shown, is_lesson=False)
+
+
+@pytest.mark.parametrize("size", [layout.DEFAULT_WINDOW_SIZE, (960, 860), (680, 860)])
+@pytest.mark.parametrize("nodes", [1, 3, 5])
+def test_log_cells_have_three_lines_at_the_default_height(size, nodes):
+    boxes = layout_running_view(size, nodes)
+    assert layout.layout_log_grid(boxes["logs"].width, boxes["logs"].height, nodes).text_lines == 3
+    assert boxes["queue"].height >= layout.PREFERRED_QUEUE_HEIGHT
+
+
+def test_cluster_grows_before_the_queue_on_half_a_screen():
+    assert layout_running_view((960, 860), 5)["queue"].height == layout.PREFERRED_QUEUE_HEIGHT
+    assert layout_running_view((960, 1200), 5)["queue"].height > layout.PREFERRED_QUEUE_HEIGHT

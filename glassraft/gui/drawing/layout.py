@@ -44,12 +44,16 @@ MIN_QUEUE_HEIGHT = 108.0
 PREFERRED_QUEUE_HEIGHT = 138.0
 MAX_SIMPLE_TIME_HEIGHT = 150.0
 CROWN_HEIGHT = 16.0
+RING_MARGINS = 84.0
+"""The height of the cluster panel's title and legend."""
 MAX_LOG_COLUMNS = 36
 MIN_LOG_CELL_WIDTH, MAX_LOG_CELL_HEIGHT = 20.0, 56.0
 LOG_CELL_WIDTH_BY_TEXT_LINES = {1: 88.0, 2: 64.0, 3: 64.0}
 """The least width of a log cell in which its term, its command and its job can all be read."""
 MAX_LESSON_LOG_ROW_HEIGHT = 38.0
 MIN_LOG_ROW_HEIGHT = 13.0
+PREFERRED_LOG_ROW_HEIGHT = 54.0
+"""The height of a row whose cells have a line each for the term, the command and the job."""
 LOG_GRID_MARGINS = 80.0
 """The height of the logs panel without its rows."""
 
@@ -307,7 +311,9 @@ def _simplify_two_columns(
         above = "logs" if spare >= time_height + PANEL_GAP else "cluster"
         simple[above], simple["time"] = _split_off_bottom(simple[above], time_height)
     if is_queue_above_logs:
-        queue_height = _choose_queue_height(simple["logs"].height - PANEL_GAP - min_logs_height(nodes))
+        queue_height = _choose_queue_height(
+            simple["logs"].height - PANEL_GAP, min_logs_height(nodes), _preferred_logs_height(nodes)
+        )
         simple["queue"], simple["logs"] = _split_off_top(simple["logs"], queue_height)
     elif has_queue:
         spare = simple["cluster"].height - PANEL_GAP - _min_squeezed_cluster_height(nodes)
@@ -333,17 +339,20 @@ def _layout_half_screen(
     if "time" in shown:
         right_height += gap + time_height
     has_queue = "queue" in shown and rest.height - gap - right_height >= MIN_QUEUE_HEIGHT
-    spare = rest.height - gap - max(right_height, _min_squeezed_cluster_height(nodes))
-    if has_queue and spare >= MIN_QUEUE_HEIGHT:
-        rest, boxes["queue"] = _split_off_bottom(rest, _choose_queue_height(spare), gap)
     middle = round(width / 2)
+    min_height = max(right_height, _min_squeezed_cluster_height(nodes))
+    if has_queue and rest.height - gap - min_height >= MIN_QUEUE_HEIGHT:
+        preferred_height = max(middle + RING_MARGINS, _preferred_logs_height(nodes))
+        queue_height = _choose_queue_height(rest.height - gap, min_height, preferred_height)
+        rest, boxes["queue"] = _split_off_bottom(rest, queue_height, gap)
     boxes["cluster"] = rest._replace(x1=middle)
     boxes["logs"] = rest._replace(x0=middle + gap)
     if "time" in shown:
         boxes["logs"], boxes["time"] = _split_off_bottom(boxes["logs"], time_height, gap)
     if has_queue and "queue" not in boxes:
-        spare = boxes["logs"].height - gap - LOG_GRID_MARGINS - COMPACT_LOG_ROW_HEIGHT * nodes
-        boxes["queue"], boxes["logs"] = _split_off_top(boxes["logs"], _choose_queue_height(spare), gap)
+        min_height = LOG_GRID_MARGINS + COMPACT_LOG_ROW_HEIGHT * nodes
+        queue_height = _choose_queue_height(boxes["logs"].height - gap, min_height, _preferred_logs_height(nodes))
+        boxes["queue"], boxes["logs"] = _split_off_top(boxes["logs"], queue_height, gap)
     return boxes
 
 
@@ -357,10 +366,10 @@ def _split_off_bottom(box: Box, height: float, gap: float = PANEL_GAP) -> tuple[
     return _split_off_top(box, box.height - gap - height, gap)
 
 
-def _choose_queue_height(spare: float) -> float:
-    """Return the queue's share of the height that its neighbour can spare. It gets half of any surplus."""
-    surplus = max(0.0, spare - PREFERRED_QUEUE_HEIGHT)
-    return max(MIN_QUEUE_HEIGHT, spare - surplus // 2)
+def _choose_queue_height(total: float, neighbour_min: float, neighbour_preferred: float) -> float:
+    """Return the queue's share of a height. It exceeds its preferred height only once its neighbour has its own."""
+    wanted = max(PREFERRED_QUEUE_HEIGHT, total - neighbour_preferred)
+    return max(MIN_QUEUE_HEIGHT, min(wanted, total - neighbour_min))
 
 
 def summary_height(width: float) -> float:
@@ -379,6 +388,10 @@ def _min_squeezed_cluster_height(nodes: int) -> float:
 
 def min_logs_height(nodes: int) -> float:
     return LOG_GRID_MARGINS + (LOG_ROW_HEIGHT if nodes <= 5 else COMPACT_LOG_ROW_HEIGHT) * max(nodes, 2)
+
+
+def _preferred_logs_height(nodes: int) -> float:
+    return LOG_GRID_MARGINS + PREFERRED_LOG_ROW_HEIGHT * nodes
 
 
 def is_one_column(boxes: dict[str, Box]) -> bool:

@@ -274,7 +274,8 @@ def _list_wordings(label: CellText, *, has_two_lines: bool) -> dict[str, Sequenc
         return {"command": [action]}
     if has_two_lines:
         return {"command": [action], "job": [subject, name]}
-    is_named_submission = action == "submit" and not label.is_bookkeeping
+    is_name_clear = name[0].isalpha()  # A bare number would be confused with the term next to it.
+    is_named_submission = action == "submit" and not label.is_bookkeeping and is_name_clear
     return {"command": [f"{action} {subject}", f"{action} {name}", name if is_named_submission else action]}
 
 
