@@ -3,6 +3,7 @@
 import pytest
 
 from glassraft.gui.state.playback import PLAYBACK_SPEEDS
+from glassraft.gui.state.submissions import Submission
 from glassraft.gui.state.view_state import SKIP_BANNER_DURATION_S
 from tests.gui.drawn_state import shapes_by_key
 from tests.gui.simulated_viewing import (
@@ -43,6 +44,13 @@ def test_action_during_a_replayed_submission_reports_the_commit_for_a_while():
     assert read_banner(viewing) == COMMIT_REPORT
     viewing.wait(1)
     assert not read_banner(viewing)
+
+
+def test_banner_names_no_entry_once_a_later_submission_is_shown():
+    viewing = watch_submission(-0.15)
+    act(viewing)
+    viewing.playback.model.submissions.recent.append(Submission(1, 1, 9, 5, appended_at=viewing.present.now))
+    assert read_banner(viewing) == "The picture was behind, and has skipped ahead."
 
 
 def test_action_during_a_replayed_election_reports_the_winner():

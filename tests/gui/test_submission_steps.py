@@ -6,7 +6,8 @@ from dataclasses import replace
 import pytest
 
 from glassraft.gui.drawing.theme import LIGHT_THEME
-from glassraft.gui.scene import simple_view
+from glassraft.gui.event_sources.base import NodeConnectionStatus
+from glassraft.gui.scene import cluster_panel, simple_view
 from glassraft.gui.scene.hints import LINK_FAULT_WATCH_S, Action
 from glassraft.gui.scene.render_context import RenderContext, WindowCapabilities
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
@@ -137,3 +138,41 @@ def test_partition_can_be_watched_before_the_hint_to_heal_it():
     context = show(f"{FIVE_NODES}; cut n1 | n2 n3 n4 n5")
     assert choose_action(context) == Action.WATCH_PARTITION
     assert choose_action(replace(context, animation_time=LINK_FAULT_WATCH_S)) == Action.HEAL
+
+
+def test_old_partition_is_not_watched_again():
+    context = show(f"{FIVE_NODES}; cut n1 | n2 n3 n4 n5")
+    context.model.link_fault_at = context.model.now - LINK_FAULT_WATCH_S - 1
+    assert choose_action(context) == Action.HEAL
+
+
+def test_hint_does_not_ask_to_restart_a_starting_node():
+    context = show(f"{FIVE_NODES}; crash n5")
+    model = context.model
+    model.statuses[5] = NodeConnectionStatus(5, "refusing", model.now)
+    assert choose_action(context) == Action.RESTART_OR_KILL
+    model.restart_requests[5] = model.now
+    assert choose_action(context) == Action.SUBMIT
+
+
+@pytest.mark.parametrize(
+    ("script", "is_counted"),
+    [
+        (f"{KILL_AT_ONE_COPY}; timeout n2; hold * -> *; again c n2", True),
+        (f"{KILL_AT_TWO_COPIES}; timeout n2; hold * -> *; again c n2", False),
+        ("propose n1 x; hold * -> *; take w n1", False),
+    ],
+)
+def test_copies_are_not_counted_again_for_a_committed_job(script, is_counted):
+    context = show(f"{FIVE_NODES}; {script}")
+    for panel in (simple_view, cluster_panel):
+        texts = [getattr(shape, "text", "") for shape in panel.draw(replace(context, height=600)).shapes]
+        assert any(text.endswith(("1 of 5 copies", "copies confirmed")) for text in texts) == is_counted
+    assert is_counted or simple_view.choose_statements(context).explanation
+
+
+def test_committed_entry_is_called_safe_during_the_delay_and_invites_the_kill():
+    context = show(f"{FIVE_NODES}; hold n1 -> n5; propose n1 x; take w n1")
+    context.model.leader.slow_index = 2
+    assert "is safe now" in simple_view.choose_statements(context).explanation.text
+    assert choose_action(context) == Action.KILL_LEADER_DURING_JOB

@@ -10,6 +10,7 @@ import pytest
 
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.drawing.theme import LIGHT_THEME
+from glassraft.gui.state.skipped_events import EventsSkipped
 from glassraft.site.app import landing_window
 from glassraft.site.app.landing_cluster import MAX_PENDING_SUBMISSIONS, MAX_STEP_S, SelfRunningCluster
 from glassraft.site.app.landing_window import LandingWindow
@@ -220,3 +221,13 @@ def test_limited_number_of_submissions_wait_for_a_leader():
         landing.run_until(lambda: landing.job_states == ["succeeded"] * MAX_PENDING_SUBMISSIONS)
         landing.visitor.press("s")
         landing.run_until(lambda: "running" in landing.job_states)
+
+
+def test_action_ends_the_banner_about_an_earlier_action():
+    with open_landing() as landing:
+        view = landing.window.view
+        view.update_skip_banner(EventsSkipped(0.0, 1.0, new_leader=1, entry=None), now=float("inf"))
+        landing.visitor.press("s")
+        landing.run_for(1)
+        assert "The picture was behind" not in landing.read()
+        assert view.skipped_events is None

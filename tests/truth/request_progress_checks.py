@@ -73,6 +73,8 @@ def _is_committed(named: replication.NamedEntry, truth: Truth) -> bool:
 def check_delay(statement: replication.SlowedOnPurpose, truth: Truth) -> None:
     assert statement.leader == truth.leader.id
     assert any(state.paused_followers for state in (truth.leader, *truth.steps(statement.leader)))
+    if statement.is_committed:
+        assert truth.context.model.leader.slow_index <= truth.leader.commit_index
 
 
 @checks(replication.TooManyRequests)

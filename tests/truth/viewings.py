@@ -67,7 +67,7 @@ class Viewing:
     def _open_main_window(self, world: BusyWorld) -> MainWindow:
         cluster = SimulatedCluster(world, self._recorder)
         window = MainWindow("", world.initial_members, cluster, cluster, surface=self._surface)
-        window.runner = SynchronousActionRunner(cluster, window.model, window.playback.skip_to_present)
+        window.runner = SynchronousActionRunner(cluster, window.model, window._skip_to_present)
         return window
 
     def watch(self, window: ClusterWindowBase, until_s: float = DURATION_S) -> Iterator[RenderContext]:

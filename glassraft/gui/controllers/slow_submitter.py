@@ -7,8 +7,7 @@ from functools import partial
 from typing import Any, Final
 
 from glassraft.client.session import SESSION_TTL_S, Session
-from glassraft.errors import GlassraftError
-from glassraft.gui.controllers.base import USER_ACTION_TIMEOUT_S
+from glassraft.errors import GlassraftError, NoQuorum, OutcomeUnknown
 from glassraft.raft.configuration import Address
 from glassraft.rpc.client_credentials import NO_CREDENTIALS, ClientCredentials
 from glassraft.rpc.leader_client import LIVENESS_CHECK_TIMEOUT_S, LeaderClient
@@ -38,7 +37,7 @@ class SlowSubmitter:
         send = partial(self._send, session, json.dumps(job))
         term = self._find_leader_term()
         if term is None:
-            return send("Submit", timeout_s=USER_ACTION_TIMEOUT_S)
+            return send("Submit")
         try:
             return send("SubmitSlowly", term)
         except Fault as fault:
@@ -49,9 +48,15 @@ class SlowSubmitter:
     def close(self) -> None:
         self._client.close()
 
-    def _send(self, session: Session, job: str, method: str, *params: int, timeout_s: float | None = None) -> str:
+    def _send(self, session: Session, job: str, method: str, *params: int) -> str:
         """Send the session's first command. Both methods log the same command, so one can be a retry of the other."""
-        id: str = self._client.call(method, session.id, 1, 1, job, *params, timeout_s=timeout_s)["job"]
+        # The client's errors count the nodes that it can reach. In a partition, that contradicts the window's count.
+        try:
+            id: str = self._client.call(method, session.id, 1, 1, job, *params)["job"]
+        except OutcomeUnknown as error:
+            raise OutcomeUnknown("no leader confirmed it, but it may still take effect") from error
+        except NoQuorum as error:
+            raise NoQuorum("no leader accepted it") from error
         return id
 
     def _find_leader_term(self) -> int | None:

@@ -33,8 +33,13 @@ from glassraft.gui.scene import (
 from glassraft.gui.scene.lesson_focus import find_lesson_focus
 from glassraft.gui.scene.playback_controls import DISPLAY_LAG_WARNING_S
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.replication_progress import find_confirmed_copies, find_request_in_progress
+from glassraft.gui.state.replication_progress import (
+    find_confirmed_copies,
+    find_request_in_progress,
+    find_submission_in_progress,
+)
 from glassraft.gui.state.scripted_timers import ABOUT_TO_EXPIRE
+from glassraft.gui.state.submission_steps import find_followed_submission
 from glassraft.gui.state.view_state import OptionalPart
 from glassraft.narration.node_and_job_wording import NODE_STATE_LABELS, REPAIR_STAGE_LABELS
 from glassraft.util.plurals import format_count
@@ -116,7 +121,7 @@ def _draw_title_and_footer(context: RenderContext) -> Iterator[Shape]:
 
 def _draw_footer(context: RenderContext, displaced_notice: str) -> Iterator[Shape]:
     skipped = context.view.skipped_events
-    texts = [] if skipped is None else [skipped.text]
+    texts = [] if skipped is None else [skipped.without_outdated_entry(context.model).text]
     if displaced_notice:
         texts.append(displaced_notice)
     return cluster_banner.draw(context, texts) if texts else _draw_legend(context)
@@ -238,7 +243,11 @@ def _find_copies_to_count(context: RenderContext, node: ReplayedNode) -> Sequenc
     """Return the nodes that have confirmed the request which a leader is replicating, if there is one to show."""
     if node.role != "leader" or context.runs_student_code or context.is_traffic_too_heavy:
         return ()
-    index = find_request_in_progress(context.model, node)
+    if context.shows("details") or context.lesson_runner is not None:
+        index = find_request_in_progress(context.model, node)
+    else:
+        followed = find_followed_submission(context.model, context.latest_cluster_model, None)
+        index = find_submission_in_progress(context.model, node, followed)
     return () if index is None else find_confirmed_copies(node, index)
 
 

@@ -17,7 +17,7 @@ from glassraft.gui.state.leadership_statements import (
     RivalCandidate,
 )
 from glassraft.gui.state.replication_progress import find_pending_entry
-from glassraft.gui.state.replication_statements import CopiesConfirmed
+from glassraft.gui.state.replication_statements import CopiesConfirmed, SlowedOnPurpose
 from glassraft.gui.state.submission_steps import is_retry_expected
 from glassraft.gui.state.submissions import Submission
 from glassraft.gui.state.summary import Summary, compute_quorum_status
@@ -96,7 +96,7 @@ def _choose_live_hint(context: RenderContext, summary: Summary, submission: Subm
     if any(model.has_link_fault(*link) for id in model.node_ids for link in model.network_links_of_node(id)):
         return _choose_partition_hint(context)
     if isinstance(summary.headline, NoQuorum):
-        return _choose_recovery(model, Action.RESTART)
+        return _choose_recovery(context, Action.RESTART)
     leader = model.leader
     if leader is None or isinstance(summary.headline, NodesAwaited):
         return None
@@ -104,7 +104,7 @@ def _choose_live_hint(context: RenderContext, summary: Summary, submission: Subm
         _choose_early_kill(context, summary)
         or _choose_what_to_watch(model, summary, submission)
         or _choose_job_hint(context, leader)
-        or _choose_recovery(model, Action.RESTART_OR_KILL)
+        or _choose_recovery(context, Action.RESTART_OR_KILL)
         or _choose_experiment(context, leader)
     )
 
@@ -115,7 +115,9 @@ def _choose_partition_hint(context: RenderContext) -> Hint | None:
         return Hint(Action.SUBMIT_TO_OLD_LEADER, leaders[0].id)
     if not context.features.can_fault_links:
         return None
-    age_s = context.view.seconds_since_first_drawn(("link fault", context.model.link_fault_at), context.animation_time)
+    fault_at = context.latest_cluster_model.link_fault_at
+    is_new = fault_at is None or context.model.now < fault_at + LINK_FAULT_WATCH_S
+    age_s = context.view.seconds_since_first_drawn(("link fault", fault_at), context.animation_time, is_new=is_new)
     return Hint(Action.WATCH_PARTITION if age_s < LINK_FAULT_WATCH_S else Action.HEAL)
 
 
@@ -141,11 +143,14 @@ def _is_early_kill_next(context: RenderContext) -> bool:
 
 
 def _choose_what_to_watch(model: ClusterModel, summary: Summary, submission: Submission | None) -> Hint | None:
+    job = model.metrics.latest_job
     match summary:
         case Summary(explanation=LeaderOutdated()):
             return Hint(Action.WATCH_STEP_DOWN)
         case Summary(explanation=RivalCandidate()):
             return Hint(Action.WATCH_ELECTION)
+        case Summary(explanation=SlowedOnPurpose(is_committed=True)) if job is not None and job.state == "running":
+            return None  # The commit has taken effect, although the delay keeps some followers behind.
         case Summary(headline=CopiesConfirmed(is_committed=True)):
             commit_indexes = {model.node(id).commit_index for id in _find_nodes(model, "running")}
             return Hint(Action.WATCH_COMMIT) if len(commit_indexes) > 1 else None
@@ -171,8 +176,9 @@ def _choose_job_hint(context: RenderContext, leader: ReplayedNode) -> Hint | Non
     return None
 
 
-def _choose_recovery(model: ClusterModel, restart: Action) -> Hint | None:
-    if dead := _find_dead_nodes(model):
+def _choose_recovery(context: RenderContext, restart: Action) -> Hint | None:
+    model = context.model
+    if dead := [id for id in _find_dead_nodes(model) if not context.latest_cluster_model.is_node_starting(id, model)]:
         return Hint(restart, dead[0] if len(dead) == 1 else None)
     if paused := _find_nodes(model, "paused"):
         return Hint(Action.RESUME_NODE, paused[0])

@@ -5,6 +5,7 @@ from typing import Final
 from glassraft.events import ReplayedNode
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.replication_rounds import REQUESTS_BY_OPERATION
+from glassraft.gui.state.submissions import Submission
 from glassraft.narration.node_and_job_wording import BOOKKEEPING_OPERATIONS
 
 MAX_ENTRIES_SEARCHED: Final = 64
@@ -32,6 +33,19 @@ def find_request_in_progress(model: ClusterModel, leader: ReplayedNode) -> int |
     if index is None or leader.term_at(index) != leader.term:
         return None
     return index if leader.recent.get(index, ("", ""))[1] in REQUESTS_BY_OPERATION else None
+
+
+def find_submission_in_progress(model: ClusterModel, leader: ReplayedNode, followed: Submission | None) -> int | None:
+    """Return the index of the submission whose copies the simple view counts, or None.
+
+    `followed` is the first attempt of the latest request. Once that is committed, the count of a duplicate or of a
+    worker's request would seem to contradict the commit.
+    """
+    index = leader.slow_index or find_request_in_progress(model, leader)
+    if index is None or leader.recent.get(index, ("", ""))[1] != "Submit":
+        return None
+    is_duplicate = followed is not None and followed.is_committed and followed.log_index < index
+    return None if is_duplicate and not leader.slow_index else index
 
 
 def find_confirmed_copies(leader: ReplayedNode, index: int) -> list[int]:

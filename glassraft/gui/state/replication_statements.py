@@ -29,9 +29,12 @@ class SlowedOnPurpose(Statement):
     """The leader is under the injected fault that delays an entry."""
 
     leader: int
+    is_committed: bool
 
     @property
     def text(self) -> str:
+        if self.is_committed:
+            return "The entry is safe now, although the delay is on."
         return f"An artificial delay is on: n{self.leader} sends to one follower at a time."
 
 

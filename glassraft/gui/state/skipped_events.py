@@ -4,7 +4,7 @@ An action always applies to the present. Without this report, a user who kills a
 would conclude that one copy is enough.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final, NamedTuple
 
 from glassraft.events import ReplayedNode
@@ -46,7 +46,14 @@ class EventsSkipped(Statement):
             facts.append(f"n{self.new_leader} had already been elected")
         if self.entry is not None:
             facts.append(str(self.entry))
+        if not facts:
+            return "The picture was behind, and has skipped ahead."
         return f"The picture was behind: {', and '.join(facts)}."
+
+    def without_outdated_entry(self, shown: ClusterModel) -> "EventsSkipped":
+        """Leave out the entry once a later submission is shown, because the reader would confuse the two."""
+        is_outdated = any(each.appended_at > self.at for each in shown.submissions.recent)
+        return replace(self, entry=None) if is_outdated else self
 
 
 class SeenMoment:

@@ -20,6 +20,7 @@ class Submission:
     term: int
     log_index: int
     voter_count: int
+    appended_at: float = 0.0
     holders: set[int] = field(default_factory=set)
     """The nodes that appended the entry in its own term."""
     request: str | None = None
@@ -116,7 +117,7 @@ class SubmissionLog:
     def _record_new_entries(self, event: Event, leader: ReplayedNode) -> None:
         for index, term, operation in decode_append(event):
             if operation == "Submit":
-                submission = Submission(leader.id, term, index, len(leader.members))
+                submission = Submission(leader.id, term, index, len(leader.members), event["ts"])
                 if term < self._highest_committed_term:  # The leader does not know that it has been replaced.
                     submission.deciding_term = self._highest_committed_term
                 self.recent.append(submission)

@@ -13,7 +13,11 @@ from glassraft.gui.state import leadership_statements as leadership
 from glassraft.gui.state import replication_statements as replication
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.job_summary import describe_job
-from glassraft.gui.state.replication_progress import find_confirmed_copies, find_pending_entry, find_request_in_progress
+from glassraft.gui.state.replication_progress import (
+    find_confirmed_copies,
+    find_pending_entry,
+    find_submission_in_progress,
+)
 from glassraft.gui.state.replication_rounds import REQUESTS_BY_OPERATION
 from glassraft.gui.state.submission_steps import is_retry_expected, name_created_job
 from glassraft.gui.state.submissions import Submission
@@ -75,10 +79,10 @@ def summarise(
         return Summary(leaders, failure)
     if model.now < model.rounds.crowded_until:
         return Summary(leaders, replication.TooManyRequests())
-    if (index := _find_submission_in_progress(model, leader)) is not None:
+    if (index := find_submission_in_progress(model, leader, submission)) is not None:
         return _summarise_submission(model, leader, _name_entry(leader, index, namer))
-    if submission is not None and (not submission.holders or is_retry_expected(model, submission)):
-        return Summary(leaders)  # The request is still on its way, so any sentence would be about the past.
+    if submission is not None and _is_job_on_its_way(model, submission):
+        return Summary(leaders)  # Any sentence would be about the past.
     explanation = (
         _explain_deletion(model, leader, namer)
         or _explain_disruption(model)
@@ -86,6 +90,10 @@ def summarise(
         or _explain_latest_change(model, leader, sentences)
     )
     return Summary(leaders, explanation)
+
+
+def _is_job_on_its_way(model: ClusterModel, submission: Submission) -> bool:
+    return not submission.is_committed and (not submission.holders or is_retry_expected(model, submission))
 
 
 def _summarise_election(model: ClusterModel, running: Sequence[ReplayedNode]) -> Summary:
@@ -139,12 +147,6 @@ def _explain_rival(model: ClusterModel, leader: ReplayedNode, nodes: Sequence[Re
     return leadership.RivalCandidate(rival.id, rival.term, model.link_fault(leader.id, rival.id).is_cut)
 
 
-def _find_submission_in_progress(model: ClusterModel, leader: ReplayedNode) -> int | None:
-    """Return the index of the submission that is being replicated. Other requests pass too quickly to be read about."""
-    index = leader.slow_index or find_request_in_progress(model, leader)
-    return index if index is not None and leader.recent.get(index, ("", ""))[1] == "Submit" else None
-
-
 def _name_entry(leader: ReplayedNode, index: int, namer: EntryNamer) -> replication.NamedEntry:
     _, operation = leader.recent.get(index, ("", ""))
     if operation not in REQUESTS_BY_OPERATION:
@@ -158,7 +160,7 @@ def _summarise_submission(model: ClusterModel, leader: ReplayedNode, entry: repl
     is_committed = index <= leader.commit_index
     copy_count = len(find_confirmed_copies(leader, index))
     headline = replication.CopiesConfirmed(entry, copy_count, len(model.voters), is_committed)
-    return Summary(headline, replication.SlowedOnPurpose(leader.id) if leader.slow_index else None)
+    return Summary(headline, replication.SlowedOnPurpose(leader.id, is_committed) if leader.slow_index else None)
 
 
 def _explain_deletion(model: ClusterModel, leader: ReplayedNode, namer: EntryNamer) -> Statement | None:

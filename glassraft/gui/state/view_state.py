@@ -6,7 +6,7 @@ from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
-from glassraft.narration.statement import Statement
+from glassraft.gui.state.skipped_events import EventsSkipped
 
 SKIP_BANNER_DURATION_S = 9.0
 
@@ -118,7 +118,7 @@ class ViewState:
     """The node from whose perspective the cluster is shown, or None to show everything."""
     notice: str = ""
     notice_until: float = 0.0
-    skipped_events: Statement | None = None
+    skipped_events: EventsSkipped | None = None
     """The events that the picture last skipped, for as long as they are reported."""
     skipped_events_until: float = 0.0
     commit_indexes: dict[int, int] = field(default_factory=dict)
@@ -162,7 +162,7 @@ class ViewState:
         self.notice = ""
         return True
 
-    def update_skip_banner(self, skipped: Statement | None, now: float) -> bool:
+    def update_skip_banner(self, skipped: EventsSkipped | None, now: float) -> bool:
         """Show any newly skipped events, or hide those that have expired. Return whether the banner has changed."""
         before = self.skipped_events
         if skipped is not None:

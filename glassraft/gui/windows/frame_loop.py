@@ -119,7 +119,12 @@ class ClusterWindowBase(Window):
         self._source, self.model = source, ClusterModel(self._members, history)
         self._polled_source = source if isinstance(source, PolledEventSource) else None
         self.playback = Playback(self.model, history, live=source.is_live, fates=fates)
-        self.runner = UserActionRunner(self._controls, self.model, self.playback.skip_to_present)
+        self.runner = UserActionRunner(self._controls, self.model, self._skip_to_present)
+
+    def _skip_to_present(self) -> None:
+        """Show the moment to which the user's action applies, and end the banner about an earlier action."""
+        self.view.skipped_events_until = time.monotonic()
+        self.playback.skip_to_present()
 
     def start(self) -> None:
         """Start the event source and schedule the first frame."""

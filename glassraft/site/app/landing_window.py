@@ -104,7 +104,7 @@ class LandingWindow(ClusterWindowBase):
     def _prepare_for_action(self) -> None:
         """End a pause or slow motion, either of which would hide the action's effect."""
         self.is_paused = False
-        self.playback.skip_to_present()
+        self._skip_to_present()
 
     def _draw_frame_incrementally(self, now: float) -> Iterator[None]:
         """Draw a frame. While the cluster is paused, only repaint it after a change of the size or the theme."""

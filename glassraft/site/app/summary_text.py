@@ -23,4 +23,6 @@ def describe_summary(context: RenderContext) -> SummaryText:
     cards = [make_job_card(job, None) for job in context.model.metrics.recent_jobs()[:DESCRIBED_JOBS]]
     lines += [f"{card.title}: {card.state}" for card in cards]
     skipped = context.view.skipped_events
+    if skipped is not None:
+        skipped = skipped.without_outdated_entry(context.model)
     return SummaryText(context.view.notice or (skipped or headline).text, lines)
