@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from glassraft.events import ReplayedNode
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.scene import cluster_panel, simple_view
@@ -12,8 +13,10 @@ from glassraft.gui.scene.hints import LINK_FAULT_WATCH_S, Action
 from glassraft.gui.scene.render_context import RenderContext, WindowCapabilities
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.gui.state.submission_steps import RETRY_EXPECTED_S
+from glassraft.gui.state.submissions import Submission, SubmissionLog
 from glassraft.gui.state.view_state import ViewState
 from glassraft.playground.playground import Playground
+from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S
 from tests.gui.text_fit import find_text_problems, measure_widest_font
 
 ALL_FEATURES = WindowCapabilities(can_submit=True, can_fault_links=True, can_open_logs=True)
@@ -95,6 +98,27 @@ def test_entry_on_a_minority_can_survive_and_makes_the_retry_a_duplicate():
 )
 def test_steps_give_the_outcome_that_occurred(script, expected):
     assert any(step.startswith(expected) for step in list_steps(script))
+
+
+@pytest.mark.parametrize(
+    ("error_after_s", "is_acknowledged"), [(COMMIT_OR_READ_TIMEOUT_S - 0.1, True), (COMMIT_OR_READ_TIMEOUT_S, False)]
+)
+def test_commit_after_the_requests_own_timeout_is_not_acknowledged(error_after_s, is_acknowledged):
+    leader = ReplayedNode(1, role="leader", term=1)
+    submission = Submission(leader=1, term=1, log_index=2, voter_count=3)
+    error = {"event": "answer", "term": 1, "ts": error_after_s, "method": "Submit", "outcome": "outcome_unknown"}
+    submission.record_event(error, leader)
+    submission.record_event({"event": "apply", "term": 1, "last": 2}, leader)
+    assert submission.is_acknowledged == is_acknowledged
+
+
+@pytest.mark.parametrize(("appended_at", "deciding_terms"), [(1.0, []), (9.0, [2])])
+def test_old_leaders_entry_counts_as_lost_only_if_it_followed_the_successors_commit(appended_at, deciding_terms):
+    log = SubmissionLog()
+    log.record_event({"event": "commit", "ts": 5.0}, ReplayedNode(2, commit_index=3, log=[[1, 2, 1], [3, 3, 2]]))
+    append = {"event": "append", "term": 1, "ts": appended_at, "entries": [[3, 1, "command", "Submit"]]}
+    log.record_event(append, ReplayedNode(1, role="leader", term=1))
+    assert [each.deciding_term for each in log.recent] == deciding_terms
 
 
 def test_submission_of_an_unknown_client_is_not_taken_for_a_retry():

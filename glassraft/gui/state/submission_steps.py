@@ -166,7 +166,7 @@ def list_steps(model: ClusterModel, submission: Submission) -> Sequence[Step]:
         AppendStep(*entry, _tick_if(bool(submission.holders))),
         CommitStep(*entry, _tick_if(submission.is_committed), voter_count // 2 + 1, voter_count),
     ]
-    if cause is None or submission.is_acknowledged:
+    if submission.is_acknowledged or (cause is None and not submission.has_timed_out):
         return [*steps, RespondStep(*entry, _tick_if(submission.is_acknowledged))]
     return [*steps[1:], _describe_missing_response(submission), *_describe_retry(model, submission)]
 

@@ -9,6 +9,9 @@ from glassraft.narration.records import decode_append
 
 MAX_RETAINED_SUBMISSIONS: Final = 32
 
+EARLIEST_TIMEOUT_S: Final = 4.95
+"""Seconds from an `append` event to its request's timeout. The leader's five seconds begin just before the event."""
+
 Interruption = Literal["killed", "stopped", "deposed"]
 
 
@@ -35,6 +38,8 @@ class Submission:
     """Whether the leader has applied the entry in its own term, upon which it responds."""
     may_have_failed: bool = False
     """Whether the leader has since responded to a submission with an error. That event does not name the entry."""
+    has_timed_out: bool = False
+    """Whether the leader has given up on the request. It can still commit the entry, but then sends no response."""
 
     @property
     def is_committed_in_own_term(self) -> bool:
@@ -43,6 +48,8 @@ class Submission:
     @property
     def is_settled(self) -> bool:
         """Whether later events can add nothing to what is known."""
+        if self.has_timed_out and self.is_committed_in_own_term:
+            return True
         is_decided_by_successor = self.deciding_term is not None and self.deciding_term > self.term
         return self.is_acknowledged or (is_decided_by_successor and self.interruption is not None)
 
@@ -59,11 +66,16 @@ class Submission:
             case "commit" if self.deciding_term is None:
                 self._record_commit(node)
             case "apply" if is_from_leader and is_own_term and node.role == "leader":
-                self.is_acknowledged = event["last"] >= self.log_index
+                self.is_acknowledged = event["last"] >= self.log_index and not self.has_timed_out
             case "answer" if is_from_leader and self.interruption is None and event["method"].startswith("Submit"):
-                self.may_have_failed |= event["outcome"] != "ok"
+                self._record_response(event)
             case "role" if is_from_leader or (node.role == "leader" and node.term > self.term):
                 self.interruption = self.interruption or "deposed"
+
+    def _record_response(self, event: Event) -> None:
+        self.may_have_failed |= event["outcome"] != "ok"
+        is_due = event["ts"] >= self.appended_at + EARLIEST_TIMEOUT_S
+        self.has_timed_out |= is_due and event["outcome"] == "outcome_unknown"
 
     def _record_commit(self, node: ReplayedNode) -> None:
         """Decide the entry's fate if possible. Terms never decrease along a log, so a later one rules the entry out."""
@@ -80,6 +92,7 @@ class SubmissionLog:
         self.recent: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
         self._unsettled: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
         self._highest_committed_term = 0
+        self._highest_term_committed_at = 0.0
 
     def find(self, index: int | None, term: int | None) -> Submission | None:
         return next((each for each in self.recent if (each.log_index, each.term) == (index, term)), None)
@@ -95,8 +108,9 @@ class SubmissionLog:
         match event["event"]:
             case "append" if node.role == "leader":
                 self._record_new_entries(event, node)
-            case "commit":
-                self._highest_committed_term = max(self._highest_committed_term, node.term_at(node.commit_index))
+            case "commit" if node.term_at(node.commit_index) > self._highest_committed_term:
+                self._highest_committed_term = node.term_at(node.commit_index)
+                self._highest_term_committed_at = event["ts"]
             case "start":
                 self.record_exit(node.id, "killed")
             case "stop":
@@ -115,6 +129,8 @@ class SubmissionLog:
                 submission.interruption = cause
 
     def _record_new_entries(self, event: Event, leader: ReplayedNode) -> None:
+        if leader.term < self._highest_committed_term and event["ts"] < self._highest_term_committed_at:
+            return  # The window reached this node late, so the events that decided the entries have already passed.
         for index, term, operation in decode_append(event):
             if operation == "Submit":
                 submission = Submission(leader.id, term, index, len(leader.members), event["ts"])
