@@ -96,7 +96,7 @@ def test_no_step_of_a_run_gives_a_reason(events):
     sentences = [each for each in playback.present.sentences if not each.violated_invariant]
     assert len(sentences) > 5
     assert not playback.present.last_rule_uses
-    texts = [line.text for event in events for line in narrator.narrate(event)]
+    texts = [line.statement.text for event in events for line in narrator.narrate(event)]
     texts += [each.text + each.section + each.raft_rule for each in sentences]
     for sentence in sentences[-60:]:
         if sentence.explain is not None:
