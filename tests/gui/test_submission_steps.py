@@ -121,6 +121,15 @@ def test_old_leaders_entry_counts_as_lost_only_if_it_followed_the_successors_com
     assert [each.deciding_term for each in log.recent] == deciding_terms
 
 
+@pytest.mark.parametrize(("id", "leader", "is_kept"), [(1, 1, True), (2, None, True), (2, 2, False)])
+def test_submission_is_forgotten_only_if_a_nodes_earlier_events_are_missing(id, leader, is_kept):
+    log = SubmissionLog()
+    append = {"event": "append", "term": 1, "ts": 1.0, "entries": [[2, 1, "command", "Submit"]]}
+    log.record_event(append, ReplayedNode(1, role="leader", term=1))
+    log.record_event({"event": "state", "term": id}, ReplayedNode(id, leader_id=leader))
+    assert bool(log.recent) == is_kept
+
+
 def test_submission_of_an_unknown_client_is_not_taken_for_a_retry():
     assert (
         list_steps(LOST_AND_RETRIED, is_button=False)[0] == "done: The client sends a job to n2, the leader of term 2."

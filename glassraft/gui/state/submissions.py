@@ -91,6 +91,7 @@ class SubmissionLog:
     def __init__(self) -> None:
         self.recent: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
         self._unsettled: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
+        self._seen_nodes: set[int] = set()
         self._highest_committed_term = 0
         self._highest_term_committed_at = 0.0
 
@@ -116,8 +117,10 @@ class SubmissionLog:
             case "stop":
                 self.record_exit(node.id, "stopped")
             case "skimmed":  # The window has skipped events of a busy cluster.
-                self.recent.clear()
-                self._unsettled.clear()
+                self._forget_submissions()
+            case "state" if node.id not in self._seen_nodes and node.leader_id:  # Its earlier events are missing.
+                self._forget_submissions()
+        self._seen_nodes.add(node.id)
         for submission in list(self._unsettled):
             submission.record_event(event, node)
             if submission.is_settled:
@@ -127,6 +130,10 @@ class SubmissionLog:
         for submission in self._unsettled:
             if submission.leader == id and submission.interruption is None:
                 submission.interruption = cause
+
+    def _forget_submissions(self) -> None:
+        self.recent.clear()
+        self._unsettled.clear()
 
     def _record_new_entries(self, event: Event, leader: ReplayedNode) -> None:
         if leader.term < self._highest_committed_term and event["ts"] < self._highest_term_committed_at:
