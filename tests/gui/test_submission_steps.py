@@ -126,7 +126,9 @@ def test_submission_is_forgotten_only_if_a_nodes_earlier_events_are_missing(id, 
     log = SubmissionLog()
     append = {"event": "append", "term": 1, "ts": 1.0, "entries": [[2, 1, "command", "Submit"]]}
     log.record_event(append, ReplayedNode(1, role="leader", term=1))
-    log.record_event({"event": "state", "term": id}, ReplayedNode(id, leader_id=leader))
+    log.record_event({"event": "state", "term": id, "ts": 2.0}, ReplayedNode(id, leader_id=leader))
+    assert bool(log.recent) == is_kept
+    log.record_event(append, ReplayedNode(1, role="leader", term=1))  # Old events arrive one node at a time.
     assert bool(log.recent) == is_kept
 
 

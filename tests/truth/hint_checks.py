@@ -64,7 +64,9 @@ def _has_outdated_leader(truth: Truth) -> bool:
 
 
 def _is_entry_on_its_way(truth: Truth) -> bool:
-    return _can_commit(truth) and (truth.leader.commit_index + 1, truth.leader.term) in truth.history.entries
+    if not _can_commit(truth):
+        return False
+    return any(term == truth.leader.term and index > truth.leader.commit_index for index, term in truth.history.entries)
 
 
 def _is_commit_spreading(truth: Truth) -> bool:

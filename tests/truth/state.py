@@ -132,6 +132,9 @@ class History:
         is_kill_next = position + 1 < len(states) and states[position + 1].process == "killed"
         if is_kill_next and model.node_availability(id) == "killed":
             return states[position + 1]
+        may_resume_now = states[position].process == "paused" and position + 1 in simultaneous
+        if may_resume_now and model.is_node_running(id):  # A resumption has no event by which it could be ordered.
+            return states[position + 1]
         if states[position].process == "paused" and model.now < (context.latest_cluster_model.watched_since or 0.0):
             return states[position]._replace(process="running")
         return states[position]

@@ -92,6 +92,7 @@ class SubmissionLog:
         self.recent: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
         self._unsettled: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
         self._seen_nodes: set[int] = set()
+        self._events_missing_until = 0.0
         self._highest_committed_term = 0
         self._highest_term_committed_at = 0.0
 
@@ -107,7 +108,7 @@ class SubmissionLog:
 
     def record_event(self, event: Event, node: ReplayedNode) -> None:
         match event["event"]:
-            case "append" if node.role == "leader":
+            case "append" if node.role == "leader" and event["ts"] >= self._events_missing_until:
                 self._record_new_entries(event, node)
             case "commit" if node.term_at(node.commit_index) > self._highest_committed_term:
                 self._highest_committed_term = node.term_at(node.commit_index)
@@ -119,6 +120,7 @@ class SubmissionLog:
             case "skimmed":  # The window has skipped events of a busy cluster.
                 self._forget_submissions()
             case "state" if node.id not in self._seen_nodes and node.leader_id:  # Its earlier events are missing.
+                self._events_missing_until = max(self._events_missing_until, event["ts"])
                 self._forget_submissions()
         self._seen_nodes.add(node.id)
         for submission in list(self._unsettled):
