@@ -432,9 +432,8 @@ class ClusterModel:
                 self.fold.apply(event)  # Otherwise a message whose send was animated would stay in flight.
             self._check_invariants(event, at)
             return  # A message event does not change the node's state.
-        if (
-            name == "answer" and event["outcome"] == "ok"
-        ):  # The most frequent event in a busy cluster, so it takes a shortcut.
+        if name == "answer" and event["outcome"] == "ok":  # This is a busy cluster's most frequent event.
+            self.fold.apply(event)
             self.client_latency.record_response_event(event, at)
             self._check_invariants(event, at)
             return
