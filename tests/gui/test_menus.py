@@ -110,7 +110,7 @@ def test_i_key_saves_window_as_image(small_window: WindowDriver, tmp_path, name,
     small_window.press("i")
     small_window.wait_until(file.exists)
     small_window.wait_until(lambda: file.read_bytes().startswith(begins))
-    small_window.wait_until(lambda: any(text.startswith("saved ") for text in panel_texts(small_window, "cluster")))
+    small_window.wait_until(lambda: f"saved {file}" in " ".join(panel_texts(small_window, "cluster")))
 
 
 @pytest.mark.parametrize(

@@ -19,6 +19,7 @@ def draw(context: RenderContext, texts: Sequence[str]) -> Iterator[Shape]:
     bottom = context.height - MARGIN
     top = bottom - len(lines) * LINE_HEIGHT - 2 * PADDING
     yield Rect("banner", MARGIN, top, context.width - MARGIN, bottom, theme.button, radius=5, layer=ZOrder.MARKS)
+    x = context.width / 2
     for i, line in enumerate(lines):
         y = top + PADDING + (i + 0.5) * LINE_HEIGHT
-        yield Text(f"banner {i}", context.width / 2, y, line, theme.button_text, FONT, "center", layer=ZOrder.TOP)
+        yield Text(f"banner {i}", x, y, line, theme.button_text, FONT, "center", max_width=width, layer=ZOrder.TOP)
