@@ -21,7 +21,10 @@ from glassraft.util.entry_script_paths import SCRIPTS_DIR
 APP_DIRECTORY: Final = "app"
 """Directory of Pyodide's file system into which static/load_python.js unpacks the archive."""
 
-DESKTOP_PACKAGES: Final = ("cli", "django", "evaluation", "gui/tk", "programs", "web", "worker")
+DESKTOP_PACKAGES: Final = (
+    "auth", "cli", "client", "config", "django", "embedded", "evaluation", "gui/tk", "lab/class_grading", "node",
+    "programs", "service", "simulation/exhaustive", "simulation/real_workers", "supervisor", "tasks", "web", "worker",
+)  # fmt: skip
 """Packages that a browser never imports. The modules that build and serve the site are left out too."""
 
 PACKAGES_WITH_SOURCE: Final = ("glassraft/raft/", "glassraft/lab/")

@@ -106,6 +106,8 @@ def test_browser_code_imports_only_modules_that_are_shipped() -> None:
     # A window imports the Tk surface only if it is given no other.
     for module in ("glassraft.gui.tk", *graph.find_descendants("glassraft.gui.tk")):
         graph.remove_module(module)
+    for module in graph.modules - {"glassraft"}:  # Python imports a module's package first.
+        graph.add_import(importer=module, imported=module.rpartition(".")[0])
     assert graph.find_upstream_modules("glassraft.site.app", as_package=True) - shipped == set()
 
 
