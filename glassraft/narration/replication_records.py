@@ -11,6 +11,8 @@ _LOSS_REASON_WORDING: Final = {
     "no answer": "no response",
     "lost on purpose": "injected message loss",
     "an earlier large message is under way": "an earlier large message is still in flight",
+    "cut_off": "cut off",
+    "shutting_down": "it is shutting down",
     "wrong_cluster": "its address belongs to another cluster",
     "unauthorised": "it rejects this node's secret",
 }
@@ -30,8 +32,13 @@ class PeerUnreachable(NodeRecord):
         return "retried_for_ever" if self.is_known_to_retry else ""
 
     @property
+    def reason_text(self) -> str:
+        """The reason in words. Several stored reasons can have the same."""
+        return _LOSS_REASON_WORDING.get(self.reason, self.reason)
+
+    @property
     def text(self) -> str:
-        text = f"cannot reach n{self.peer} ({_LOSS_REASON_WORDING.get(self.reason, self.reason)})"
+        text = f"cannot reach n{self.peer} ({self.reason_text})"
         return f"{text} and keeps retrying" if self.is_known_to_retry else text
 
 

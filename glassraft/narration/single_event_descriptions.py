@@ -189,10 +189,11 @@ class EventDescriber:
         if not self._is_recent_repeat(event, "lost", node.id, to):
             self._reported_loss_reasons[node.id, to] = set()
         reported = self._reported_loss_reasons[node.id, to]
-        if reason in reported:
+        record = replication_records.PeerUnreachable(node.id, to, reason, not node.runs_student_code)
+        if record.reason_text in reported:
             return None
-        reported.add(reason)
-        return replication_records.PeerUnreachable(node.id, to, reason, not node.runs_student_code)
+        reported.add(record.reason_text)
+        return record
 
     def _describe_noop_append(self, event: Event, node: ReplayedNode) -> NodeRecord | None:
         noop = next((row for row in event["entries"] if row[2] == "noop"), None)

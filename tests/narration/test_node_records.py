@@ -72,3 +72,16 @@ def test_each_reason_for_an_outage_is_reported_once():
     reasons = ["connection broke", "No route to host"]
     lines = describe(*({"event": "lost", "to": 2, "why": why} for why in reasons * 5))
     assert lines == [("warning", f"cannot reach n2 ({why}) and keeps retrying") for why in reasons]
+
+
+@pytest.mark.parametrize(
+    ("reasons", "wording"),
+    [
+        (("cut_off", "cut off"), "cut off"),
+        (("no answer", ""), "no response"),
+        (("shutting_down",), "it is shutting down"),
+    ],
+)
+def test_stored_reasons_with_the_same_meaning_are_reported_once_in_words(reasons, wording):
+    lines = describe(*({"event": "lost", "to": 2, "why": why} for why in reasons))
+    assert lines == [("warning", f"cannot reach n2 ({wording}) and keeps retrying")]
