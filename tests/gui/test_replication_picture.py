@@ -194,3 +194,16 @@ def test_line_of_a_client_crosses_no_other_node(count, corner, height):
         route = find_route(ring, corner, id)
         legs = [layout.ClickableSegment(*route[i], *route[i + 1], ring.node_radius) for i in range(len(route) - 1)]
         assert [other for other, centre in ring.centres.items() if any(leg.contains(*centre) for leg in legs)] == [id]
+
+
+@pytest.mark.thorough
+def test_card_in_a_narrow_panel_does_not_grow_into_the_ring_with_the_response():
+    viewing = watch_submission(0.0)
+    box = layout.Box(0, 0, 330, 295)
+    heights = {}
+    for _ in viewing.frames(8.0, frame_s=0.2):
+        shapes = shapes_by_key(viewing.draw("cluster", box, lambda text, font: 6.0 * len(text)).shapes)
+        if card := shapes.get("client client"):
+            texts = [shape.text for key, shape in shapes.items() if key.startswith("client client text")]
+            heights[" ".join(texts).split()[-1]] = card.y1 - card.y0
+    assert heights["committed"] <= heights["yet"]

@@ -149,8 +149,10 @@ def _draw_card(
     theme, key = context.theme, f"client {request.client}"
     parts = [f"{request.client} → n{request.node}", request.description]
     status = card.progress_text or request.text
-    if layout.is_narrow and not card.progress_text and isinstance(request, ClientRequest) and request.response:
-        parts, status = parts[:1], request.outcome  # A response names the request itself.
+    if layout.is_narrow and not card.progress_text and request.outcome:
+        parts = parts[:1]  # The response needs the space, or the card would grow into the ring of nodes.
+        if isinstance(request, ClientRequest):
+            status = request.outcome
     lines = wrap_text(status, "label", width - 16, context.measure)
     lines[MAX_STATUS_LINES - 1 :] = [" ".join(lines[MAX_STATUS_LINES - 1 :])] * (len(lines) >= MAX_STATUS_LINES)
     title = ": ".join(parts)
