@@ -32,7 +32,7 @@ def wait_until(viewing, condition):
 
 
 def act(viewing):
-    viewing.playback.skip_to_present()
+    viewing.playback.skip_to_present(acted_at=viewing.now)
     viewing.wait(0.5)
 
 
@@ -73,6 +73,21 @@ def test_commit_within_the_display_delay_is_reported_only_if_it_preceded_the_act
     viewing = watch_submission(lead_s)
     assert viewing.present.commit_index == 1
     act(viewing)
+    assert read_banner(viewing) == report
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("are_events_late", [False, True])
+@pytest.mark.parametrize(("stall_s", "report"), [(1.5, COMMIT_REPORT), (0.5, "")])
+def test_commit_while_the_window_stalls_is_reported_only_if_it_preceded_the_action(stall_s, report, are_events_late):
+    viewing = watch_submission(1.0)
+    viewing.now += stall_s
+    viewing.playback.skip_to_present(acted_at=viewing.now)
+    viewing.now += 1.0
+    if are_events_late:
+        viewing.present.advance_to_wall_time(viewing.now)
+        assert viewing.playback.take_skipped_events() is None
+    viewing.wait(0.5)
     assert read_banner(viewing) == report
 
 

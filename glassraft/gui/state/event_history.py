@@ -5,6 +5,7 @@ replaying the items after a checkpoint in chronological order, even if some of t
 """
 
 import json
+import math
 import pickle
 import sys
 import zlib
@@ -82,6 +83,7 @@ class EventHistory:
         self.first = self.last = HISTORY_START_POSITION
         """The bounds of the history: `first` is the earliest replayable position, and `last` follows the last item."""
         self._length = 0
+        self._earliest_new_time = math.inf
         self._is_truncated = False
         """Whether old chunks have been discarded. If so, late items can no longer extend the history backwards."""
         self._chunks: list[HistoryChunk] = []
@@ -106,6 +108,7 @@ class EventHistory:
             position, end = (position._replace(at=item.first_ts), position._replace(number=self._length + item.count))
             item = replace(item, summary=())  # A replay parses the text, which needs much less memory.
         self._length = end.number
+        self._earliest_new_time = min(self._earliest_new_time, position.at)
         if position.number == 1 or (position < self.first and not self._is_truncated):
             self.first = position
         if position > self.last:
@@ -114,6 +117,12 @@ class EventHistory:
             insort(self._current_rows, (*position, item))
         self.last = max(self.last, end)
         return end
+
+    def take_earliest_new_time(self) -> float:
+        """Return the time of the earliest item that was added since the last call, or infinity if there is none."""
+        earliest = self._earliest_new_time
+        self._earliest_new_time = math.inf
+        return earliest
 
     def _start_new_chunk(self, at: float, model: "ClusterModel") -> None:
         if self._chunks:

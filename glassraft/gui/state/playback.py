@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
 from glassraft.gui.event_sources.base import ConnectionState, NodeConnectionStatus
+from glassraft.gui.event_sources.reorder_buffer import MAX_EVENT_DELIVERY_DELAY_S
 from glassraft.gui.state.cluster_model import DISPLAY_DELAY_S, ClusterModel
 from glassraft.gui.state.elections import Election
 from glassraft.gui.state.event_history import EventHistory, TimestampedHistoryRecord, position_after_time
@@ -74,7 +75,7 @@ class Playback:
         self._resumed_at = math.inf
         """The present's time when the user last resumed playback."""
         self._seen: SeenMoment | None = None
-        """The picture from which the window skipped, until the present model reaches the time `_skipped_at`."""
+        """The picture from which the window skipped, for as long as events from before `_skipped_at` can arrive."""
         self._skipped_at = -math.inf
         self._skipped_events: EventsSkipped | None = None
 
@@ -139,21 +140,34 @@ class Playback:
         self._shown_until = self.present.now
         self._show_present()
 
-    def skip_to_present(self) -> None:
-        """Show the newest state because the user acts, and keep what was missed for `take_skipped_events`."""
+    def skip_to_present(self, acted_at: float = -math.inf) -> None:
+        """Show the newest state because the user acts, and keep what was missed for `take_skipped_events`.
+
+        `acted_at` is the wall-clock time of an action on a running cluster. The present model is `DISPLAY_DELAY_S`
+        behind it, or more if the window has stalled.
+        """
         is_blurred = self.model.now < self.model.rounds.crowded_until  # No single entry can be followed then.
         if self.model.now and not is_blurred:
             self._seen = SeenMoment(self.model)
-            self._skipped_at = self.present.now + DISPLAY_DELAY_S
+            self._skipped_at = max(acted_at, self.present.now + DISPLAY_DELAY_S)
             self._note_skipped_events()
         self.go_to_present()
 
     def _note_skipped_events(self) -> None:
-        """Compare the skipped picture with the present model, which itself is `DISPLAY_DELAY_S` behind the action."""
-        if self.present.now >= self._skipped_at:
+        """Compare the skipped picture with all that is known so far about the cluster at the time of the skip."""
+        if self._seen is None:
+            return
+        known = self.present if self.present.now < self._skipped_at else self._rebuild_model_of_skip_if_changed()
+        if known is not None:
+            self._skipped_events = self._seen.find_skipped_events(known) or self._skipped_events
+        if self.present.now > self._skipped_at + MAX_EVENT_DELIVERY_DELAY_S:
             self._seen = None
-        if self._seen is not None:
-            self._skipped_events = self._seen.find_skipped_events(self.present) or self._skipped_events
+
+    def _rebuild_model_of_skip_if_changed(self) -> ClusterModel | None:
+        """Return the cluster at the time of the skip, unless no earlier event has arrived since the last call."""
+        if self._history.take_earliest_new_time() > self._skipped_at:
+            return None
+        return self.model_at_position(position_after_time(self._skipped_at))
 
     def take_skipped_events(self) -> EventsSkipped | None:
         """Return any new report of what had already happened when the picture skipped. Call this in every frame."""

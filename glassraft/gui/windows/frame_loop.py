@@ -124,7 +124,10 @@ class ClusterWindowBase(Window):
     def _skip_to_present(self) -> None:
         """Show the moment to which the user's action applies, and end the banner about an earlier action."""
         self.view.skipped_events_until = time.monotonic()
-        self.playback.skip_to_present()
+        if self._live:
+            self.playback.skip_to_present(acted_at=self._event_replay_target_time())
+        else:
+            self.playback.skip_to_present()
 
     def start(self) -> None:
         """Start the event source and schedule the first frame."""
