@@ -23,6 +23,7 @@ from glassraft.jobqueue.validators import MAX_ERROR_BYTES, MAX_TRACEBACK_BYTES, 
 from glassraft.tasks import current_job_context, django_connections, tracing
 from glassraft.tasks.attempt_outcome import TOO_LATE_OUTCOME, AttemptOutcome
 from glassraft.tasks.current_job_context import NULL_WORKER_CHANNEL, CurrentJob, WorkerChannel
+from glassraft.tasks.exception_groups import find_decisive_error, unwrap_snooze_or_cancel
 from glassraft.tasks.hook_context import HookContext
 from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks, has_awaited_process_hook
 from glassraft.tasks.outcomes import Cancel, GiveUp, JobTimedOut, Snooze
@@ -76,7 +77,7 @@ def _run_task_in_own_context(
         try:
             connections = nullcontext() if is_inline else django_connections.around_job()
             hook_context = HookContext(hooks, context, tracing.make_tracing_hook(job), failure.log)
-            with connections, hook_context:
+            with connections, hook_context, unwrap_snooze_or_cancel(task):
                 args, kwargs = task.decode_call(job["args"], job["kwargs"])
                 with _exit_forked_children():
                     result = task.function(*args, **kwargs)
@@ -108,7 +109,7 @@ async def run_task_async(
             connections = django_connections.around_async_job()
             async with connections, HookContext(hooks, context, tracing.make_tracing_hook(job), failure.log):
                 args, kwargs = task.decode_call(job["args"], job["kwargs"])
-                with _exit_forked_children():
+                with unwrap_snooze_or_cancel(task), _exit_forked_children():
                     result = await task.function(*args, **kwargs)
                 return _outcome_from_result(task, context, result)
         except BaseException as error:
@@ -226,8 +227,9 @@ def _outcome_from_error(task: Task[..., Any], error: BaseException, is_logged: b
     formatted = _shorten_traceback(
         traceback.format_exception(type(error), error, _skip_own_frames(error.__traceback__))
     )
-    message = "".join(traceback.format_exception_only(type(error), error)).strip()[:MAX_ERROR_BYTES]
-    gives_up = isinstance(error, Exception) and isinstance(error, (GiveUp, *task.give_up_on))
+    cause = find_decisive_error(task, error)
+    message = "".join(traceback.format_exception_only(type(cause), cause)).strip()[:MAX_ERROR_BYTES]
+    gives_up = isinstance(cause, Exception) and isinstance(cause, (GiveUp, *task.give_up_on))
     retry = _may_retry(task, error)
     return AttemptOutcome(False, "", message, formatted, retry=retry, is_logged=is_logged, is_deliberate=gives_up)
 

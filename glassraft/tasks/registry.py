@@ -26,6 +26,7 @@ from glassraft.tasks.callables import (
     iter_layers,
 )
 from glassraft.tasks.default_queue import default_queue
+from glassraft.tasks.exception_groups import find_decisive_error
 from glassraft.tasks.hooks import modules_with_hooks
 from glassraft.tasks.job_handle import Job
 from glassraft.tasks.job_specs import DEFAULT_JOB_OPTIONS_BY_TASK, TaskCallSpec, drop_alternatives
@@ -320,8 +321,10 @@ class Task(Submittable[P, R]):
 
         Args:
             error: The exception that the task raised. `GiveUp` and `ResultsGone` never allow a retry.
-                Stored arguments that do not fit a typed task always do, because the task has not run.
+                Stored arguments that do not fit a typed task always do, because the task has not run. In an exception
+                group, the exception with the most final outcome decides.
         """
+        error = find_decisive_error(self, error)
         if isinstance(error, StoredArgumentsError):
             return True
         if isinstance(error, (GiveUp, ResultsGone, *self.give_up_on)):

@@ -1,0 +1,116 @@
+"""Tests of the retry rules for a task that raises an exception group."""
+
+import asyncio
+
+import pytest
+
+from glassraft import Cancel, GiveUp, JobQueue, Snooze, task
+from glassraft.tasks.hooks import JobLifecycleHooks
+from glassraft.tasks.invocation import run_task, run_task_async
+from glassraft.tasks.registry import TASKS
+from glassraft.testing import ManualClock, drain
+
+pytestmark = pytest.mark.usefixtures("tasks_as_before")
+
+
+class UploadErrors(ExceptionGroup):
+    pass
+
+
+def group(*errors):
+    return ExceptionGroup("unhandled errors in a TaskGroup", errors)
+
+
+def claim_job(of_task):
+    with JobQueue.embedded() as queue:
+        queue.submit(of_task)
+        [job] = queue.take("worker", ["default"], 1)
+    return job
+
+
+def run_once(error, **rules):
+    """Return the state, the number of failures and the details of a job whose first attempt raises `error`."""
+
+    @task(name=f"raises-{len(TASKS)}", **rules)
+    def raises():
+        raise error
+
+    with JobQueue.embedded(clock=ManualClock()) as queue:
+        job = queue.submit(raises)
+        drain(queue)
+        details = job.refresh()
+    return details["state"], details["failures"], details
+
+
+@pytest.mark.parametrize("rules", [{}, {"retry_on": OSError}, {"retry_on": Exception}, {"give_up_on": LookupError}])
+@pytest.mark.parametrize("error", [OSError("down"), KeyError("k"), GiveUp("declined"), Cancel("paid"), Snooze(60)])
+def test_group_of_one_kind_ends_like_the_bare_exception(error, rules):
+    *bare_outcome, bare = run_once(error, **rules)
+    *outcome, grouped = run_once(group(group(error), error), **rules)
+    assert (outcome, grouped.get("error")) == (bare_outcome, bare.get("error"))
+
+
+@pytest.mark.parametrize(
+    ("errors", "state", "failures", "message"),
+    [
+        ((Snooze(60), OSError("down")), "scheduled", 1, "OSError: down"),
+        ((Snooze(60), KeyError("k")), "dead", 1, "KeyError: 'k'"),
+        ((OSError("down"), KeyError("k")), "dead", 1, "KeyError: 'k'"),
+        ((OSError("down"), GiveUp("declined")), "dead", 1, "GiveUp: declined"),
+        ((Cancel("paid"), KeyError("k")), "dead", 1, "KeyError: 'k'"),
+        ((Cancel("paid"), OSError("down"), Snooze(60)), "cancelled", 0, "paid"),
+        ((Snooze(5), Snooze(60)), "scheduled", 0, "snoozed for 60 s"),
+    ],
+)
+@pytest.mark.parametrize("order", [list, reversed])
+def test_most_final_outcome_wins_in_a_mixed_group(errors, state, failures, message, order):
+    *outcome, details = run_once(group(*order(errors)), retry_on=OSError)
+    assert outcome == [state, failures]
+    assert details["history"][-1]["error"].endswith(message)
+
+
+def test_traceback_shows_every_exception_of_the_group():
+    *_, details = run_once(group(OSError("down"), KeyError("currency")))
+    traceback = details["history"][-1]["traceback"]
+    assert "OSError: down" in traceback
+    assert "KeyError: 'currency'" in traceback
+
+
+@pytest.mark.parametrize(
+    ("error", "rules", "state"),
+    [
+        (group(GiveUp()), {"retry_on": ExceptionGroup}, "scheduled"),
+        (group(OSError()), {"give_up_on": ExceptionGroup}, "dead"),
+        (group(Snooze(1)), {"give_up_on": BaseExceptionGroup}, "dead"),
+        (group(UploadErrors("uploads", [KeyError()])), {"retry_on": UploadErrors}, "scheduled"),
+        (group(KeyError()), {"retry_on": UploadErrors}, "dead"),
+    ],
+)
+def test_rule_that_names_a_group_class_applies_to_the_whole_group(error, rules, state):
+    assert run_once(error, **rules)[:2] == (state, 1)
+
+
+def test_snooze_in_a_task_group_is_no_failure_for_hooks():
+    async def request():
+        raise Snooze(60)
+
+    @task
+    async def raises():
+        async with asyncio.TaskGroup() as requests:
+            requests.create_task(request())
+
+    failures = []
+    hooks = JobLifecycleHooks(on_failure=lambda _, error: failures.append(error))
+    outcome = asyncio.run(run_task_async(claim_job(raises), hooks=hooks))
+    assert (outcome.snooze_s, outcome.is_deliberate, failures) == (60, False, [])
+
+
+def test_grouped_snooze_that_handles_an_interruption_is_deliberate():
+    snooze = Snooze(60)
+    snooze.__context__ = asyncio.CancelledError()
+
+    @task
+    def raises():
+        raise group(snooze)
+
+    assert run_task(claim_job(raises)).is_deliberate
