@@ -277,6 +277,12 @@ def current_job() -> CurrentJob:
     return current
 
 
+def describe_current_job() -> str:
+    """Return the current job's ID and task, as in the worker's log, or "" outside a job."""
+    current = _find_current_job()
+    return "" if current is None else f"{current.id} {current.task}"
+
+
 def _find_current_job() -> CurrentJob | None:
     # Threads that a task starts fall back to the process-wide job.
     return next(iter(_current_job_var.get()), _process_wide_current_job)

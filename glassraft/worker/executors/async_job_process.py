@@ -135,11 +135,14 @@ class AsyncJobProcess:
                     with self._lock:
                         attempts = {number: attempt for number, (attempt, _) in self._runs.items()}
                     self._blocked_loop_reporter.report(attempts, run_id, value)
+                elif kind == "hung":
+                    value.log_warning()
                 elif kind == "recycle":
                     LOGGER.info("replacing the process for async jobs: %s", value)
                     with self._lock:
                         self._is_recycling = True
                     self._report(ProcessRetired(self._id))
+                    self._close_if_drained()
                 else:
                     self._finish_attempt(run_id, value)
         except (EOFError, OSError):
@@ -170,12 +173,16 @@ class AsyncJobProcess:
     def _finish_attempt(self, run_id: int, done: AttemptOutcome) -> None:
         with self._lock:
             run = self._runs.pop(run_id, None)
-            is_drained = self._is_recycling and not self._runs
         if run is not None:
             attempt, handle = run
             attempt.detach()  # reads the final progress, before the state is reused
             self._free_state_indexes.append(handle.state_index)
             self._listener.ended(attempt, done)
+        self._close_if_drained()
+
+    def _close_if_drained(self) -> None:
+        with self._lock:
+            is_drained = self._is_recycling and not self._runs
         if is_drained:
             threading.Thread(target=self.close, name="recycle", daemon=True).start()
 

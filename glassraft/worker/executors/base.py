@@ -184,8 +184,8 @@ class JobThreadPool:
 
     Each thread calls `wait_for_queued_attempt`, and then `mark_idle`.
 
-    The pool grows beyond the worker's concurrency while jobs wait for other jobs (see core/slots.py). Surplus
-    threads exit once they are idle.
+    The pool grows beyond the worker's concurrency while jobs wait for other jobs or hang (see core/slots.py).
+    Surplus threads exit once they are idle.
     """
 
     def __init__(self, slots: int, serve: Callable[[], None]) -> None:

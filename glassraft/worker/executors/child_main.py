@@ -27,7 +27,8 @@ from glassraft.util.stop_with_parent import redirect_stdin_to_devnull
 from glassraft.worker.executors.base import JobProcessSetup, PickledSetup
 from glassraft.worker.executors.event_loop import EventLoopThread
 from glassraft.worker.executors.job_status_shared_memory import SharedJobState
-from glassraft.worker.executors.process_recycling import NO_RECYCLING
+from glassraft.worker.executors.loop_thread_pool import HungThread
+from glassraft.worker.executors.process_recycling import MAX_HUNG_THREADS
 from glassraft.worker.executors.request_pipe import RequestPipe
 from glassraft.worker.queue_client_interface import LOGGER
 from glassraft.worker.signals import install_handler
@@ -76,7 +77,8 @@ def serve_async_jobs(connection: Connection, job_states: Any, pickled_setup: Pic
     """Run async jobs concurrently.
 
     The process receives ("run", run_id, job, index into `job_states`) and ("cancel", run_id). It sends
-    ("done", run_id, AttemptOutcome), ("recycle", run_id, recycle reason) and ("blocking", run_id, source location).
+    ("done", run_id, AttemptOutcome), ("recycle", 0, recycle reason), ("blocking", run_id, source location) and
+    ("hung", 0, HungThread).
     """
     detach_from_worker()
     _AsyncJobChildLoop(connection, job_states, _import_tasks(pickled_setup)).serve()
@@ -107,10 +109,13 @@ class _AsyncJobChildLoop:
         self._connection = connection
         self._job_states = job_states
         self._send_lock = threading.Lock()
-        self._event_loop = EventLoopThread(setup.hooks, self._on_job_finished, self._on_loop_blocked)
+        self._event_loop = EventLoopThread(
+            setup.hooks, self._on_job_finished, self._on_loop_blocked, self._on_thread_hung
+        )
         self._initializer = setup.initializer
         self._channels: dict[int, SharedJobState] = {}
         self._recycle_policy = setup.recycle_policy
+        self._has_requested_recycling = False
         self._finished_count = 0
 
     def serve(self) -> None:
@@ -134,9 +139,18 @@ class _AsyncJobChildLoop:
         self._channels.pop(run_id).detach()
         self._finished_count += 1
         if reason := self._recycle_policy.recycle_reason(self._finished_count):
-            self._recycle_policy = NO_RECYCLING  # request recycling only once
-            self._send_to_worker(("recycle", run_id, reason))
+            self._request_recycling(reason)
         self._send_to_worker(("done", run_id, invocation.ensure_picklable(done)))
+
+    def _on_thread_hung(self, report: HungThread) -> None:
+        self._send_to_worker(("hung", 0, report))
+        if report.total >= MAX_HUNG_THREADS:
+            self._request_recycling(f"it has {report.total} hung threads")
+
+    def _request_recycling(self, reason: str) -> None:
+        if not self._has_requested_recycling:
+            self._has_requested_recycling = True
+            self._send_to_worker(("recycle", 0, reason))
 
     def _on_loop_blocked(self, run_id: int, location: str) -> None:
         self._send_to_worker(("blocking", run_id, location))

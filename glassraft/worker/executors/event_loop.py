@@ -20,6 +20,7 @@ from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.current_job_context import WorkerChannel
 from glassraft.tasks.hooks import JobLifecycleHooks, start_process, stop_process
 from glassraft.worker.executors.execution import Execution
+from glassraft.worker.executors.loop_thread_pool import HungThread, LoopThreadPool
 from glassraft.worker.queue_client_interface import LOGGER
 
 LOOP_CLOSE_TIMEOUT_S: Final = 1.0
@@ -35,7 +36,7 @@ class EventLoopThread:
 
     `on_finished` is called in the loop's thread once per job, and must not block. `on_blocked` is called in another
     thread, repeatedly, with the number and the source location of a job that is blocking the loop. The number is 0
-    if the blocking code is not in a job's own asyncio task.
+    if the blocking code is not in a job's own asyncio task. `on_thread_hung` is called in the loop's thread.
     """
 
     def __init__(
@@ -43,12 +44,14 @@ class EventLoopThread:
         hooks: JobLifecycleHooks,
         on_finished: Callable[[int, AttemptOutcome], None],
         on_blocked: Callable[[int, str], None],
+        on_thread_hung: Callable[[HungThread], None] = HungThread.log_warning,
     ) -> None:
         self._hooks = hooks
         self._on_finished = on_finished
         self._on_blocked = on_blocked
         self._tasks: dict[int, asyncio.Task[AttemptOutcome]] = {}
         self._loop = asyncio.new_event_loop()
+        self._loop.set_default_executor(LoopThreadPool(self._loop, on_thread_hung))
         self._thread = threading.Thread(target=self._run_loop, name="async tasks", daemon=True)
         self._closed = threading.Event()
 

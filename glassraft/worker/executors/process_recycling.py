@@ -14,6 +14,8 @@ from glassraft.util.plurals import format_count
 
 MIN_MEMORY_LIMIT_BYTES: Final = 1024 * 1024
 """Smallest valid memory limit for a child process, in bytes. A lower value was probably meant as KiB or MiB."""
+MAX_HUNG_THREADS: Final = 32
+"""Number of hung threads (loop_thread_pool.py) at which the process for async jobs is replaced."""
 _PROC_STATM_PATH: Final = Path("/proc/self/statm")
 
 

@@ -1,8 +1,8 @@
 """The executor that runs jobs in threads of the worker's process, for I/O-bound tasks.
 
 A thread cannot be killed. If a job overruns its timeout or ignores a cancellation, the worker stops renewing its
-lease, so the queue ends the attempt. The slot is occupied until the function returns. Async jobs share one event
-loop and can be cancelled.
+lease, so the queue ends the attempt. After a timeout, the core replaces its slot (core/slots.py). Async jobs share one
+event loop and can be cancelled.
 """
 
 import threading
