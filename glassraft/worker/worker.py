@@ -281,7 +281,7 @@ class Worker:
 
     # Lifecycle
 
-    def run(self, grace_s: float = SHUTDOWN_GRACE_PERIOD_S) -> None:
+    def run(self, grace_s: float = SHUTDOWN_GRACE_PERIOD_S, *, burst: bool = False) -> None:
         """Run jobs until the worker is stopped, then shut down and return.
 
         In the main thread, the first SIGTERM or Ctrl-C calls `stop` and the second calls `stop_now`. If a child
@@ -291,10 +291,13 @@ class Worker:
         Args:
             grace_s: Seconds that running jobs may take to finish after `stop`. Jobs that are still running then
                 are aborted, as by `stop_now`.
+            burst: Also return once the worker has finished its jobs and has been unable to claim another for two
+                seconds.
 
         Raises:
             BadArgument: Jobs run in processes, and the main module calls `run` outside an
                 `if __name__ == "__main__":` block.
+            GlassraftError: With `burst`, the cluster is unavailable or job processes keep failing to start.
 
         Example:
             thread = threading.Thread(target=worker.run)
@@ -305,6 +308,7 @@ class Worker:
         """
         if self._is_reimported:
             return
+        self._core.settings.is_burst = burst
         ensure_standard_streams()
         exit_if_reimporting_main()
         thread = threading.current_thread()
@@ -331,8 +335,8 @@ class Worker:
         self._core.settings.grace_s = grace_s
         self._driver.run(self._check_surroundings)
         self._close()
-        if self._driver.error is not None:
-            raise self._driver.error
+        if error := self._driver.error or self._core.burst.error:
+            raise error
 
     def _check_surroundings(self) -> None:
         self._source_change_warning.check_if_due()

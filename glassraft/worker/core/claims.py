@@ -40,6 +40,8 @@ class Claims:
         self._outbox = outbox
         self.backoff = RetryBackoff(step)
         self.in_flight: SendClaim | None = None
+        self.was_idle_at_claim = False
+        """Whether the last claim was a long poll, sent when the worker had finished and reported all its jobs."""
         self._carried: Sequence[OutcomeReport] = ()
         self._sent_at = self._answered_at = -math.inf
         self._latest_claimed: Sequence[Attempt] = ()
@@ -100,7 +102,12 @@ class Claims:
         completions = [report.outcome for report in self._carried]
         self.in_flight = SendClaim(count, prefetch, 0.0 if is_busy else CLAIM_LONG_POLL_S, start, completions)
         self._sent_at = self._step.now
+        self.was_idle_at_claim = not is_busy and self.is_worker_idle()
         self._step.emit(self.in_flight)
+
+    def is_worker_idle(self) -> bool:
+        slots = self._slots
+        return len(slots.occupied) == len(slots.hung) and not slots.buffer and not self._outbox.unreported
 
     def _may_claim(self) -> bool:
         while self._returning and self._returning[-1].state is State.CLOSED:
@@ -145,7 +152,8 @@ class Claims:
 
     def on_failure(self, event: ClaimFailed) -> None:
         assert self.in_flight is not None
-        self.backoff.record_failure("cannot claim jobs", event.error)
+        if not (self._settings.is_burst and self.is_worker_idle()):  # A burst ends instead of retrying.
+            self.backoff.record_failure("cannot claim jobs", event.error)
         self._outbox.settle(self._carried, ())
         if not isinstance(event.error, NoQuorum | OutcomeUnknown):
             self._supports_start = False  # The cluster may have been replaced with one of an older release.

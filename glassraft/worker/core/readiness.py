@@ -20,7 +20,7 @@ class Readiness:
         self.pools = {each.kind: ProcessPool(each, settings.slots, step) for each in settings.pools}
         self._main_pools = [pool for pool in self.pools.values() if pool.kind is not PoolKind.SUSPECT_ASYNC]
         self._pools_by_task = {task: pool for pool in self._main_pools for task in pool.tasks}
-        self._impaired: list[ProcessPool] = []
+        self._impaired: Collection[ProcessPool] = []
 
     def choose_pool(self, attempt: Attempt) -> ProcessPool | None:
         """Return the pool that runs a job, or None if it needs no process.
@@ -41,7 +41,7 @@ class Readiness:
     def advance(self, waiting: Set[Attempt], *, is_stopping: bool) -> None:
         for pool in self.pools.values():
             pool.advance(waiting, is_stopping=is_stopping)
-        self._impaired = [pool for pool in self._main_pools if pool.is_impaired]
+        self._impaired = self.list_impaired_pools()
         if self._impaired and not is_stopping:
             self._try_unused_pools()
 
@@ -73,6 +73,9 @@ class Readiness:
                 return 0
             count = int(min(count, pool.count_ready_slots()))
         return count
+
+    def list_impaired_pools(self) -> Collection[ProcessPool]:
+        return [pool for pool in self._main_pools if pool.is_impaired]
 
     def list_unusable_pools(self) -> Collection[ProcessPool]:
         return [pool for pool in self._impaired if not pool.expects_free_slot()]

@@ -58,3 +58,5 @@ class WorkerSettings:
     may_retry_after_timeout: Callable[[str, AttemptOutcome], bool] = lambda task, done: True
     pools: Sequence[PoolSettings] = ()
     """The executor's kinds of processes. A task that is in no pool runs in a thread, which is always ready."""
+    is_burst: bool = False
+    """Whether the worker stops once no job is ready."""

@@ -10,6 +10,7 @@ from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.worker.core import claims, events
 from glassraft.worker.core.actions import INFO, WARNING, Action, AnswerStart, Poll, SendSignal, Signal, Step
 from glassraft.worker.core.attempt import AbortReason, Attempt, ReleaseReason, State, Trigger
+from glassraft.worker.core.burst import Burst
 from glassraft.worker.core.leases import Leases
 from glassraft.worker.core.outbox import Outbox
 from glassraft.worker.core.outcome_reports import build_outcome_report, build_unstarted_report
@@ -54,6 +55,7 @@ class WorkerCore:
         self.slots = Slots(settings, step, self._readiness)
         self.outbox = Outbox(step)
         self.claims = claims.Claims(settings, step, self.slots, self.outbox)
+        self.burst = Burst(self.claims, self._readiness)
         self._leases = Leases(step)
         self._task_list = TaskList(settings, step, self._readiness)
         self._unknown_tasks = UnknownTasks(step, self.outbox, self._task_list)
@@ -90,6 +92,8 @@ class WorkerCore:
         step, slots = self._step, self.slots
         step.begin(now)
         self._handlers[type(event)](event)
+        if self.settings.is_burst and self.phase is Phase.WORKING and self.burst.is_over(event):
+            self._on_stop_requested(events.StopRequested())
         if slots.buffer and step.has_reached(slots.buffer[0].start_by):
             slots.policy.record_late_job()
             self._withdraw_buffer(ReleaseReason.PREFETCH_EXPIRED)
@@ -265,6 +269,8 @@ class WorkerCore:
         if now >= attempt.kill_at:
             attempt.kill_at = math.inf
             self._step.emit(SendSignal(attempt, Signal.KILL))
+            if attempt.abort_reason is AbortReason.TIMED_OUT and not self.settings.can_kill:
+                self.slots.record_hung(attempt)
 
     def _on_renewed(self, event: events.Renewed) -> None:
         for attempt, response in self._leases.on_response(event):

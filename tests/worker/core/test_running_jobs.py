@@ -104,3 +104,28 @@ def test_job_in_a_killed_shared_process_is_forgiven_one_loss(job, ending):
     worker.step(events.SharedProcessKilled(attempt))
     worker.end(attempt, FAILURE)
     assert worker.endings() == [ending]
+
+
+def test_task_that_cannot_be_killed_is_replaced_five_seconds_after_its_timeout():
+    worker = SteppedWorker(can_kill=False, prefetch=0)
+    [hung] = worker.start({"timeout_ms": 1_000})
+    worker.wait(5.5)
+    assert (worker.claim, worker.pop_log()) == (None, "")
+    worker.wait(1)
+    assert "j1 t is still running after its timeout and cannot be killed; another job" in worker.pop_log()
+    [healthy] = worker.start(PLAIN)
+    worker.end(hung)
+    worker.acknowledge()
+    assert worker.claim is None
+    worker.end(healthy)
+    worker.acknowledge()
+    assert worker.claim.count == 1
+
+
+def test_number_of_replaced_hung_tasks_is_bounded():
+    worker = SteppedWorker(can_kill=False, prefetch=0)
+    for _ in range(33):
+        worker.start({"timeout_ms": 1_000})
+        worker.wait(7)
+    assert worker.claim is None
+    assert worker.pop_log().endswith("it keeps its slot (hung jobs in this worker: 33)")

@@ -1,0 +1,36 @@
+"""The part of the core that decides when a worker in burst mode stops.
+
+A job of this worker can make others ready, so an empty response proves nothing unless the worker had finished and
+reported all its jobs when it sent the claim. Nobody may be watching such a worker, so it also stops, with an error,
+instead of waiting for a cluster or a job process that keeps failing.
+"""
+
+from glassraft.errors import GlassraftError
+from glassraft.worker.core import events
+from glassraft.worker.core.claims import Claims
+from glassraft.worker.core.readiness import Readiness
+
+
+class Burst:
+    """The rule that ends a burst, and the error with which it ended, if any."""
+
+    def __init__(self, claims: Claims, readiness: Readiness) -> None:
+        self._claims = claims
+        self._readiness = readiness
+        self.error: GlassraftError | None = None
+
+    def is_over(self, event: events.Event) -> bool:
+        """Return whether the worker should stop, now that the core has handled `event`."""
+        if not self._claims.is_worker_idle():
+            return False
+        if isinstance(event, events.ClaimFailed):
+            self.error = event.error
+            return True
+        found_no_job = isinstance(event, events.Claimed) and not event.jobs and self._claims.was_idle_at_claim
+        impaired = self._readiness.list_impaired_pools()
+        if found_no_job or not self._readiness.limit_free_slots(1):
+            for pool in impaired:
+                if pool.keeps_failing:
+                    self.error = GlassraftError(f"the worker cannot start {pool.kind.value}: {pool.failure}")
+                    return True
+        return found_no_job and not impaired  # The leader withholds the jobs of an impaired pool.

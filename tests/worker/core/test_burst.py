@@ -1,0 +1,78 @@
+"""Tests of the end of a burst."""
+
+from glassraft.errors import NoQuorum
+from glassraft.worker.core import actions, events
+from glassraft.worker.core.settings import PoolKind, PoolSettings
+from glassraft.worker.core.worker_core import Phase
+from tests.support.stepped_worker import PLAIN, SteppedWorker
+
+POOL = PoolSettings(PoolKind.SYNC, ("t",), initial_size=1)
+
+
+def test_only_a_burst_ends_at_an_empty_queue():
+    workers = [SteppedWorker(is_burst=True), SteppedWorker()]
+    for worker in workers:
+        worker.grant()
+    assert [worker.core.phase for worker in workers] == [Phase.STOPPED, Phase.WORKING]
+    assert workers[0].core.burst.error is None
+
+
+def test_empty_response_is_ignored_if_a_job_was_running_at_the_claim():
+    """The job's completion may have made the next step of a chain ready just after the response."""
+    worker = SteppedWorker(2, is_burst=True)
+    [attempt] = worker.start(PLAIN, supports_start=False)
+    worker.end(attempt)
+    assert worker.endings() == ["j1 Complete"]
+    worker.grant()
+    assert worker.core.phase is Phase.WORKING
+    worker.grant()
+    assert worker.core.phase is Phase.STOPPED
+
+
+def test_claim_that_does_not_wait_does_not_end_the_burst():
+    """A rate limit may allow the next job in a moment."""
+    worker = SteppedWorker(is_burst=True)
+    [attempt] = worker.start(PLAIN)
+    worker.end(attempt)
+    assert worker.claim.wait_s == 0
+    worker.grant()
+    assert (worker.core.phase, worker.claim.wait_s) == (Phase.WORKING, 2)
+
+
+def test_outage_ends_the_burst_only_if_no_outcome_would_be_lost():
+    worker = SteppedWorker(2, is_burst=True)
+    [attempt] = worker.start(PLAIN, supports_start=False)
+    worker.end(attempt)
+    error = NoQuorum("no leader")
+    worker.step(events.ClaimFailed(error))
+    assert worker.core.phase is Phase.WORKING
+    assert worker.endings() == ["j1 Complete"]
+    worker.wait(10)
+    assert "retrying" in worker.pop_log()
+    error = NoQuorum("no node")
+    worker.step(events.ClaimFailed(error))
+    assert worker.pop_log() == ""
+    assert (worker.core.phase, worker.core.burst.error) == (Phase.STOPPED, error)
+
+
+def test_burst_survives_one_failed_process_start_but_not_two():
+    worker = SteppedWorker(is_burst=True, pools=[POOL])
+    [start] = worker.pop(actions.StartProcess)
+    worker.step(events.ProcessFailed(start.process, "no database"))
+    worker.grant()
+    worker.wait(1)
+    assert worker.core.phase is Phase.WORKING
+    [start] = worker.pop(actions.StartProcess)
+    worker.step(events.ProcessFailed(start.process, "no database"))
+    assert worker.core.phase is Phase.STOPPED
+    assert str(worker.core.burst.error) == "the worker cannot start sync jobs: no database"
+
+
+def test_burst_waits_for_a_slow_process_start():
+    worker = SteppedWorker(is_burst=True, pools=[POOL])
+    [start] = worker.pop(actions.StartProcess)
+    worker.wait(20)
+    worker.grant()
+    assert worker.core.phase is Phase.WORKING
+    worker.step(events.ProcessReady(start.process))
+    assert worker.start(PLAIN)
