@@ -18,16 +18,45 @@ _SYSLOG_PRIORITIES: Final = {
 _SYSLOG_DEBUG: Final = 7
 
 
-def log_to_stdout(level: str = "info") -> None:
-    """Send log records to standard output, tagged with their job. Called in the worker and each child process."""
+def log_to_stdout(level: str | None = None) -> None:
+    """Send log records to standard output, tagged with their job. Called in the worker and each child process.
+
+    If the application has given the root logger a handler, none is added, because lines would appear twice. Its
+    levels then remain too, unless `level` is given.
+    """
     for name, logger in logging.root.manager.loggerDict.items():
         if name.startswith("glassraft") and isinstance(logger, logging.Logger):
             logger.disabled = False  # a task module that uses `logging.config` may have disabled it
     discard_output_on_broken_pipe()
     handler = logging.StreamHandler(sys.stdout)
+    handler.addFilter(_has_not_been_printed)
     handler.addFilter(JobLogFilter())
     handler.setFormatter(_JobLogFormatter(datefmt="%H:%M:%S"))
-    logging.basicConfig(level=level.upper(), handlers=[handler])
+    logging.basicConfig(level=logging.INFO, handlers=[handler])
+    if level is not None:
+        _override_levels(level.upper())
+
+
+def _override_levels(level: str) -> None:
+    """Set the level of the root logger and of its console handlers. A handler that sends mail keeps its level."""
+    logging.root.setLevel(level)
+    for handler in filter(_writes_to_console, logging.root.handlers):
+        handler.setLevel(level)
+
+
+def _has_not_been_printed(record: logging.LogRecord) -> bool:
+    """Return False if a logger below the root has its own console handler for the record, as Django's has in DEBUG."""
+    logger = logging.getLogger(record.name)
+    while logger.parent is not None:
+        for handler in filter(_writes_to_console, logger.handlers):
+            if record.levelno >= handler.level and handler.filter(record):
+                return False
+        logger = logger.parent
+    return True
+
+
+def _writes_to_console(handler: logging.Handler) -> bool:
+    return isinstance(handler, logging.StreamHandler) and handler.stream in (sys.stdout, sys.stderr)
 
 
 class _JobLogFormatter(logging.Formatter):

@@ -66,3 +66,53 @@ def test_warning_log_level_omits_successful_jobs(make_cluster: MakeCluster, leve
     assert worker.returncode == 0
     assert (f"{good} primes started" in out, f"{good} primes succeeded" in out) == (told, told)
     assert f"{bad} flaky failed" in out
+
+
+@pytest.mark.parametrize(("level", "expected"), [(None, ["warning"]), ("info", ["info", "warning"]), ("error", [])])
+def test_only_an_explicit_level_overrides_the_applications_logging(
+    level: str | None, expected: list[str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    console = logging.StreamHandler()
+    console.setLevel(logging.WARNING)
+    mail = logging.NullHandler(logging.ERROR)
+    monkeypatch.setattr(logging.root, "handlers", [console, mail])
+    monkeypatch.setattr(worker_logging, "discard_output_on_broken_pipe", lambda: None)
+    original_level = logging.root.level
+    try:
+        logging.root.setLevel(logging.WARNING)
+        worker_logging.log_to_stdout(level)
+        LOGGER.info("info")
+        LOGGER.warning("warning")
+    finally:
+        logging.root.setLevel(original_level)
+    output = capsys.readouterr()
+    assert ((output.out + output.err).split(), mail.level) == (expected, logging.ERROR)
+
+
+def test_record_appears_once_whether_or_not_its_own_logger_prints_it() -> None:
+    source = """
+import logging
+from glassraft.cli.worker_logging import log_to_stdout
+console = logging.StreamHandler()
+console.setLevel("WARNING")
+console.addFilter(lambda record: record.msg != "filtered")
+logging.getLogger("shop").addHandler(console)
+log_to_stdout()
+logging.getLogger("shop.stock").info("below-level")
+for message in ("filtered", "printed"):
+    logging.getLogger("shop.stock").warning(message)
+"""
+    process = subprocess.run([sys.executable, "-c", source], capture_output=True, text=True, cwd=ROOT, check=True)
+    assert [line.split()[-1] for line in process.stdout.splitlines()] == ["below-level", "filtered"]
+    assert process.stderr == "printed\n"
+
+
+@pytest.mark.thorough
+def test_burst_runs_a_chain_and_leaves_a_delayed_job(make_cluster: MakeCluster) -> None:
+    config = make_cluster(1).config.path
+    with JobQueue(config) as queue:
+        first = queue.submit("primes", 1, 100)
+        jobs = [first, queue.submit("primes", 1, 10, after=[first]), queue.submit("primes", 1, 10, delay=3_600)]
+        command = [sys.executable, ROOT / "jobs.py", "worker", "--config", config, "--burst"]
+        subprocess.run(command, stdin=subprocess.DEVNULL, cwd=ROOT, timeout=120, check=True)
+        assert [job.state for job in jobs] == ["succeeded", "succeeded", "scheduled"]

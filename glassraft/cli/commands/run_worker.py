@@ -29,13 +29,17 @@ from glassraft.worker.worker import PROCESS_EXECUTOR, THREAD_EXECUTOR
 SUPERVISED_SHUTDOWN_GRACE_S: Final = 2.0
 """Seconds that a worker started with --supervised (by a parent process) lets its jobs finish when it stops."""
 LOG_LEVELS: Final = ("debug", "info", "warning", "error")
+WORKER_EXIT_STATUSES: Final = """exit status:
+  0    the worker was stopped, or its burst is over
+  2    invalid arguments, task file or config.json; with --burst, job processes do not start
+  3    with --burst, the cluster is unreachable or has no quorum"""
 
 
 def add_commands(commands: CommandRegistry) -> None:
     parser = commands.add("tasks", _list_tasks_command, "list the available tasks")
     add_tasks_option(parser)
     parser = commands.add("worker", _run_worker_command, "start a worker that runs jobs until you stop it")
-    parser.epilog = "exit status:\n  0    the worker was stopped\n  2    invalid arguments, task file or config.json"
+    parser.epilog = WORKER_EXIT_STATUSES
     add_tasks_option(parser)
     add_worker_options(parser)
 
@@ -98,8 +102,11 @@ def add_worker_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--log-level",
         choices=LOG_LEVELS,
-        default="info",
-        help="minimum level of the messages that the worker and its tasks log (default: info)",
+        help="minimum level of the messages that the worker and its tasks log (default: the level of the "
+        "application's root logger if it has a handler, or else info)",
+    )
+    parser.add_argument(
+        "--burst", action="store_true", help="run the jobs that are ready or become ready meanwhile, and then exit"
     )
     parser.add_argument(
         "--reload",
@@ -159,7 +166,7 @@ def run_worker(
         stop_with_parent(worker.stop)
     capacity = format_count(worker.slots, "job")
     print(f"worker {worker.name} runs {capacity} at a time from {', '.join(worker.queues)}", flush=True)
-    worker.run(_shutdown_grace_period_s(options))
+    worker.run(_shutdown_grace_period_s(options), burst=options.burst)
 
 
 def _supervise_if_needed(options: argparse.Namespace) -> bool:
@@ -178,7 +185,7 @@ def _supervise_if_needed(options: argparse.Namespace) -> bool:
     return True
 
 
-def _initialise_job_process(log_level: str, initializer: Callable[[], object] | None) -> object:
+def _initialise_job_process(log_level: str | None, initializer: Callable[[], object] | None) -> object:
     log_to_stdout(log_level)
     return None if initializer is None else initializer()
 
