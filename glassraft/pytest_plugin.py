@@ -9,7 +9,7 @@ import pytest
 
 from glassraft.client.client import JobQueue
 from glassraft.embedded.clock import ManualClock
-from glassraft.tasks.default_queue import using
+from glassraft.testing import isolated_queue
 
 
 @pytest.fixture
@@ -20,12 +20,12 @@ def job_clock() -> ManualClock:
 
 @pytest.fixture
 def job_queue(job_clock: ManualClock) -> Iterator[JobQueue]:
-    """Provide an empty embedded queue that is the default queue for the duration of the test.
+    """Provide an empty embedded queue that replaces the default queue and the default cluster during the test.
 
     No worker is started. Call `glassraft.testing.drain` to run the jobs.
 
     Args:
         job_clock: The fixture that supplies the queue's clock.
     """
-    with JobQueue.embedded(clock=job_clock) as queue, using(queue):
+    with isolated_queue(job_clock) as queue:
         yield queue

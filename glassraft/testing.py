@@ -8,24 +8,44 @@ Example:
         job_clock.move(3600)
         drain(job_queue, raise_errors=True)
 
-Without pytest, `JobQueue.embedded(clock=ManualClock())` creates the same kind of queue. The functions in this
-module work with any queue, including a cluster.
+Without pytest, `isolated_queue` provides the same kind of queue. The other functions in this module work with any
+queue, including a cluster.
 """
 
+import asyncio
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from typing import Any
 
 from glassraft.api_types import JobDetails
 from glassraft.client.client import JobQueue
+from glassraft.client.default_cluster import redirect_default_cluster
 from glassraft.client.inline_execution import run_ready
 from glassraft.embedded.clock import ManualClock
+from glassraft.embedded.transport import EmbeddedTransport
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import canonical
-from glassraft.tasks.default_queue import default_queue
+from glassraft.tasks.default_queue import default_queue, using
+from glassraft.tasks.django_connections import run_inline_jobs_in_thread
+from glassraft.tasks.hooks import restart_process_in_loop
 from glassraft.tasks.job_handle import Job
 from glassraft.tasks.registry import Submittable
 
-__all__ = ["ManualClock", "assert_submitted", "drain", "submitted"]
+__all__ = ["ManualClock", "assert_submitted", "drain", "drain_async", "isolated_queue", "submitted"]
+
+
+@contextmanager
+def isolated_queue(clock: ManualClock | None = None) -> Iterator[JobQueue]:
+    """Provide an empty embedded queue that replaces the default queue and the default cluster in a `with` block.
+
+    Every `JobQueue()` and `AsyncJobQueue()` without an address uses it, whenever that client was created.
+
+    Args:
+        clock: The queue's clock, or None for the system clock.
+    """
+    transport = EmbeddedTransport(None, clock)
+    with JobQueue(transport) as queue, using(queue), redirect_default_cluster(transport):
+        yield queue
 
 
 def drain(queue: JobQueue | None = None, *, raise_errors: bool = False) -> Sequence[Job[Any]]:
@@ -48,6 +68,32 @@ def drain(queue: JobQueue | None = None, *, raise_errors: bool = False) -> Seque
     """
     target = queue or default_queue()
     return [target.job(job) for job in run_ready(target, raise_errors=raise_errors)]
+
+
+async def drain_async(queue: JobQueue | None = None, *, raise_errors: bool = False) -> Sequence[Job[Any]]:
+    """Run ready jobs like `drain`, but with async tasks and hooks in the calling event loop.
+
+    The tasks can therefore use connections that the test has opened. Sync tasks run in another thread. Each call runs
+    the `on_process_start` hooks before the jobs, and the `on_process_stop` hooks afterwards.
+
+    Args:
+        queue: The queue to drain, or None for the default queue.
+        raise_errors: Stop at the first failed attempt, and raise its exception.
+
+    Returns:
+        The jobs that ran, in order, with one item per attempt.
+
+    Raises:
+        NoQueue: `queue` is None and no default queue is set.
+    """
+    loop = asyncio.get_running_loop()
+
+    def drain_in_loop() -> Sequence[Job[Any]]:
+        with restart_process_in_loop(loop):
+            return drain(queue, raise_errors=raise_errors)
+
+    jobs: Sequence[Job[Any]] = await run_inline_jobs_in_thread(drain_in_loop)
+    return jobs
 
 
 def submitted(

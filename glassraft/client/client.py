@@ -30,6 +30,7 @@ from glassraft.client.addresses import ClusterLocation, resolve_cluster
 from glassraft.client.batches import encode_job_filter
 from glassraft.client.bulk_operations import BulkOperationsMixin, parse_submitted_jobs
 from glassraft.client.deduplicated_rpc_client import SessionClient
+from glassraft.client.default_cluster import connect_to_default_cluster
 from glassraft.client.job_claim_api import WorkerApiMixin
 from glassraft.client.job_rpc_coalescers import (
     JobClaimCoalescer,
@@ -726,6 +727,8 @@ def _make_transport(
 ) -> Transport:
     if isinstance(nodes, Transport):
         return nodes
+    if nodes is None:
+        return connect_to_default_cluster(timeout_s)
     cluster = nodes if isinstance(nodes, NodeAddressesAndCredentials) else resolve_cluster(nodes)
     return LeaderClient(cluster.addresses, timeout_s=timeout_s, access=cluster.access)
 

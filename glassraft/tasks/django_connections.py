@@ -54,6 +54,13 @@ def wait_for_async_job(
     return wait_for(run()) if is_in_event_loop else import_module("asgiref.sync").async_to_sync(run)()
 
 
+async def run_inline_jobs_in_thread(run: Callable[[], Any]) -> Any:
+    """Call `run` outside the event loop. With Django, it gets the thread of the caller's queries and transaction."""
+    if is_django_set_up():
+        return await import_module("asgiref.sync").sync_to_async(run)()
+    return await import_module("asyncio").to_thread(run)
+
+
 async def _await_like_an_asgi_request(run: Callable[[], Awaitable[Any]]) -> Any:
     async with _like_an_asgi_request():
         return await run()

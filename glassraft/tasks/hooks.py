@@ -9,7 +9,8 @@ import inspect
 import logging
 import sys
 import threading
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Iterator
+from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
@@ -310,6 +311,28 @@ def start_process_until_exit() -> None:
         else:
             start_process()
             _process.is_used_until_exit = True
+
+
+@contextmanager
+def restart_process_in_loop(loop: "AbstractEventLoop") -> Iterator[None]:
+    """Run the start hooks before the block and the stop hooks after it, and everything async in `loop`.
+
+    Hooks that have run for jobs without a worker are stopped first, because their pools belong to another loop.
+    """
+    _stop_use_until_exit()
+    start_process(loop=loop)
+    try:
+        yield
+    finally:
+        _stop_use_until_exit()
+        stop_process(loop=loop)
+
+
+def _stop_use_until_exit() -> None:
+    with _process.lock:
+        if _process.is_used_until_exit:
+            _process.is_used_until_exit = False
+            stop_process()
 
 
 def has_awaited_process_hook() -> bool:

@@ -1,5 +1,6 @@
 """Tests that the Python and JSON examples in the README, the tutorials and the how-to guides work."""
 
+import asyncio
 import json
 import threading
 from collections.abc import Iterator
@@ -7,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from glassraft import JobQueue, Worker, configure, using
+from glassraft import Worker, configure
 from glassraft.config import load
-from glassraft.testing import ManualClock
+from glassraft.testing import ManualClock, isolated_queue
 from tests.support.examples import find_examples, run_examples
 from tests.support.scripts import ROOT
 
@@ -55,10 +56,11 @@ def test_python_examples_run(page: Path, tmp_path: Path, monkeypatch: pytest.Mon
 
 
 def test_example_test_passes(tmp_path: Path) -> None:
-    example_test = run_examples(HOW_TO / "testing.md", tmp_path)["test_reminder_is_sent_after_an_hour"]
+    examples = run_examples(HOW_TO / "testing.md", tmp_path)
     clock = ManualClock()
-    with JobQueue.embedded(clock=clock) as queue, using(queue):
-        example_test(job_queue=queue, job_clock=clock)
+    with isolated_queue(clock) as queue:
+        examples["test_reminder_is_sent_after_an_hour"](job_queue=queue, job_clock=clock)
+        asyncio.run(examples["test_reminder_in_event_loop"](job_queue=queue))
 
 
 @pytest.mark.parametrize("page", ["authentication.md", "high-availability.md"])

@@ -43,6 +43,35 @@ def double_now(number):
 """
 """An addition to the Flask example that uses the queue both before and after gunicorn forks."""
 
+APPLICATION_TESTS = {
+    "shop.py": """
+from shop import app, queue, send_receipt
+
+def test_order(job_queue):
+    app.test_client().post("/orders/7/receipt")
+    assert_submitted(send_receipt, 7)
+    assert len(queue.list()["jobs"]) == 1
+    [job] = drain(raise_errors=True)
+    assert job.result() == "shop@example.org sent the receipt for order 7"
+""",
+    "api.py": """
+import asyncio
+from fastapi.testclient import TestClient
+from api import app, fetch_price
+
+def test_refresh(job_queue):
+    with TestClient(app) as client:
+        client.post("/products/7/refresh")
+    assert_submitted(fetch_price, 7)
+    [job] = asyncio.run(drain_async(raise_errors=True))
+    assert job.result() == "/products/7"
+""",
+}
+TEST_PREAMBLE = """
+from glassraft.testing import assert_submitted, drain, drain_async
+pytest_plugins = ["glassraft.pytest_plugin"]
+"""
+
 
 class Recipe:
     """The files and the running commands of one page, in a directory of their own."""
@@ -181,6 +210,22 @@ def test_fastapi_tasks_share_the_client_that_a_hook_opens(
     jobs = [queue.job(recipe.post(f"/products/{number}/refresh")["job"]) for number in range(3)]
     assert [job.result(TIMEOUT_S) for job in jobs] == [f"/products/{number}" for number in range(3)]
     assert "Traceback" not in recipe.stop()
+
+
+@pytest.mark.parametrize(
+    ("file", "module", "program"), [("shop.py", "flask", "flask"), ("api.py", "fastapi", "uvicorn")]
+)
+def test_tested_recipe_does_not_reach_the_cluster(
+    recipe: Recipe, queue: JobQueue, service: FakeService, tmp_path: Path, file: str, module: str, program: str
+) -> None:
+    recipe.load("web-frameworks.md", module, "httpx", file=file, program=program)
+    recipe.environment["PRICES_URL"] = f"http://{service.address}"
+    (tmp_path / "test_app.py").write_text(TEST_PREAMBLE + APPLICATION_TESTS[file], encoding="utf-8")
+    jobs_before = [job["id"] for job in queue.list()["jobs"]]
+    command = [sys.executable, "-m", "pytest", "test_app.py"]
+    process = subprocess.run(command, cwd=tmp_path, env=recipe.environment, capture_output=True, text=True)
+    assert process.returncode == 0, process.stdout
+    assert [job["id"] for job in queue.list()["jobs"]] == jobs_before
 
 
 @pytest.mark.parametrize("worker_class", ["gevent", "gthread", "sync"])
