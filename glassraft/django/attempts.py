@@ -12,6 +12,7 @@ from glassraft.django import results, tasks_api
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.jobqueue.validators import encode_payload
 from glassraft.tasks.current_job_context import current_job, get_claimed_job
+from glassraft.tasks.exception_groups import find_decisive_error
 from glassraft.tasks.outcomes import Cancel, GiveUp, Snooze
 from glassraft.tasks.registry import TASKS
 
@@ -28,12 +29,13 @@ class _RunningTaskResult(tasks_api.TaskResult):
     Most jobs therefore cost no extra request, and can start while the cluster elects a leader.
     """
 
+    job_id = ""
     is_first_claim = False
 
     def __getattr__(self, name: str) -> Any:
         if name not in _FIELDS_FROM_HISTORY:
             raise AttributeError(f"'TaskResult' object has no attribute {name!r}")
-        stored = results.result_of_job(self.task, tasks_api.task_backends[self.backend].queue.get(self.id))
+        stored = results.result_of_job(self.task, tasks_api.task_backends[self.backend].queue.get(self.job_id))
         for each in _FIELDS_FROM_HISTORY:
             try:
                 object.__getattribute__(self, each)
@@ -54,7 +56,9 @@ class Attempt:
         self._job = get_claimed_job(job)
         task = results.task_of_job(task, self._job, alias)
         self._sender = type(tasks_api.task_backends[alias])
-        self._result = results.new_result(task, job.id, args, kwargs, result_class=_RunningTaskResult)
+        result_id = results.result_id_of_job(job.id, job.tags)
+        self._result = results.new_result(task, result_id, args, kwargs, result_class=_RunningTaskResult)
+        self._update(job_id=job.id)
         self._update(status=tasks_api.TaskResultStatus.RUNNING, last_attempted_at=now, is_first_claim=job.attempt == 1)
         for name in _FIELDS_FROM_HISTORY:
             object.__delattr__(self._result, name)
@@ -79,15 +83,16 @@ class Attempt:
 
     def report_error(self, error: BaseException) -> None:
         """Send `task_finished` for a task that raised `error`. Call this while the exception is being handled."""
-        if isinstance(error, Snooze):
+        cause = find_decisive_error(TASKS[self._job["task"]], error)
+        if isinstance(cause, Snooze):
             self._finish(status=tasks_api.TaskResultStatus.READY)
             return
-        path = f"{type(error).__module__}.{type(error).__qualname__}"
+        path = f"{type(cause).__module__}.{type(cause).__qualname__}"
         with suppress(GlassraftError):  # An outage must not replace the task's own exception.
             self._result.errors.append(
                 results.JobError(exception_class_path=path, traceback="".join(format_exception(error)))
             )
-        if self._will_retry(error):  # Django logs FAILED as an error, which it also mails to the admins.
+        if self._will_retry(cause):  # Django logs FAILED as an error, which it also mails to the admins.
             self._finish(status=tasks_api.TaskResultStatus.READY)
         else:
             self._finish(status=tasks_api.TaskResultStatus.FAILED, finished_at=timezone.now())

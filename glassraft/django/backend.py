@@ -1,21 +1,25 @@
 """`Backend`, the implementation of Django's task backend interface."""
 
 from collections.abc import Mapping, Sequence
+from copy import deepcopy
 from functools import cached_property
 from typing import Any
 
 from django.apps import apps
 from django.core import checks
 
+from glassraft.api_types import JobDetails
 from glassraft.client.client import JobQueue
-from glassraft.django import registration, results, tasks_api
+from glassraft.django import deferred, registration, results, tasks_api
 from glassraft.django.clients import client_for
 from glassraft.django.options import BackendOptions, TaskWithOptions, stored_options, task_name
 from glassraft.django.registration import discover_tasks
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
+from glassraft.jobqueue.commands.job_options import check_job
+from glassraft.jobqueue.validators import SizeLimits, TooLarge
 from glassraft.rpc.xmlrpc_faults import Fault
-from glassraft.tasks.job_specs import merge_options
+from glassraft.tasks.job_specs import job_to_wire, merge_options
 from glassraft.tasks.options import check_options
 from glassraft.tasks.registry import TASKS
 
@@ -40,6 +44,10 @@ class Backend(tasks_api.BaseTaskBackend):
     def settings(self) -> BackendOptions:
         """The backend's `OPTIONS`. They are parsed on first use, so that a system check can report a mistake."""
         return BackendOptions.parse(self.alias, self.options)
+
+    @cached_property
+    def _deferred_submitter(self) -> deferred.DeferredSubmitter:
+        return deferred.DeferredSubmitter()
 
     @property
     def queue(self) -> JobQueue:
@@ -82,11 +90,39 @@ class Backend(tasks_api.BaseTaskBackend):
         )
 
     def enqueue(self, task: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
-        """Submit a job and return its `TaskResult`, or that of the existing job that holds its `key`."""
-        spec, queue = self.build_job_spec(task, args, kwargs), self.queue
+        """Submit a job and return its `TaskResult`, or that of the existing job that holds its `key`.
+
+        With the option `ENQUEUE_ON_COMMIT`, a call inside a transaction submits the job only after the commit.
+        """
+        spec = self.build_job_spec(task, args, kwargs)
+        # A task may pass its own job's tags on, but a result's ID must belong to one job.
+        spec["tags"] = [tag for tag in spec.get("tags") or () if not results.is_deferred_id(tag)] or None
+        queue = self.queue
+        if open_connections := deferred.list_connections_in_transaction():
+            if self.settings.enqueue_on_commit:
+                return self._enqueue_on_commit(queue, task, spec, open_connections)
+            if self.settings.enqueue_on_commit is None and queue.cluster is not None:
+                deferred.log_hint_once(self.alias)
+        return self._submit(queue, task, spec)
+
+    def _enqueue_on_commit(
+        self, queue: JobQueue, task: Any, spec: Mapping[str, Any], open_connections: Sequence[Any]
+    ) -> Any:
+        result = results.new_result(task, results.make_deferred_id(), deepcopy(spec["args"]), deepcopy(spec["kwargs"]))
+        tagged_spec = {**spec, "tags": [*(spec["tags"] or ()), result.id]}
+        _check_before_commit(tagged_spec, queue)
+
+        def submit() -> None:
+            submitted = self._submit(queue, task, tagged_spec)
+            object.__setattr__(result, "id", submitted.id)  # It differs if another job holds the key.
+
+        self._deferred_submitter.defer(submit, f"task {spec['task']} (result {result.id})", open_connections)
+        return result
+
+    def _submit(self, queue: JobQueue, task: Any, spec: Mapping[str, Any]) -> Any:
         job = queue.submit(spec["task"], **{name: value for name, value in spec.items() if name != "task"})
         if job.how == "new" and queue.cluster is not None:
-            result = results.EnqueuedTaskResult.of(task, job, spec["args"], spec["kwargs"])
+            result = results.EnqueuedTaskResult.of(task, job, spec)
         else:  # The job may have run already.
             result = results.result_of_job(task, job.refresh())
         if job.how != "existing":
@@ -97,10 +133,10 @@ class Backend(tasks_api.BaseTaskBackend):
         """Return the current `TaskResult` of a job.
 
         Raises:
-            TaskResultDoesNotExist: The job does not exist, has been pruned, or is not of a known Django task.
+            TaskResultDoesNotExist: The job does not exist (yet), has been pruned, or is not of a known Django task.
         """
         try:
-            job = self.queue.get(result_id)
+            job = self._find_job(result_id)
         except (Fault, BadArgument) as error:
             if isinstance(error, Fault) and error.name not in ("not_found", "bad_argument"):
                 raise
@@ -114,12 +150,29 @@ class Backend(tasks_api.BaseTaskBackend):
             )
         return results.result_of_job(results.task_of_job(registration.DJANGO_TASKS[job["task"]], job, self.alias), job)
 
+    def _find_job(self, result_id: str) -> JobDetails:
+        if not results.is_deferred_id(str(result_id)):
+            return self.queue.get(result_id)
+        tagged = self.queue.list(tag=result_id)["jobs"]
+        if not tagged:
+            raise tasks_api.TaskResultDoesNotExist(result_id)
+        return self.queue.get(tagged[-1]["id"])  # A later job may have copied the tags of this one.
+
     def check(self, **kwargs: Any) -> list[Any]:
         """Report a missing app. The app registers the other system checks."""
         if apps.is_installed("glassraft.django"):
             return []
         message = f"TASKS[{self.alias!r}] uses Glassraft, but its app, which has the worker command, is not installed."
         return [checks.Warning(message, hint='Add "glassraft.django" to INSTALLED_APPS.', id="glassraft.W001")]
+
+
+def _check_before_commit(spec: Mapping[str, Any], queue: JobQueue) -> None:
+    """Raise `BadArgument` for an invalid job while its transaction can still be rolled back."""
+    job = job_to_wire(spec)
+    try:
+        check_job(job)
+    except TooLarge:  # The cluster may allow more than the default.
+        check_job(job, SizeLimits(max_payload_bytes=queue.get_cluster()["settings"]["payload_bytes"]))
 
 
 def _normalise_argument(task: str, parameter: str | int, value: Any) -> Any:

@@ -53,6 +53,7 @@ class BackendOptions:
     job_options: Mapping[str, Any] = field(default_factory=dict)
     job_options_by_task: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     task_modules: Sequence[str] = ()
+    enqueue_on_commit: bool | None = None
 
     @classmethod
     def parse(cls, alias: str, options: Mapping[str, Any]) -> "BackendOptions":
@@ -95,6 +96,7 @@ class BackendOptions:
 _TYPE_AND_EXAMPLE_BY_OPTION: Final[Mapping[str, tuple[Any, str]]] = {
     "CLUSTER": (str | os.PathLike | list | tuple | None, '"n1:7401,n2:7401,n3:7401" or "/etc/glassraft/config.json"'),
     "TIMEOUT": (int | float, "15, a number of seconds"),
+    "ENQUEUE_ON_COMMIT": (bool, "True"),
     "JOB_OPTIONS": (Mapping, '{"max_attempts": 5}'),
     "JOB_OPTIONS_BY_TASK": (Mapping, '{"shop.tasks.send_receipt": {"max_attempts": 5}}'),
     "TASK_MODULES": (list | tuple, '["shop.reports"]'),

@@ -2,6 +2,7 @@
 
 import builtins
 import re
+import secrets
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -26,6 +27,20 @@ _STATUS_BY_STATE: Final = {
 }
 _EXCEPTION_NAME_PATTERN: Final = re.compile(r"^([^\W\d][\w.<>]*)(?::|$)", re.MULTILINE)
 """The class name in an error as Python formats it. Only the indented lines of a `SyntaxError` come before it."""
+_DEFERRED_ID_PATTERN: Final = re.compile("deferred-[0-9a-f]{32}")
+
+
+def make_deferred_id() -> str:
+    """Return the ID of a result whose job does not exist yet. The job will have it as a tag, which is indexed."""
+    return f"deferred-{secrets.token_hex(16)}"
+
+
+def is_deferred_id(text: str) -> bool:
+    return _DEFERRED_ID_PATTERN.fullmatch(text) is not None
+
+
+def result_id_of_job(job_id: str, tags: Sequence[str]) -> str:
+    return next(filter(is_deferred_id, tags), job_id)
 
 
 class JobError(tasks_api.TaskError):
@@ -51,8 +66,9 @@ class EnqueuedTaskResult(tasks_api.TaskResult):
     """
 
     @classmethod
-    def of(cls, task: Any, job: Job[Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
-        result = new_result(task, job.id, args, kwargs, result_class=cls)
+    def of(cls, task: Any, job: Job[Any], spec: Mapping[str, Any]) -> Any:
+        result_id = result_id_of_job(job.id, spec["tags"] or ())
+        result = new_result(task, result_id, spec["args"], spec["kwargs"], result_class=cls)
         object.__delattr__(result, "enqueued_at")
         vars(result).update(_job=job, _local_time=timezone.now())
         return result
@@ -74,7 +90,7 @@ class EnqueuedTaskResult(tasks_api.TaskResult):
 
 def new_result(
     task: Any,
-    job_id: str,
+    result_id: str,
     args: Sequence[Any],
     kwargs: Mapping[str, Any],
     *,
@@ -84,7 +100,7 @@ def new_result(
     """Return the `TaskResult` of a job that has not started, except for the `known` fields."""
     times = dict.fromkeys(("enqueued_at", "started_at", "last_attempted_at", "finished_at"))
     defaults = {"status": tasks_api.TaskResultStatus.READY, "errors": [], "worker_ids": [], **times}
-    return result_class(task=task, id=job_id, args=args, kwargs=kwargs, backend=task.backend, **defaults | known)
+    return result_class(task=task, id=result_id, args=args, kwargs=kwargs, backend=task.backend, **defaults | known)
 
 
 def result_of_job(task: Any, job: JobDetails) -> Any:
@@ -94,7 +110,7 @@ def result_of_job(task: Any, job: JobDetails) -> Any:
     forgotten_attempts = job["failures"] + (job["state"] in (RUNNING, SUCCEEDED)) - len(workers)
     result = new_result(
         task,
-        job["id"],
+        result_id_of_job(job["id"], job.get("tags", ())),
         job["args"],
         job["kwargs"],
         status=_STATUS_BY_STATE.get(job["state"], tasks_api.TaskResultStatus.READY),

@@ -35,7 +35,50 @@ print(json.dumps(values))
 """
 
 
-@pytest.mark.parametrize("cases", ["backend_cases", "dashboard_cases"])
+PACKAGE_THAT_ENQUEUES_IN_A_TRANSACTION = """
+import json, django
+django.setup()
+from django.db import transaction
+from django.db.models.signals import post_save
+from glassraft.django import get_queue
+from shop import tasks
+from shop.models import Order
+
+edited = Order.objects.create(cents=1)
+ids = []
+post_save.connect(lambda instance, **_: ids.append(tasks.read_cents.enqueue(instance.pk).id), Order, weak=False)
+with transaction.atomic():
+    Order.objects.create(cents=2)
+    edited.cents = 3
+    edited.save()
+    tasks.native.submit(0).result(60)  # The worker runs whatever has been submitted so far.
+print(json.dumps(ids))
+"""
+
+READER = """
+import sys, django
+django.setup()
+from shop import tasks
+
+print([tasks.read_cents.get_result(id).return_value for id in sys.argv[1:]])
+"""
+
+
+def test_jobs_enqueued_from_post_save_see_the_committed_rows(address: str, queue: JobQueue, tmp_path: Path) -> None:
+    database = json.dumps({"ENGINE": "django.db.backends.sqlite3", "NAME": "shop.db"})
+    options = json.dumps({"ENQUEUE_ON_COMMIT": True})
+    environment = project_environment(SHOP_CLUSTER=address, SHOP_DATABASE=database, SHOP_OPTIONS=options)
+    assert run([*MANAGE, "migrate", "--run-syncdb"], tmp_path, environment).returncode == 0
+    with running_worker([*MANAGE, "glassraft_worker", "--concurrency", "1"], tmp_path, environment):
+        site = run([sys.executable, "-c", PACKAGE_THAT_ENQUEUES_IN_A_TRANSACTION], tmp_path, environment)
+        assert site.returncode == 0, site.stderr
+        ids = json.loads(site.stdout)
+        assert len(queue.wait([job["id"] for id in ids for job in queue.list(tag=id)["jobs"]], 60)) == 2
+    reader = run([sys.executable, "-c", READER, *ids], tmp_path, environment)
+    assert reader.stdout == "[2, 3]\n", reader.stderr
+
+
+@pytest.mark.parametrize("cases", ["backend_cases", "dashboard_cases", "deferred_cases"])
 def test_cases_pass_in_the_project(cases: str, tmp_path: Path) -> None:
     process = run([*MANAGE, "test", cases], tmp_path, project_environment())
     assert process.returncode == 0, process.stderr

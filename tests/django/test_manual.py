@@ -1,7 +1,6 @@
 """A test that the examples in docs/how-to/django.md work as the files of a new project."""
 
 import shutil
-from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
@@ -21,8 +20,6 @@ def test_examples_form_a_project_whose_checks_and_test_pass(tmp_path: Path) -> N
         shutil.copy(PROJECT / "shop" / name, tmp_path / "shop")
     for example in find_examples(ROOT / "docs" / "how-to" / "django.md"):
         path = tmp_path / example.partition("\n")[0].removeprefix("# ")
-        if find_spec("django.tasks") is None:
-            example = example.replace("from django.tasks ", "from django_tasks ")
         with path.open("a" if path.name == "settings.py" else "w", encoding="utf-8") as file:
             file.write(example)
     process = run([*MANAGE, "test", "--settings", "mysite.settings"], tmp_path, environment)

@@ -312,6 +312,20 @@ class Signals(QueueTestCase):
             assert self.finished(tasks.add.enqueue(1, 2)).return_value == 3
 
 
+class ExceptionGroups(QueueTestCase):
+    def test_signal_and_stored_result_agree_on_the_cause(self):
+        signalled = []
+
+        def receive(task_result, **_):
+            signalled.append((task_result.status, [error.exception_class_path for error in task_result.errors]))
+
+        signals.task_finished.connect(receive)
+        self.addCleanup(signals.task_finished.disconnect, receive)
+        results = [self.finished(tasks.raise_group.enqueue(name)) for name in ("snooze", "give up")]
+        stored = [(each.status, [error.exception_class_path for error in each.errors]) for each in results]
+        assert signalled == stored == [("READY", []), ("FAILED", ["glassraft.tasks.outcomes.GiveUp"])]
+
+
 class OnCommit(QueueTestCase):
     def test_jobs_are_submitted_on_commit_with_the_arguments_of_the_call(self):
         values = [1]

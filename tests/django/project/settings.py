@@ -23,7 +23,8 @@ DEFAULT_AUTO_FIELD = "django.db.models.AutoField"
 DATABASES = {
     "default": json.loads(
         os.environ.get("SHOP_DATABASE", '{"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}')
-    )
+    ),
+    "archive": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"},
 }
 TASKS = {
     "default": {
@@ -31,6 +32,7 @@ TASKS = {
         "QUEUES": ["default", "mail, urgent"],
         "OPTIONS": {
             "CLUSTER": os.environ.get("SHOP_CLUSTER", "not-for-tests/config.json"),
+            **json.loads(os.environ.get("SHOP_OPTIONS", "{}")),
             "JOB_OPTIONS": {"backoff": {"delays": [0]}},
             "JOB_OPTIONS_BY_TASK": {"shop.tasks.fail_by_name": {"max_attempts": 2, "tags": ["settings"]}},
             "TASK_MODULES": ["shop.reports"],

@@ -59,6 +59,22 @@ def describe_own_task(context):
     return [own.priority, own.queue_name, own.run_after and own.run_after.timestamp()]
 
 
+@task(takes_context=True)
+def describe_own_result(context):
+    return [context.task_result.id, context.task_result.enqueued_at is not None]
+
+
+@task(max_attempts=3)
+def raise_group(name):
+    error = {"snooze": glassraft.Snooze(60), "give up": glassraft.GiveUp("for good")}[name]
+    raise ExceptionGroup("requests", [error])
+
+
+@task
+def read_cents(order_id):
+    return Order.objects.get(pk=order_id).cents
+
+
 @task(max_attempts=3)
 def cancel_itself():
     raise glassraft.Cancel("not needed")

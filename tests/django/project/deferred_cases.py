@@ -1,0 +1,213 @@
+"""Tests of the option ENQUEUE_ON_COMMIT. test_backend.py runs them with Django's test runner."""
+
+import asyncio
+from contextlib import contextmanager, nullcontext, suppress
+from unittest import mock
+
+import pytest
+from asgiref.sync import async_to_sync
+from backend_cases import backend_with
+from django.db import transaction
+from django.test import TestCase, TransactionTestCase, override_settings
+from shop import tasks
+from shop.models import Order
+
+from glassraft import BadArgument, Fault, JobQueue, NoQuorum
+from glassraft.django import deferred, submit_on_commit
+from glassraft.django.tasks_api import TaskResultDoesNotExist, signals, task_backends
+from glassraft.testing import drain, drain_async, isolated_queue
+
+ON_COMMIT = override_settings(TASKS=backend_with(ENQUEUE_ON_COMMIT=True))
+
+
+@contextmanager
+def rolled_back(using="default"):
+    with suppress(ZeroDivisionError), transaction.atomic(using):
+        yield
+        raise ZeroDivisionError
+
+
+class WithQueue:
+    databases = frozenset(("default", "archive"))
+
+    def setUp(self):
+        self.queue = self.enterContext(isolated_queue())
+
+    def count_jobs(self):
+        return len(self.queue.list()["jobs"])
+
+    def as_if_remote(self):
+        return mock.patch.object(type(task_backends["default"]), "queue", mock.Mock(wraps=self.queue, cluster="n1"))
+
+
+@ON_COMMIT
+class Deferred(WithQueue, TransactionTestCase):
+    def test_job_is_submitted_at_the_commit_with_the_arguments_of_the_call(self):
+        values = [1]
+        with transaction.atomic():
+            result = tasks.echo_async.enqueue(values)
+            values.append(2)
+            result.args[0].append(3)
+            assert (result.status, result.enqueued_at, self.count_jobs()) == ("READY", None, 0)
+            with pytest.raises(TaskResultDoesNotExist):
+                result.refresh()
+        drain()
+        result.refresh()
+        assert (result.return_value, result.enqueued_at is None) == ([[1]], False)
+
+    def test_nothing_changes_outside_a_transaction(self):
+        result = tasks.add.enqueue(1, 2)
+        assert "tags" not in self.queue.get(result.id)
+
+    def test_rollback_and_savepoint_rollback_submit_nothing(self):
+        with rolled_back():
+            tasks.add.enqueue(1, 1)
+        with transaction.atomic():
+            kept = tasks.add.enqueue(2, 2)
+            with rolled_back():
+                dropped = tasks.add.enqueue(3, 3)
+        assert (self.count_jobs(), tasks.add.get_result(kept.id).args) == (1, [2, 2])
+        with pytest.raises(TaskResultDoesNotExist):
+            tasks.add.get_result(dropped.id)
+
+    def test_invalid_job_is_rejected_inside_the_transaction(self):
+        too_many_tags = tasks.echo_async.using(tags=[*map(str, range(20))])
+        with transaction.atomic():
+            for arguments in ((), (Order(),), (float("nan"),), ("x" * 300_000,)):
+                with pytest.raises((BadArgument, TypeError)):
+                    tasks.echo_async.enqueue(*arguments)
+            with pytest.raises(BadArgument, match="up to 20"):
+                too_many_tags.enqueue(1)
+        assert self.count_jobs() == 0
+
+    def test_large_argument_is_accepted_if_the_cluster_allows_it(self):
+        self.queue.set_cluster(payload_bytes=2**20)
+        with transaction.atomic():
+            tasks.echo_async.enqueue("x" * 300_000)
+        assert self.count_jobs() == 1
+
+    def test_signals_and_context_use_the_deferred_id(self):
+        seen = []
+
+        def receive(task_result, **_):
+            seen.append(task_result.id)
+
+        for signal in (signals.task_enqueued, signals.task_started, signals.task_finished):
+            signal.connect(receive)
+            self.addCleanup(signal.disconnect, receive)
+        for connection in (self.as_if_remote(), nullcontext()):
+            seen.clear()
+            with connection, transaction.atomic():
+                result = tasks.describe_own_result.using(tags=["a", "z"]).enqueue()
+                stored_id = result.id
+                assert seen == []
+            drain(raise_errors=True)
+            assert seen == [stored_id] * 3
+            assert tasks.describe_own_result.get_result(stored_id).return_value == [stored_id, True]
+
+    def test_job_that_copies_the_tags_of_another_keeps_its_own_id(self):
+        with transaction.atomic():
+            parent = tasks.add.enqueue(1, 1)
+        child = tasks.add.using(tags=[parent.id]).enqueue(2, 2)
+        tasks.native.options(tags=[parent.id]).submit(3)
+        assert [tasks.add.get_result(each.id).args for each in (parent, child)] == [[1, 1], [2, 2]]
+
+    def test_job_waits_for_every_open_database(self):
+        with transaction.atomic("archive"):
+            with transaction.atomic():
+                tasks.add.enqueue(1, 1)
+            assert self.count_jobs() == 0
+        assert self.count_jobs() == 1
+        with rolled_back("archive"), transaction.atomic():
+            tasks.add.enqueue(2, 2)
+        with transaction.atomic("archive"), rolled_back():
+            tasks.add.enqueue(3, 3)
+        assert self.count_jobs() == 1
+
+    def test_aenqueue_is_deferred_only_below_a_transaction(self):
+        with transaction.atomic():
+            async_to_sync(tasks.add.aenqueue)(1, 1)
+            assert self.count_jobs() == 0
+        assert self.count_jobs() == 1
+        asyncio.run(tasks.add.aenqueue(2, 2))
+        assert self.count_jobs() == 2
+
+    def test_result_gets_the_id_of_the_job_that_holds_its_key(self):
+        keyed = tasks.add.using(key="k")
+        holder = keyed.enqueue(1, 1)
+        with transaction.atomic():
+            result = keyed.enqueue(2, 2)
+            stored_id = result.id
+        assert (self.count_jobs(), result.id) == (1, holder.id)
+        with pytest.raises(TaskResultDoesNotExist):
+            keyed.get_result(stored_id)
+
+    def test_outage_is_awaited_once_per_commit_and_logged_for_each_job(self):
+        later_callback = mock.Mock()
+        with (
+            mock.patch.object(JobQueue, "submit", side_effect=NoQuorum("no leader")) as submit,
+            self.assertLogs("django.db", "ERROR") as logs,
+            transaction.atomic(),
+        ):
+            results = [tasks.add.enqueue(1, number) for number in range(3)]
+            transaction.on_commit(later_callback)
+        assert (submit.call_count, later_callback.call_count) == (1, 1)
+        assert all(result.id in line for result, line in zip(results, logs.output, strict=True))
+        with transaction.atomic():
+            tasks.add.enqueue(1, 1)
+        assert self.count_jobs() == 1
+
+    def test_rejected_job_does_not_affect_the_next(self):
+        refusing = tasks.add.using(key="k", on_conflict="refuse")
+        with self.assertLogs("django.db", "ERROR") as logs, transaction.atomic():
+            for each in (refusing, refusing, tasks.add):
+                each.enqueue(1, 1)
+        assert [type(record.exc_info[1]) for record in logs.records] == [Fault]
+        assert self.count_jobs() == 2
+
+    def test_submit_on_commit_is_not_deferred_twice(self):
+        with transaction.atomic():
+            submit_on_commit(tasks.add, 1, 1)
+        assert self.count_jobs() == 1
+
+
+@ON_COMMIT
+class InTestCase(WithQueue, TestCase):
+    def test_only_the_applications_transaction_defers_a_job(self):
+        tasks.add.enqueue(1, 1)
+        with self.captureOnCommitCallbacks(execute=True):
+            with transaction.atomic():
+                tasks.add.enqueue(2, 2)
+            assert self.count_jobs() == 1
+        assert self.count_jobs() == 2
+
+    async def test_drained_tasks_see_the_rows_of_an_async_test(self):
+        await Order.objects.acreate()
+        for each in (tasks.count_orders, tasks.count_orders_async):
+            await each.aenqueue()
+        assert [job.result() for job in await drain_async(raise_errors=True)] == [1, 1]
+
+
+class Hint(WithQueue, TransactionTestCase):
+    def setUp(self):
+        super().setUp()
+        deferred.log_hint_once.cache_clear()
+
+    def test_first_enqueue_to_a_cluster_in_a_transaction_logs_the_hint(self):
+        with self.assertNoLogs("glassraft"):
+            with self.as_if_remote():
+                tasks.add.enqueue(1, 1)
+            with transaction.atomic():
+                tasks.add.enqueue(1, 1)
+        with self.as_if_remote(), self.assertLogs("glassraft") as logs, transaction.atomic():
+            tasks.add.enqueue(1, 1)
+            tasks.add.enqueue(1, 1)
+            assert self.count_jobs() == 4
+        [line] = logs.output
+        assert "set ENQUEUE_ON_COMMIT in the OPTIONS of TASKS['default']" in line
+
+    @override_settings(TASKS=backend_with(ENQUEUE_ON_COMMIT=False))
+    def test_false_silences_the_hint(self):
+        with self.as_if_remote(), self.assertNoLogs("glassraft"), transaction.atomic():
+            tasks.add.enqueue(1, 1)
+            assert self.count_jobs() == 1
