@@ -26,6 +26,7 @@ from glassraft.raft.configuration import Address
 from glassraft.storage.node_files import NodeFiles
 from glassraft.storage.snapshot_file import remove_database
 from glassraft.util.build_id import compute_build_id
+from glassraft.util.console import enable_line_buffering
 from glassraft.util.non_raising_logging import disable_info_logging, log_warning
 
 THREAD_SWITCH_INTERVAL_S = 0.001
@@ -34,6 +35,7 @@ THREAD_SWITCH_INTERVAL_S = 0.001
 
 def configure_process(options: argparse.Namespace, shutdown: ShutdownRequest) -> None:
     """Set up logging, signal handlers, thread switching and the memory allocator."""
+    enable_line_buffering()
     if options.quiet and not options.supervised:  # the supervisor waits for the startup message
         disable_info_logging()
     if options.supervised:

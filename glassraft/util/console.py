@@ -15,7 +15,7 @@ import unicodedata
 from collections.abc import Callable
 from contextlib import suppress
 from functools import wraps
-from typing import Final, ParamSpec, TextIO
+from typing import Final, ParamSpec, TextIO, cast
 
 _CONTROL_CHARS_RE: Final = re.compile(
     "[\x00-\x1f\x7f-\x9f"  # control characters, including escape and line breaks
@@ -119,6 +119,16 @@ def ensure_standard_streams() -> None:
             os.set_inheritable(null, True)
             if getattr(sys, name) is None:  # Python sets a missing stream to None
                 setattr(sys, name, os.fdopen(null, "w" if descriptor else "r", closefd=False))
+
+
+def enable_line_buffering() -> None:
+    """Make each printed line appear at once, even if standard output is a pipe or a file.
+
+    Python would collect several kilobytes first, and lose them if the process is killed. It does not buffer the lines
+    of standard error.
+    """
+    with suppress(AttributeError, OSError, ValueError):  # The stream may be missing, replaced, broken or closed.
+        cast(io.TextIOWrapper, sys.stdout).reconfigure(line_buffering=True)
 
 
 def with_console_error_handling(main: Callable[_P, int]) -> Callable[_P, int]:

@@ -171,3 +171,16 @@ print("second", flush=True)
         assert program.stdout.readline() == "first\n"
         program.stdout.close()
         assert program.wait(30) == 0
+
+
+def test_line_is_not_lost_if_a_line_buffered_process_exits_without_flushing(tmp_path: Path) -> None:
+    source = (
+        "import os; from glassraft.util import console; console.enable_line_buffering(); print('voted'); os._exit(0)"
+    )
+    assert run_script(source, tmp_path) == ("voted\n", "")
+
+
+@pytest.mark.parametrize("stream", [None, io.StringIO()])
+def test_line_buffering_tolerates_missing_or_replaced_stdout(stream: object, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "stdout", stream)
+    console.enable_line_buffering()
