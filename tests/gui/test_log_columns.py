@@ -131,3 +131,9 @@ def test_long_term_does_not_overprint_the_legend():
     assert symbol.anchor == "e"
     assert symbol.x < shapes["legend term words"].x
     assert symbol.x - svg.measure_text(symbol.text, symbol.font) > before.x + svg.measure_text(before.text, before.font)
+
+
+def test_term_in_a_low_cell_cannot_be_mistaken_for_an_index():
+    shapes = RunningJob().shapes
+    assert shapes["row 1 1 term"].text == shapes["legend term symbol"].text == "t1"
+    assert shapes["row 1 1 command"].text == "submit"

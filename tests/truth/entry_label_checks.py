@@ -99,6 +99,6 @@ def check_log_panel(truth: Truth) -> None:
             term = truth.entry(id, indexes.start).term
             label = logs.labels[indexes.start, term]
             subject = label.subject if len(indexes) == 1 else f"+{len(indexes) - 1:,} more"
-            assert texts[f"row {id} {column} term"] == str(term)
+            assert texts[f"row {id} {column} term"] in (str(term), f"t{term}")
             assert texts[f"row {id} {column} command"] == label.action
             assert texts.get(f"row {id} {column} job", "") in (subject, f"{subject} {label.task}")

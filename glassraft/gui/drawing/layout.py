@@ -48,7 +48,7 @@ RING_MARGINS = 84.0
 """The height of the cluster panel's title and legend."""
 MAX_LOG_COLUMNS = 36
 MIN_LOG_CELL_WIDTH, MAX_LOG_CELL_HEIGHT = 20.0, 56.0
-LOG_CELL_WIDTH_BY_TEXT_LINES = {1: 88.0, 2: 64.0, 3: 64.0}
+LOG_CELL_WIDTH_BY_TEXT_LINES = {1: 94.0, 2: 70.0, 3: 64.0}
 """The least width of a log cell in which its term, its command and its job can all be read."""
 MAX_LESSON_LOG_ROW_HEIGHT = 38.0
 MIN_LOG_ROW_HEIGHT = 13.0

@@ -26,6 +26,8 @@ HOVER_HINTS = ("point at an entry for details, or click it for an explanation", 
 MIN_CELL_WIDTH_FOR_COMMAND = 38.0
 """A narrower cell shows only its term. That happens only in a lesson that shows long logs in full."""
 
+MIN_CELL_WIDTH_FOR_TERM_PREFIX = 70.0
+
 MARKER_WIDTH = 9.0
 """The space at the right end of each cell for a matchIndex or nextIndex marker."""
 
@@ -247,8 +249,9 @@ def _draw_entry_text(
         yield Text(f"{key} term", left + context.measure(caption, "mono"), top + 9, str(term), ink, "cell")
         left, top = box.x0 + 2, top + 14
     else:
-        yield Text(f"{key} term", left, (top + box.y1) / 2, str(term), ink, "cell")
-        left += context.measure(str(term), "cell") + 2
+        term_text = _abbreviate_term(cells, term)
+        yield Text(f"{key} term", left, (top + box.y1) / 2, term_text, ink, "cell")
+        left += context.measure(term_text, "cell") + 2
         right -= MARKER_WIDTH * context.shows("progress")
     lines = _list_wordings(label, has_two_lines=cells.text_lines > 1)
     fonts = ["mono" if label.is_bookkeeping else "strong" if cells.text_lines == 3 else "cell", "tiny"]
@@ -263,6 +266,11 @@ def _draw_entry_text(
         y = (top + box.y1 - 1) / 2 + min(16.0, (box.y1 - top - 3) / 2) * (i - (len(lines) - 1) / 2)
         if context.lesson_runner is None or context.measure(text, font) <= right - left:  # A lesson truncates no word.
             yield Text(f"{key} {name}", (left + right) / 2, y, text, ink, font, "center", right - left)
+
+
+def _abbreviate_term(cells: LogGrid, term: int) -> str:
+    """Return a term as "t2" if there is room, because a bare number reads like an index."""
+    return f"t{term}" if cells.cell_width >= MIN_CELL_WIDTH_FOR_TERM_PREFIX else str(term)
 
 
 def _list_wordings(label: CellText, *, has_two_lines: bool) -> dict[str, Sequence[str]]:
@@ -326,8 +334,9 @@ def _draw_legend(context: RenderContext, cells: LogGrid) -> Iterator[Shape]:
     items += [] if cells.text_lines == 3 else ["term"]
     theme, colour, x, y = context.theme, context.theme.muted, 21.0, context.height - 17
     term = max((node.last_term for node in context.model.fold.nodes.values()), default=0)
+    term_text = _abbreviate_term(cells, term or 1)
     for name in (*items, "bookkeeping"):
-        x += max(0.0, context.measure(str(term), "cell") - 10) if name == "term" else 0.0
+        x += max(0.0, context.measure(term_text, "cell") - 10) if name == "term" else 0.0
         key, end = f"legend {name} symbol", x + 10 + context.measure(name, "label")
         if end > context.width - 4:
             return
@@ -338,7 +347,7 @@ def _draw_legend(context: RenderContext, cells: LogGrid) -> Iterator[Shape]:
             "bookkeeping": replace(swatch, fill=blend_colours(colour, theme.panel, 0.3)),
             "matchIndex": Circle(key, x, y, 3.5, theme.ink),
             "nextIndex": Polygon(key, x, y, glyphs.scale_polygon(glyphs.TRIANGLE_VERTICES, 6), fill=colour),
-            "term": Text(key, x + 5, y, str(term or 1), theme.ink, "cell", "e"),
+            "term": Text(key, x + 5, y, term_text, theme.ink, "cell", "e"),
         }
         yield symbols[name]
         yield Text(f"legend {name} words", x + 10, y, name, colour, "label")
