@@ -18,7 +18,7 @@ from glassraft.jobqueue.machine.state_machine import EntryApplyResult
 from glassraft.narration.node_log import NodeLog
 from glassraft.narration.node_log_line import Line
 from glassraft.raft.core import CoreServer
-from glassraft.raft.messages import Entry
+from glassraft.raft.messages import Entry, Message
 from glassraft.raft.ready import TraceEvent
 from glassraft.raft.server import Server
 from glassraft.replica.event_recorder import EventRecorder
@@ -104,6 +104,7 @@ class Recorder:
         self._call_after(CoreServer, "append", self._on_appended)
         self._call_after(World, "on_entry_applied", self._on_applied)
         self._call_after(Node, "stop", self._on_stopped)
+        self._call_after(EventRecorder, "record_sent_message", self._on_sent)
         self._wrap(EventRecorder, "record_trace_events", self._write_trace_events)
         self._wrap(Node, "run_raft_loop", self._run_raft_loop)
         patch.setattr(Node, "_open_event_file", lambda node: self._open_event_file(node))
@@ -155,6 +156,9 @@ class Recorder:
             self._state_being_written = self._traced_states.pop(id(event))
             write(recorder, [event])
         self._state_being_written = None
+
+    def _on_sent(self, recorder: EventRecorder, message: Message, id: str) -> None:
+        self.history.messages[id] = message
 
     def _on_stopped(self, node: Node) -> None:
         self.record_fault(node)

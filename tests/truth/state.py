@@ -9,6 +9,7 @@ from functools import cached_property
 from typing import Any, Literal, NamedTuple
 
 from glassraft.gui.scene import RenderContext
+from glassraft.raft.messages import Message
 from glassraft.replica.loop_inputs import RequestResult
 
 Setting = Literal["live", "late", "playground", "landing"]
@@ -103,6 +104,8 @@ class History:
     applied_at: dict[tuple[int, int], dict[int, float]] = field(default_factory=lambda: defaultdict(dict))
     """The time at which a process applied each log index, by node ID and incarnation."""
     requests: list[TrueRequest] = field(default_factory=list)
+    messages: dict[str, Message] = field(default_factory=dict)
+    """Every message that a node has sent, by ID."""
 
     def span_at(self, id: int, ts: float) -> range:
         """Return the positions in `states[id]` of the state just before `ts` and of all states at exactly `ts`."""

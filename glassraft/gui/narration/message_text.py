@@ -29,6 +29,8 @@ def describe_message(flight: MessageRecord, runs_student_code: bool) -> tuple[st
         case "RequestVote":
             purpose = "PreVote for" if fields.get("pre_vote") else "candidate in"
             text = f"{purpose} term {term}, log ends at {_format_log_position(fields['last'])}"
+        case "RequestVoteReply" if fields.get("pre_vote"):
+            text = f"PreVote {'granted' if fields['granted'] else 'denied'}"
         case "RequestVoteReply":
             text = f"vote {'granted' if fields['granted'] else 'denied'} in term {term}"
         case "AppendEntries" if fields["count"]:
