@@ -280,7 +280,10 @@ def summarise_script(*lines):
         (["cluster 3 leader=n1", "hold * -> *", "propose n1 x"], "1 of 3 copies confirmed$"),
         (["cluster 5 leader=n1", "hold * -> n1", "propose n1 x", "release n2 -> n1"], "2 of 5 copies confirmed$"),
         (["cluster 3 leader=n1", "hold n3 -> n1", "propose n1 x"], "Committed: 2 of 3 copies confirmed$"),
-        (["cluster 3 leader=n1", "propose n1 x", "heartbeat n1"], "n1 is the leader .* Job x is committed: .* waits"),
+        (
+            ["cluster 3 leader=n1", "propose n1 x", "heartbeat n1"],
+            "n1 is the leader .* Job x is committed: .* in the queue",
+        ),
         (
             ["cluster 3 leader=n1", "propose n1 x", "take w n1", "crash n1", "timeout n2"],
             "n2 is the leader .* Job x has survived: .* A worker is running it",
@@ -343,7 +346,7 @@ BURST = [f"burst-{number}" for number in range(100)]
             "failed",
             "Job x failed in attempt 1: its worker reported a failure. Its retry waits for a delay",
         ),
-        ("ready", "lease_expired", "Job x failed in attempt 1: its lease expired. Its retry waits for a worker."),
+        ("ready", "lease_expired", "Job x failed in attempt 1: its lease expired. Its retry has not started yet."),
         ("dead", "timed_out", "Job x is dead after attempt 1: the attempt timed out."),
         ("ready", "released", "Job x is committed"),
     ],

@@ -50,9 +50,27 @@ def choose_action(context):
 
 def test_steps_keep_their_words_when_ticked_off_and_outlast_the_job_and_its_leader():
     before = list_steps(f"{FIVE_NODES}; hold * -> *; propose n1 x")
-    after = list_steps(f"{FIVE_NODES}; {FINISHED_JOB}; crash n1; timeout n2")
+    after = list_steps(f"{FIVE_NODES}; {FINISHED_JOB}; crash n1")
     assert [step.partition(":")[0] for step in before] == ["done", "done", "pending", "pending"]
     assert after == [step.replace("pending", "done") for step in before]
+    assert "n1" not in after[-1], "a killed node does not respond"
+
+
+@pytest.mark.parametrize("script", [f"{FIVE_NODES}; {FINISHED_JOB}; crash n1", f"{LOST_AND_RETRIED}; crash n2"])
+def test_finished_steps_disappear_when_a_later_leader_is_elected(script):
+    assert list_steps(script)
+    assert list_steps(f"{script}; timeout n3") == []
+
+
+def test_steps_stay_through_a_second_election_while_the_client_retries():
+    steps = list_steps(f"{FIVE_NODES}; {KILL_AT_ONE_COPY}; timeout n2; heartbeat n2; crash n2; timeout n3")
+    assert steps[-1] == "pending: The client repeats its request until a leader responds."
+
+
+def test_no_reason_is_given_why_a_ready_job_has_not_started():
+    """The window knows nothing of paused queues, limits, or the tasks that workers support."""
+    explanation = simple_view.choose_statements(show(f"{FIVE_NODES}; propose n1 x; heartbeat n1")).explanation
+    assert explanation.text.endswith("It is in the queue.")
 
 
 def test_entry_with_one_copy_is_lost_and_the_retry_creates_the_job():
@@ -73,7 +91,7 @@ def test_deletion_names_the_job_that_the_retry_created():
 def test_entry_on_a_minority_can_survive_and_makes_the_retry_a_duplicate():
     script = f"{FIVE_NODES}; {KILL_AT_TWO_COPIES}; timeout n2; again c n2; heartbeat n2"
     assert list_steps(script)[2:] == [
-        "done: n2 happened to have entry 2, won, and committed it.",
+        "done: n2 was elected with entry 2, and committed it.",
         "done: The retry was recognised as a duplicate: only job x exists.",
     ]
     assert "majority" not in simple_view.choose_statements(show(script)).explanation.text
@@ -209,5 +227,5 @@ def test_copies_are_not_counted_again_for_a_committed_job(script, is_counted):
 def test_committed_entry_is_called_safe_during_the_delay_and_invites_the_kill():
     context = show(f"{FIVE_NODES}; hold n1 -> n5; propose n1 x; take w n1")
     context.model.leader.slow_index = 2
-    assert "is safe now" in simple_view.choose_statements(context).explanation.text
+    assert simple_view.choose_statements(context).explanation.text.startswith("The entry is safe now. ")
     assert choose_action(context) == Action.KILL_LEADER_DURING_JOB

@@ -145,15 +145,15 @@ def _check_survival(job: JobProgress, changes: list[TrueChange], truth: Truth) -
 def _word_job(job: JobProgress, cause: str | None, attempt: int | None, truth: Truth) -> str:
     after_attempt = f" after attempt {attempt}" if attempt else ""
     if job.state in ("scheduled", "ready") and cause in FAILURES:
-        awaited = "a delay to pass" if job.state == "scheduled" else "a worker"
-        return f"failed{f' in attempt {attempt}' if attempt else ''}{FAILURES[cause]}. Its retry waits for {awaited}."
+        retry = "waits for a delay to pass" if job.state == "scheduled" else "has not started yet"
+        return f"failed{f' in attempt {attempt}' if attempt else ''}{FAILURES[cause]}. Its retry {retry}."
     safety = _word_safety(job, truth)
     again = f" again, as attempt {attempt}" if attempt and attempt > 1 else ""
     its = "It outlived the leader that accepted it, and its" if job.new_leader else "Its"
     return {
         "waiting": f"{safety} It waits for other jobs to finish.",
         "scheduled": f"{safety} It is delayed{after_attempt}, so no worker may claim it yet.",
-        "ready": f"{safety} It waits for a worker{after_attempt}.",
+        "ready": f"{safety} It is in the queue{after_attempt}.",
         "running": f"{safety} A worker is running it{again}.",
         "succeeded": f"is done. {its} outcome is committed in the log too.",
         "dead": f"is dead{after_attempt}{CAUSES_OF_DEATH.get(cause, '')}. It runs again only if a client retries it.",

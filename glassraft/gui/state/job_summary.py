@@ -36,14 +36,14 @@ class JobProgress(Statement):
         match self.state:
             case "scheduled" | "ready" if self.cause in FAILURE_CAUSES:
                 in_attempt = f" in attempt {self.attempt}" if self.attempt else ""
-                awaited = "a worker" if self.state == "ready" else "a delay to pass"
-                return f"{job} failed{in_attempt}{reason}. Its retry waits for {awaited}."
+                retry = "has not started yet" if self.state == "ready" else "waits for a delay to pass"
+                return f"{job} failed{in_attempt}{reason}. Its retry {retry}."
             case "waiting":
                 return f"{self._safety} It waits for other jobs to finish."
             case "scheduled":
                 return f"{self._safety} It is delayed{after_attempt}, so no worker may claim it yet."
             case "ready":
-                return f"{self._safety} It waits for a worker{after_attempt}."
+                return f"{self._safety} It is in the queue{after_attempt}."
             case "running" if self.attempt is not None and self.attempt > 1:
                 return f"{self._safety} A worker is running it again, as attempt {self.attempt}."
             case "running":

@@ -34,7 +34,7 @@ class SlowedOnPurpose(Statement):
     @property
     def text(self) -> str:
         if self.is_committed:
-            return "The entry is safe now, although the delay is on."
+            return "The entry is safe now. The artificial delay is still on."
         return f"An artificial delay is on: n{self.leader} sends to one follower at a time."
 
 

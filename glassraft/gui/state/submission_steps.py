@@ -59,7 +59,7 @@ class CommitStep(Step):
 class RespondStep(Step):
     @property
     def text(self) -> str:
-        return f"n{self.leader} responds. A client without a response must retry."
+        return "The client gets a response. Without one, it must retry."
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +98,7 @@ class SurvivalStep(Step):
             return f"{successor} was elected without entry {self.log_index}, so that entry is lost."
         if self.successor == self.leader:
             return f"{successor} was elected again, and committed entry {self.log_index} after all."
-        return f"{successor} happened to have entry {self.log_index}, won, and committed it."
+        return f"{successor} was elected with entry {self.log_index}, and committed it."
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,7 +150,17 @@ def _has_response(model: ClusterModel, first: Submission) -> bool:
     return any(each.is_acknowledged for each in model.submissions.list_attempts(first.request))
 
 
+def _is_outdated(model: ClusterModel, first: Submission) -> bool:
+    """Return whether a leader has been elected since the last attempt of a request was committed or lost."""
+    latest_term = max(model.leader_changes.leaders_by_term, default=0)
+    attempts = model.submissions.list_attempts(first.request) or [first]
+    is_decided_earlier = all(each.deciding_term is not None and each.deciding_term < latest_term for each in attempts)
+    return is_decided_earlier and not is_retry_expected(model, first)
+
+
 def list_steps(model: ClusterModel, submission: Submission) -> Sequence[Step]:
+    if _is_outdated(model, submission):
+        return []
     entry = submission.leader, submission.term, submission.log_index
     voter_count = submission.voter_count
     cause = submission.interruption
