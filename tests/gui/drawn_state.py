@@ -106,7 +106,7 @@ def check_log_panel(shapes: Shapes, nodes: Mapping[int, ExpectedNode], cluster: 
     first = int(shapes["index 0"].text)
     for id, node in nodes.items():
         cells = {first + column: shapes.get(f"row {id} {column} term") for column in range(MAX_LOG_COLUMNS)}
-        drawn = {index: int(cell.text) for index, cell in cells.items() if cell is not None}
+        drawn = {index: int(cell.text.removeprefix("t")) for index, cell in cells.items() if cell is not None}
         expected = {index: term for index, term in node.log.items() if index >= first}
         assert drawn == expected, f"the log of n{id} is drawn as {drawn}, but is {node}"
         assert (f"row {id} crown" in shapes) == (id in _running_leaders(nodes, cluster)), f"the crown of n{id}: {node}"
