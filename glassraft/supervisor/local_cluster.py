@@ -23,6 +23,8 @@ from glassraft.supervisor.admin_client import transfer_leadership
 
 NODE_START_TIMEOUT_S = 60.0
 LEADER_WAIT_TIMEOUT_S = 60.0
+ELECTION_ROUNDS_TO_WAIT = 5
+"""Election timeouts to add to a wait for a leader, so that long timeouts and split votes do not end a measurement."""
 STARTUP_POLL_INTERVAL_S = 0.1
 EXIT_PORT_IN_USE = 3
 """The exit status of a node whose port is in use, as happens if another process takes a port chosen as free."""
@@ -89,7 +91,7 @@ class LocalCluster:
                 raise GlassraftError(
                     f"found no free ports for {self._node_count} nodes in {MAX_START_ATTEMPTS} attempts; try again"
                 )
-            wait_for_leader(self.config, LEADER_WAIT_TIMEOUT_S)
+            self._wait_for_leader()
             self._exit_stack = stack.pop_all()
         return self
 
@@ -110,7 +112,7 @@ class LocalCluster:
 
     def kill_leader(self) -> int:
         """Kill the current leader with SIGKILL and return its ID."""
-        leader = wait_for_leader(self.config, LEADER_WAIT_TIMEOUT_S).id
+        leader = self._wait_for_leader()
         self.supervisor.kill(leader)
         return leader
 
@@ -128,6 +130,11 @@ class LocalCluster:
     def stop(self) -> None:
         """Stop all processes cleanly, so that every event is flushed to the files."""
         self.supervisor.stop_all()
+
+    def _wait_for_leader(self) -> int:
+        """Wait until there is a leader, and return its ID."""
+        elections_s = ELECTION_ROUNDS_TO_WAIT * self.config.timings.election_timeout_s[1]
+        return wait_for_leader(self.config, LEADER_WAIT_TIMEOUT_S + elections_s).id
 
     def _start_nodes(self) -> bool:
         """Start all nodes. Return False if another process bound one of the ports first."""

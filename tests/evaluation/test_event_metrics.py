@@ -69,6 +69,13 @@ def test_sent_received_and_lost_messages_are_counted_by_kind():
     assert metrics.loss_reasons == {"connection refused": 1, DEFAULT_MESSAGE_LOSS_REASON: 1}
 
 
+def test_messages_under_load_exclude_those_of_startup_and_shutdown():
+    startup = [send(1, 0.1, "a", "RequestVote")]
+    load = [send(1, 1.1, "b"), receive(2, 1.2, "b"), send(1, 1.3, "c"), answer(2.0, ms=1000)]
+    metrics = metrics_from_events([*startup, *load, send(1, 2.1, "d")])
+    assert metrics.messages_under_load == MessageCount(2, 1)
+
+
 def test_receive_without_logged_send_counts_as_sent():
     metrics = metrics_from_events([receive(2, 0.2, "a")])
     assert metrics.messages["AppendEntries"] == MessageCount(1, 1)

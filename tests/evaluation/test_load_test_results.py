@@ -29,8 +29,11 @@ def make_result(spec: LoadRunSpec, jobs: int = 100) -> LoadRunResult:
         messages={"AppendEntries": MessageCount(210, 200), "AppendEntriesReply": MessageCount(200, 199)},
         loss_reasons={"connection refused": 11},
         elections=1,
+        messages_under_load=MessageCount(400, 391),
     )
-    return LoadRunResult(spec, nodes=3, seed=7, acknowledged=jobs, metrics=metrics)
+    return LoadRunResult(
+        spec, nodes=3, seed=7, acknowledged=jobs, metrics=metrics, client_latencies_ms=[2.0] * (jobs - 1) + [900.0]
+    )
 
 
 RESULTS = [
@@ -56,6 +59,14 @@ def test_table_labels_each_run_and_is_aligned():
     assert "100 x 64 B, leader killed" in text
     assert "50 x 1 KiB" in text
     assert len({len(line) for line in text.splitlines()[:-1]}) == 1
+
+
+def test_table_and_csv_show_a_failover_that_delays_a_single_submission(tmp_path):
+    assert format_table(RESULTS).splitlines()[3].split()[-6:] == ["200", "2.0", "900.0", "400", "4.0", "9"]
+    write_csv(RESULTS, tmp_path / "out.csv")
+    with (tmp_path / "out.csv").open(newline="") as file:
+        row = next(csv.DictReader(file))
+    assert (row["client_p99_ms"], row["client_max_ms"], row["lost_under_load"]) == ("2.000", "900.000", "9")
 
 
 def test_format_size_uses_kib_only_for_exact_multiples():

@@ -1,7 +1,7 @@
 """Compare numbers of submissions and payload sizes; write CSV and plots.
 
-Each run uses a new cluster, so that none inherits another's jobs or files. All latencies and message counts are
-computed from the nodes' event files.
+Each run uses a new cluster, so that none inherits another's jobs or files. The clients time their submissions, and
+the other figures are computed from the nodes' event files.
 """
 
 import argparse
@@ -14,25 +14,31 @@ from itertools import combinations
 from pathlib import Path
 
 from glassraft.client.client import JobQueue
-from glassraft.evaluation.harness import plots
-from glassraft.evaluation.harness.cli_options import add_nodes_option, add_quick_option, add_seed_option, check_writable
+from glassraft.config import load
+from glassraft.errors import ConfigError
+from glassraft.evaluation.harness import cli_options, plots
+from glassraft.evaluation.harness.cli_options import MIN_NODES_TO_SURVIVE_A_KILL
 from glassraft.evaluation.harness.client_threads import ClientThreads
+from glassraft.evaluation.harness.cluster_settings import DEFAULT_CLUSTER_SETTINGS, ClusterSettings
 from glassraft.evaluation.harness.event_metrics import metrics_from_log_directory
 from glassraft.evaluation.harness.load_test_results import LoadRunResult, LoadRunSpec, format_table, write_csv
 from glassraft.supervisor.admin_client import set_network_faults
-from glassraft.supervisor.local_cluster import LocalCluster
+from glassraft.supervisor.local_cluster import ELECTION_ROUNDS_TO_WAIT, LocalCluster
 from glassraft.util import console
+from glassraft.util.argparse_types import int_at_least
+from glassraft.util.plurals import format_count
 from glassraft.util.progress_bar import Progress, ProgressCallback
 
 DEFAULT_OUTPUT_DIR = Path("docs") / "evaluation"
 QUICK_OUTPUT_DIR = Path("evaluation-report")
-"""The default output directory with `--quick`, which must not overwrite the figures in the documentation."""
+"""The default output directory with `--quick` or `--config`, which must not overwrite the documentation's figures."""
 
 CSV_NAME = "evaluation.csv"
+DEFAULT_NODE_COUNT = 3
 SMALL_PAYLOAD_BYTES = 64
 FAILOVER_RUN_PAYLOAD_BYTES = 10 * 1024
 SUBMIT_TIMEOUT_S = 30.0
-"""Seconds that a submission may take, enough for one or two elections. A submission that fails ends the run."""
+"""Seconds that a submission may take, not counting elections. A submission that fails ends the run."""
 
 MESSAGE_DRAIN_DELAY_S = 0.2
 """Seconds to wait after the last response, so that the messages in flight arrive."""
@@ -68,43 +74,62 @@ def plan_scaling_loss_and_delay_runs(quick: bool) -> list[LoadRunSpec]:
     ]
 
 
-def run_benchmark(spec: LoadRunSpec, nodes: int, seed: int, advance: ProgressCallback) -> LoadRunResult:
+def run_benchmark(
+    spec: LoadRunSpec,
+    nodes: int,
+    seed: int,
+    advance: ProgressCallback,
+    settings: ClusterSettings = DEFAULT_CLUSTER_SETTINGS,
+) -> LoadRunResult:
     """Submit jobs with random payloads to a new cluster and return the metrics. Progress counts submissions.
 
     Raises `GlassraftError` if the cluster does not start or a submission fails.
     """
     nodes = spec.nodes or nodes
     has_link_faults = bool(spec.loss_percent or spec.delay_ms)
-    with LocalCluster(nodes, settings={"allow_faults": has_link_faults}) as cluster:
+    with LocalCluster(nodes, settings={**settings.to_config_sections(), "allow_faults": has_link_faults}) as cluster:
         if has_link_faults:
             addresses = cluster.config.addresses()
             pairs = combinations(addresses, 2)
             set_network_faults(addresses, pairs, cut=False, loss=spec.loss_percent, delay_ms=spec.delay_ms)
-        acknowledged = _WaitableCounter()
-        rng = random.Random(f"{seed} {spec}")
-        payloads = [make_payload(rng, spec.payload_bytes) for _ in range(min(spec.submissions, 50))]
-        with ExitStack() as stack:
-            local = threading.local()
-
-            def submit(number: int) -> None:
-                if not hasattr(local, "queue"):  # A shared client would coalesce the threads' requests.
-                    local.queue = stack.enter_context(JobQueue(cluster.config.path, timeout_s=SUBMIT_TIMEOUT_S))
-                local.queue.submit("measured", payloads[number % len(payloads)])
-                acknowledged.increment()
-                advance(1, str(spec))
-
-            clients = ClientThreads(spec.clients, range(spec.submissions), submit)
-            if spec.kill:
-                acknowledged.wait_for(spec.submissions // 3, clients)
-                killed = cluster.kill_leader()
-                acknowledged.wait_for(2 * spec.submissions // 3, clients)
-                cluster.restart(killed)
-            clients.join()
+        latencies_ms = _submit_jobs(cluster, spec, seed, advance)
         time.sleep(MESSAGE_DRAIN_DELAY_S)
         cluster.stop()
-        return LoadRunResult(
-            spec, nodes, seed, acknowledged.value, metrics_from_log_directory(cluster.event_log_directory)
-        )
+        metrics = metrics_from_log_directory(cluster.event_log_directory)
+        return LoadRunResult(spec, nodes, seed, len(latencies_ms), metrics, latencies_ms, settings)
+
+
+def _submit_jobs(cluster: LocalCluster, spec: LoadRunSpec, seed: int, advance: ProgressCallback) -> list[float]:
+    """Submit a run's jobs, kill and restart the leader if `spec.kill`, and return each submission's milliseconds."""
+    rng = random.Random(f"{seed} {spec}")
+    payloads = [make_payload(rng, spec.payload_bytes) for _ in range(min(spec.submissions, 50))]
+    timeout_s = SUBMIT_TIMEOUT_S + ELECTION_ROUNDS_TO_WAIT * cluster.config.timings.election_timeout_s[1]
+    latencies_ms: list[float] = []
+    acknowledged = _WaitableCounter()
+    leader_was_killed = threading.Event()
+    local = threading.local()
+    with ExitStack() as stack:
+
+        def submit(number: int) -> None:
+            if not hasattr(local, "queue"):  # A shared client would coalesce the threads' requests.
+                local.queue = stack.enter_context(JobQueue(cluster.config.path, timeout_s=timeout_s))
+            if spec.kill and number >= spec.submissions // 2:
+                leader_was_killed.wait()  # A short run could otherwise end before the kill.
+            started_at = time.perf_counter()
+            local.queue.submit("measured", payloads[number % len(payloads)])
+            latencies_ms.append(1000 * (time.perf_counter() - started_at))
+            acknowledged.increment()
+            advance(1, str(spec))
+
+        clients = ClientThreads(spec.clients, range(spec.submissions), submit)
+        if spec.kill:
+            acknowledged.wait_for(spec.submissions // 3, clients)
+            killed = cluster.kill_leader()
+            leader_was_killed.set()
+            acknowledged.wait_for(2 * spec.submissions // 3, clients)
+            cluster.restart(killed)
+        clients.join()
+    return latencies_ms
 
 
 def make_payload(rng: random.Random, size: int) -> str:
@@ -130,23 +155,55 @@ class _WaitableCounter:
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    default = f"default {DEFAULT_OUTPUT_DIR}; {QUICK_OUTPUT_DIR} with --quick"
+    parser.add_argument(
+        "--config",
+        type=Path,
+        metavar="FILE",
+        help="use this config.json's number of nodes, timeouts and Raft options, but not its addresses or data",
+    )
+    default = f"default {DEFAULT_OUTPUT_DIR}; {QUICK_OUTPUT_DIR} with --quick or --config"
     parser.add_argument("--out", type=Path, help=f"output directory ({default})")
-    add_quick_option(parser)
-    add_nodes_option(parser)
-    add_seed_option(parser, "the payloads")
+    cli_options.add_quick_option(parser)
+    parser.add_argument(
+        "--nodes",
+        type=int_at_least(1),
+        metavar="N",
+        help=f"nodes per cluster (default: as in --config, or else {DEFAULT_NODE_COUNT})",
+    )
+    cli_options.add_seed_option(parser, "the payloads")
+
+
+def _read_cluster(path: Path | None) -> tuple[int, ClusterSettings]:
+    """Return the number of nodes and the settings in a configuration file, or the defaults if there is none."""
+    if path is None:
+        return DEFAULT_NODE_COUNT, DEFAULT_CLUSTER_SETTINGS
+    config = load(path)
+    if config.student_raft:
+        raise ConfigError(f"{path}: only Glassraft's own Raft can be measured; remove student_raft")
+    return len(config.nodes), ClusterSettings(config.timings, config.raft)
 
 
 def run_from_cli(options: argparse.Namespace) -> int:
+    configured_nodes, settings = _read_cluster(options.config)
+    nodes = options.nodes or configured_nodes
+    source = options.config or "the defaults; --config FILE uses your own"
+    console.print_line(f"Each run starts a temporary cluster of {format_count(nodes, 'node')} on this host.")
+    console.print_line(f"Settings: {settings} (from {source})")
     planned = plan_load_and_payload_runs(options.quick)
-    out = options.out or (QUICK_OUTPUT_DIR if options.quick else DEFAULT_OUTPUT_DIR)
+    if nodes < MIN_NODES_TO_SURVIVE_A_KILL:
+        planned = [spec for spec in planned if not spec.kill]
+        console.print_line(
+            "No run kills the leader, because no majority would remain. "
+            f"Use at least {MIN_NODES_TO_SURVIVE_A_KILL} nodes to measure a failover."
+        )
+    out = options.out or (QUICK_OUTPUT_DIR if options.quick or options.config else DEFAULT_OUTPUT_DIR)
     csv_path = out / CSV_NAME
     plot_paths = {spec.scenario: out / f"{spec.scenario}.png" for spec in planned}
     out.mkdir(parents=True, exist_ok=True)
-    check_writable(csv_path, *plot_paths.values())
+    cli_options.check_writable(csv_path, *plot_paths.values())
     try:
         with Progress("submissions", sum(spec.submissions for spec in planned)) as progress:
-            results = [run_benchmark(spec, options.nodes, options.seed, progress.advance) for spec in planned]
+            results = [run_benchmark(spec, nodes, options.seed, progress.advance, settings) for spec in planned]
     except KeyboardInterrupt:
         print("evaluation: interrupted, nothing was written", file=sys.stderr)
         return console.EXIT_INTERRUPTED

@@ -8,6 +8,8 @@ from pathlib import Path
 from glassraft.evaluation.harness import plots
 from glassraft.util.argparse_types import int_at_least
 
+MIN_NODES_TO_SURVIVE_A_KILL = 3
+
 
 def add_int_option(parser: argparse.ArgumentParser, flag: str, default: int, help: str, minimum: int = 1) -> None:
     help = f"{help} (default {default:,})"
@@ -15,7 +17,13 @@ def add_int_option(parser: argparse.ArgumentParser, flag: str, default: int, hel
 
 
 def add_nodes_option(parser: argparse.ArgumentParser, default: int = 3) -> None:
-    add_int_option(parser, "--nodes", default, "nodes per cluster; at least 3, because one is killed", minimum=3)
+    add_int_option(
+        parser,
+        "--nodes",
+        default,
+        "nodes per cluster; at least 3, because one is killed",
+        minimum=MIN_NODES_TO_SURVIVE_A_KILL,
+    )
 
 
 def add_seed_option(parser: argparse.ArgumentParser, purpose: str) -> None:

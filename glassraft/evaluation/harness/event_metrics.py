@@ -64,6 +64,8 @@ class RunMetrics:
     loss_reasons: dict[str, int]
     elections: int
     """Number of elections won before the last response to a client, which excludes those during shutdown."""
+    messages_under_load: MessageCount = MessageCount(0, 0)
+    """Counts of the messages sent from the first submission to the last response, so without the cluster's startup."""
 
     @property
     def jobs_per_s(self) -> float:
@@ -113,6 +115,7 @@ def metrics_from_events(events: Iterable[Event]) -> RunMetrics:
         messages=messages.count_by_kind(calls.last_response_ts),
         loss_reasons=messages.count_loss_reasons(calls.last_response_ts),
         elections=sum(ts <= calls.last_response_ts for ts in elected),
+        messages_under_load=messages.count_between(calls.first_request_ts, calls.last_response_ts),
     )
 
 
@@ -141,6 +144,10 @@ class _MessageTracker:
         sent = Counter(kinds.values())
         received = Counter(kind for id, kind in kinds.items() if id in self.received)
         return {kind: MessageCount(sent[kind], received[kind]) for kind in sorted(sent)}
+
+    def count_between(self, since: float, until: float) -> MessageCount:
+        ids = {id for id, (_kind, sent_ts) in self.sent.items() if since <= sent_ts <= until}
+        return MessageCount(len(ids), len(ids & self.received))
 
     def count_loss_reasons(self, until: float) -> dict[str, int]:
         lost = self._messages_sent_until(until).keys() - self.received

@@ -1,12 +1,15 @@
 """The parameters and results of the load-and-payload runs, and their formatting as CSV and as a text table."""
 
 import csv
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal, TextIO
 
-from glassraft.evaluation.harness.event_metrics import MessageCount, Percentiles, RunMetrics
+from glassraft import __version__
+from glassraft.evaluation.harness.cluster_settings import DEFAULT_CLUSTER_SETTINGS, ClusterSettings
+from glassraft.evaluation.harness.event_metrics import MessageCount, Percentiles, RunMetrics, percentiles
 from glassraft.util.plurals import format_count
 
 RAFT_MESSAGE_KINDS = (
@@ -60,13 +63,29 @@ class LoadRunSpec:
 
 @dataclass(frozen=True, slots=True)
 class LoadRunResult:
-    """The result of one load benchmark run: the clients' count of acknowledged jobs, and the nodes' metrics."""
+    """The result of one load benchmark run: what the clients observed, and the nodes' metrics."""
 
     spec: LoadRunSpec
     nodes: int
     seed: int
     acknowledged: int
     metrics: RunMetrics
+    client_latencies_ms: Sequence[float] = ()
+    """How long each submission took for its client, including retries and the wait for a new leader."""
+    settings: ClusterSettings = DEFAULT_CLUSTER_SETTINGS
+
+    @property
+    def median_latency_ms(self) -> float:
+        return percentiles(self.client_latencies_ms).p50
+
+    @property
+    def max_latency_ms(self) -> float:
+        """The slowest submission. A failover delays only one per client, so a percentile would miss it."""
+        return max(self.client_latencies_ms, default=math.nan)
+
+    @property
+    def messages_per_job(self) -> float:
+        return self.metrics.messages_under_load.sent / self.acknowledged if self.acknowledged else math.nan
 
     def total_message_counts(self) -> MessageCount:
         counts = self.metrics.messages.values()
@@ -108,7 +127,11 @@ def _make_csv_row(result: LoadRunResult) -> dict[str, object]:
         row |= {f"{kind}_sent": count.sent, f"{kind}_received": count.received, f"{kind}_lost": count.lost}
     total = result.total_message_counts()
     row |= {"sent": total.sent, "received": total.received, "lost": total.lost}
-    return row | {"clients": spec.clients, "loss_percent": spec.loss_percent, "delay_ms": spec.delay_ms}
+    row |= {"clients": spec.clients, "loss_percent": spec.loss_percent, "delay_ms": spec.delay_ms}
+    row |= _percentile_columns("client", percentiles(result.client_latencies_ms))
+    row["client_max_ms"] = f"{result.max_latency_ms:.3f}"
+    row |= {"sent_under_load": metrics.messages_under_load.sent, "lost_under_load": metrics.messages_under_load.lost}
+    return {**row, **result.settings.to_csv_columns(), "release": __version__}
 
 
 def _percentile_columns(name: str, times: Percentiles) -> dict[str, object]:
@@ -117,19 +140,17 @@ def _percentile_columns(name: str, times: Percentiles) -> dict[str, object]:
 
 def format_table(results: Sequence[LoadRunResult]) -> str:
     """Format load benchmark results as a text table with one line per run."""
-    head = (
-        f"{'run':<34}{'jobs/s':>9}{'commit p50':>12}{'p95':>8}{'p99':>8}"
-        f"{'call p50':>10}{'p95':>8}{'p99':>8}{'sent':>9}{'lost':>7}"
-    )
+    head = f"{'run':<30}{'jobs/s':>8}{'median ms':>11}{'slowest ms':>12}{'messages':>10}{'per job':>9}{'lost':>6}"
     lines = [head, "-" * len(head)]
     for result in results:
-        metrics, total = result.metrics, result.total_message_counts()
-        commit, call = metrics.commit_latency_ms, metrics.request_latency_ms
+        messages = result.metrics.messages_under_load
         lines.append(
-            f"{result.spec!s:<34}{metrics.jobs_per_s:>9.0f}{commit.p50:>12.2f}{commit.p95:>8.2f}{commit.p99:>8.2f}"
-            f"{call.p50:>10.2f}{call.p95:>8.2f}{call.p99:>8.2f}{total.sent:>9}{total.lost:>7}"
+            f"{result.spec!s:<30}{result.metrics.jobs_per_s:>8.0f}"
+            f"{result.median_latency_ms:>11.1f}{result.max_latency_ms:>12.1f}"
+            f"{messages.sent:>10}{result.messages_per_job:>9.1f}{messages.lost:>6}"
         )
-    return "\n".join([*lines, "times in milliseconds; lost: messages sent but never received"])
+    legend = "Times are a client's wait for one submission. Lost messages were sent between nodes but never received."
+    return "\n".join([*lines, legend])
 
 
 def format_size(count: int) -> str:

@@ -4,22 +4,17 @@ Matplotlib is imported only when a plot is drawn, so everything else works witho
 Okabe-Ito palette, which colour-blind readers can distinguish.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from glassraft import __version__
 from glassraft.errors import GlassraftError
-from glassraft.evaluation.harness.event_metrics import Percentiles
 from glassraft.evaluation.harness.load_test_results import LoadRunResult, LoadRunSpec, VariedParameterName, format_size
+from glassraft.util.plurals import format_count
 
 BLUE, ORANGE, GREEN, PINK, GREY = "#0072B2", "#E69F00", "#009E73", "#CC79A7", "#5B6470"
-PERCENTILE_PLOT_LINES: Sequence[tuple[str, str, Callable[[Percentiles], float]]] = (
-    ("p50", BLUE, lambda times: times.p50),
-    ("p95", ORANGE, lambda times: times.p95),
-    ("p99", PINK, lambda times: times.p99),
-)
-
 PLOT_TITLES: Mapping[VariedParameterName, str] = {
     "messages": "Number of submissions",
     "payload": "Payload size",
@@ -45,19 +40,20 @@ class NoMatplotlib(GlassraftError):
 def plot_parameter_sweep(results: Sequence[LoadRunResult], scenario: VariedParameterName, path: Path) -> None:
     """Plot the runs that vary one parameter, such as the payload size, to `path`. May raise `NoMatplotlib`."""
     runs = [result for result in results if result.spec.scenario == scenario]
-    options = {"figsize": (11.5, 3.7), "width_ratios": (1.15, 1.0, 1.1)}
-    with create_plot(path, 1, 3, **options) as (figure, (latency, throughput, messages)):
-        labels = [_format_tick_label(result.spec) for result in runs]
+    with create_plot(path, 1, 4, figsize=(12, 3.7), width_ratios=(1.25, 1, 1, 1)) as (figure, panels):
+        latency, throughput, messages, lost = panels
         _draw_latency(latency, runs)
-        _draw_throughput(throughput, runs)
-        _draw_message_counts(messages, runs)
-        for axes in (latency, throughput, messages):
+        _draw_bars(throughput, "Throughput (jobs/s)", GREEN, [run.metrics.jobs_per_s for run in runs])
+        _draw_bars(messages, "Messages per job", BLUE, [run.messages_per_job for run in runs], digits=1)
+        _draw_bars(lost, "Lost messages", ORANGE, [run.metrics.messages_under_load.lost for run in runs])
+        labels = [_format_tick_label(run.spec) for run in runs]
+        for axes in panels:
             axes.set_xticks(range(len(runs)), labels, fontsize=8.5)
             axes.set_xlabel(X_AXIS_LABELS[scenario])
-            axes.grid(axis="y")
-            axes.set_axisbelow(True)
         title = f"{PLOT_TITLES[scenario]}: {_describe_common_parameters(runs)}"
         figure.suptitle(title, x=0.01, ha="left", fontsize=12, weight="bold")
+        if runs:
+            figure.supxlabel(f"Glassraft {__version__}: {runs[0].settings}", x=0.01, ha="left", fontsize=9, color=GREY)
         figure.get_layout_engine().set(w_pad=0.1, h_pad=0.08)
 
 
@@ -114,63 +110,40 @@ MATPLOTLIB_STYLE: dict[str, object] = {
 
 
 def _draw_latency(axes: Any, runs: Sequence[LoadRunResult]) -> None:
-    """Plot the percentiles of commit and request latency. Runs with a killed leader are separate points."""
-    fault_free = [index for index, result in enumerate(runs) if not result.spec.kill]
-    killed = [index for index, result in enumerate(runs) if result.spec.kill]
-    for name, colour, level in PERCENTILE_PLOT_LINES:
-        commits = [level(result.metrics.commit_latency_ms) for result in runs]
-        calls = [level(result.metrics.request_latency_ms) for result in runs]
-        axes.plot(fault_free, [commits[index] for index in fault_free], "o-", color=colour, label=f"commit {name}")
-        axes.plot(
-            fault_free, [calls[index] for index in fault_free], "s--", color=colour, mfc="white", label=f"call {name}"
-        )
-        axes.plot(killed, [commits[index] for index in killed], "o", color=colour)
-        axes.plot(killed, [calls[index] for index in killed], "s", color=colour, mfc="white")
-    axes.set_yscale("log", subs=())
-    axes.yaxis.get_major_locator().set_params(subs=(1, 2, 5))
-    axes.yaxis.set_major_formatter(lambda value, _position: f"{value:g}")
-    axes.set_ylabel("latency (ms, log scale)")
-    axes.set_title("Commit latency and call latency")
-    low, high = axes.get_ylim()
-    axes.set_ylim(low, high * (high / low) ** 0.35)  # Leaves space for the legend.
-    axes.legend(ncols=3, loc="upper left", columnspacing=0.9, handlelength=1.6, borderaxespad=0.1)
-
-
-def _draw_throughput(axes: Any, runs: Sequence[LoadRunResult]) -> None:
-    values = [result.metrics.jobs_per_s for result in runs]
-    bars = axes.bar(range(len(runs)), values, width=0.62, color=GREEN)
-    axes.bar_label(bars, labels=[f"{value:,.0f}" for value in values], padding=2, fontsize=8.5)
-    axes.margins(y=0.12)
-    axes.set_ylabel("acknowledged jobs per second")
-    axes.set_title("Throughput")
-
-
-def _draw_message_counts(axes: Any, runs: Sequence[LoadRunResult]) -> None:
-    """Plot message counts on a symlog scale, because they span four orders of magnitude and losses are often zero."""
-    totals = [result.total_message_counts() for result in runs]
+    """Plot the median and the slowest submission of each run, on a scale that also fits a failover."""
     series = (
-        ("sent", BLUE, [total.sent for total in totals]),
-        ("received", GREEN, [total.received for total in totals]),
-        ("lost", ORANGE, [total.lost for total in totals]),
+        ("slowest", PINK, "^", 6, [run.max_latency_ms for run in runs]),
+        ("median", BLUE, "o", -13, [run.median_latency_ms for run in runs]),
     )
-    for offset, (name, colour, values) in enumerate(series):
-        positions = [index + (offset - 1) * 0.27 for index in range(len(runs))]
-        bars = axes.bar(positions, values, width=0.25, color=colour, label=name)
-        if name == "lost":
-            axes.bar_label(bars, labels=[f"{value:,}" for value in values], padding=2, fontsize=8.5)
-    axes.set_yscale("symlog", linthresh=1)
-    axes.yaxis.set_major_formatter(lambda value, _position: f"{value:,.0f}")
+    for name, colour, marker, label_offset, values in series:
+        axes.plot(values, marker, color=colour, label=name)
+        for position, value in enumerate(values):
+            placement = {"xytext": (0, label_offset), "textcoords": "offset points", "ha": "center"}
+            axes.annotate(f"{value:,.0f}", (position, value), fontsize=8.5, **placement)
+    axes.set_yscale("log")
+    axes.margins(x=0.12, y=0.15)
+    label_logarithmic_axis(axes.yaxis)
+    axes.grid(axis="y")
     low, high = axes.get_ylim()
-    axes.set_ylim(low, high * 12)
-    axes.set_ylabel("messages between nodes (log scale)")
-    axes.set_title("Messages")
-    axes.legend(ncols=3, loc="upper left", columnspacing=1.0, handlelength=1.2)
+    axes.set_ylim(low, high * (high / low) ** 0.12)  # Leaves space for the legend.
+    axes.legend(ncols=2, loc="upper left", borderaxespad=0.1)
+    axes.set_title("Latency at the client (ms, log scale)")
+
+
+def _draw_bars(axes: Any, title: str, colour: str, values: Sequence[float], digits: int = 0) -> None:
+    """Plot one bar per run. Each is labelled with its value, so the panel needs no scale."""
+    bars = axes.bar(range(len(values)), values, width=0.62, color=colour)
+    axes.bar_label(bars, labels=[f"{value:,.{digits}f}" for value in values], padding=2, fontsize=8.5)
+    axes.set_ylim(0, 1.12 * max([1.0, *values]))
+    axes.set_yticks([])
+    axes.spines["left"].set_visible(False)
+    axes.set_title(title)
 
 
 def _format_tick_label(spec: LoadRunSpec) -> str:
     words = {"nodes": 1, "clients": 1}.get(spec.scenario, 2)  # The axis label gives the unit.
     value = " ".join(spec.varied_parameter_label.split()[:words])
-    return f"{value},\nkill -9" if spec.kill else value
+    return f"{value},\nleader\nkilled" if spec.kill else value
 
 
 def _describe_common_parameters(runs: Sequence[LoadRunResult]) -> str:
@@ -179,5 +152,5 @@ def _describe_common_parameters(runs: Sequence[LoadRunResult]) -> str:
         return "no runs"
     spec = runs[0].spec
     each = format_size(spec.payload_bytes) if spec.scenario == "messages" else f"{spec.submissions} submissions"
-    nodes = "" if spec.scenario == "nodes" else f"{runs[0].nodes} nodes, "
+    nodes = "" if spec.scenario == "nodes" else f"{format_count(runs[0].nodes, 'node')}, "
     return nodes + each + (" per job" if spec.scenario == "messages" else " each")

@@ -18,8 +18,9 @@ from glassraft.util.progress_bar import ProgressCallback
 SECTION_INTRO_BY_VARIED_PARAMETER: Final[Mapping[VariedParameterName, str]] = {
     "messages": "Each run submits the given number of jobs, one per command. In this and the following comparisons, "
     "commit latency is the time from appending an entry to committing it on the leader, and call latency is the "
-    "time from the arrival of a request to its response. Both come from the nodes' event logs and are in "
-    "milliseconds. In the last run, the leader is killed with SIGKILL after a third of the jobs: the messages in "
+    "time from the arrival of a request to its response. Both come from the nodes' event logs. A client's latency "
+    "also includes its retries. All are in milliseconds. "
+    "In the last run, the leader is killed with SIGKILL after a third of the jobs: the messages in "
     "flight to and from it are lost, and the clients wait for a new leader.",
     "payload": "Each run submits the same number of jobs, with larger arguments. Every byte is escaped, sent, parsed, "
     "synced and stored on every node.",
@@ -37,7 +38,7 @@ SECTION_INTRO_BY_VARIED_PARAMETER: Final[Mapping[VariedParameterName, str]] = {
 LATENCY_HEADINGS: Final = ("commit p50", "p95", "p99", "call p50", "p95", "p99")
 """The headings of the latency columns, whose values are in milliseconds."""
 
-TABLE_HEADINGS: Final = ("run", "jobs/s", *LATENCY_HEADINGS, "messages sent", "lost", "elections")
+TABLE_HEADINGS: Final = ("run", "jobs/s", *LATENCY_HEADINGS, "messages sent", "lost", "elections", "client p50", "max")
 
 RUN_DURATION_ESTIMATE_S: Final = 5.0
 
@@ -100,10 +101,12 @@ def _latency_percentiles(result: LoadRunResult) -> Sequence[float]:
 
 
 def _format_row(result: LoadRunResult) -> tuple[str, ...]:
-    metrics, total = result.metrics, result.total_message_counts()
-    counts = (f"{total.sent:,}", f"{total.lost:,}", str(metrics.elections))
+    metrics = result.metrics
+    messages = metrics.messages_under_load
+    counts = (f"{messages.sent:,}", f"{messages.lost:,}", str(metrics.elections))
     times = [f"{value:.2f}" for value in _latency_percentiles(result)]
-    return (str(result.spec), f"{metrics.jobs_per_s:,.0f}", *times, *counts)
+    client_times = (f"{result.median_latency_ms:.2f}", f"{result.max_latency_ms:.2f}")
+    return (str(result.spec), f"{metrics.jobs_per_s:,.0f}", *times, *counts, *client_times)
 
 
 def build_competitor_sections(settings: ReportSettings) -> Sequence[BenchmarkSectionGroup]:
