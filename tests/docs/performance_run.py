@@ -2,7 +2,8 @@
 
 Run `python -m tests.docs.performance_run [STEP ...]` on an otherwise idle host, and then
 `python -m tests tests/docs --update-transcripts`. Each step runs benchmarks of `glassraft.evaluation`, most of them
-with fewer rounds than their default, and stores only the quantities that no other step stores.
+with fewer rounds than their default, and stores only the quantities that no other step stores. Each CSV file
+records the release that was measured, and its table states it.
 """
 
 import argparse
@@ -20,7 +21,6 @@ from glassraft import JobQueue, __version__
 from glassraft.errors import GlassraftError
 from glassraft.evaluation import __main__ as evaluation
 from glassraft.evaluation.benchmarks import (
-    call_counts,
     catch_up,
     disk_repair,
     end_to_end,
@@ -48,6 +48,18 @@ from glassraft.util.progress_bar import Progress
 ROOT = Path(__file__).resolve().parents[2]
 STORED_RUN_DIR = ROOT / "docs" / "evaluation"
 
+COMPARED_TASK_QUEUES = (
+    systems.Glassraft,
+    systems.GlassraftWithOneAttempt,
+    systems.GlassraftWithOneAttemptAnd16Slots,
+    systems.Celery,
+    systems.CeleryWithLargePrefetch,
+    systems.DramatiqWithDefaultThreads,
+    systems.Rq,
+    systems.Procrastinate,
+    systems.Huey,
+)
+
 Cells = Iterator[tuple[str, str, Iterable[float]]]
 """The row, the column and the measured values of each cell of a table. Labels state the sizes that were used."""
 
@@ -57,7 +69,7 @@ def ignore_progress(steps: int = 1, note: str = "") -> None:
 
 
 def measure_host(quick: bool) -> Cells:
-    host = f"Glassraft {__version__}, Python {platform.python_version()}, {platform.system()}, {os.cpu_count()} cores"
+    host = f"Python {platform.python_version()}, {platform.system()}, {os.cpu_count()} cores"
     for label, times in zip(machine_baseline.BASELINE_LABELS, machine_baseline.measure_host_baseline(), strict=True):
         yield f"{label}, ms", host, [times.p50]
 
@@ -65,7 +77,8 @@ def measure_host(quick: bool) -> Cells:
 def measure_everyday(quick: bool) -> Cells:
     rounds = 1 if quick else task_queues.DEFAULT_ROUND_COUNT
     for (workload, system), values in everyday.measure_systems(everyday.SYSTEMS, rounds, quick).items():
-        yield workload, system, values
+        if "empty jobs" not in workload:  # The step `task-queues` measures that backlog.
+            yield workload, system, values
 
 
 def measure_peers(quick: bool) -> Cells:
@@ -80,7 +93,6 @@ def measure_peers(quick: bool) -> Cells:
             "cpu_per_job_ms": "one client: CPU time per submission, ms",
             "small_jobs_per_s": "16 threads, 100 B: jobs/s",
             "large_jobs_per_s": "16 threads, 10 KiB: jobs/s",
-            "end_to_end_per_s": "end to end: jobs/s",
             "memory_mb": "memory per node, MB",
             "failover_gap_s": "failover after `kill -9`, s",
         }
@@ -111,12 +123,6 @@ def measure_latency_breakdown(quick: bool) -> Cells:
     times = latency_breakdown.measure_latency_breakdown(count)
     for label, seconds in zip(latency_breakdown.SUBMIT_STAGE_LABELS, times, strict=True):
         yield label, f"Share in {count:,} submissions, %", [round(100 * seconds / sum(times))]
-
-
-def measure_call_counts(quick: bool) -> Cells:
-    totals = {role: calls.total() for role, calls in call_counts.measure(ROOT, 1 if quick else 41).items()}
-    for role, calls in {**totals, "total": sum(totals.values())}.items():
-        yield role, "Calls per submission", [round(calls / call_counts.JOBS_PER_ROUND)]
 
 
 def measure_memory_and_disk(quick: bool) -> Cells:
@@ -205,7 +211,6 @@ TABLE_STEPS: dict[str, Callable[[bool], Cells]] = {
     "failover": measure_failover,
     "batches": measure_batches,
     "latency-breakdown": measure_latency_breakdown,
-    "call-counts": measure_call_counts,
     "workers": measure_workers,
     "memory-and-disk": measure_memory_and_disk,
     "scaling": measure_scaling,
@@ -215,26 +220,26 @@ TABLE_STEPS: dict[str, Callable[[bool], Cells]] = {
 
 
 def store_table(step: str, out: Path, quick: bool) -> None:
-    rows = [(row, column, f"{value:.5g}") for row, column, values in TABLE_STEPS[step](quick) for value in values]
+    cells = TABLE_STEPS[step](quick)
+    rows = [(row, column, f"{value:.5g}", __version__) for row, column, values in cells for value in values]
     with (out / f"{step}.csv").open("w", newline="", encoding="utf-8") as file:
-        csv.writer(file, lineterminator="\n").writerows([("row", "column", "value"), *rows])
+        csv.writer(file, lineterminator="\n").writerows([("row", "column", "value", "release"), *rows])
 
 
 def store_task_queues(out: Path, quick: bool) -> None:
-    omitted = (systems.GlassraftWithoutPrefetch, systems.Dramatiq)  # Other rows cover these queues.
-    selected = [each for each in systems.TASK_QUEUES if each not in omitted]
     rounds = 1 if quick else task_queues.DEFAULT_ROUND_COUNT
-    with Progress("task queues", rounds * len(selected)) as progress:
-        results = task_queues.measure_task_queues(selected, rounds, quick, progress.advance)
+    with Progress("task queues", rounds * len(COMPARED_TASK_QUEUES)) as progress:
+        results = task_queues.measure_task_queues(COMPARED_TASK_QUEUES, rounds, quick, progress.advance)
     if task_queues.select_measured(results):
         task_queues.write_csv(results, out / "task-queues.csv")
-        task_queues.plot_drain_rates(results, out / "task-queues.png")
     if failures := [f"{system.name} failed: {each.failure}" for system, each in results.items() if each.failure]:
         raise GlassraftError("\n".join(failures))
 
 
 def store_load_and_payload(out: Path, quick: bool) -> None:
-    if evaluation.main(["load-and-payload", "--out", str(out), *(["--quick"] if quick else [])]):
+    """Measure the README's scenarios on a cluster like the one that its reader starts."""
+    options = ["--config", str(ROOT / "config.json"), "--out", str(out), *(["--quick"] if quick else [])]
+    if evaluation.main(["load-and-payload", *options]):
         raise GlassraftError("load-and-payload failed")
 
 

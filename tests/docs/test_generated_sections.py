@@ -159,7 +159,6 @@ SECTION_GENERATORS: dict[tuple[str, str], Callable[[], Sequence[str]]] = {
     },
     ("reference/api.md", "django"): api_reference.format_django_section,
     ("../README.md", "scenarios"): performance_tables.readme_scenarios_table,
-    ("../README.md", "everyday"): performance_tables.readme_everyday_table,
     ("../README.md", "figures"): performance_tables.readme_table,
     **{("performance.md", name): generate for name, generate in performance_tables.GENERATORS_BY_SECTION.items()},
     ("lab.md", "budgets"): budgets_table,
