@@ -31,7 +31,7 @@ SUPERVISED_SHUTDOWN_GRACE_S: Final = 2.0
 LOG_LEVELS: Final = ("debug", "info", "warning", "error")
 WORKER_EXIT_STATUSES: Final = """exit status:
   0    the worker was stopped, or its burst is over
-  2    invalid arguments, task file or config.json; with --burst, job processes do not start
+  2    invalid arguments, task file or config.json; with --burst, job processes fail to start
   3    with --burst, the cluster is unreachable or has no quorum"""
 
 
@@ -101,6 +101,7 @@ def add_worker_options(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--log-level",
+        type=str.lower,
         choices=LOG_LEVELS,
         help="minimum level of the messages that the worker and its tasks log (default: the level of the "
         "application's root logger if it has a handler, or else info)",

@@ -106,8 +106,7 @@ class Claims:
         self._step.emit(self.in_flight)
 
     def is_worker_idle(self) -> bool:
-        slots = self._slots
-        return len(slots.occupied) == len(slots.hung) and not slots.buffer and not self._outbox.unreported
+        return not self._slots.has_live_jobs() and not self._outbox.unreported
 
     def _may_claim(self) -> bool:
         while self._returning and self._returning[-1].state is State.CLOSED:

@@ -83,6 +83,10 @@ class Slots:
     def _replace_hung_slots(self) -> None:
         self._count = self._concurrency + min(len(self.hung), self._max_lent)
 
+    def has_live_jobs(self) -> bool:
+        """Return whether a job is buffered, or is in a slot and has not hung."""
+        return bool(self.buffer) or len(self.occupied) > len(self.hung)
+
     def count_free(self) -> int:
         free = self._count - len(self.occupied)
         return free if free > 0 else max(0, free + min(len(self.waiting), self._max_lent))

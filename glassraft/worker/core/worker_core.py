@@ -55,7 +55,7 @@ class WorkerCore:
         self.slots = Slots(settings, step, self._readiness)
         self.outbox = Outbox(step)
         self.claims = claims.Claims(settings, step, self.slots, self.outbox)
-        self.burst = Burst(self.claims, self._readiness)
+        self.burst = Burst(step, self.claims, self.slots)
         self._leases = Leases(step)
         self._task_list = TaskList(settings, step, self._readiness)
         self._unknown_tasks = UnknownTasks(step, self.outbox, self._task_list)
@@ -93,7 +93,7 @@ class WorkerCore:
         step.begin(now)
         self._handlers[type(event)](event)
         if self.settings.is_burst and self.phase is Phase.WORKING and self.burst.is_over(event):
-            self._on_stop_requested(events.StopRequested())
+            self._on_stop_requested(events.StopRequested(immediately=True))
         if slots.buffer and step.has_reached(slots.buffer[0].start_by):
             slots.policy.record_late_job()
             self._withdraw_buffer(ReleaseReason.PREFETCH_EXPIRED)

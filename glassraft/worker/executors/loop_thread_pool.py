@@ -34,7 +34,7 @@ class HungThread(NamedTuple):
 
     def log_warning(self) -> None:
         LOGGER.warning(
-            "%s stopped waiting for a thread, which is still running at %s (hung threads in its process: %d); "
+            "%s stopped waiting for a thread, which is still running in %s (hung threads in its process: %d); "
             "a thread cannot be cancelled, so give the blocking call its own timeout",
             *self,
         )
@@ -125,6 +125,12 @@ class LoopThreadPool(ThreadPoolExecutor):
             if call not in self._abandoned:
                 return
             self._hung.add(call)
-            frame = sys._current_frames()[call.thread_id]
-            report = HungThread(call.owner, f"{frame.f_code.co_filename}:{frame.f_lineno}", len(self._hung))
+            report = HungThread(call.owner, _find_location(call.thread_id), len(self._hung))
         self._on_hung(report)
+
+
+def _find_location(thread_id: int) -> str:
+    frame = sys._current_frames()[thread_id]
+    if frame.f_code is _Call.run.__code__:  # The function has no frame of its own.
+        return "a built-in function"
+    return f"{frame.f_code.co_filename}:{frame.f_lineno}"

@@ -55,6 +55,43 @@ def test_outage_ends_the_burst_only_if_no_outcome_would_be_lost():
     assert (worker.core.phase, worker.core.burst.error) == (Phase.STOPPED, error)
 
 
+def test_burst_gives_up_its_last_report_after_a_lease_but_interrupts_no_job():
+    worker = SteppedWorker(2, is_burst=True, prefetch=0)
+    attempts = worker.start(PLAIN, PLAIN)
+    error = NoQuorum("no leader")
+
+    def fail_report():
+        [_] = worker.pop(actions.SendOutcomes)
+        worker.step(events.ReportFailed(error))
+
+    worker.end(attempts[0])
+    fail_report()
+    worker.wait(60)
+    fail_report()
+    assert worker.core.phase is Phase.WORKING
+    worker.wait(10)
+    assert worker.endings() == ["j1 Complete"]
+    worker.end(attempts[1])
+    for _ in range(3):
+        fail_report()
+        worker.wait(10)
+    assert worker.core.phase is Phase.WORKING
+    fail_report()
+    worker.wait(5)
+    assert (worker.core.phase, worker.core.burst.error) == (Phase.STOPPED, error)
+
+
+def test_burst_gives_a_hung_task_no_grace_period():
+    worker = SteppedWorker(is_burst=True, can_kill=False)
+    worker.start({"timeout_ms": 1_000})
+    worker.wait(7)
+    while worker.claim is not None:
+        worker.grant()
+    worker.wait(1)
+    assert (worker.endings(), worker.core.phase) == (["j1 Fail"], Phase.STOPPED)
+    assert "second signal" not in worker.pop_log()
+
+
 def test_burst_survives_one_failed_process_start_but_not_two():
     worker = SteppedWorker(is_burst=True, pools=[POOL])
     [start] = worker.pop(actions.StartProcess)
