@@ -18,6 +18,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from glassraft.api_types import JobDetails
+from glassraft.client.async_client import AsyncJobQueue
 from glassraft.client.client import JobQueue
 from glassraft.client.default_cluster import redirect_default_cluster
 from glassraft.client.inline_execution import run_ready
@@ -70,7 +71,9 @@ def drain(queue: JobQueue | None = None, *, raise_errors: bool = False) -> Seque
     return [target.job(job) for job in run_ready(target, raise_errors=raise_errors)]
 
 
-async def drain_async(queue: JobQueue | None = None, *, raise_errors: bool = False) -> Sequence[Job[Any]]:
+async def drain_async(
+    queue: JobQueue | AsyncJobQueue | None = None, *, raise_errors: bool = False
+) -> Sequence[Job[Any]]:
     """Run ready jobs like `drain`, but with async tasks and hooks in the calling event loop.
 
     The tasks can therefore use connections that the test has opened. Sync tasks run in another thread. Each call runs
@@ -87,10 +90,11 @@ async def drain_async(queue: JobQueue | None = None, *, raise_errors: bool = Fal
         NoQueue: `queue` is None and no default queue is set.
     """
     loop = asyncio.get_running_loop()
+    sync_queue = queue.sync if isinstance(queue, AsyncJobQueue) else queue
 
     def drain_in_loop() -> Sequence[Job[Any]]:
         with restart_process_in_loop(loop):
-            return drain(queue, raise_errors=raise_errors)
+            return drain(sync_queue, raise_errors=raise_errors)
 
     jobs: Sequence[Job[Any]] = await run_inline_jobs_in_thread(drain_in_loop)
     return jobs

@@ -24,12 +24,17 @@ if find_spec("django") is None:
 
 if TYPE_CHECKING:
     from glassraft.django.backend import Backend
-    from glassraft.django.clients import get_queue
+    from glassraft.django.clients import get_job, get_queue
     from glassraft.django.transactions import submit_on_commit
 
-__all__ = ["Backend", "get_queue", "submit_on_commit"]
+__all__ = ["Backend", "get_job", "get_queue", "submit_on_commit"]
 
-_MODULE_BY_NAME = {"Backend": "backend", "get_queue": "clients", "submit_on_commit": "transactions"}
+_MODULE_BY_NAME = {
+    "Backend": "backend",
+    "get_job": "clients",
+    "get_queue": "clients",
+    "submit_on_commit": "transactions",
+}
 
 
 def __getattr__(name: str) -> object:

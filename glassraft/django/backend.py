@@ -8,7 +8,6 @@ from typing import Any
 from django.apps import apps
 from django.core import checks
 
-from glassraft.api_types import JobDetails
 from glassraft.client.client import JobQueue
 from glassraft.django import deferred, registration, results, tasks_api
 from glassraft.django.clients import client_for
@@ -136,7 +135,7 @@ class Backend(tasks_api.BaseTaskBackend):
             TaskResultDoesNotExist: The job does not exist (yet), has been pruned, or is not of a known Django task.
         """
         try:
-            job = self._find_job(result_id)
+            job = self.queue.get(results.find_job_id(self.queue, result_id))
         except (Fault, BadArgument) as error:
             if isinstance(error, Fault) and error.name not in ("not_found", "bad_argument"):
                 raise
@@ -149,14 +148,6 @@ class Backend(tasks_api.BaseTaskBackend):
                 "add its module to the backend's TASK_MODULES option"
             )
         return results.result_of_job(results.task_of_job(registration.DJANGO_TASKS[job["task"]], job, self.alias), job)
-
-    def _find_job(self, result_id: str) -> JobDetails:
-        if not results.is_deferred_id(str(result_id)):
-            return self.queue.get(result_id)
-        tagged = self.queue.list(tag=result_id)["jobs"]
-        if not tagged:
-            raise tasks_api.TaskResultDoesNotExist(result_id)
-        return self.queue.get(tagged[-1]["id"])  # A later job may have copied the tags of this one.
 
     def check(self, **kwargs: Any) -> list[Any]:
         """Report a missing app. The app registers the other system checks."""

@@ -8,7 +8,9 @@ from django.core.exceptions import ImproperlyConfigured
 from glassraft.client.client import JobQueue
 from glassraft.django import tasks_api
 from glassraft.django.options import BackendOptions, TaskWithOptions
+from glassraft.django.results import find_job_id
 from glassraft.tasks.default_queue import configured_or_worker_queue
+from glassraft.tasks.job_handle import Job
 
 _clients: Final[dict[tuple[str, float], JobQueue]] = {}
 _lock: Final = threading.Lock()
@@ -27,6 +29,19 @@ def get_queue(alias: str | None = None) -> JobQueue:
     """
     queue: JobQueue = find_backend(alias).queue
     return queue
+
+
+def get_job(result: Any) -> Job[Any]:
+    """Return the job of a `TaskResult`, for example to cancel it or to wait for it.
+
+    Args:
+        result: A result from `enqueue` or `get_result`.
+
+    Raises:
+        TaskResultDoesNotExist: The result was deferred by `ENQUEUE_ON_COMMIT`, and has no job (yet).
+    """
+    queue = get_queue(result.backend)
+    return queue.job(find_job_id(queue, result.id))
 
 
 def glassraft_backends() -> list[Any]:

@@ -14,6 +14,7 @@ from django.conf import settings
 from django.utils import timezone
 
 from glassraft.api_types import HistoryEvent, JobDetails
+from glassraft.client.client import JobQueue
 from glassraft.django import tasks_api
 from glassraft.errors import GlassraftError, JobFailed
 from glassraft.jobqueue.states import CANCELLED, DEAD, RUNNING, SUCCEEDED
@@ -41,6 +42,16 @@ def is_deferred_id(text: str) -> bool:
 
 def result_id_of_job(job_id: str, tags: Sequence[str]) -> str:
     return next(filter(is_deferred_id, tags), job_id)
+
+
+def find_job_id(queue: JobQueue, result_id: str) -> str:
+    """Return the ID of a result's job. Raise `TaskResultDoesNotExist` if a deferred result has no job."""
+    if not is_deferred_id(str(result_id)):
+        return result_id
+    tagged = queue.list(tag=result_id)["jobs"]
+    if not tagged:
+        raise tasks_api.TaskResultDoesNotExist(result_id)
+    return tagged[-1]["id"]  # A later job may have copied the tags of this one.
 
 
 class JobError(tasks_api.TaskError):

@@ -95,7 +95,8 @@ def test_drained_async_task_runs_in_the_tests_loop_and_can_wait_for_other_jobs()
 
     async def body():
         job = outer.submit()
-        await drain_async(raise_errors=True)
+        async with AsyncJobQueue() as client:
+            await drain_async(client, raise_errors=True)
         assert job.result() == [1, 8]
         assert loops == [asyncio.get_running_loop()] * 2
 

@@ -47,6 +47,7 @@ Keep a path when its module moves, so that links to the entry still work.
 DJANGO_FILE_BY_NAME = {
     "submit_on_commit": "transactions.py",
     "get_queue": "clients.py",
+    "get_job": "clients.py",
     "dashboard.dashboard_urls": "dashboard.py",
 }
 

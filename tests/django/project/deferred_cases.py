@@ -13,7 +13,7 @@ from shop import tasks
 from shop.models import Order
 
 from glassraft import BadArgument, Fault, JobQueue, NoQuorum
-from glassraft.django import deferred, submit_on_commit
+from glassraft.django import deferred, get_job, submit_on_commit
 from glassraft.django.tasks_api import TaskResultDoesNotExist, signals, task_backends
 from glassraft.testing import drain, drain_async, isolated_queue
 
@@ -58,6 +58,13 @@ class Deferred(WithQueue, TransactionTestCase):
     def test_nothing_changes_outside_a_transaction(self):
         result = tasks.add.enqueue(1, 2)
         assert "tags" not in self.queue.get(result.id)
+
+    def test_job_of_either_kind_of_result_can_be_cancelled(self):
+        with transaction.atomic():
+            deferred_result = tasks.add.enqueue(1, 1)
+        for result in (deferred_result, tasks.add.enqueue(2, 2)):
+            assert get_job(result).cancel() == "cancelled"
+        assert drain() == []
 
     def test_rollback_and_savepoint_rollback_submit_nothing(self):
         with rolled_back():
