@@ -194,8 +194,10 @@ def _send_message(replica: Replica, message: Message) -> None:
     id = replica.recorder.next_message_id()
     replica.recorder.record_sent_message(message, id)
     is_heartbeat = isinstance(message, AppendEntries) and not message.entries
+    # Under steady load, a deferred follower gets no empty heartbeats, only entries that the leader has applied.
+    is_catching_up = isinstance(message, AppendEntries) and message.prev_log.index < machine.applied_index
     status = lost_entry = None
-    applied, digest = (machine.applied_index, machine.state_digest) if is_heartbeat else (0, "")
+    applied, digest = (machine.applied_index, machine.state_digest) if is_heartbeat or is_catching_up else (0, "")
     if is_heartbeat and (progress := replica.server.progress.get(message.receiver)):
         lost_entry = progress.lost_entry
     elif isinstance(message, AppendEntriesReply):

@@ -40,6 +40,14 @@ class StateHashMismatch(NamedTuple):
     since: float
 
 
+class LeaderStateHash(NamedTuple):
+    """A leader's state machine hash at a log index."""
+
+    leader: int
+    applied: int
+    digest: str
+
+
 class StateHashTracker:
     """A node's recent state machine hashes by log index, and the peers whose hashes differ."""
 
@@ -50,6 +58,7 @@ class StateHashTracker:
         self._indexes = array("q")
         self._digests = bytearray()
         self._mismatched_followers: set[int] = set()
+        self._previous_leader_hash: LeaderStateHash | None = None
 
     def record_own_hash(self, index: int, digest: str) -> None:
         """Record this node's state machine hash after applying the entry at `index`. Indexes must increase."""
@@ -66,7 +75,15 @@ class StateHashTracker:
         return self._digests[position * DIGEST_LENGTH : (position + 1) * DIGEST_LENGTH].decode().rstrip()
 
     def compare_with_leader(self, leader: int, index: int, digest: str, now: float) -> None:
-        """Compare the leader's state machine hash with ours. Raise `StateMachineDiverged` if they keep differing."""
+        """Compare the leader's state machine hash with ours. Raise `StateMachineDiverged` if they keep differing.
+
+        Under steady load, each hash arrives before this node has applied its index, so the previous one is compared.
+        """
+        previous = self._previous_leader_hash
+        self._previous_leader_hash = LeaderStateHash(leader, index, digest)
+        if self._state_hash_at_index(index) is None and previous is not None and previous.leader == leader:
+            index = previous.applied
+            digest = previous.digest
         own_digest = self._state_hash_at_index(index)
         if own_digest is None:
             return

@@ -1,9 +1,12 @@
 """Digest comparison: diverged state machines are detected at the same applied index, and the minority stops."""
 
+from dataclasses import replace
+
 import pytest
 
+from glassraft.jobqueue.machine.state_machine import StateMachine
 from glassraft.raft.messages import AppendEntries, LogPosition
-from glassraft.replica.loop_inputs import DeadlineReached
+from glassraft.replica.loop_inputs import DeadlineReached, Input, MessageArrived
 from glassraft.replica.replica import Replica
 from glassraft.replica.state_divergence_check import (
     MISMATCH_GRACE_S,
@@ -11,7 +14,7 @@ from glassraft.replica.state_divergence_check import (
     StateHashTracker,
     StateMachineDiverged,
 )
-from tests.replica.fakes import ReplicaHarness, noop_entry, submit_entry, success_reply
+from tests.replica.fakes import SETTINGS, FakeClock, ReplicaHarness, noop_entry, submit_entry, success_reply
 
 WRONG_DIGEST = "0" * 64
 
@@ -42,6 +45,23 @@ def test_index_without_recorded_digest_is_not_compared() -> None:
     for index in (4, 6):
         digests.compare_with_leader(2, index, "bb", 1.0)
         assert not digests.compare_with_follower(2, index, "bb")
+    assert digests.mismatch is None
+
+
+def test_digest_of_unapplied_index_is_compared_when_next_digest_arrives() -> None:
+    digests = StateHashTracker()
+    digests.compare_with_leader(2, 5, "bb", 1.0)
+    digests.record_own_hash(5, "aa")
+    digests.compare_with_leader(2, 8, "cc", 1.1)
+    assert digests.mismatch == (2, 5, "aa", 1.1)
+
+
+def test_digest_of_previous_leader_is_not_compared() -> None:
+    """That leader may have stopped because its own state was wrong."""
+    digests = StateHashTracker()
+    digests.compare_with_leader(2, 5, "bb", 1.0)
+    digests.record_own_hash(5, "aa")
+    digests.compare_with_leader(3, 8, "cc", 1.1)
     assert digests.mismatch is None
 
 
@@ -135,3 +155,36 @@ def test_digest_is_recorded_at_startup() -> None:
         snapshots=harness.snapshots,
     )
     assert again.digests.compare_with_follower(2, 2, "other")
+
+
+def run_until_quiet(nodes: dict[int, ReplicaHarness], *inputs: Input) -> None:
+    """Pass the inputs to n1, and deliver all messages that result."""
+    nodes[1].run_once(*inputs)
+    while senders := [node for node in nodes.values() if node.network.sent]:
+        message, metadata = senders[0].network.sent.pop(0)
+        nodes[message.receiver].run_once(MessageArrived(message, metadata))
+
+
+@pytest.mark.parametrize("diverged", [1, 2, 3], ids=["leader", "follower", "deferred follower"])
+def test_diverged_node_stops_under_steady_load(diverged: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Every heartbeat then names an index that its receiver has not applied yet."""
+    clock = FakeClock()
+    settings = replace(SETTINGS, rest_every_s=SETTINGS.heartbeat_s)
+    nodes = {id: ReplicaHarness(id=id, clock=clock, settings=settings) for id in (1, 2, 3)}
+    clock.now = nodes[1].server.next_deadline
+    run_until_quiet(nodes)
+    wrong_machine = nodes[diverged].queue.machine
+    true_digest = vars(StateMachine)["state_digest"].fget
+    digest = property(lambda machine: WRONG_DIGEST if machine is wrong_machine else true_digest(machine))
+    monkeypatch.setattr(StateMachine, "state_digest", digest)
+
+    def submit_between_heartbeats() -> None:
+        deadline = clock.now + 2 * MISMATCH_GRACE_S
+        while clock.now < deadline:
+            run_until_quiet(nodes, nodes[1].make_submit()[0])
+            clock.now = nodes[1].server.heartbeat_due
+            run_until_quiet(nodes)
+
+    with pytest.raises(StateMachineDiverged, match="this leader's" if diverged == 1 else "this node's"):
+        submit_between_heartbeats()
+    assert [id for id in (2, 3) if nodes[id].replica.digests.mismatch] == ([2, 3] if diverged == 1 else [diverged])
