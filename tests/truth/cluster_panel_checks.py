@@ -7,6 +7,7 @@ from glassraft.events import Fold
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.narration.message_text import describe_message
 from glassraft.gui.scene import cluster_panel
+from glassraft.gui.scene.render_context import RenderContext
 from glassraft.raft import messages
 from tests.truth.registry import Run, each_frame, each_run
 from tests.truth.state import TrueNode, Truth
@@ -19,21 +20,23 @@ def check_captions_and_fault_summary(truth: Truth) -> None:
     if context.animation_time % 0.5:
         return
     view = replace(context.view, shows_details=context.animation_time.is_integer(), commit_indexes={})
-    shapes = cluster_panel.draw(replace(context, view=view, width=700, height=650)).shapes
+    context = replace(context, view=view, width=700, height=650)
+    shapes = cluster_panel.draw(context).shapes
     texts = {shape.key: shape.text for shape in shapes if isinstance(shape, Text)}
     for id in filter(context.model.is_node_running, context.model.node_ids):
         role, _, detail = texts[f"n{id} caption"].partition(" · ")
         assert role == truth.nodes[id].role
-        assert not detail or detail in _list_true_details(truth.nodes[id], truth)
+        assert not detail or detail in _list_true_details(truth.nodes[id], truth, context)
     assert texts.get("in force", "") == _word_faults(truth)
 
 
-def _list_true_details(node: TrueNode, truth: Truth) -> list[str]:
+def _list_true_details(node: TrueNode, truth: Truth, context: RenderContext) -> list[str]:
     size = len(node.voters)
     if node.role == "leader":
-        indexes = range(node.commit_index, node.last_index + 1)
-        counts = {len(truth.confirmed_copies(node.id, index)) for index in indexes}
-        return [f"commit {node.commit_index:,}", *(f"{count} of {size} copies" for count in counts)]
+        details = [f"commit {node.commit_index:,}"]
+        if index := cluster_panel.find_counted_index(context, context.model.node(node.id)):
+            details.append(f"{len(truth.confirmed_copies(node.id, index))} of {size} copies")
+        return details
     if node.role == "candidate":
         votes = node.votes | {node.id}  # Its own vote follows in the same step as its change of role.
         return [f"{len(votes)} of {size} {'vote' if size == 1 else 'votes'}"]

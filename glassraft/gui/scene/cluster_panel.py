@@ -243,12 +243,16 @@ def _find_copies_to_count(context: RenderContext, node: ReplayedNode) -> Sequenc
     """Return the nodes that have confirmed the request which a leader is replicating, if there is one to show."""
     if node.role != "leader" or context.runs_student_code or context.is_traffic_too_heavy:
         return ()
-    if context.shows("details") or context.lesson_runner is not None:
-        index = find_request_in_progress(context.model, node)
-    else:
-        followed = find_followed_submission(context.model, context.latest_cluster_model, None)
-        index = find_submission_in_progress(context.model, node, followed)
+    index = find_counted_index(context, node)
     return () if index is None else find_confirmed_copies(node, index)
+
+
+def find_counted_index(context: RenderContext, leader: ReplayedNode) -> int | None:
+    """Return the index of the entry whose copies a leader's caption counts. Later entries may be committed."""
+    if context.shows("details") or context.lesson_runner is not None:
+        return find_request_in_progress(context.model, leader)
+    followed = find_followed_submission(context.model, context.latest_cluster_model, None)
+    return find_submission_in_progress(context.model, leader, followed)
 
 
 def _draw_node_labels(
