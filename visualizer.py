@@ -21,16 +21,17 @@ import os
 import sys
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack, closing
 from functools import partial
 from pathlib import Path
 
-from glassraft.auth.credentials import load_cluster_endpoints, load_user_credentials
+from glassraft.auth.credentials import load_user_credentials
 from glassraft.client.addresses import CLUSTER_ENV_VAR, default_config_path
-from glassraft.client.client import JobQueue
 from glassraft.config import DEFAULT_PATH, Config, load
+from glassraft.config.reader import apply_node_count_override
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.gui import DisplayMissing
-from glassraft.gui.controllers.base import USER_ACTION_TIMEOUT_S, ClusterControls, ReadOnlyClusterControls
+from glassraft.gui.controllers.base import ClusterControls, ReadOnlyClusterControls
 from glassraft.gui.display_options import add_display_options, parse_image_size, theme_from_arguments
 from glassraft.gui.drawing.layout import DEFAULT_WINDOW_SIZE
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
@@ -53,8 +54,10 @@ SWITCH_INTERVAL_S = 0.001
 
 NO_DISPLAY_HINT = "without a display, use --png FILE or --svg FILE to save an image of a run (--logs or --play)"
 
+READ_ONLY_LABEL = "read-only: allow_faults is off"
+
 NICE_INCREMENT = 10
-"""Niceness increment of a read-only window, which gives nodes on the same host priority."""
+"""Niceness increment of a window that did not start its nodes, which gives nodes on the same host priority."""
 
 
 def run_window(
@@ -67,26 +70,25 @@ def run_window(
 ) -> None:
     """Show a live cluster until the window is closed.
 
-    By default the window polls the configured nodes and is read-only; `sources` and `controls` override that.
-    With `allow_low_rate=False` it follows every event, even if busy nodes need the CPU.
+    By default the window polls the configured nodes, and can submit jobs and cut links if the configuration allows
+    faults; `sources` and `controls` override that. With `allow_low_rate=False` it follows every event, even if busy
+    nodes need the CPU.
 
     Raises `DisplayMissing` if no window can be opened, and `KeyboardInterrupt` after Ctrl-C.
     """
-    if controls is None:
-        queue = JobQueue(load_cluster_endpoints(config), timeout_s=USER_ACTION_TIMEOUT_S)
-        controls = ReadOnlyClusterControls("this window did not start the nodes", config.folders.logs, queue.why)
-    _show_main_window(
-        f"Glassraft: {config.cluster}",
-        config.members(),
-        controls,
-        sources
-        or LiveClusterEventSource(
-            config.nodes, config.log_file, load_user_credentials(config), allow_low_rate=allow_low_rate
-        ),
-        config.cluster if config.student_raft else "",
-        theme=theme,
-        config=config.path,
-    )
+    from glassraft.gui.controllers.node_processes import AttachedClusterControls  # lazy: loads the supervisor
+
+    label = config.cluster if config.student_raft else ""
+    with ExitStack() as cleanup:
+        if controls is None:
+            controls = cleanup.enter_context(closing(AttachedClusterControls(config)))
+            if not config.allow_faults:
+                label = label or READ_ONLY_LABEL
+        if sources is None:
+            access = load_user_credentials(config)
+            sources = LiveClusterEventSource(config.nodes, config.log_file, access, allow_low_rate=allow_low_rate)
+        title = f"Glassraft: {config.cluster}"
+        _show_main_window(title, config.members(), controls, sources, label, theme=theme, config=config.path)
 
 
 def run_recorded(
@@ -374,7 +376,7 @@ def main() -> int:
         else:
             if hasattr(os, "nice"):
                 os.nice(NICE_INCREMENT)
-            run_window(load(config), theme=theme, allow_low_rate=arguments.may_glance)
+            run_window(apply_node_count_override(load(config)), theme=theme, allow_low_rate=arguments.may_glance)
     except DisplayMissing as error:
         print(f"visualizer: {error}; {NO_DISPLAY_HINT}", file=sys.stderr)
         return 1

@@ -5,16 +5,24 @@ import time
 from collections.abc import Collection
 from contextlib import closing
 from itertools import combinations
+from pathlib import Path
+from typing import get_args
 
 import pytest
 
 from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
 from glassraft.events import Fold, MessageRecord, merge_by_time, read_all
-from glassraft.gui.controllers.node_processes import SAMPLE_JOB_SPECS, SAMPLE_SLEEP_JOB_SPECS, NodeProcessControls
+from glassraft.gui.controllers.base import NodeOperation
+from glassraft.gui.controllers.node_processes import (
+    SAMPLE_JOB_SPECS,
+    SAMPLE_SLEEP_JOB_SPECS,
+    AttachedClusterControls,
+    NodeProcessControls,
+)
 from glassraft.rpc.xmlrpc_faults import Fault
 from tests.conftest import MakeCluster
-from tests.support.live_cluster import Cluster, eventually
+from tests.support.live_cluster import Cluster, PortAllocator, eventually, write_config
 
 pytestmark = pytest.mark.thorough
 
@@ -56,6 +64,30 @@ def test_sample_jobs_are_submitted(make_cluster: MakeCluster) -> None:
             == f"{len(SAMPLE_JOB_SPECS) + len(SAMPLE_SLEEP_JOB_SPECS)} sample jobs submitted"
         )
         assert {job["task"] for job in queue.list()["jobs"]} == {task for task, _ in SAMPLE_JOB_SPECS}
+
+
+@pytest.mark.parametrize("allow_faults", [False, True])
+def test_attached_controls_offer_changes_only_with_faults_and_never_act_on_processes(
+    ports: PortAllocator, tmp_path: Path, allow_faults: bool
+) -> None:
+    config = write_config(tmp_path, ports.take(3), allow_faults=allow_faults)
+    with closing(AttachedClusterControls(config)) as controls:
+        assert controls.can_perform_operation("why", 0)[0]
+        for action in ("submit", "set_links", "disturb_links"):
+            assert controls.can_perform_operation(action, 0)[0] == allow_faults
+        for action in (*get_args(NodeOperation), "add_node"):
+            assert controls.can_perform_operation(action, 1) == (False, "this window did not start the nodes")
+
+
+def test_attached_controls_submit_a_job_and_isolate_the_leader(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(3, allow_faults=True)
+    cluster.leader()
+    with JobQueue(cluster.config.path) as queue, closing(AttachedClusterControls(cluster.config)) as controls:
+        controls.submit_sample_jobs()
+        assert [job["task"] for job in queue.list()["jobs"]] == ["nap"]
+        old = cluster.leader().id
+        controls.set_network_link_faults([(old, other) for other in cluster.followers(old)], cut=True)
+        assert cluster.leader(other_than=old).id != old
 
 
 def test_partitioned_leader_is_replaced_and_steps_down(make_cluster: MakeCluster) -> None:

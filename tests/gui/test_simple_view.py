@@ -112,6 +112,16 @@ def test_click_kills_a_node_and_the_next_click_restarts_it(simple_window, fake_c
     driver.wait_until(lambda: fake_controls.calls == [("kill", 1), ("restart", 1)])
 
 
+@on_tk
+def test_click_opens_the_menu_of_a_node_that_was_started_by_hand(simple_window, fake_controls):
+    driver, _ = simple_window
+    fake_controls.rejections = dict.fromkeys(("kill", "restart"), "this window did not start the nodes")
+    driver.click("cluster", ("node", 1))
+    items = driver.wait_for_menu()
+    assert "Isolate n1" in items
+    assert "Kill n1" not in items
+
+
 def test_second_click_of_a_double_click_does_nothing(simple_window, fake_controls):
     driver, _ = simple_window
     region = next(each.region for each in driver.window.panels.clickable_areas["cluster"] if each.target == ("node", 1))

@@ -187,6 +187,19 @@ def test_hints_skip_what_is_impossible():
     assert choose_action(replace(two_nodes, features=WindowCapabilities(can_submit=True))) == Action.SUBMIT
 
 
+@pytest.mark.parametrize(
+    ("script", "action"),
+    [
+        (FIVE_NODES, Action.SUBMIT),
+        (f"{FIVE_NODES}; {FINISHED_JOB}", Action.STOP_BY_HAND),
+        (f"{FIVE_NODES}; {FINISHED_JOB}; crash n5", Action.RESTART_BY_HAND),
+    ],
+)
+def test_hints_for_nodes_started_by_hand_offer_no_click_on_a_process(script, action):
+    context = replace(show(script), features=replace(ALL_FEATURES, can_control_nodes=False))
+    assert choose_action(context) == action
+
+
 def test_partition_can_be_watched_before_the_hint_to_heal_it():
     context = show(f"{FIVE_NODES}; cut n1 | n2 n3 n4 n5")
     assert choose_action(context) == Action.WATCH_PARTITION

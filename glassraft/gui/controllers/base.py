@@ -1,6 +1,6 @@
 """The `ClusterControls` protocol, through which a window acts on a cluster, and its read-only implementation."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Literal, NoReturn, Protocol
 
@@ -73,14 +73,13 @@ class ClusterControls(Protocol):
 
 
 class ReadOnlyClusterControls:
-    """Cluster controls that reject every change, giving `reason`. Used if the window did not start the cluster.
+    """Cluster controls that reject every change, giving `reason`. Used for a recorded run.
 
-    `directory` contains the event files, if any. `why` explains a waiting job, if the cluster is running.
+    `directory` contains the event files, if any.
     """
 
-    def __init__(self, reason: str, directory: Path | None = None, why: Callable[[str], Answer] | None = None) -> None:
+    def __init__(self, reason: str, directory: Path | None = None) -> None:
         self._reason = reason
-        self._explain_job = why
         self._directory = directory
 
     def perform_node_operation(self, operation: NodeOperation, id: int) -> None:
@@ -101,12 +100,10 @@ class ReadOnlyClusterControls:
         self._raise_read_only_error()
 
     def explain_waiting_job(self, job: str) -> Answer:
-        if self._explain_job is None:
-            raise GlassraftError(f"no running cluster can be queried: {self._reason}")
-        return self._explain_job(job)
+        raise GlassraftError(f"no running cluster can be queried: {self._reason}")
 
     def can_perform_operation(self, action: ClusterOperation, id: int) -> tuple[bool, str]:
-        return action == "why" and self._explain_job is not None, self._reason
+        return False, self._reason
 
     def event_log_path(self, id: int) -> Path | None:
         return self._directory / f"node-{id}.jsonl" if self._directory else None

@@ -1,10 +1,11 @@
-"""The controls of the window that `cluster.py` opens, which act on real node processes."""
+"""The controls for real nodes: those of `visualizer.py`, and those of `cluster.py`, which also act on processes."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from glassraft.auth.credentials import load_user_credentials
 from glassraft.client.client import JobQueue
+from glassraft.config import Config
 from glassraft.errors import GlassraftError
 from glassraft.gui.controllers.base import (
     FEATURE_BY_OPERATION_BEYOND_FIGURE_2,
@@ -47,31 +48,84 @@ PROCESS_ACTION_BY_NODE_OPERATION: Mapping[ClusterOperation, ProcessAction] = {
 """For each operation on a node, the supervisor action that must be possible for the operation to be offered."""
 
 
-class NodeProcessControls:
-    """Cluster controls that act on the real node processes of a `Supervisor`. Call `close` after use."""
+NO_PROCESS_CONTROL_REASON = "this window did not start the nodes"
 
-    def __init__(self, supervisor: Supervisor) -> None:
-        self._supervisor = supervisor
-        self._access = load_user_credentials(supervisor.config)
-        addresses = list(supervisor.config.addresses().values())
+
+class AttachedClusterControls:
+    """Cluster controls that submit jobs and cut links, which needs only RPCs. Call `close` after use.
+
+    Both require `allow_faults`, so a window on a production cluster cannot change it.
+    """
+
+    def __init__(self, config: Config) -> None:
+        self._initial_config = config
+        self._access = load_user_credentials(config)
+        addresses = list(config.addresses().values())
         self._client = LeaderClient(addresses, timeout_s=USER_ACTION_TIMEOUT_S, access=self._access)
         self._queue = JobQueue(self._client)
         self._submitter = SlowSubmitter(addresses, self._access)
         self.explain_waiting_job = self._queue.why
-        self.event_log_path = supervisor.config.log_file
+        self.event_log_path = config.log_file
+
+    @property
+    def _config(self) -> Config:
+        return self._initial_config
 
     def close(self) -> None:
         self._submitter.close()
         self._queue.close()
 
     def can_perform_operation(self, action: ClusterOperation, id: int) -> tuple[bool, str]:
+        if action in ("submit", "set_links", "disturb_links"):
+            return self._config.allow_faults, "set allow_faults to true in config.json"
+        return action == "why", NO_PROCESS_CONTROL_REASON
+
+    def perform_node_operation(self, operation: NodeOperation, id: int) -> None:
+        raise GlassraftError(NO_PROCESS_CONTROL_REASON)
+
+    def add_node(self) -> str:
+        raise GlassraftError(NO_PROCESS_CONTROL_REASON)
+
+    def set_network_link_faults(
+        self, links: Sequence[NetworkLink], *, cut: bool, one_way: bool = False, delay_ms: int = 0, loss: int = 0
+    ) -> None:
+        addresses = self._config.addresses()
+        set_network_faults(
+            addresses, links, cut=cut, one_way=one_way, delay_ms=delay_ms, loss=loss, access=self._access
+        )
+
+    def submit_sample_jobs(self) -> str:
+        if self._config.allow_faults:
+            self._submitter.submit({"task": "nap", "args": [SINGLE_JOB_SLEEP_S]})
+        else:
+            self._queue.submit("nap", SINGLE_JOB_SLEEP_S)
+        return "a job was submitted"
+
+    def submit_many_jobs(self) -> str:
+        jobs = self._queue.submit_many([*SAMPLE_JOB_SPECS, *SAMPLE_SLEEP_JOB_SPECS])
+        return f"{len(jobs)} sample jobs submitted"
+
+
+class NodeProcessControls(AttachedClusterControls):
+    """Cluster controls that also act on the node processes of a `Supervisor`. Call `close` after use."""
+
+    def __init__(self, supervisor: Supervisor) -> None:
+        super().__init__(supervisor.config)
+        self._supervisor = supervisor
+
+    @property
+    def _config(self) -> Config:
+        """The supervisor's configuration, which includes the nodes that it has added."""
+        return self._supervisor.config
+
+    def can_perform_operation(self, action: ClusterOperation, id: int) -> tuple[bool, str]:
         if action in ("set_links", "disturb_links"):
-            return self._supervisor.config.allow_faults, "set allow_faults to true in config.json"
-        if (file := self._supervisor.config.student_raft) and action in FEATURE_BY_OPERATION_BEYOND_FIGURE_2:
+            return super().can_perform_operation(action, id)
+        if (file := self._config.student_raft) and action in FEATURE_BY_OPERATION_BEYOND_FIGURE_2:
             return False, f"{file.name} has no {FEATURE_BY_OPERATION_BEYOND_FIGURE_2[action]}"
         if action not in PROCESS_ACTION_BY_NODE_OPERATION:
             return True, ""
-        if id not in self._supervisor.config.members():
+        if id not in self._config.members():
             return action == "make_leader", "this window did not start it"
         possible = self._supervisor.can(PROCESS_ACTION_BY_NODE_OPERATION[action], id)
         return bool(possible), possible.reason
@@ -92,7 +146,7 @@ class NodeProcessControls:
                 remove_server(self._client, id, USER_ACTION_TIMEOUT_S)
 
     def add_node(self) -> str:
-        config = self._supervisor.config
+        config = self._config
         running = [id for id, status in self._supervisor.statuses().items() if status == "running"]
         if not running:
             raise GlassraftError("no node is running; restart one first")
@@ -102,22 +156,3 @@ class NodeProcessControls:
             node = replace(node, id=node.id + 1, port=node.port + 1)
         self._supervisor.join(node, running[0])
         return f"{node.name} was started as a learner, and will vote once it has caught up"
-
-    def set_network_link_faults(
-        self, links: Sequence[NetworkLink], *, cut: bool, one_way: bool = False, delay_ms: int = 0, loss: int = 0
-    ) -> None:
-        addresses = self._supervisor.config.addresses()
-        set_network_faults(
-            addresses, links, cut=cut, one_way=one_way, delay_ms=delay_ms, loss=loss, access=self._access
-        )
-
-    def submit_sample_jobs(self) -> str:
-        if self._supervisor.config.allow_faults:
-            self._submitter.submit({"task": "nap", "args": [SINGLE_JOB_SLEEP_S]})
-        else:
-            self._queue.submit("nap", SINGLE_JOB_SLEEP_S)
-        return "a job was submitted"
-
-    def submit_many_jobs(self) -> str:
-        jobs = self._queue.submit_many([*SAMPLE_JOB_SPECS, *SAMPLE_SLEEP_JOB_SPECS])
-        return f"{len(jobs)} sample jobs submitted"

@@ -158,7 +158,7 @@ def _usage_hint_text(context: RenderContext) -> str:
     if link_hint := network_links.hover_hint(context):
         return link_hint
     if not context.shows("details"):
-        return "right-click a node for more" if context.does_click_kill_node and context.features.has_menus else ""
+        return "right-click a node for more" if context.invites_actions and context.features.has_menus else ""
     if context.playground_step is not None and not context.is_simulation_running:
         return "click a message, a timer, a node or a link, or press ?"
     return "click a node or a link, or press ?" if context.features.can_fault_links else "click a node, or press ?"

@@ -52,6 +52,8 @@ class Action(Enum):
     READ_LOG = "{right_click} a node and open its log, to read what it did."
     RESTART = "{click} {node} to restart it."
     RESTART_OR_KILL = "{click} {node} to restart it, or another node to kill it."
+    STOP_BY_HAND = "Stop {node} in its terminal to see an election, or submit a job."
+    RESTART_BY_HAND = "Start {node} again in its terminal."
     RESUME_NODE = "{click} {node} to resume it."
     HEAL = "{click} “Heal all” to repair the network."
 
@@ -80,7 +82,7 @@ def choose_hint(context: RenderContext, summary: Summary, submission: Submission
         return Hint(Action.RESUME_PLAYBACK)
     if not context.shows_latest_state or not (context.features.is_live or context.playground_step):
         return Hint(Action.SEEK)
-    return _choose_live_hint(context, summary, submission) if context.does_click_kill_node else None
+    return _choose_live_hint(context, summary, submission) if context.invites_actions else None
 
 
 def _choose_manual_step(context: RenderContext) -> Hint | None:
@@ -100,6 +102,12 @@ def _choose_live_hint(context: RenderContext, summary: Summary, submission: Subm
     leader = model.leader
     if leader is None or isinstance(summary.headline, NodesAwaited):
         return None
+    if not context.features.can_control_nodes:
+        return (
+            _choose_what_to_watch(model, summary, submission)
+            or _choose_recovery(context, Action.RESTART)
+            or _choose_experiment(context, leader)
+        )
     return (
         _choose_early_kill(context, summary)
         or _choose_what_to_watch(model, summary, submission)
@@ -179,8 +187,9 @@ def _choose_job_hint(context: RenderContext, leader: ReplayedNode) -> Hint | Non
 def _choose_recovery(context: RenderContext, restart: Action) -> Hint | None:
     model = context.model
     if dead := [id for id in _find_dead_nodes(model) if not context.latest_cluster_model.is_node_starting(id, model)]:
-        return Hint(restart, dead[0] if len(dead) == 1 else None)
-    if paused := _find_nodes(model, "paused"):
+        action = restart if context.features.can_control_nodes else Action.RESTART_BY_HAND
+        return Hint(action, dead[0] if len(dead) == 1 else None)
+    if context.features.can_control_nodes and (paused := _find_nodes(model, "paused")):
         return Hint(Action.RESUME_NODE, paused[0])
     return None
 
@@ -193,16 +202,18 @@ def _choose_experiment(context: RenderContext, leader: ReplayedNode) -> Hint:
         return Hint(Action.AWAIT_JOB)  # Slow motion has not reached the user's submission yet.
     if not _has_new_job(model, present.watched_since):
         return Hint(Action.SUBMIT)
-    if _is_early_kill_next(context):
+    can_kill = context.features.can_control_nodes
+    if can_kill and _is_early_kill_next(context):
         return Hint(Action.SUBMIT_AND_KILL)
+    end_leader = Hint(Action.KILL_LEADER) if can_kill else Hint(Action.STOP_BY_HAND, leader.id)
     can_replace_leader = _can_replace_leader(model)
     if can_replace_leader and len(model.leader_changes.leaders_by_term) < 2:
-        return Hint(Action.KILL_LEADER)
+        return end_leader
     if context.features.can_fault_links and len(model.voters) > 1 and model.link_fault_at is None:
         return Hint(Action.PARTITION, leader.id)
     if context.features.can_open_logs:
         return Hint(Action.READ_LOG)
-    return Hint(Action.KILL_LEADER if can_replace_leader else Action.SUBMIT)
+    return end_leader if can_replace_leader else Hint(Action.SUBMIT)
 
 
 def _has_new_job(model: ClusterModel, since: float | None) -> bool:

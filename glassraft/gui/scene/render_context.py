@@ -37,6 +37,8 @@ class WindowCapabilities:
     """Whether the user can continue from the displayed cluster state in the interactive simulator."""
     can_open_logs: bool = False
     has_menus: bool = True
+    can_control_nodes: bool = True
+    """Whether the user can kill and restart nodes. It is false if they were started by hand."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,10 +121,15 @@ class RenderContext:
         )
 
     @property
-    def does_click_kill_node(self) -> bool:
-        """Whether a click on a node kills or restarts it at once, as in the simple view of a running cluster."""
+    def invites_actions(self) -> bool:
+        """Whether this is the simple view of a running cluster on which the user can act."""
         is_watching = self.lesson_runner is None and self.shows_latest_state and not self.is_message_delivery_manual
         return is_watching and self.features.can_submit and not self.shows("details")  # Others are read-only.
+
+    @property
+    def does_click_kill_node(self) -> bool:
+        """Whether a click on a node kills or restarts it at once."""
+        return self.invites_actions and self.features.can_control_nodes
 
     @property
     def lesson_picture(self) -> "LessonPicture | None":

@@ -320,6 +320,10 @@ class ClusterWindowBase(Window):
         self.panels.request_redraw()
         self._report_change()
 
+    def _can_control_nodes(self) -> bool:
+        can_perform = self._controls.can_perform_operation
+        return any(can_perform("kill", id)[0] or can_perform("restart", id)[0] for id in self.model.node_ids)
+
     def _make_render_context(self, box: Box) -> RenderContext:
         can_submit, can_cut, can_add = (
             self._controls.can_perform_operation(action, 0)[0] for action in ("submit", "set_links", "add_node")
@@ -335,6 +339,7 @@ class ClusterWindowBase(Window):
             self._label,
             has_playground,
             has_logs,
+            can_control_nodes=self._can_control_nodes(),
         )
         size = box.width, box.height
         shown, measure = self.playback.model, self.surface.measure_text_width
