@@ -15,6 +15,7 @@ from glassraft.rpc.response_future import ResponseFuture
 from glassraft.rpc.xmlrpc_faults import Fault
 
 T = TypeVar("T")
+F = TypeVar("F", bound=Callable[..., Any])
 
 
 class DeferredResponse(NamedTuple, Generic[T]):
@@ -70,6 +71,16 @@ _XMLRPC_TYPES: Mapping[type, _XmlRpcType] = {
 }
 
 
+def with_argument_hint(hint: str) -> Callable[[F], F]:
+    """Return a decorator that adds `hint` to a method's faults about the number or the types of its arguments."""
+
+    def add_hint(function: F) -> F:
+        function.__dict__["argument_hint"] = hint
+        return function
+
+    return add_hint
+
+
 class RpcMethod:
     """A function registered under an RPC name, with argument checks derived from its annotations."""
 
@@ -80,6 +91,7 @@ class RpcMethod:
         self.name = name
         self.__doc__ = inspect.getdoc(function)
         self._function = function
+        self._argument_hint: str = getattr(function, "argument_hint", "")
         self._param_names = [parameter.name for parameter in parameters]
         self._python_types = [_annotation_to_runtime_type(parameter.annotation) for parameter in parameters]
         self._xmlrpc_types = [_XMLRPC_TYPES[each] for each in self._python_types]
@@ -111,7 +123,7 @@ class RpcMethod:
 
     def _coerce_params(self, params: Sequence[Any]) -> tuple[Any, ...]:
         if not self._required_count <= len(params) <= len(self._python_types):
-            raise Fault.named("bad_argument", f"{self.format_signature()} was called with {len(params)} parameters")
+            raise self._make_fault(f"{self.format_signature()} was called with {len(params)} parameters")
         return tuple(self._coerce_param(position, value) for position, value in enumerate(params))
 
     def _coerce_param(self, position: int, value: Any) -> Any:
@@ -119,12 +131,14 @@ class RpcMethod:
         coerced = value if type(value) is self._python_types[position] else kind.convert(value)
         if coerced is None:
             given = _XMLRPC_TYPES[type(value)].name if type(value) in _XMLRPC_TYPES else type(value).__name__
-            raise Fault.named(
-                "bad_argument",
+            raise self._make_fault(
                 f"{self.name}: the parameter {self._param_names[position]} must be {kind.description}, "
-                f"not the {given} {str(value)[:60]!r}",
+                f"not the {given} {str(value)[:60]!r}"
             )
         return coerced
+
+    def _make_fault(self, problem: str) -> Fault:
+        return Fault.named("bad_argument", f"{problem}; {self._argument_hint}" if self._argument_hint else problem)
 
 
 def _annotation_to_runtime_type(annotation: Any) -> Any:

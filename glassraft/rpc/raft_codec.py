@@ -5,7 +5,7 @@ fields. A reply is one struct. Incoming messages are validated here, so `Server`
 """
 
 import json
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from glassraft.errors import BadArgument
@@ -255,6 +255,36 @@ _REQUEST_DECODERS: Mapping[str, Callable[[Sequence[Any], int], tuple[Request, Ra
     "InstallSnapshot": _decode_install_snapshot,
     "TimeoutNow": _decode_timeout_now,
 }
+
+
+_HEADER_FIELDS = {
+    "id": "any string",
+    "clock": "int",
+    "wallMs": "int",
+    "sender": "the caller's node ID",
+    "cluster": "the string that Ping returns as cluster",
+}
+_SNAPSHOT_FIELDS = {
+    "snapshot": "string",
+    "size": "int",
+    "sha256": "string",
+    "configuration": "string",
+    "configurationIndex": "int",
+}
+_REQUIRED_CONTEXT_FIELDS: Mapping[str, Mapping[str, str]] = {
+    "RequestVote": _HEADER_FIELDS,
+    "AppendEntries": {**_HEADER_FIELDS, "round": "int"},
+    "InstallSnapshot": {**_HEADER_FIELDS, "round": "int", **_SNAPSHOT_FIELDS},
+    "TimeoutNow": _HEADER_FIELDS,
+}
+"""For each Raft RPC, the fields that its context must have, and their values in words."""
+
+
+def describe_missing_context(method: str, present: Collection[str] = ()) -> str:
+    """Name all required fields of a Raft call's context that are not `present`. Return "" if it is complete."""
+    required = _REQUIRED_CONTEXT_FIELDS[method]
+    missing = ", ".join(f"{name} ({value})" for name, value in required.items() if name not in present)
+    return f"context needs {missing}; see docs/wire.md" if missing else ""
 
 
 def _get_sender_id(fields: Mapping[str, Any], name: str, context: RaftMessageHeader) -> int:

@@ -8,11 +8,12 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
+from glassraft.errors import BadArgument
 from glassraft.raft.messages import Message
 from glassraft.replica.loop_inputs import MessageArrived, MessageLost, MessageMetadata
 from glassraft.replica.peer_connections import to_message_metadata
-from glassraft.rpc.method_argument_checking import DeferredResponse
-from glassraft.rpc.raft_codec import RaftMessageHeader, Reply, decode_request, reply_to_struct
+from glassraft.rpc.method_argument_checking import DeferredResponse, with_argument_hint
+from glassraft.rpc.raft_codec import RaftMessageHeader, Reply, decode_request, describe_missing_context, reply_to_struct
 from glassraft.rpc.response_future import ResponseFuture
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.service.replica_access import ReplicatedQueueBackend
@@ -24,6 +25,7 @@ class RaftRpcHandlers:
     def __init__(self, backend: ReplicatedQueueBackend) -> None:
         self._backend = backend
 
+    @with_argument_hint(describe_missing_context("RequestVote"))
     def request_vote(
         self, term: int, candidateId: int, lastLogIndex: int, lastLogTerm: int, context: dict[str, Any]
     ) -> DeferredResponse[dict[str, Any]]:
@@ -40,6 +42,7 @@ class RaftRpcHandlers:
         """
         return self._handle_rpc("RequestVote", (term, candidateId, lastLogIndex, lastLogTerm, context))
 
+    @with_argument_hint(describe_missing_context("AppendEntries"))
     def append_entries(
         self,
         term: int,
@@ -69,6 +72,7 @@ class RaftRpcHandlers:
         params = (term, leaderId, prevLogIndex, prevLogTerm, entries, leaderCommit, context)
         return self._handle_rpc("AppendEntries", params)
 
+    @with_argument_hint(describe_missing_context("InstallSnapshot"))
     def install_snapshot(
         self,
         term: int,
@@ -98,6 +102,7 @@ class RaftRpcHandlers:
         params = (term, leaderId, lastIncludedIndex, lastIncludedTerm, offset, data, done, context)
         return self._handle_rpc("InstallSnapshot", params)
 
+    @with_argument_hint(describe_missing_context("TimeoutNow"))
     def timeout_now(self, term: int, leaderId: int, context: dict[str, Any]) -> DeferredResponse[dict[str, Any]]:
         """Make this node start an election immediately, for a leadership transfer (diss. §3.10).
 
@@ -106,7 +111,12 @@ class RaftRpcHandlers:
         return self._handle_rpc("TimeoutNow", (term, leaderId, context))
 
     def _handle_rpc(self, method: str, params: Sequence[Any]) -> DeferredResponse[dict[str, Any]]:
-        message, context = decode_request(method, params, self._backend.id)
+        try:
+            message, context = decode_request(method, params, self._backend.id)
+        except BadArgument:
+            if missing := describe_missing_context(method, present=params[-1]):
+                raise BadArgument(f"{method}: {missing}") from None
+            raise
         if context.cluster != self._backend.cluster_id:
             raise Fault.named(
                 "wrong_cluster", f"n{self._backend.id} and n{context.sender} belong to different clusters"
