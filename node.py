@@ -1,6 +1,8 @@
 """One node of a Glassraft cluster: an XML-RPC server that takes part in Raft and serves the job queue.
 
-Start one with `python node.py --id 1` (`--help` lists the start modes), or all with `python cluster.py`.
+Start or restart one with `python node.py --id 1 --new-once`, as in docs/tutorials/nodes-by-hand.md, or start all with
+`python cluster.py`. `--help` lists the other start modes.
+
 examples/minimal_node.py is a simpler node in one file, and docs/tutorials/minimal-node.md lists what this one adds.
 """
 
@@ -18,7 +20,7 @@ from typing import Any
 from glassraft.auth.credentials import load_access_policy, load_peer_credentials, load_server_tls_context
 from glassraft.config import Config, NodeAddress
 from glassraft.errors import GlassraftError, StorageError
-from glassraft.node import arguments, components, post_recovery_fencing, scrubber, startup, student_raft
+from glassraft.node import arguments, components, post_recovery_fencing, scrubber, startup, student_raft, terminal_log
 from glassraft.node.repair import NodeRepair
 from glassraft.node.shutdown import EXIT_REJECTED, ShutdownRequest, exit_status_for
 from glassraft.raft.server import Server
@@ -250,7 +252,8 @@ def main() -> int:
     startup.configure_process(options, shutdown)
     name = f"n{options.id}"
     try:
-        status = run(options, shutdown)
+        with terminal_log.show_log_on_terminal(options):
+            status = run(options, shutdown)
     except GlassraftError as error:
         log_warning(f"{name}: {error}")
         return exit_status_for(error)

@@ -116,7 +116,7 @@ class NoRepair(NodeRepair):
         config, raft_file = self._config, self._raft_file
         if not raft_file.exists():
             raise ConfigError(
-                f"{raft_file} does not exist. If n{self._id} has never run, start it with --new. "
+                f"{raft_file} does not exist. If n{self._id} has never run, start it with --new-once. "
                 + fresh_start_instructions(config)
             )
         try:

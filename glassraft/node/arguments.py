@@ -1,6 +1,7 @@
 """The command line of node.py and `glassraft node`. startup.py implements its start modes.
 
-    python node.py --id 1                  start the node that has ID 1 in config.json
+    python node.py --id 1 --new-once       start the node that has ID 1 in config.json, for the first time or again
+    python node.py --id 1                  start the node only if it has its files
     python node.py --id 1 --new            start the node for the first time and create its files
     python node.py --id 1 --new --from FILE
                                            as --new, but restore a backup; give every node the same file

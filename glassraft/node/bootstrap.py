@@ -26,6 +26,7 @@ from glassraft.jobqueue.machine.cluster_ids import make_new_cluster_id_for_resto
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION, STATE_MACHINE_V3
 from glassraft.node.shutdown import ShutdownRequest
 from glassraft.node.student_raft import STUDENT_CLUSTER_ID_SUFFIX, describe_raft, fresh_start_instructions
+from glassraft.node.terminal_log import print_on_terminal
 from glassraft.raft.rules import Rules
 from glassraft.rpc.client import Connection, ConnectionFailed
 from glassraft.rpc.http_get_response_types import Page
@@ -136,7 +137,7 @@ class BootstrapHandshake:
         if Rules().newcomer_is_refused(members, seeds, self._id, self._seed):
             raise ConfigError(
                 f"{node.name} belongs to a cluster that was already bootstrapped without this new n{self._id}. "
-                + self.advice_after_lost_files(str(node))
+                + self._advice_after_lost_files(str(node))
             )
         if members != self._members:
             raise ConfigError(
@@ -150,7 +151,7 @@ class BootstrapHandshake:
         self._peer_versions[node] = response.get("version", STATE_MACHINE_V3)  # 0.1.0 does not send its version
         return str(seeds.get(str(node.id), ""))
 
-    def advice_after_lost_files(self, contact: str = "HOST:PORT") -> str:
+    def _advice_after_lost_files(self, contact: str) -> str:
         """Return what to do if this node is not new, but a member that has lost its files."""
         if self._config.student_raft:
             return fresh_start_instructions(self._config)
@@ -191,6 +192,7 @@ class BootstrapServer(RpcServer):
 
     def __init__(self, config: Config, node: NodeAddress, handshake: BootstrapHandshake) -> None:
         self._node, self._handshake = node, handshake
+        self._config_path = config.path
         self._status_message = f"{node.name} is new, and its cluster is not bootstrapped yet"
         pages = {"/healthz": lambda: Page(200, "ok\n"), "/readyz": lambda: Page(503, f"{self._status_message}\n")}
         limits = ServerLimits(max_connections=0)
@@ -217,8 +219,15 @@ class BootstrapServer(RpcServer):
             waiting_for = f"is waiting for {' and '.join(missing)}: all nodes must be running to bootstrap a cluster"
             self._status_message = f"{self._node.name} is new and {waiting_for}"
             if time.monotonic() >= log_at and logged != self._status_message:
+                log_info(self._status_message)
+                if not logged:
+                    self._print_next_steps()
                 logged = self._status_message
-                log_info(f"{logged}. {self._handshake.advice_after_lost_files()}")
+
+    def _print_next_steps(self) -> None:
+        print_on_terminal("Start each of them with the same command and its own --id.")
+        print_on_terminal(f"If they are running, check their firewalls and the addresses in {self._config_path}.")
+        print_on_terminal("For a smaller cluster, stop all nodes and shorten the list in that file.")
 
 
 def reject_loopback_address(config: Config, id: int) -> None:

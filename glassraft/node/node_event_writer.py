@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from glassraft.config import Config
 from glassraft.events.writer import EventWriter
-from glassraft.narration.node_log import NodeLog
+from glassraft.node.terminal_log import NodeLogWithTerminal
 
 
 class NodeEventWriter(EventWriter):
@@ -12,7 +12,7 @@ class NodeEventWriter(EventWriter):
 
     def __init__(self, config: Config, id: int, *, ring: int, whole_state: Callable[[], dict[str, object]]) -> None:
         path, max_bytes, keep = config.log_file(id), config.limits.event_file_bytes, config.limits.event_files_kept
-        log = NodeLog(
+        log = NodeLogWithTerminal(
             id, path.with_suffix(".log"), max_bytes=max_bytes, keep=keep, runs_student_code=bool(config.student_raft)
         )
         super().__init__(

@@ -20,8 +20,10 @@ from glassraft.node.failed_start import log_failed_start
 from glassraft.node.forced_recovery import parse_lost_nodes, recover_as_single_node
 from glassraft.node.os_limits import configure_malloc, raise_open_file_limit
 from glassraft.node.repair import NodeRepair
+from glassraft.node.saved_node_count import apply_saved_node_count
 from glassraft.node.shutdown import ShutdownRequest, install_signal_handlers, shut_down_with_parent
 from glassraft.node.student_raft import describe_raft, reject_options
+from glassraft.node.terminal_log import print_on_terminal
 from glassraft.raft.configuration import Address
 from glassraft.storage.node_files import NodeFiles
 from glassraft.storage.snapshot_file import remove_database
@@ -77,6 +79,7 @@ class Startup:
         compute_build_id()  # now, so that no Ping waits for it and it describes the code that was loaded
         with self.log_failure():
             run_as_data_owner(config, options.id, backup=options.backup, port=options.port)
+        self.config = config = apply_saved_node_count(config, options.id)
         for warning in () if options.supervised else config.warnings:  # cluster.py has already logged them
             log_warning(f"n{options.id}: {warning}")
         if options.new_once and not config.has_run_before(options.id):
@@ -108,6 +111,8 @@ class Startup:
             self._recover_cluster()
         if options.new is not None and not options.join and not self._bootstrap_cluster():
             return None
+        if config.log_events:
+            print_on_terminal(f"n{options.id} writes its log to {config.log_file(options.id).with_suffix('.log')}")
         raise_open_file_limit(config)
         self.repair = repair_class(config, options.id, self._shutdown, self._address, self._contact)
         files = self.repair.open_files()

@@ -37,7 +37,7 @@ from glassraft.replica.peer_status import PeerStatus
 from glassraft.rpc.client import Connection, ConnectionFailed
 from glassraft.rpc.client_credentials import NO_CREDENTIALS, ClientCredentials
 from glassraft.rpc.raft_codec import RaftMessageHeader, Request, encode_request, reply_from_struct
-from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.rpc.xmlrpc_faults import DIFFERENT_CLUSTERS_ADVICE, Fault
 from glassraft.util.non_raising_logging import RateLimitedWarning
 
 MAX_SMALL_MESSAGE_BYTES = 32 * 1024
@@ -323,6 +323,8 @@ class Peer:
         """Log a warning if a peer's RPC error needs an operator's attention, and return the error's name."""
         if fault.name in self._rejection_warnings:
             message = f"n{self.id} at {self._control.address} rejects this node's requests: {fault.message}"
+            if fault.name == "wrong_cluster":
+                message += f"; {DIFFERENT_CLUSTERS_ADVICE}"
             self._rejection_warnings[fault.name].warn(message)
             self._is_rejected = True
         if fault.name in WRONG_NODE_FAULTS:

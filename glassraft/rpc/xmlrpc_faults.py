@@ -12,6 +12,13 @@ from typing import Any
 
 from glassraft.errors import GlassraftError
 
+DIFFERENT_CLUSTERS_ADVICE = (
+    "first check the addresses in config.json. If they are correct, these nodes were created separately and cannot be "
+    "merged. Only if all their jobs are disposable: stop the nodes, delete the data directory on every host, and start "
+    "each node with --new-once"
+)
+"""The remedy for an operator whose nodes answer each other with `wrong_cluster`."""
+
 
 @dataclass(frozen=True, slots=True)
 class FaultKind:

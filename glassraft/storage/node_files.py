@@ -163,9 +163,10 @@ def _check_raft_file_exists(raft_file: Path, id: int) -> None:
     if count_file_path(raft_file).exists() or list_queue_files(raft_file):
         raise DamagedRaftFile(f"{raft_file} does not exist, although the node's other files do")
     raise MissingOrMismatchedFile(
-        f"{raft_file} does not exist. If n{id} has never run, start it with --new. Otherwise it has lost its vote "
-        f"and its log, and must not resume as the same member: remove it ({format_command('cluster remove', id)}), "
-        f"then join it as a new node ({format_command('node --id', id, '--join', 'HOST:PORT')})"
+        f"{raft_file} does not exist. If n{id} has never run, start it with --new-once. Otherwise it has lost its "
+        "vote and its log, and must not resume as the same member: remove it "
+        f"({format_command('cluster remove', id)}), then join it as a new node "
+        f"({format_command('node --id', id, '--join', 'HOST:PORT')})"
     )
 
 

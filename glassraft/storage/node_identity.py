@@ -122,7 +122,8 @@ class Identity:
             raise MissingOrMismatchedFile(
                 f"{path} was created for {describe_members(stored.members)}, but {describe_members(self.members)} are "
                 "configured. Editing the member list can lose committed entries. Start with the original list, and "
-                f"change the membership with {format_command('cluster add')} and remove"
+                f"change the membership with {format_command('cluster add')} and remove. Only if the jobs are "
+                "disposable, delete the data directory on every host to start a new cluster"
             )
         if self.cluster_id and stored.cluster_id != self.cluster_id:
             raise MissingOrMismatchedFile(

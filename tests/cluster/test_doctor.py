@@ -147,10 +147,16 @@ def test_mismatch_between_members_and_config_is_reported(make_config: MakeConfig
             "add it to config.json so that clients can find it",
         ),
     ]
-    assert [finding.about for finding in check_membership(config, {1: make_state(), 2: make_state("other")})] == [
-        "n1",
-        "n2",
-    ]
+
+
+def test_nodes_of_different_clusters_are_advised_to_check_addresses_before_deleting_data(
+    make_config: MakeConfig,
+) -> None:
+    (finding,) = check_membership(make_config(3), {1: make_state("one"), 2: make_state("other")})
+    assert "the nodes belong to different clusters: n1 to one, n2 to other" in finding
+    assert (
+        finding.to_do.index("check the addresses") < finding.to_do.index("disposable") < finding.to_do.index("delete")
+    )
 
 
 @pytest.mark.parametrize("old_one_runs", [False, True])

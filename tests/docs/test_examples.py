@@ -17,6 +17,7 @@ from tests.support.scripts import ROOT
 HOW_TO = ROOT / "docs" / "how-to"
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs" / "tutorials").glob("*.md")), *sorted(HOW_TO.glob("*.md"))]
 PAGES.remove(HOW_TO / "django.md")  # Its examples are the files of a project, which tests/django/test_manual.py runs.
+PAGES.remove(ROOT / "docs" / "tutorials" / "nodes-by-hand.md")  # test_nodes_by_hand.py runs it against real nodes.
 RECIPES = ("sentry.md", "web-frameworks.md")
 """Pages whose examples test_recipes.py runs, with their servers."""
 PAGES = [page for page in PAGES if page.name not in RECIPES]

@@ -80,7 +80,7 @@ def test_node_that_lost_its_files_cannot_vote_as_new_node(
         assert emptied.process.stdout is not None
         line = emptied.process.stdout.readline()
         assert line.startswith("n2 is new and is waiting for n1 and n3")
-        assert "remove it (python cluster.py remove 2), then join it" in line
+        assert "lost its vote" not in line
         run_node(config, id=3).wait_until_serving()
     else:
         run_node(config, id=3).wait_until_serving()
@@ -88,6 +88,7 @@ def test_node_that_lost_its_files_cannot_vote_as_new_node(
     status, errors = emptied.wait_for_status_and_errors()
     assert status == EXIT_REJECTED
     assert errors.startswith("n2: n3 belongs to a cluster that was already bootstrapped")
+    assert "remove it (python cluster.py remove 2), then join it" in errors
     assert f"python node.py --id 2 --join {config.node(3)}" in errors
     assert not config.raft_file(2).exists()
     assert find_leader(config) is None

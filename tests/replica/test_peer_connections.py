@@ -21,7 +21,7 @@ from glassraft.rpc.client_credentials import ClientCredentials
 from glassraft.rpc.raft_codec import RaftMessageHeader, decode_request, reply_to_struct
 from glassraft.rpc.server import RpcServer, ServerLimits
 from glassraft.rpc.sockets import SEND_BUFFER_BYTES, send_nonblocking
-from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.rpc.xmlrpc_faults import DIFFERENT_CLUSTERS_ADVICE, Fault
 from glassraft.service.raft_rpcs import RaftRpcHandlers
 from tests.raft.test_7_snapshots import DATA, chunk, snapshot_meta
 from tests.replica.fakes import success_reply
@@ -380,8 +380,9 @@ def test_rejection_by_peer_and_recovery_are_each_logged_once(
     node.fault = None
     send(peer, 5, LARGE_COMMAND)  # A small message would be lost while the peer reconnects.
     eventually(lambda: inputs.rounds == [5])
+    advice = f"; {DIFFERENT_CLUSTERS_ADVICE}" if name == "wrong_cluster" else ""
     assert capfd.readouterr().err.splitlines() == [
-        f"n2 at 127.0.0.1:{node.port} rejects this node's requests: for a reason",
+        f"n2 at 127.0.0.1:{node.port} rejects this node's requests: for a reason{advice}",
         "n2 accepts this node's requests again",
     ]
 

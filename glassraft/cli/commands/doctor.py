@@ -29,7 +29,7 @@ from glassraft.node.student_raft import STUDENT_CLUSTER_ID_SUFFIX
 from glassraft.rpc.client import Connection, ConnectionFailed
 from glassraft.rpc.client_credentials import ClientCredentials
 from glassraft.rpc.tls import CA_FILE_NAME, CertificateRejected, TlsFailed, TlsSocket, read_ca_expiry
-from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.rpc.xmlrpc_faults import DIFFERENT_CLUSTERS_ADVICE, Fault
 from glassraft.service.node_warnings import STALLED_LOOP_REMEDY
 from glassraft.service.repair_status import is_suspect, parse_copy_position
 from glassraft.supervisor.scrub_client import ScrubResult, scrub_nodes
@@ -404,12 +404,8 @@ def check_membership(config: Config, states: Mapping[int, Mapping[str, Any]]) ->
     if not states:
         return
     if not _have_same_cluster_id(states):
-        for id, state in states.items():
-            yield Finding(
-                f"n{id}",
-                f"belongs to cluster {state['cluster']}",
-                "correct the addresses in config.json: the nodes belong to different clusters",
-            )
+        clusters = ", ".join(f"n{id} to {state['cluster']}" for id, state in states.items())
+        yield Finding("cluster", f"the nodes belong to different clusters: {clusters}", DIFFERENT_CLUSTERS_ADVICE)
         return
     newest = _most_up_to_date_node_status(states)
     if newest["cluster"].endswith(STUDENT_CLUSTER_ID_SUFFIX):
