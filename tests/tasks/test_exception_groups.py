@@ -95,13 +95,13 @@ def test_snooze_in_a_task_group_is_no_failure_for_hooks():
         raise Snooze(60)
 
     @task
-    async def raises():
+    async def snoozes_in_task_group():
         async with asyncio.TaskGroup() as requests:
             requests.create_task(request())
 
     failures = []
     hooks = JobLifecycleHooks(on_failure=lambda _, error: failures.append(error))
-    outcome = asyncio.run(run_task_async(claim_job(raises), hooks=hooks))
+    outcome = asyncio.run(run_task_async(claim_job(snoozes_in_task_group), hooks=hooks))
     assert (outcome.snooze_s, outcome.is_deliberate, failures) == (60, False, [])
 
 
@@ -110,7 +110,7 @@ def test_grouped_snooze_that_handles_an_interruption_is_deliberate():
     snooze.__context__ = asyncio.CancelledError()
 
     @task
-    def raises():
+    def snoozes_in_group():
         raise group(snooze)
 
-    assert run_task(claim_job(raises)).is_deliberate
+    assert run_task(claim_job(snoozes_in_group)).is_deliberate
