@@ -70,6 +70,6 @@ class SourceChangeWarning:
         if changed:
             LOGGER.warning(
                 "%s changed after this worker started, so jobs may run the old code or a mix of old and new: restart "
-                "the worker, or use --reload during development",
+                "the command that runs this worker",
                 describe_files(changed),
             )

@@ -26,7 +26,7 @@ from glassraft.tasks.invocation import may_retry_after_timeout
 from glassraft.tasks.registry import Task
 from glassraft.util import dask_cluster
 from glassraft.util.available_cpus import count_available_cpus
-from glassraft.util.console import ensure_standard_streams
+from glassraft.util.console import enable_line_buffering, ensure_standard_streams
 from glassraft.util.keyword_aliases import alias_of, resolve_aliases
 from glassraft.worker.core.claims import CLAIM_LONG_POLL_S
 from glassraft.worker.core.events import Ended, NotStarted
@@ -310,6 +310,7 @@ class Worker:
             return
         self._core.settings.is_burst = burst
         ensure_standard_streams()
+        enable_line_buffering()
         exit_if_reimporting_main()
         thread = threading.current_thread()
         exit_handler = partial(self._stop_at_exit, thread, os.getpid())

@@ -32,6 +32,7 @@ def test_changed_application_file_is_named_in_one_warning(
         file.write_text(text)
         warning.check_if_due()
     assert caplog.text.count(f"{file} changed after this worker started") == 1
+    assert "--reload" not in caplog.text  # cluster.py and programs that create a Worker lack that option.
 
 
 def test_reloader_sees_only_source_files_of_the_project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -258,3 +258,44 @@ def test_worker_without_queue_advises_code_that_works(queue: object, advice: str
     with pytest.raises(BadArgument) as raised:
         Worker(queue)  # type: ignore[arg-type]
     assert advice in str(raised.value)
+
+
+PRINTING_SCRIPT = """
+@task
+def talk():
+    print("spoken")
+    threading.Event().wait()
+
+if __name__ == "__main__":
+    start(executor={executor!r})
+    queue.submit(talk.name)
+    sys.stdin.read()
+    os._exit(0)
+"""
+
+
+@pytest.mark.parametrize("kind", ["processes", "threads"])
+def test_print_of_a_running_job_reaches_a_pipe(kind: str, tmp_path: Path) -> None:
+    with start_script(PROLOGUE + PRINTING_SCRIPT.format(executor=kind), tmp_path, pipe_stdin=True) as process:
+        assert process.stdout.readline() == "spoken\n"
+        process.communicate()
+
+
+UNREAD_OUTPUT_SCRIPT = """
+@task
+def talk():
+    eventually(lambda: os.path.samestat(os.fstat(1), os.stat(os.devnull)))
+    print("spoken")
+    return "done"
+
+if __name__ == "__main__":
+    start()
+    print(outcome(talk.name), file=sys.stderr)
+"""
+
+
+@posix_only
+def test_print_to_a_closed_pipe_does_not_fail_a_job(tmp_path: Path) -> None:
+    with start_script(PROLOGUE + UNREAD_OUTPUT_SCRIPT, tmp_path) as process:
+        process.stdout.close()
+        assert process.stderr.read() == "done\n"

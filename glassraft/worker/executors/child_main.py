@@ -23,7 +23,7 @@ from glassraft.tasks import hooks, invocation
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.hooks import JobLifecycleHooks
 from glassraft.tasks.outcomes import JobTimedOut
-from glassraft.util.stop_with_parent import redirect_stdin_to_devnull
+from glassraft.util.stop_with_parent import discard_output_on_broken_pipe, redirect_stdin_to_devnull
 from glassraft.worker.executors.base import JobProcessSetup, PickledSetup
 from glassraft.worker.executors.event_loop import EventLoopThread
 from glassraft.worker.executors.job_status_shared_memory import SharedJobState
@@ -166,6 +166,7 @@ class _AsyncJobChildLoop:
 def detach_from_worker() -> None:
     """Separate this process from the worker's input, terminal and stop signals, and arrange to exit with the worker."""
     redirect_stdin_to_devnull()  # `multiprocessing` replaces only `sys.stdin`, which subprocesses do not use
+    discard_output_on_broken_pipe()  # A task's `print` must not fail its job.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     # A service manager may signal every process. Use a handler, because subprocesses would inherit SIG_IGN.
     install_handler(signal.SIGTERM, lambda *_: None)
