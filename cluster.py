@@ -26,9 +26,11 @@ import glassraft.startup_guard  # noqa: F401  # first, to check that this platfo
 import argparse
 import contextlib
 import json
+import os
 import sys
 import threading
 import time
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -44,7 +46,7 @@ from glassraft.node.preflight import run_preflight_checks
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import LeaderWatch, StopSignals, Supervisor
 from glassraft.supervisor.admin_client import add_server, fetch_members, remove_server, transfer_leadership
-from glassraft.supervisor.console_status_output import ClusterStatusPrinter, print_error, print_status
+from glassraft.supervisor.console_status_output import PRINTER, ClusterStatusPrinter, print_error, print_status
 from glassraft.util import console, host_port
 from glassraft.util.entry_script_paths import SCRIPTS_DIR
 
@@ -53,6 +55,9 @@ START_TIMEOUT_S = 60.0
 
 MEMBERSHIP_TIMEOUT_S = 120.0
 """Seconds that the `add` and `remove` commands wait for the membership change."""
+
+OUTPUT_TIMEOUT_S = 1.0
+"""Seconds that the terminal has to accept the remaining output before a further stop signal discards it."""
 
 EXIT_ERROR = 2
 
@@ -82,13 +87,14 @@ def main() -> int:
         print_error(str(error))
         return exit_status_for_error(error) if arguments.command else EXIT_ERROR
     signals, reporter = StopSignals(), ClusterStatusPrinter(config)
-    with Supervisor(
+    supervisor = Supervisor(
         config,
         tasks=arguments.tasks,
         backup=arguments.restore,
         on_exit=reporter.report_exit,
         on_line=reporter.print_child_process_line,
-    ) as supervisor:
+    )
+    with printing_in_background(signals), supervisor:
         try:
             if not start_nodes(supervisor, reporter, signals):
                 return 0 if signals.came else EXIT_ERROR
@@ -234,6 +240,18 @@ def run_live_lesson(lesson: int, theme: Theme) -> int:
     with contextlib.suppress(KeyboardInterrupt):
         real_cluster_lesson.run_real_cluster_lesson(directory, lesson, theme, language)
     return 0
+
+
+@contextlib.contextmanager
+def printing_in_background(signals: StopSignals) -> Iterator[None]:
+    """Keep all threads from waiting for the terminal during the block, and print the backlog after it."""
+    PRINTER.start()
+    try:
+        yield
+    finally:
+        while not PRINTER.finish(OUTPUT_TIMEOUT_S):
+            if signals.wait():
+                os._exit(console.EXIT_INTERRUPTED)  # A normal exit would wait for the terminal too.
 
 
 def start_nodes(supervisor: Supervisor, reporter: ClusterStatusPrinter, signals: StopSignals) -> bool:

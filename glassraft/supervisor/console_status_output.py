@@ -1,28 +1,50 @@
-"""Status messages of cluster.py. They are printed as whole lines from any thread, and tolerate a closed output."""
+"""The output of cluster.py: its status messages and the lines of its processes.
+
+They are printed as whole lines from any thread, and tolerate a closed output.
+"""
 
 import threading
+from collections import deque
 from collections.abc import Sequence
 
 from glassraft.config import DEFAULT_PATH, Config
+from glassraft.supervisor.background_printer import BackgroundPrinter
 from glassraft.supervisor.leader_discovery import VoterPollResult
-from glassraft.supervisor.restartable_process import ProcessExit
+from glassraft.supervisor.restartable_process import ProcessExit, describe_exit
 from glassraft.util import console, non_raising_logging
 from glassraft.util.suggested_commands import format_command
 
-MAX_ERROR_LINES_SHOWN = 12
+MAX_ERROR_LINES_SHOWN = 12  # Unused, and remains because earlier releases offered it.
+
+REMEMBERED_LINES = 100
+"""Number of the processes' latest lines that a warning is compared with, so that it is not printed twice."""
+
+LAUNCHER_NAME = "cluster"
 
 OUTPUT_LOCK = threading.Lock()
 
 
-def print_status(text: str) -> None:
-    """Print a message to stdout, with control characters escaped."""
+def _write_to_stdout(text: str) -> None:
     with OUTPUT_LOCK:
         non_raising_logging.log_info(console.escape_controls_keeping_newlines(text))
 
 
-def print_error(text: str) -> None:
+def _write_to_stderr(text: str) -> None:
     with OUTPUT_LOCK:
-        non_raising_logging.log_warning(console.escape_controls_keeping_newlines(f"cluster: {text}"))
+        non_raising_logging.log_warning(console.escape_controls_keeping_newlines(text))
+
+
+PRINTER = BackgroundPrinter(write_notice=_write_to_stdout)
+"""The way of all output to the terminal. cluster.py starts its thread before the first process."""
+
+
+def print_status(text: str) -> None:
+    """Print a message to stdout, with control characters escaped."""
+    PRINTER.print(LAUNCHER_NAME, text, _write_to_stdout)
+
+
+def print_error(text: str) -> None:
+    PRINTER.print(LAUNCHER_NAME, f"{LAUNCHER_NAME}: {text}", _write_to_stderr)
 
 
 class ClusterStatusPrinter:
@@ -32,6 +54,7 @@ class ClusterStatusPrinter:
         self.config = config
         self.stopping = False
         self._started = False
+        self._latest_lines: deque[str] = deque(maxlen=REMEMBERED_LINES)
 
     def report_started(self, serving: Sequence[int]) -> None:
         """Print the address of each node that is serving after startup."""
@@ -74,17 +97,19 @@ class ClusterStatusPrinter:
         )
 
     def report_health_warning(self, text: str) -> None:
-        """Print a warning about the cluster's health that the leader reported, such as low disk space."""
-        if not self.stopping:
+        """Print a warning about the cluster's health that the leader reported, such as low disk space.
+
+        The leader has already printed the warnings about itself.
+        """
+        if not self.stopping and text not in self._latest_lines.copy():
             print_status(f"Warning: {text}.")
 
     def report_exit(self, exit_info: ProcessExit) -> None:
-        """Report why a process exited, its last stderr lines if it failed, and how it can be restarted."""
+        """Report why a process exited, and how it can be restarted. Its own error has been printed already."""
         if self.stopping and exit_info.ending is not None:
             return
-        lines = [f"{exit_info.name} exited: {exit_info.reason}."]
-        if exit_info.ending is None and len(exit_info.last_errors) > 1:
-            lines += [f"    {line}" for line in exit_info.last_errors[-MAX_ERROR_LINES_SHOWN:-1]]
+        reason = describe_exit(exit_info.returncode, exit_info.ending, errors=())
+        lines = [f"{exit_info.name} exited: {reason}."]
         if exit_info.again_s is not None:
             lines.append(f"    Restarting it in {exit_info.again_s:g} s.")
         elif exit_info.ending is None and self._started and not self.stopping:
@@ -101,4 +126,5 @@ class ClusterStatusPrinter:
 
     def print_child_process_line(self, name: str, line: str) -> None:
         """Print a line of a process's output, prefixed with the process's name."""
-        print_status(f"{name}: {line.removeprefix(f'{name}: ')}")
+        self._latest_lines.append(line)
+        PRINTER.print(name, f"{name}: {line.removeprefix(f'{name}: ')}", _write_to_stdout)

@@ -34,10 +34,10 @@ NodeCommandLineFactory = Callable[[int], Sequence[str]]
 BACKUP_COPY_BYTES_PER_S = 5_000_000
 """Assumed speed, in bytes per second, at which local nodes copy a backup. It extends their startup timeout."""
 
-NODE_READY_PATTERN = re.compile(r"n\d+ serves ")
+NODE_READY_PATTERN = re.compile(r".*n\d+ serves \S+:\d")
+"""A node's startup message. It may follow the unfinished line of a `print` in another thread."""
 
-NODE_NOTICE_PATTERN = re.compile(r"n\d+: (found damage:|repair:|running as root)")
-"""The warnings of a node that are shown immediately. Its other warnings are shown only if it exits."""
+EVERY_LINE_PATTERN = re.compile("")
 
 
 def build_jobs_cli_argv(command: str, tasks: Sequence[str]) -> list[str]:
@@ -83,7 +83,8 @@ class Supervisor:
             tasks: Additional modules or files from which the default worker loads tasks.
             backup: A backup from which a new cluster is restored.
             on_exit: Called with a `ProcessExit` whenever a process exits.
-            on_line: Called with a process's name and each line of its output.
+            on_line: Called with a process's name and each line of its stdout and stderr. If it blocks, the process
+                blocks too once its pipe is full.
         """
         self.config = config
         self._on_exit, self._on_line = on_exit, on_line
@@ -94,10 +95,10 @@ class Supervisor:
         self._initial_members: set[int] = set()
         self._join_contacts: dict[int, NodeAddress] = {}
         self._nodes = {node.id: self._make_process(node) for node in config.nodes}
-        self.worker = AutoRestartingProcess(
-            ManagedProcess("worker", self._spawner, on_exit=self._handle_worker_exit, on_line=on_line),
-            worker_command or self._default_worker_argv(tasks),
+        worker = ManagedProcess(
+            "worker", self._spawner, shown_errors=EVERY_LINE_PATTERN, on_exit=self._handle_worker_exit, on_line=on_line
         )
+        self.worker = AutoRestartingProcess(worker, worker_command or self._default_worker_argv(tasks))
 
     def __enter__(self) -> "Supervisor":
         return self
@@ -265,7 +266,7 @@ class Supervisor:
             node.name,
             self._spawner,
             ready=NODE_READY_PATTERN,
-            shown_errors=NODE_NOTICE_PATTERN,
+            shown_errors=EVERY_LINE_PATTERN,
             on_exit=self._on_exit,
             on_line=self._on_line,
             record=partial(record_launcher_event, self.config.folders.logs, node.id)

@@ -100,9 +100,9 @@ class ClusterProcess:
 def children(pid: int) -> list[int]:
     """Return the PIDs of a process's direct children. Requires /proc."""
     found = []
-    for task in Path(f"/proc/{pid}/task").glob("*/children"):
+    for task in Path(f"/proc/{pid}/task").glob("*"):
         with contextlib.suppress(OSError):  # the thread may have just exited
-            found += [int(word) for word in task.read_text().split()]
+            found += [int(word) for word in (task / "children").read_text().split()]
     return sorted(found)
 
 

@@ -2,6 +2,7 @@
 
 import os
 import signal
+import subprocess
 import sys
 from pathlib import Path
 
@@ -10,7 +11,7 @@ import pytest
 import cluster
 from glassraft import events
 from glassraft.client.client import JobQueue
-from tests.cluster.cluster_process import LINE_TIMEOUT_S, ClusterProcess, is_running, pause
+from tests.cluster.cluster_process import LINE_TIMEOUT_S, ClusterProcess, descendants, is_running, pause
 from tests.cluster.conftest import MakeConfig, RunCluster
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import Cluster, eventually
@@ -96,6 +97,25 @@ def test_worker_runs_jobs_and_is_restarted_after_kill(make_config: MakeConfig, r
     process.signal(signal.SIGTERM)
     assert process.wait_for_exit() == 0
     assert not any(is_running(pid) for pid in started)
+
+
+def test_flood_to_unread_output_stalls_neither_a_job_nor_the_stop(make_config: MakeConfig, tmp_path: Path) -> None:
+    config = make_config(1)
+    tasks = tmp_path / "floods.py"
+    tasks.write_text("import glassraft\n@glassraft.task(name='flood')\ndef flood(): print('line\\n' * 60_000)")
+    command = [sys.executable, cluster.__file__, "--headless", "--config", config.path, "--tasks", tasks]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            next(line for line in process.stdout if "is the leader" in line)
+            with JobQueue(config.path) as queue:
+                queue.result(queue.submit("flood"), LINE_TIMEOUT_S)
+        finally:
+            process.terminate()
+        eventually(lambda: not descendants(process.pid), LINE_TIMEOUT_S)
+        lines = process.stdout.read().splitlines()
+    assert process.returncode == 0
+    assert "worker: line" in lines
+    assert any(line.startswith("Dropped ") for line in lines)
 
 
 def last_leader(process: ClusterProcess) -> int:
@@ -247,8 +267,9 @@ def test_cluster_starts_only_if_majority_still_has_its_files(make_config: MakeCo
     for file in config.folders.data.glob("node-2.*"):
         file.unlink()
     second = run_cluster(config, "--no-worker")
-    rejection = second.wait_for_line("^n2 exited: exit status 2: n2: ")
-    assert "node-2.raft.db" in rejection
+    second.wait_for_line(r"^n2 exited: exit status 2\.$")
+    [rejection] = [line for line in second.lines if "node-2.raft.db" in line]
+    assert rejection.startswith("n2: ")
     assert second.wait_for_leader() in (1, 3)
     second.stop()
     for file in config.folders.data.glob("node-3.*"):

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.config import Config, parse
+from glassraft.supervisor import ProcessExit
 from glassraft.supervisor.console_status_output import ClusterStatusPrinter
 
 needs_posix_quoting = pytest.mark.skipif("sys.platform == 'win32'", reason="Windows has no POSIX shell quoting")
@@ -42,3 +43,25 @@ def test_recover_is_not_suggested_if_majority_or_no_node_has_files(
 ) -> None:
     ClusterStatusPrinter(make_config(tmp_path, 1, 2, 3)).report_too_few_nodes(serving=[1], with_files=with_files)
     assert capsys.readouterr().err == "cluster: 1 of 3 nodes started, but a majority is 2.\n"
+
+
+def test_line_of_a_process_is_marked_and_escaped(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    ClusterStatusPrinter(make_config(tmp_path, 1)).print_child_process_line("n1", "\x1b[2J\rn2: forged")
+    assert capsys.readouterr().out == "n1: \\x1b[2J\\rn2: forged\n"
+
+
+def test_error_of_a_process_is_not_repeated_at_its_exit(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    reporter = ClusterStatusPrinter(make_config(tmp_path, 1))
+    errors = ("n1: warming up", "n1: no files")
+    for line in errors:
+        reporter.print_child_process_line("n1", line)
+    reporter.report_exit(ProcessExit("n1", 7, 2, None, "exit status 2: n1: no files", errors))
+    assert capsys.readouterr().out.splitlines() == [*errors, "n1 exited: exit status 2."]
+
+
+def test_warning_that_the_leader_printed_is_not_repeated(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    reporter = ClusterStatusPrinter(make_config(tmp_path, 1))
+    reporter.print_child_process_line("n1", "n1 rejects commands")
+    reporter.report_health_warning("n1 rejects commands")
+    reporter.report_health_warning("n2 is low on space")
+    assert capsys.readouterr().out.splitlines() == ["n1: n1 rejects commands", "Warning: n2 is low on space."]

@@ -218,6 +218,21 @@ def test_output_is_forwarded_except_ready_line(make_supervisor: MakeSupervisor) 
     assert lines == [("n1", "job done")]
 
 
+def test_stderr_of_running_node_and_worker_is_forwarded(make_supervisor: MakeSupervisor) -> None:
+    lines: list[tuple[str, str]] = []
+    script = "import sys; print('careful', file=sys.stderr); sys.stdin.read()"
+    supervisor = make_supervisor(script, worker=script, on_line=lambda *line: lines.append(line))
+    supervisor.start(1)
+    supervisor.worker.start()
+    eventually(lambda: sorted(lines) == [("n1", "careful"), ("worker", "careful")])
+
+
+def test_ready_line_is_recognised_after_unfinished_line(make_supervisor: MakeSupervisor) -> None:
+    supervisor = make_supervisor("print('my vote', end='')" + SERVING_SCRIPT)
+    supervisor.start(1)
+    assert supervisor.wait_ready(1, 60)
+
+
 def test_allowed_actions_depend_on_node_status(make_supervisor: MakeSupervisor) -> None:
     supervisor = make_supervisor()
     assert supervisor.can("restart", 1)
@@ -291,12 +306,14 @@ def test_nodes_exit_when_supervisor_process_is_killed(tmp_path: Path) -> None:
     node.write_text(SERVING_SCRIPT, encoding="utf-8")
     parent.write_text(
         textwrap.dedent(f"""
-            import os, sys, time
+            import json, os, sys, time
             from pathlib import Path
-            from glassraft.config import load
+            from glassraft.config import parse
             from glassraft.supervisor import Supervisor
             command = [sys.executable, {str(node)!r}]
-            supervisor = Supervisor(load(), node_command=lambda _: command)
+            nodes = [dict(id=id, host="127.0.0.1", port=id) for id in range(1, 6)]
+            config = parse(json.dumps(dict(nodes=nodes)), Path(__file__).with_name("config.json"))
+            supervisor = Supervisor(config, node_command=lambda _: command)
             supervisor.start_all()
             ids = supervisor.config.members()
             assert all(supervisor.wait_ready(node_id, 10) for node_id in ids)
