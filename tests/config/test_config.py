@@ -31,13 +31,12 @@ def error_message(value: object) -> str:
     return message
 
 
-def test_bundled_config_has_five_nodes_and_defaults_except_teaching_options() -> None:
+def test_bundled_config_has_teaching_options() -> None:
+    """The nodes and the timings are not checked, because users edit them."""
     config = load()
     assert config.path == DEFAULT_PATH
-    assert config.members() == (1, 2, 3, 4, 5)
-    assert config.warnings == ()
     bare = parse_config({"nodes": three_nodes()["nodes"]})
-    assert (config.timings, config.limits, config.worker) == (bare.timings, bare.limits, bare.worker)
+    assert (config.limits, config.worker) == (bare.limits, bare.worker)
     assert config.log_events is True
     assert (config.allow_faults, bare.allow_faults) == (True, False)
     assert (config.raft.lease_reads, bare.raft.lease_reads) == (False, False)
@@ -232,9 +231,10 @@ def test_largest_command_fits_minimum_body_limit_after_xml_escaping() -> None:
 
 
 def test_with_nodes_keeps_first_nodes_and_rejects_zero() -> None:
-    assert load().with_nodes(3).members() == (1, 2, 3)
+    config = parse_config(three_nodes())
+    assert config.with_nodes(2).members() == (1, 2)
     with pytest.raises(ConfigError, match="at least 1 node, not 0"):
-        load().with_nodes(0)
+        config.with_nodes(0)
 
 
 def test_with_nodes_rejects_ids_above_999() -> None:
