@@ -38,6 +38,9 @@ MAX_PROCESSES = 4
 DEBIAN_PACKAGES = {"Xvfb": "xvfb", "xdotool": "xdotool", "import": "imagemagick", "strace": "strace"}
 """The Debian package of each executable that the GUI tests and the power-loss tests need."""
 
+PREPARED_ENV_VAR = "GLASSRAFT_TESTS_PREPARED"
+"""A variable that tells pytest that the packages have been installed, so that a missing one is an error."""
+
 EXIT_SETUP_FAILED = 2
 
 
@@ -68,8 +71,8 @@ def choose_requirements(arguments: Sequence[str]) -> Sequence[str]:
 
 
 def pytest_environment() -> dict[str, str]:
-    """Return the environment with bytecode caching enabled, since the tests start hundreds of interpreters."""
-    variables = dict(os.environ)
+    """Return pytest's environment. It enables bytecode caching, since the tests start hundreds of interpreters."""
+    variables = {**os.environ, PREPARED_ENV_VAR: "1"}
     if variables.pop("PYTHONDONTWRITEBYTECODE", ""):
         variables["PYTHONPYCACHEPREFIX"] = str(VENV / "bytecode")
     return variables

@@ -9,12 +9,13 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, ThreadPoolExecutor
+from importlib.util import find_spec
 from pathlib import Path
 
-import hypothesis
 import pytest
 
 from glassraft.tasks import hooks, registry
+from tests.support import missing_packages
 from tests.support.live_cluster import Cluster, PortAllocator, write_config
 from tests.support.requirements import import_tkinter_or_skip
 
@@ -28,10 +29,12 @@ GC_THRESHOLD = 20_000
 """Allocations between two runs of the garbage collector. Python's default wastes time on the collected tests."""
 
 
-def pytest_addoption(parser: pytest.Parser) -> None:
+def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
     """Add the options here rather than in tests/raft, because only this conftest is loaded before argument parsing."""
     parser.addoption("--update-transcripts", action="store_true", help="rewrite the transcripts")
     parser.addoption("--new-seeds", action="store_true", help="let property tests look for examples of their own")
+    if missing_packages.may_skip():
+        pluginmanager.register(missing_packages)
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -39,6 +42,10 @@ def pytest_configure(config: pytest.Config) -> None:
 
     `python -m tests.property_search` searches for new examples.
     """
+    if find_spec("hypothesis") is None:
+        return
+    import hypothesis
+
     untimed = [hypothesis.HealthCheck.too_slow]  # On a busy host, that check fails correct tests.
     hypothesis.settings.register_profile("seeded", derandomize=True, deadline=None, suppress_health_check=untimed)
     hypothesis.settings.register_profile("search", deadline=None, print_blob=True)

@@ -1,5 +1,6 @@
 """Tests of what `python -m tests` installs, and of the versions of Python that the project claims to support."""
 
+import os
 import re
 import subprocess
 import sys
@@ -8,6 +9,8 @@ from pathlib import Path
 import pytest
 
 from tests import __main__ as runner
+from tests.support.missing_packages import find_missing_package
+from tests.support.requirements import REQUIRE_ALL_ENV_VAR
 from tests.support.scripts import ROOT
 
 
@@ -63,3 +66,44 @@ def test_missing_extension_module_of_tk_is_noticed() -> None:
 def test_subprocesses_buffer_their_output_as_they_do_for_users() -> None:
     code = "import sys; print(sys.stdout.write_through)"
     assert subprocess.check_output([sys.executable, "-c", code], text=True) == "False\n"
+
+
+def run_pytest_without_packages(*arguments: str, **variables: str) -> subprocess.CompletedProcess[str]:
+    """Run pytest as if Hypothesis, Flask and all plugins were missing."""
+    code = (
+        "import sys, pytest; sys.modules.update(hypothesis=None, flask=None, pytest_timeout=None); "
+        "sys.exit(pytest.main())"
+    )
+    environment = {name: value for name, value in os.environ.items() if not name.startswith(("GLASSRAFT_", "PYTEST_"))}
+    environment |= {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", **variables}
+    command = [sys.executable, "-c", code, "-p", "no:cacheprovider", *arguments]
+    return subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True)
+
+
+@pytest.mark.thorough
+def test_plain_pytest_skips_the_tests_of_missing_packages_and_names_the_remedy_once() -> None:
+    files = ("tests/raft/test_log.py", "tests/web/test_command.py", "tests/util/test_host_port.py")
+    result = run_pytest_without_packages(*files)
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert "hypothesis is not installed" in result.stdout
+    assert "flask is not installed" in result.stdout
+    assert result.stdout.count("python -m tests") == 1
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("variable", [runner.PREPARED_ENV_VAR, REQUIRE_ALL_ENV_VAR])
+def test_missing_package_or_timeout_plugin_is_an_error_under_the_runner_and_in_ci(variable: str) -> None:
+    result = run_pytest_without_packages("tests/raft/test_log.py", **{variable: "1"})
+    assert result.returncode != 0
+    assert "Unknown config option: timeout" in result.stderr
+    assert "1 error" in result.stdout
+
+
+def test_runner_tells_pytest_that_the_packages_are_installed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv(runner.PREPARED_ENV_VAR, raising=False)
+    assert runner.PREPARED_ENV_VAR in runner.pytest_environment()
+
+
+@pytest.mark.parametrize("module", ["glassraft.misspelt", "misspelt", "pytest.misspelt"])
+def test_failed_import_of_anything_but_a_missing_test_package_is_not_skipped(module: str) -> None:
+    assert find_missing_package(ModuleNotFoundError(name=module)) is None

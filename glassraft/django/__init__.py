@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING
 from glassraft.util.suggested_commands import format_install_command
 
 if find_spec("django") is None:
-    raise ImportError(f"glassraft.django needs Django: run {format_install_command('django')}")
+    raise ModuleNotFoundError(f"glassraft.django needs Django: run {format_install_command('django')}", name="django")
 
 if TYPE_CHECKING:
     from glassraft.django.backend import Backend

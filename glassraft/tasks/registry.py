@@ -333,16 +333,13 @@ class Task(Submittable[P, R]):
 
 
 def _make_codec(name: str, function: Callable[..., Any]) -> "CallCodec":
+    problem = f"task {name!r} has typed=True, which needs pydantic 2.11 or later: run {format_install_command('typed')}"
     try:
         import pydantic
-    except ImportError:
-        is_supported = False
-    else:
-        is_supported = tuple(map(int, pydantic.VERSION.split(".")[:2])) >= (2, 11)
-    if not is_supported:
-        raise BadArgument(
-            f"task {name!r} has typed=True, which needs pydantic 2.11 or later: run {format_install_command('typed')}"
-        )
+    except ImportError as error:
+        raise BadArgument(problem) from error
+    if tuple(map(int, pydantic.VERSION.split(".")[:2])) < (2, 11):
+        raise BadArgument(problem)
     from glassraft.tasks.pydantic_codec import CallCodec
 
     return CallCodec(name, function)

@@ -15,6 +15,7 @@ import pytest
 from glassraft import JobQueue, Worker
 from glassraft.tasks.loader import import_task_module
 from glassraft.testing import drain
+from tests.support.missing_packages import require_packages
 
 TASKS_SOURCE = """
 from __future__ import annotations
@@ -45,6 +46,7 @@ def queue() -> Iterator[JobQueue]:
 
 @pytest.fixture
 def tasks_file(tmp_path: Path, tasks_as_before: None, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+    require_packages("pydantic")
     monkeypatch.syspath_prepend(tmp_path)
     path = tmp_path / "typed_reminders.py"
     path.write_text(TASKS_SOURCE, encoding="utf-8")

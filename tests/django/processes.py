@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from tests.support.live_cluster import eventually
+from tests.support.missing_packages import require_packages
 from tests.support.scripts import ROOT
 
 PROJECT = Path(__file__).parent / "project"
@@ -17,6 +18,7 @@ GLASSRAFT = (sys.executable, str(ROOT / "jobs.py"))
 
 def project_environment(**variables: str) -> dict[str, str]:
     """Return an environment in which the project can be imported. An empty value removes a variable."""
+    require_packages("django")
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("GLASSRAFT")}
     project = {"PYTHONPATH": f"{PROJECT}{os.pathsep}{ROOT}", "DJANGO_SETTINGS_MODULE": "settings"}
     return {name: value for name, value in (inherited | project | variables).items() if value}

@@ -10,6 +10,7 @@ import sys
 import textwrap
 from collections.abc import Iterator, Sequence
 from functools import cache
+from importlib import import_module
 from itertools import pairwise
 from pathlib import Path
 from pkgutil import resolve_name
@@ -68,6 +69,8 @@ def format_section(section: str) -> Sequence[str]:
 
 def format_entry(path: str) -> Iterator[str]:
     """Yield the Markdown blocks that describe a function or a class."""
+    if path.startswith("glassraft.web."):
+        import_module("glassraft.web")  # `resolve_name` would hide that Flask is missing.
     value, name = inspect.unwrap(resolve_name(path)), path.rpartition(".")[2]
     definitions = find_definitions(value)
     if not inspect.isclass(value):

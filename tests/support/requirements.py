@@ -17,6 +17,10 @@ from tests.support.scripts import ROOT
 REQUIRE_ALL_ENV_VAR = "GLASSRAFT_TESTS_REQUIRE_ALL"
 
 
+def is_everything_required() -> bool:
+    return os.environ.get(REQUIRE_ALL_ENV_VAR, "") not in ("", "0")
+
+
 def skip_or_fail(reason: str) -> NoReturn:
     """Skip the test, or fail it if GLASSRAFT_TESTS_REQUIRE_ALL is set, as it is in .ci/run.
 
@@ -24,7 +28,7 @@ def skip_or_fail(reason: str) -> NoReturn:
         reason: What is missing and how to install it.
     """
     __tracebackhide__ = True
-    if os.environ.get(REQUIRE_ALL_ENV_VAR, "") not in ("", "0"):
+    if is_everything_required():
         pytest.fail(f"{reason} ({REQUIRE_ALL_ENV_VAR} is set, so the test is not skipped)", pytrace=False)
     pytest.skip(reason)
 
