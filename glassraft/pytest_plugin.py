@@ -9,7 +9,6 @@ import pytest
 
 from glassraft.client.client import JobQueue
 from glassraft.embedded.clock import ManualClock
-from glassraft.tasks.default_queue import using  # noqa: F401  # Earlier releases offered this name here.
 from glassraft.testing import isolated_queue
 
 
