@@ -58,13 +58,13 @@ def test_client_from_one_test_serves_later_tests_but_never_a_cluster(closed_addr
 
 def test_application_factory_cannot_replace_the_tests_queue(closed_address):
     @task
-    def double(number):
+    def twice(number):
         return 2 * number
 
     with isolated_queue() as queue:
         configure(JobQueue())
-        double.submit(4)
-        assert_submitted(double, 4)
+        twice.submit(4)
+        assert_submitted(twice, 4)
         assert [job.result() for job in drain()] == [8]
         assert count_jobs(queue) == 1
 
@@ -78,23 +78,23 @@ def test_drained_async_task_runs_in_the_tests_loop_and_can_wait_for_other_jobs()
     loops = []
 
     @task
-    def double(number):
+    def twice(number):
         return 2 * number
 
     @task
-    async def inner():
+    async def awaited_child():
         loops.append(asyncio.get_running_loop())
         return 1
 
     @task
-    async def outer():
+    async def awaiting_parent():
         loops.append(asyncio.get_running_loop())
         async with AsyncJobQueue() as client:
-            jobs = [await client.submit(inner), await client.submit(double, 4)]
+            jobs = [await client.submit(awaited_child), await client.submit(twice, 4)]
             return [await job.result(30) for job in jobs]
 
     async def body():
-        job = outer.submit()
+        job = awaiting_parent.submit()
         async with AsyncJobQueue() as client:
             await drain_async(client, raise_errors=True)
         assert job.result() == [1, 8]
@@ -125,20 +125,20 @@ def pool():
 
 def test_process_hooks_run_in_the_loop_of_each_drain(pool):
     @task
-    async def query():
+    async def uses_pool():
         assert pool == [asyncio.get_running_loop()]
 
     @task
-    async def fail():
+    async def fails_in_drain():
         raise KeyError("currency")
 
     with isolated_queue():
         for is_async in (False, True, True, False):
-            query.submit()
+            uses_pool.submit()
             jobs = asyncio.run(drain_async(raise_errors=True)) if is_async else drain(raise_errors=True)
             assert [job.state for job in jobs] == ["succeeded"]
             assert len(pool) == (0 if is_async else 1)
-        fail.submit()
+        fails_in_drain.submit()
         with pytest.raises(KeyError, match="currency"):
             asyncio.run(drain_async(raise_errors=True))
         assert pool == []

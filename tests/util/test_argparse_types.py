@@ -48,7 +48,7 @@ def test_positive_float_rejects_non_positive_or_non_finite_values(text: str) -> 
         ("evaluation.benchmarks.soak", "--minutes 0.05"),
         ("evaluation.benchmarks.gui_overhead", "--runs 0"),
         ("evaluation.benchmarks.gui_overhead", "--window-core -1"),
-        ("evaluation.__main__", "--nodes 2"),
+        ("evaluation.__main__", "--nodes 0"),
         ("evaluation.__main__", "all --nodes 2"),
         ("evaluation.__main__", "all --steady nan"),
         ("evaluation.__main__", "faults --minutes nan"),
