@@ -38,10 +38,10 @@ CLOCK_SAMPLE_TTL_HEARTBEATS = 5
 MAX_PIPELINED_BATCHES = 8
 """Batches in flight to a follower on a slow link. An entry waits for at most this fraction of a round trip."""
 
-DEFERRED_REPLICATION_INTERVAL_S = 0.1
+DEFERRED_REPLICATION_INTERVAL_S = 0.03
 """With `raft.fewer_messages`, seconds between batches for followers that the majority does not need.
 
-It equals the default heartbeat interval, so that the heartbeats carry those batches and no other message is needed.
+The interval spans many commits but is short compared with an election.
 """
 
 

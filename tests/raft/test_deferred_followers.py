@@ -4,20 +4,11 @@ from dataclasses import replace
 
 import pytest
 
-from glassraft.node.components import DEFERRED_REPLICATION_INTERVAL_S
 from glassraft.raft.extensions.flow_control import FOLLOWER_REPLY_TIMEOUT_FRACTION, MAX_DEFERRED_BYTES_PER_FOLLOWER
-from glassraft.raft.inputs import PauseReplication, Propose, TimerTick, TransferLeadership
-from glassraft.raft.messages import AppendEntries, RequestVote
-from glassraft.raft.settings import Settings
+from glassraft.raft.inputs import PauseReplication, Propose, TimerTick
+from glassraft.raft.messages import AppendEntries
 from glassraft.simulation.scenario.commands.create_cluster import BASIC_RAFT_SETTINGS
-from tests.raft.single_server import (
-    ServerHarness,
-    ServerOutput,
-    append_entries,
-    append_ok,
-    make_leader,
-    pre_vote_request,
-)
+from tests.raft.single_server import ServerHarness, ServerOutput, append_ok, make_leader
 
 DEFER_INTERVAL_S = 0.01
 
@@ -119,56 +110,3 @@ def test_heartbeat_carries_deferred_entries() -> None:
     node.step(append_ok(2, 1, 2, node.server.round))
     node.server.heartbeat_due = node.now
     assert sent_indexes(node.step(TimerTick())) == {2: [], 3: [2]}
-
-
-def test_deferred_follower_gets_only_heartbeats_with_default_timings() -> None:
-    settings = replace(BASIC_RAFT_SETTINGS, heartbeat_s=0.1, rest_every_s=DEFERRED_REPLICATION_INTERVAL_S)
-    node = make_leader(settings=settings)
-    for index in range(2, 6):
-        node.now += 0.02
-        assert sent_indexes(node.step(Propose("a", "a"), TimerTick())) == {2: [index]}
-        node.step(append_ok(2, 1, index, node.server.round))
-    assert sent_indexes(node.time_out()) == {2: [], 3: [2, 3, 4, 5]}
-
-
-def test_node_relies_on_silent_follower_for_10_ms() -> None:
-    timeout_s = DEFERRED_REPLICATION_INTERVAL_S * FOLLOWER_REPLY_TIMEOUT_FRACTION
-    assert timeout_s == pytest.approx(0.01)
-
-
-def test_leadership_transfer_ends_deferral() -> None:
-    """The leader accepts no commands until the target is up to date."""
-    node = deferring_leader()
-    node.step(Propose("a", "a"))
-    node.step(append_ok(2, 1, 2, node.server.round))
-    assert sent_indexes(node.step(TransferLeadership("transfer", 3))) == {3: [2]}
-
-
-def follower_of_silent_leader(rest_every_s: float, silent_s: float) -> ServerHarness:
-    """Return a follower with two entries, whose leader n2 has sent nothing for `silent_s`."""
-    node = ServerHarness(terms=[1, 1], term=1, settings=Settings(rest_every_s=rest_every_s))
-    node.step(append_entries(sender=2, term=1, prev=(2, 1)))
-    node.now += silent_s
-    return node
-
-
-def test_follower_campaigns_sooner_after_pre_vote_request_from_lagging_server() -> None:
-    node = follower_of_silent_leader(DEFER_INTERVAL_S, silent_s=0.6)
-    deadline = node.server.election_deadline
-    output = node.step(pre_vote_request(3, term=2, last=(1, 1)))
-    assert node.now < node.server.election_deadline < deadline
-    [timer] = [event for event in output.trace_events if event.event == "timer"]
-    assert timer.fields["duration"] == pytest.approx(node.server.election_deadline - node.now, abs=0.001)
-    assert node.time_out().only(RequestVote, 3).pre_vote
-
-
-@pytest.mark.parametrize(
-    ("rest_every_s", "silent_s", "last_index"),
-    [(0.0, 0.6, 1), (DEFER_INTERVAL_S, 0.5, 1), (DEFER_INTERVAL_S, 0.6, 2)],
-    ids=["no deferral", "leader is alive", "sender is up to date"],
-)
-def test_other_pre_vote_requests_leave_timer_unchanged(rest_every_s: float, silent_s: float, last_index: int) -> None:
-    node = follower_of_silent_leader(rest_every_s, silent_s)
-    deadline = node.server.election_deadline
-    node.step(pre_vote_request(3, term=2, last=(last_index, 1)))
-    assert node.server.election_deadline == deadline

@@ -20,7 +20,7 @@ from glassraft.raft.progress import Progress
 if TYPE_CHECKING:
     from glassraft.raft.server import Server
 
-FOLLOWER_REPLY_TIMEOUT_FRACTION: Final = 0.1
+FOLLOWER_REPLY_TIMEOUT_FRACTION: Final = 1 / 3
 """How long the leader relies on a follower that has not replied, as a fraction of `Settings.rest_every_s`."""
 
 MAX_DEFERRED_BYTES_PER_FOLLOWER: Final = 64 * 1024
@@ -108,10 +108,8 @@ def _replication_deferred_until(server: "Server", progress: Progress) -> float:
     """Return the time until which a follower's entries can wait, or 0 if they must be sent now.
 
     They can wait only while enough other voters to commit the last entry have it, or are expected to acknowledge it
-    soon. They never wait during a leadership transfer, which needs its target to be up to date.
+    soon.
     """
-    if server.transfer is not None:
-        return 0.0
     is_due = server.now >= progress.deferred_until
     if is_due or progress.must_send or server.flow_control.proposed_bytes > progress.deferred_until_bytes:
         return 0.0

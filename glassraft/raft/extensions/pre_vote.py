@@ -5,7 +5,7 @@ deposes a healthy leader. A pre-vote changes no term and no vote on any server.
 """
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from glassraft.raft import election
 from glassraft.raft.messages import RequestVote, RequestVoteReply
@@ -13,12 +13,6 @@ from glassraft.raft.released_names import has_released_names
 
 if TYPE_CHECKING:
     from glassraft.raft.server import Server
-
-SHORTENED_TIMER_FRACTION: Final = 0.25
-"""The fraction of its remaining election timeout that a follower still waits after it has denied a lagging server.
-
-It is not 0, because several up-to-date followers would then campaign at the same time and split the vote.
-"""
 
 
 @dataclass(slots=True)
@@ -73,18 +67,6 @@ def on_request(server: "Server", request: RequestVote) -> None:
         return deny_pre_vote(server, request, "may_grant_pre_vote")
     granted = server.rules.candidate_log_is_up_to_date(server.log.last, request.last_log)
     _reply(server, request, granted, "candidate_log_is_up_to_date")
-    if not granted and server.role == "follower" and server.settings.rest_every_s:
-        _shorten_election_timer(server)
-
-
-def _shorten_election_timer(server: "Server") -> None:
-    """Campaign sooner, because a server that cannot win has timed out first.
-
-    A deferred follower (flow_control.py) usually lacks the newest entries, so deferral would otherwise delay failover.
-    """
-    remaining_s = max(0.0, server.election_deadline - server.now) * SHORTENED_TIMER_FRACTION
-    server.election_deadline = server.now + remaining_s
-    server.trace("timer", "candidate_log_is_up_to_date", kind="election", duration=round(remaining_s, 4))
 
 
 def deny_pre_vote(server: "Server", request: RequestVote, why: str) -> None:

@@ -538,7 +538,7 @@ OVERRIDABLE_REPLICATION_DELAY_LIMITS: Final = (
     ),
     OverridableConstant(
         "raft.extensions.flow_control.FOLLOWER_REPLY_TIMEOUT_FRACTION",
-        (0.0, 0.03),
+        (0.0, 0.1),
         "deferred replication resumed because another follower was slow",
         "raft.extensions.flow_control:_replication_deferred_until",
         check_after=lambda bound, until, server, progress: 0.0 < until <= server.now < progress.deferred_until,
@@ -604,7 +604,6 @@ NEVER_OVERRIDDEN_CONSTANTS: Final[Mapping[str, str]] = {
         jobqueue.machine.dispatch.queue_partitions.REFUNDED_TURN_OFFSET
         raft.log.CATCH_UP_MAX_ENTRIES_MULTIPLIER raft.log.ENTRY_SIZE_AVERAGING_WINDOW
         raft.rules.MAX_CLOCK_DRIFT_FACTOR raft.extensions.transfer raft.extensions.pipelining
-        raft.extensions.pre_vote.SHORTENED_TIMER_FRACTION
         replica.disk_space_monitor.GIB replica.cluster_clock.CATCH_UP_SPEED
         storage.node_identity replica.state_divergence_check.DIGEST_LENGTH
         storage.raft_store.PAGE_BYTES storage.checksum_file storage.sqlite_pages""",
