@@ -269,7 +269,8 @@ def _parse_timings(section: Section) -> Timings:
     if low < heartbeat * MIN_HEARTBEATS_PER_TIMEOUT:
         section.raise_error(
             f"timings.election_timeout_ms starts at {low}, too close to heartbeat_ms {heartbeat}: one late heartbeat "
-            f"would trigger an election; use a minimum of at least {heartbeat * MIN_HEARTBEATS_PER_TIMEOUT}"
+            f"would trigger an election; use a minimum of at least {heartbeat * MIN_HEARTBEATS_PER_TIMEOUT}, or a "
+            "shorter heartbeat"
         )
     return Timings(heartbeat, (low, high))
 

@@ -1,7 +1,7 @@
 """The part of the core that decides when a worker in burst mode stops.
 
 A job of this worker can make others ready, so an empty response proves nothing unless the worker had finished and
-reported all its jobs when it sent the claim. Nobody may be watching such a worker, so it also stops, with an error,
+reported all its jobs when it sent the claim. Such a worker often runs unattended, so it also stops, with an error,
 instead of waiting for a cluster or a job process that keeps failing.
 """
 

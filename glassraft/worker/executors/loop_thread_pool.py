@@ -1,8 +1,8 @@
 """The threads behind `asyncio.to_thread` and name resolution in a worker's event loop.
 
 A timeout cancels a coroutine, but not the call that it was awaiting in a thread. In asyncio's own pool, a few such
-calls that never return occupy every thread, and later jobs cannot even resolve a host name. Here, a call that nobody
-awaits any more is *abandoned*, and no longer counts towards the pool's size.
+calls that never return occupy every thread, and later jobs cannot even resolve a host name. Here, a call that no
+coroutine awaits any more is *abandoned*, and no longer counts towards the pool's size.
 """
 
 import asyncio
