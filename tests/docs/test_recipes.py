@@ -1,4 +1,4 @@
-"""Tests that run the recipes for Flask, FastAPI, gunicorn and Sentry as printed: their files and their commands."""
+"""Tests that run the recipes for Flask, FastAPI, gunicorn, Sentry and one host as printed: files and commands."""
 
 import gzip
 import json
@@ -21,6 +21,7 @@ from typing import Any
 import pytest
 
 from glassraft import JobQueue
+from tests.package.manual_page import ManualPage
 from tests.support.examples import find_examples
 from tests.support.live_cluster import Cluster, PortAllocator, eventually, write_config
 from tests.support.requirements import skip_or_fail
@@ -240,6 +241,17 @@ def test_preloaded_gunicorn_answers_concurrent_requests(recipe: Recipe, queue: J
     assert responses == [{"result": 2 * number} for number in range(24)]
     assert len(queue.schedules.list()) == 1
     assert "Traceback" not in recipe.stop()
+
+
+def test_smallest_setup_runs_a_job(recipe: Recipe, ports: PortAllocator, tmp_path: Path) -> None:
+    config = write_config(tmp_path, ports.take(1)).path
+    recipe.environment["GLASSRAFT_CLUSTER"] = str(config)
+    (tmp_path / "tasks.py").write_text("from glassraft import task\n@task\ndef answer(): return 42\n", encoding="utf-8")
+    node_command, worker_command = ManualPage("deployment.md").block("--executor threads")
+    recipe.start(f"{node_command} --config {config}", worker_command)
+    eventually(lambda: "n1 serves" in (tmp_path / "output").read_text(encoding="utf-8"), TIMEOUT_S)
+    with JobQueue(config, timeout_s=TIMEOUT_S) as queue:
+        assert queue.submit("answer").result(TIMEOUT_S) == 42
 
 
 def test_sentry_gets_one_event_with_the_exception_per_dead_job(recipe: Recipe, service: FakeService) -> None:

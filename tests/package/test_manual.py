@@ -195,6 +195,7 @@ def test_deployment(site: Site) -> None:
             "docker compose": "it needs Docker",
             ">> .env": "test_compose.py runs it",
             "submit greet": "test_compose.py runs it",
+            "--executor threads": "test_recipes.py runs it",
         }
     )
 
