@@ -33,7 +33,8 @@ class SimulatedCluster(ReadOnlyClusterControls):
         self._world = world
         self._recorder = recorder
         self._read_positions = dict.fromkeys(world.nodes, 0)
-        self._statuses: list[NodeConnectionStatus] = []
+        self._is_polling = False
+        self._updates: list[EventBatchOrStatusUpdate] = []
         self._overview_due = 0.0
         self._overview = JobQueueOverview({})
         self._summarised_processes: set[tuple[int, int]] = set()
@@ -41,6 +42,7 @@ class SimulatedCluster(ReadOnlyClusterControls):
     # The `EventSource` protocol
 
     def start(self) -> None:
+        self._is_polling = True
         for node in self._world.nodes.values():
             self._report_status(node)
 
@@ -49,19 +51,22 @@ class SimulatedCluster(ReadOnlyClusterControls):
     def take_pending_updates(self) -> list[EventBatchOrStatusUpdate]:
         now = wall_clock()
         self._world.run(now - START_TIME - self._world.time.now)
-        statuses, self._statuses = self._statuses, []
-        return [*statuses, *self._poll_events(now), *self._poll_queue(now)]
+        updates, self._updates = self._updates, []
+        return [*updates, *self._poll_events(now), *self._poll_queue(now)]
 
     def _report_status(self, node: Node) -> None:
         state: ConnectionState = "refusing" if node.replica is None else "silent" if node.paused else "running"
-        self._statuses.append(NodeConnectionStatus(node.id, state, wall_clock()))
+        self._updates.append(NodeConnectionStatus(node.id, state, wall_clock()))
 
     def _poll_events(self, now: float) -> Iterator[EventBatch]:
         for node in self._world.running_nodes:
             if not node.paused:
-                node.event_writer.flush()
-                lines, self._read_positions[node.id] = node.event_writer.since(self._read_positions[node.id], RING_SIZE)
-                yield EventBatch(node.id, [json.loads(line) for line in lines], now, caught_up=False)
+                yield self._read_events(node, now)
+
+    def _read_events(self, node: Node, now: float) -> EventBatch:
+        node.event_writer.flush()
+        lines, self._read_positions[node.id] = node.event_writer.since(self._read_positions[node.id], RING_SIZE)
+        return EventBatch(node.id, [json.loads(line) for line in lines], now, caught_up=False)
 
     def _poll_queue(self, now: float) -> Iterator[JobQueueOverview]:
         node = self._world.newest_leader
@@ -107,6 +112,8 @@ class SimulatedCluster(ReadOnlyClusterControls):
             case "resume":
                 node.resume()
         self._recorder.record_fault(node)
+        if operation == "restart" and self._is_polling:  # A real node logs its start before it responds to a poll.
+            self._updates.append(self._read_events(node, wall_clock()))
         self._report_status(node)
 
     def set_network_link_faults(
