@@ -104,13 +104,21 @@ def test_popup_stays_in_bounds_and_does_not_cover_anchor() -> None:
 
 @pytest.mark.usefixtures("png_fonts")
 @pytest.mark.parametrize(("name", "begins"), [("moment.svg", b"<svg "), ("moment.png", b"\x89PNG")])
-def test_i_key_saves_window_as_image(small_window: WindowDriver, tmp_path, name, begins) -> None:
-    file = tmp_path / name
+def test_i_key_saves_window_as_image(small_window: WindowDriver, tmp_path, monkeypatch, name, begins) -> None:
+    monkeypatch.chdir(tmp_path)
+    file = Path(name)
     small_window.window.surface.save_path = file
     small_window.press("i")
     small_window.wait_until(file.exists)
     small_window.wait_until(lambda: file.read_bytes().startswith(begins))
     small_window.wait_until(lambda: f"saved {file}" in " ".join(panel_texts(small_window, "cluster")))
+
+
+def test_long_path_in_a_notice_is_truncated(small_window: WindowDriver, tmp_path) -> None:
+    small_window.window.surface.save_path = tmp_path / f"{'long' * 50}.svg"
+    small_window.press("i")
+    small_window.wait_until(lambda: "saved" in " ".join(panel_texts(small_window, "cluster")))
+    assert any(text.endswith("…") for text in panel_texts(small_window, "cluster"))
 
 
 @pytest.mark.parametrize(
