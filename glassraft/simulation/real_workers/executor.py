@@ -13,7 +13,7 @@ from glassraft.simulation.real_workers.workload import Behaviour
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.worker.core import actions, events
 from glassraft.worker.core.actions import Signal
-from glassraft.worker.core.attempt import Attempt
+from glassraft.worker.core.attempt import AbortReason, Attempt
 from glassraft.worker.core.settings import ProcessId
 
 if TYPE_CHECKING:
@@ -39,7 +39,10 @@ class Execution:
     process: ProcessId | None = None
     awaits_answer: bool = False
     has_begun: bool = False
+    times_out_at: float = math.inf
     was_aborted: bool = False
+    is_hung: bool = False
+    """Whether the task has outlasted its timeout and cannot be killed, so that another job may take its slot."""
     outcome: AttemptOutcome | None = None
     ended_at: float = math.inf
 
@@ -62,7 +65,7 @@ class Executor:
         if self.free_since == math.inf:
             raise PropertyViolation("Concurrency is limited", f"job {attempt.job['id']} has no free slot")
         self.occupied[attempt] = self.executions[attempt.job["id"], attempt.job["token"]] = Execution()
-        if len(self.occupied) == self._worker.settings.slots:
+        if sum(not each.is_hung for each in self.occupied.values()) == self._worker.settings.slots:
             self.free_since = math.inf
         is_slow = self._processes.draw_fault("jobs_accepted_slowly", SLOW_ACCEPTANCE_PROBABILITY)
         delay_s = self._random.uniform(0.0, MAX_ACCEPTANCE_S) if is_slow else 0.0
@@ -102,6 +105,7 @@ class Executor:
             self._end(attempt, FAILED)
         else:
             execution.has_begun = True
+            execution.times_out_at = self._world.time.now + (job["timeout_ms"] or math.inf) / 1_000
             self._world.queue_checks.attempt_checks.on_task_started(job["id"], job["token"])
             finish = partial(self._finish_task, attempt, job["kwargs"]["behaviour"])
             self._worker.call_later(job["kwargs"]["duration_ms"] / 1_000, finish)
@@ -138,6 +142,10 @@ class Executor:
             return
         execution.was_aborted |= signal is Signal.ABORT
         self._world.coverage.record_hit("tasks_timed_out", signal is Signal.TIME_OUT)
+        has_timed_out = attempt.abort_reason is AbortReason.TIMED_OUT and self._world.time.now >= execution.times_out_at
+        if signal is Signal.KILL and has_timed_out and not self._worker.settings.can_kill:
+            execution.is_hung = True
+            self.free_since = min(self.free_since, self._world.time.now)
         if signal is Signal.KILL and self._worker.settings.can_kill:
             for neighbour in self._list_neighbours(attempt):
                 self._worker.step(events.SharedProcessKilled(neighbour))
@@ -163,5 +171,6 @@ class Executor:
     def _end(self, attempt: Attempt, outcome: AttemptOutcome) -> None:
         if execution := self.occupied.pop(attempt, None):
             execution.outcome, execution.ended_at = outcome, self._world.time.now
-            self.free_since = min(self.free_since, execution.ended_at)
+            if not execution.is_hung:
+                self.free_since = min(self.free_since, execution.ended_at)
             self._worker.step(events.Ended(attempt, outcome))
