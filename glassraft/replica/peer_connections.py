@@ -137,8 +137,8 @@ class Peer:
         """Close both connections and wait for their threads to exit."""
         self._stopping.set()
         self._bulk_queue.put(None)
-        self._control.close()
-        self._bulk.close()
+        self._control.close_permanently()
+        self._bulk.close_permanently()
         for thread in self._threads:
             if thread.is_alive():
                 thread.join(CONNECT_TIMEOUT_S + 0.5)
@@ -238,8 +238,6 @@ class Peer:
 
     def _read_replies(self) -> int:
         """Read replies on the connection for small messages until it breaks, and return how many were read."""
-        if self._stopping.is_set():  # stop() may have run before this connection existed
-            return 0
         with contextlib.suppress(Fault, ConnectionFailed):
             self._control.receive()  # the response to the greeting
         replies = 0
@@ -308,9 +306,6 @@ class Peer:
         """Make an RPC on the connection for large messages. Return `(reply, "")`, or `(None, reason)` if it fails."""
         try:
             self._bulk.connect()
-            if self._stopping.is_set():  # stop() may have run before this connection existed
-                self._bulk.close()
-                return None, "not connected"
             return self._bulk.call(method, *params, timeout_s=timeout_s), ""
         except ConnectionFailed as error:
             return None, "connection broke" if error.sent else error.reason

@@ -100,6 +100,7 @@ class Connection(xmlrpc.client.Transport):
         self.address = host_port.format_address(host, port)
         self._connect_timeout_s = connect_timeout_s
         self._socket: socket.socket | None = None
+        self._is_closed_permanently = False
         self._owner_pid = 0
         self._secret_index = self._rejected_secrets = 0
         self._reader: io.BufferedReader | None = None
@@ -148,6 +149,9 @@ class Connection(xmlrpc.client.Transport):
             _SocketReader(sock, self._set_read_timeout, self._should_keep_waiting, self._extend_deadline)
         )
         self._socket, self._owner_pid = sock, os.getpid()
+        if self._is_closed_permanently:  # Another thread may set this at any time, so it is checked last.
+            self.close()
+            raise self._make_error("cannot connect", _make_closed_locally_error(), sent=False)
 
     def call(
         self,
@@ -219,6 +223,11 @@ class Connection(xmlrpc.client.Transport):
         sockets.shut_down(sock)
         if not self._receiving:
             sock.close()
+
+    def close_permanently(self) -> None:
+        """Close the connection from any thread, and make every current or later call fail instead of reopening it."""
+        self._is_closed_permanently = True
+        self.close()
 
     def wait_for_close(self, seconds: float) -> bool:
         """Wait up to `seconds` for the connection to close and return True if it has. No call may be pending."""

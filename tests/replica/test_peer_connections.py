@@ -18,6 +18,7 @@ from glassraft.replica.loop_inputs import Input, MessageArrived, MessageLost, Me
 from glassraft.replica.network_fault_injection import DelayLine, InjectedNetworkFaults
 from glassraft.replica.peer_connections import MAX_SMALL_MESSAGE_BYTES, Peer, PeerNetwork
 from glassraft.rpc.client_credentials import ClientCredentials
+from glassraft.rpc.codec import encode_call
 from glassraft.rpc.raft_codec import RaftMessageHeader, decode_request, reply_to_struct
 from glassraft.rpc.server import RpcServer, ServerLimits
 from glassraft.rpc.sockets import SEND_BUFFER_BYTES, send_nonblocking
@@ -576,6 +577,27 @@ def test_stop_during_bulk_connect_ends_all_threads(inputs: RecordedInputs, monke
         proceed.set()
         stopping.join(20)
         eventually(lambda: not any(thread.is_alive() for thread in peer._threads), TIMEOUT_S)
+    finally:
+        silent.close()
+
+
+def test_stop_while_large_message_is_encoded_prevents_the_call(
+    inputs: RecordedInputs, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A call that reopened the closed connection would keep its thread waiting for the silent peer."""
+    silent = SilentServer()
+    try:
+        peer = Peer(2, "127.0.0.1", silent.port, node=1, cluster_id=CLUSTER_ID, enqueue=inputs.append)
+
+        def stop_and_encode(method, params):
+            peer.stop()
+            return encode_call(method, params)
+
+        monkeypatch.setattr("glassraft.rpc.client.encode_call", stop_and_encode)
+        monkeypatch.setattr(peer._bulk, "_write", lambda *_: pytest.fail("the call was sent after the stop"))
+        send(peer, 1, LARGE_COMMAND)
+        peer._run_large_message_thread()
+        assert not peer._bulk.is_open
     finally:
         silent.close()
 

@@ -49,6 +49,17 @@ def test_call_to_closed_port_fails_as_not_sent(ports: PortAllocator) -> None:
     assert not caught.value.sent
 
 
+def test_call_reopens_a_closed_connection_unless_it_was_closed_permanently(served: Any, connect: Connect) -> None:
+    connection = connect(served.port)
+    connection.close()
+    assert connection.call("Count", 0, timeout_s=TIMEOUT_S) == 1
+    connection.close_permanently()
+    with pytest.raises(ConnectionFailed, match="closed locally") as caught:
+        connection.call("Count", 0, timeout_s=TIMEOUT_S)
+    assert not caught.value.sent
+    assert not connection.is_open
+
+
 def test_unknown_host_fails_as_not_sent() -> None:
     with pytest.raises(ConnectionFailed, match=r"no-such-host\.invalid:1: cannot connect") as caught:
         Connection("no-such-host.invalid", 1).connect()
