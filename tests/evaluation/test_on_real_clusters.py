@@ -5,15 +5,19 @@ import json
 import random
 import socket
 import sys
+import threading
+from unittest.mock import MagicMock
 
 import pytest
 
+from glassraft.errors import GlassraftError
 from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import catch_up, latency, load_and_payload
 from glassraft.evaluation.harness import plots
 from glassraft.evaluation.harness.load_test_results import LoadRunSpec
 from glassraft.supervisor import Supervisor, local_cluster
 from glassraft.supervisor.local_cluster import LocalCluster, find_free_ports
+from tests.support.live_cluster import eventually
 
 SMALL_RUNS = [
     LoadRunSpec("messages", 12, 64),
@@ -39,6 +43,17 @@ def test_payload_has_exact_size_and_is_deterministic(count):
     text = load_and_payload.make_payload(random.Random(1), count)
     assert len(text) == count
     assert text == load_and_payload.make_payload(random.Random(1), count)
+
+
+def test_client_threads_end_if_the_leader_cannot_be_killed(monkeypatch):
+    cluster = MagicMock()
+    cluster.kill_leader.side_effect = GlassraftError("no leader")
+    monkeypatch.setattr(load_and_payload, "JobQueue", MagicMock())
+    threads_before = set(threading.enumerate())
+    with pytest.raises(GlassraftError, match="no leader"):
+        load_and_payload._submit_jobs(cluster, LoadRunSpec("messages", 30, 64, kill=True), 1, lambda *_: None)
+    started = set(threading.enumerate()) - threads_before
+    eventually(lambda: not any(thread.is_alive() for thread in started if thread.name.startswith("client-")))
 
 
 @pytest.mark.thorough

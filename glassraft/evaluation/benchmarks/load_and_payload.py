@@ -106,7 +106,7 @@ def _submit_jobs(cluster: LocalCluster, spec: LoadRunSpec, seed: int, advance: P
     timeout_s = SUBMIT_TIMEOUT_S + ELECTION_ROUNDS_TO_WAIT * cluster.config.timings.election_timeout_s[1]
     latencies_ms: list[float] = []
     acknowledged = _WaitableCounter()
-    leader_was_killed = threading.Event()
+    kill_was_attempted = threading.Event()
     local = threading.local()
     with ExitStack() as stack:
 
@@ -114,7 +114,7 @@ def _submit_jobs(cluster: LocalCluster, spec: LoadRunSpec, seed: int, advance: P
             if not hasattr(local, "queue"):  # A shared client would coalesce the threads' requests.
                 local.queue = stack.enter_context(JobQueue(cluster.config.path, timeout_s=timeout_s))
             if spec.kill and number >= spec.submissions // 2:
-                leader_was_killed.wait()  # A short run could otherwise end before the kill.
+                kill_was_attempted.wait()  # A short run could otherwise end before the kill.
             started_at = time.perf_counter()
             local.queue.submit("measured", payloads[number % len(payloads)])
             latencies_ms.append(1000 * (time.perf_counter() - started_at))
@@ -123,9 +123,11 @@ def _submit_jobs(cluster: LocalCluster, spec: LoadRunSpec, seed: int, advance: P
 
         clients = ClientThreads(spec.clients, range(spec.submissions), submit)
         if spec.kill:
-            acknowledged.wait_for(spec.submissions // 3, clients)
-            killed = cluster.kill_leader()
-            leader_was_killed.set()
+            try:
+                acknowledged.wait_for(spec.submissions // 3, clients)
+                killed = cluster.kill_leader()
+            finally:
+                kill_was_attempted.set()
             acknowledged.wait_for(2 * spec.submissions // 3, clients)
             cluster.restart(killed)
         clients.join()
