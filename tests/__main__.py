@@ -39,7 +39,7 @@ DEBIAN_PACKAGES = {"Xvfb": "xvfb", "xdotool": "xdotool", "import": "imagemagick"
 """The Debian package of each executable that the GUI tests and the power-loss tests need."""
 
 PREPARED_ENV_VAR = "GLASSRAFT_TESTS_PREPARED"
-"""A variable that tells pytest that the packages have been installed, so that a missing one is an error."""
+"""The variable that is set once the packages have been installed. It makes a missing package an error."""
 
 EXIT_SETUP_FAILED = 2
 

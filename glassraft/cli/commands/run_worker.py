@@ -106,9 +106,7 @@ def add_worker_options(parser: argparse.ArgumentParser) -> None:
         help="minimum level of the messages that the worker and its tasks log (default: the level of the "
         "application's root logger if it has a handler, or else info)",
     )
-    parser.add_argument(
-        "--burst", action="store_true", help="run the jobs that are ready or become ready meanwhile, and then exit"
-    )
+    parser.add_argument("--burst", action="store_true", help="run jobs until none is ready, and then exit")
     parser.add_argument(
         "--reload",
         action="store_true",
