@@ -6,9 +6,7 @@ a background thread writes them. The log file is complete even if the terminal h
 
 import argparse
 import os
-import queue
 import sys
-import threading
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import datetime
@@ -16,9 +14,8 @@ from typing import Final
 
 from glassraft.narration.node_log import NodeLog
 from glassraft.narration.node_log_line import Line
+from glassraft.util.background_printer import BackgroundPrinter
 from glassraft.util.console import escape_to_single_line
-
-MAX_QUEUED_LINES: Final = 1_000
 
 EXIT_WAIT_S: Final = 1.0
 """Seconds for which an exiting node waits for the terminal to accept its last lines."""
@@ -30,33 +27,22 @@ class TerminalWriter:
     def __init__(self, descriptor: int) -> None:
         self._descriptor = descriptor
         self._encoding = os.device_encoding(descriptor) or "utf-8"
-        self._lines: queue.SimpleQueue[str | None] = queue.SimpleQueue()
-        self._dropped = 0
-        self._thread = threading.Thread(target=self._write_until_closed, name="terminal", daemon=True)
-        self._thread.start()
+        self._printer = BackgroundPrinter(write_notice=self._write)
+        self._printer.start()
 
     def print(self, text: str) -> None:
-        """Queue a line. If the queue is full, drop it, and report that before the next line that fits."""
-        if self._lines.qsize() >= MAX_QUEUED_LINES:
-            self._dropped += 1
-            return
-        if self._dropped:
-            self._lines.put(f"(lines that are only in the log file: {self._dropped:,})")
-            self._dropped = 0
-        self._lines.put(text)
+        self._printer.print("the log", escape_to_single_line(text), self._write)
 
     def close(self) -> None:
-        self._lines.put(None)
-        self._thread.join(EXIT_WAIT_S)
+        self._printer.finish(EXIT_WAIT_S)
 
-    def _write_until_closed(self) -> None:
+    def _write(self, text: str) -> None:
         # A blocked write to sys.stdout would hold its lock, which Python needs in order to exit.
-        while (text := self._lines.get()) is not None:
-            data = f"{escape_to_single_line(text)}\n".encode(self._encoding, "backslashreplace")
-            with suppress(OSError):  # The terminal may be closed.
-                while data:
-                    written = os.write(self._descriptor, data)
-                    data = data[written:]
+        data = f"{text}\n".encode(self._encoding, "backslashreplace")
+        with suppress(OSError):  # The terminal may be closed.
+            while data:
+                written = os.write(self._descriptor, data)
+                data = data[written:]
 
 
 _terminal: TerminalWriter | None = None

@@ -2,8 +2,7 @@
 
 Read child_process.py (one run of a process), restartable_process.py (a restartable process) and supervisor.py (all
 nodes and the worker) first. leader_discovery.py finds the leader, admin_client.py sends operator requests, and
-local_cluster.py runs temporary clusters. console_status_output.py, background_printer.py and stop_signals.py support
-cluster.py.
+local_cluster.py runs temporary clusters. console_status_output.py and stop_signals.py support cluster.py.
 """
 
 from glassraft.supervisor.leader_discovery import (

@@ -8,10 +8,10 @@ from collections import deque
 from collections.abc import Sequence
 
 from glassraft.config import DEFAULT_PATH, Config
-from glassraft.supervisor.background_printer import BackgroundPrinter
 from glassraft.supervisor.leader_discovery import VoterPollResult
 from glassraft.supervisor.restartable_process import ProcessExit, describe_exit
 from glassraft.util import console, non_raising_logging
+from glassraft.util.background_printer import BackgroundPrinter
 from glassraft.util.suggested_commands import format_command
 
 MAX_ERROR_LINES_SHOWN = 12  # Unused, and remains because earlier releases offered it.

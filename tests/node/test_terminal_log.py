@@ -9,7 +9,8 @@ from pathlib import Path
 import pytest
 
 from glassraft.config import Config
-from glassraft.node.terminal_log import MAX_QUEUED_LINES, TerminalWriter
+from glassraft.node.terminal_log import TerminalWriter
+from glassraft.util import background_printer
 from tests.node.conftest import RunNode
 from tests.support.live_cluster import PortAllocator, eventually, write_config
 
@@ -104,16 +105,18 @@ def test_node_commits_and_exits_cleanly_if_its_terminal_accepts_no_output(
     assert node.errors == ""
 
 
-def test_lines_beyond_the_queue_are_dropped_and_counted(terminal: Terminal) -> None:
+def test_stopped_terminal_gets_the_newest_lines_and_a_count_of_the_others(
+    terminal: Terminal, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(background_printer, "MAX_BACKLOG_LINES", 10)
     terminal.set_stopped(True)
     writer = TerminalWriter(terminal.device)
-    for _ in range(3 * MAX_QUEUED_LINES):
+    for _ in range(100):
         writer.print("early")
-    terminal.set_stopped(False)
-    terminal.read_until("early\r\n" * MAX_QUEUED_LINES)
     writer.print("late\x1b[2J")
-    writer.close()
+    terminal.set_stopped(False)
     lines = terminal.read_until("late\\x1b[2J").splitlines()
-    counts = [line.strip(")").split()[-1] for line in lines if "only in the log file" in line]
-    assert lines.count("early") + sum(int(count.replace(",", "")) for count in counts) == 3 * MAX_QUEUED_LINES
+    writer.close()
+    counts = [int(line.split()[1]) for line in lines if line.startswith("Dropped")]
+    assert lines.count("early") + sum(counts) == 100
     assert counts

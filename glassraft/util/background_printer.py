@@ -1,7 +1,7 @@
-"""Printing on a separate thread, so that a slow or stopped terminal cannot stall the supervised processes.
+"""Printing on a separate thread, so that a slow or stopped terminal cannot stall a node.
 
-A thread that waited for the terminal would stop reading its process's pipe. The pipe would fill up, and a node's next
-`print` would block its Raft loop.
+A node that is started by hand prints its log from the Raft loop. Under the launcher, a thread that waited for the
+terminal would stop reading its node's pipe, so the node's next `print` would block that loop.
 """
 
 import heapq

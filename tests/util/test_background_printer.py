@@ -1,11 +1,11 @@
-"""Tests of `BackgroundPrinter`, which keeps a slow terminal from stalling the supervised processes."""
+"""Tests of `BackgroundPrinter`, which keeps a slow terminal from stalling a node."""
 
 import threading
 
 import pytest
 
-from glassraft.supervisor import background_printer
-from glassraft.supervisor.background_printer import BackgroundPrinter
+from glassraft.util import background_printer
+from glassraft.util.background_printer import BackgroundPrinter
 
 TIMEOUT_S = 60.0
 
