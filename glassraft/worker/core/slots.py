@@ -38,7 +38,7 @@ class Slots:
     def __init__(self, settings: WorkerSettings, step: Step, readiness: Readiness) -> None:
         self.readiness = readiness
         self._step = step
-        self._concurrency = self._count = settings.slots
+        self._concurrency = settings.slots
         self._max_lent = max(settings.slots, MIN_EXTRA_SLOTS_FOR_WAITING_JOBS) if settings.can_lend_slots else 0
         self.policy = PrefetchPolicy(settings.slots, settings.prefetch if settings.can_prefetch else 0)
         self._warn_of_deadlock_at = math.inf
@@ -49,6 +49,11 @@ class Slots:
         """The attempts whose tasks are waiting for other jobs, and so lend out their slots."""
         self.hung: set[Attempt] = set()
         """The timed-out attempts whose tasks cannot be killed. Each adds a slot, up to the limit for lent slots."""
+
+    @property
+    def _count(self) -> int:
+        """The number of slots, including those that replace hung ones."""
+        return self._concurrency + min(len(self.hung), self._max_lent)
 
     def assign(self, attempt: Attempt) -> None:
         attempt.apply(Trigger.ASSIGN)
@@ -66,22 +71,16 @@ class Slots:
     def free(self, attempt: Attempt) -> None:
         self.policy.record_run_time(self._step.now - self.occupied.pop(attempt))
         self.waiting.discard(attempt)
-        if attempt in self.hung:
-            self.hung.remove(attempt)
-            self._replace_hung_slots()
+        self.hung.discard(attempt)
         if attempt.pool is not None:
             self.readiness.pools[attempt.pool].remove(attempt)
 
     def record_hung(self, attempt: Attempt) -> None:
         """Record that a task is still running after its timeout, and let another job have its place if possible."""
         self.hung.add(attempt)
-        self._replace_hung_slots()
         effect = "another job can start in its place" if len(self.hung) <= self._max_lent else "it keeps its slot"
         message = "is still running after its timeout and cannot be killed; %s (hung jobs in this worker: %d)"
         self._step.log_job(WARNING, attempt, message, effect, len(self.hung))
-
-    def _replace_hung_slots(self) -> None:
-        self._count = self._concurrency + min(len(self.hung), self._max_lent)
 
     def has_live_jobs(self) -> bool:
         """Return whether a job is buffered, or is in a slot and has not hung."""
