@@ -247,6 +247,22 @@ def test_first_election_is_played_from_its_beginning_however_late_the_window_ope
 
 
 @pytest.mark.thorough
+def test_first_election_is_not_played_if_its_winner_was_replaced_long_ago(open_window, progress):
+    class SourceWithSecondLeader(LateSource):
+        def start(self):
+            super().start()
+            self.script.elapsed_s += 60
+            self.script.elect(1, 2, 3)
+            self.script.commit(1, 2, 1, self.members)
+
+    driver = open_window(SourceWithSecondLeader(600), MEMBERS)
+    driver.window.use_saved_view(progress)
+    driver.wait_until(lambda: driver.window.model.leader)
+    driver.wait_for_frames(2)
+    assert driver.window.playback.model.node(1).role == "leader"
+
+
+@pytest.mark.thorough
 def test_election_that_was_paused_continues_after_resume(open_window, progress):
     driver = open_window(LateSource(5), MEMBERS)
     driver.window.use_saved_view(progress)

@@ -315,6 +315,8 @@ class Playback:
 
     def _show_missed_election(self, election: Election, replay: SlowMotionReplay, elapsed_s: float) -> None:
         """Advance until a leader has committed an entry, however far behind that is, and then skip to the present."""
+        if self.present.elections.next_slowed(election.start + MAX_LAG_S) is not None:
+            return self._show_present()  # A much later election has made this one irrelevant.
         speed = FIRST_TIMEOUT_SPEED if self.model.now < election.start else 1.0
         self._advance_replay(replay, elapsed_s, speed)
         followed = {node.leader_id for node in self.model.fold.nodes.values() if node.leader_id}
