@@ -137,7 +137,7 @@ class BootstrapHandshake:
         if Rules().newcomer_is_refused(members, seeds, self._id, self._seed):
             raise ConfigError(
                 f"{node.name} belongs to a cluster that was already bootstrapped without this new n{self._id}. "
-                + self._advice_after_lost_files(str(node))
+                + self._advice_after_lost_files(node)
             )
         if members != self._members:
             raise ConfigError(
@@ -151,11 +151,15 @@ class BootstrapHandshake:
         self._peer_versions[node] = response.get("version", STATE_MACHINE_V3)  # 0.1.0 does not send its version
         return str(seeds.get(str(node.id), ""))
 
-    def _advice_after_lost_files(self, contact: str) -> str:
+    def _advice_after_lost_files(self, contact: NodeAddress) -> str:
         """Return what to do if this node is not new, but a member that has lost its files."""
         if self._config.student_raft:
             return fresh_start_instructions(self._config)
-        return rejoin_instructions(self._id, contact)
+        recover = format_command("node --id", contact.id, "--recover", "LOST_IDS")
+        return (
+            f"{rejoin_instructions(self._id, str(contact))}. That needs a majority. If most nodes have lost their "
+            f"files, stop {contact.name} and recover from it instead ({recover})"
+        )
 
     def peer_may_have_finished_handshake(self) -> bool:
         """Return True if a peer may have completed a handshake with this process, and would reject a new one."""

@@ -90,6 +90,7 @@ def test_node_that_lost_its_files_cannot_vote_as_new_node(
     assert errors.startswith("n2: n3 belongs to a cluster that was already bootstrapped")
     assert "remove it (python cluster.py remove 2), then join it" in errors
     assert f"python node.py --id 2 --join {config.node(3)}" in errors
+    assert "python node.py --id 3 --recover LOST_IDS" in errors
     assert not config.raft_file(2).exists()
     assert find_leader(config) is None
     run_node(config, id=1).wait_until_serving()
