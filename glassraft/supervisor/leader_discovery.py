@@ -84,7 +84,14 @@ def find_leader(config: Config) -> Leader | None:
         return _poll_voters(voters.connections.values()).leader
 
 
-def wait_for_leader(config: Config, timeout_s: float, *, other_than: int = 0, after_term: int = 0) -> Leader:
+def wait_for_leader(
+    config: Config,
+    timeout_s: float,
+    *,
+    other_than: int = 0,
+    after_term: int = 0,
+    check: Callable[[], None] | None = None,
+) -> Leader:
     """Wait until a node reports being the leader, and return its ID and term.
 
     Args:
@@ -92,6 +99,7 @@ def wait_for_leader(config: Config, timeout_s: float, *, other_than: int = 0, af
         timeout_s: Seconds to wait.
         other_than: ID of a node to ignore, such as one that was just killed or paused.
         after_term: Only a leader of a higher term counts.
+        check: Called after each poll that finds no leader. It can end the wait by raising an exception.
 
     Raises:
         ConfigError: The credentials cannot be loaded.
@@ -103,6 +111,8 @@ def wait_for_leader(config: Config, timeout_s: float, *, other_than: int = 0, af
             leader = _poll_voters(voters.connections.values()).leader
             if leader is not None and leader.id != other_than and leader.term > after_term:
                 return leader
+            if check is not None:
+                check()
             if time.monotonic() > deadline:
                 raise GlassraftError(f"no leader was elected within {timeout_s:g} s")
             time.sleep(LEADER_POLL_INTERVAL_S / 2)

@@ -9,7 +9,7 @@ import shutil
 import socket
 import tempfile
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from types import MappingProxyType
 from typing import Any, Literal, Self
@@ -91,12 +91,15 @@ class LocalCluster:
                 raise GlassraftError(
                     f"found no free ports for {self._node_count} nodes in {MAX_START_ATTEMPTS} attempts; try again"
                 )
-            self._wait_for_leader()
+            self._wait_for_leader(check=self._raise_if_a_node_exited)
             self._exit_stack = stack.pop_all()
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self._exit_stack.close()
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        """Stop the cluster. If the block failed, add the likely cause, because the logs are about to be deleted."""
+        with self._exit_stack:
+            if isinstance(error, GlassraftError) and (description := self._describe_unrequested_exit()):
+                raise GlassraftError(f"{error}\n{description}") from error
 
     @property
     def event_log_directory(self) -> Path:
@@ -131,10 +134,23 @@ class LocalCluster:
         """Stop all processes cleanly, so that every event is flushed to the files."""
         self.supervisor.stop_all()
 
-    def _wait_for_leader(self) -> int:
+    def _wait_for_leader(self, check: Callable[[], None] | None = None) -> int:
         """Wait until there is a leader, and return its ID."""
         elections_s = ELECTION_ROUNDS_TO_WAIT * self.config.timings.election_timeout_s[1]
-        return wait_for_leader(self.config, LEADER_WAIT_TIMEOUT_S + elections_s).id
+        return wait_for_leader(self.config, LEADER_WAIT_TIMEOUT_S + elections_s, check=check).id
+
+    def _raise_if_a_node_exited(self) -> None:
+        if description := self._describe_unrequested_exit():
+            raise GlassraftError(description)
+
+    def _describe_unrequested_exit(self) -> str:
+        """Return the reason and the last errors of a node that has exited by itself, or "" if there is none."""
+        for node in self.config.members():
+            process = self.supervisor.node(node)
+            last_exit = process.last_exit
+            if last_exit is not None and last_exit.ending is None and not process.alive:
+                return f"n{node} exited: {last_exit.reason}{_format_errors(last_exit.last_errors)}"
+        return ""
 
     def _start_nodes(self) -> bool:
         """Start all nodes. Return False if another process bound one of the ports first."""
@@ -160,8 +176,7 @@ class LocalCluster:
     def _raise_start_failure(self, node: int) -> None:
         process = self.supervisor.node(node)
         reason = process.last_exit.reason if process.last_exit else f"no response within {NODE_START_TIMEOUT_S:g} s"
-        errors = "".join(f"\n    {line}" for line in process.last_errors())
-        raise GlassraftError(f"n{node} did not start: {reason}{errors}")
+        raise GlassraftError(f"n{node} did not start: {reason}{_format_errors(process.last_errors())}")
 
     def _make_config(self) -> Config:
         ports = find_free_ports(self._node_count)
@@ -185,6 +200,10 @@ class LocalCluster:
         path = self.directory / "config.json"
         path.write_text(json.dumps(value), encoding="utf-8")
         return load(path)
+
+
+def _format_errors(lines: Iterable[str]) -> str:
+    return "".join(f"\n    {line}" for line in lines)
 
 
 def find_free_ports(count: int) -> list[int]:

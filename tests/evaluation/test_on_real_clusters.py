@@ -2,7 +2,9 @@
 
 import csv
 import json
+import os
 import random
+import signal
 import socket
 import sys
 import threading
@@ -156,6 +158,46 @@ def test_local_cluster_retries_if_another_node_exits_before_port_conflict_shows(
 
     with LocalCluster(2, make_supervisor=supervise) as cluster:
         assert cluster.supervisor.alive() == [1, 2]
+
+
+def supervise_with_broken(method):
+    """Return a factory of supervisors whose nodes raise an error in a method of the Raft server."""
+    script = (
+        "import sys, node; from glassraft.raft.core import CoreServer; "
+        f"CoreServer.{method} = lambda *_, **__: misspelt; sys.exit(node.main())"
+    )
+
+    def supervise(config):
+        options = ["--config", str(config.path), "--supervised", "--new"]
+        return Supervisor(config, node_command=lambda id: [sys.executable, "-c", script, "--id", str(id), *options])
+
+    return supervise
+
+
+@pytest.mark.thorough
+def test_local_cluster_reports_an_error_in_the_election_code():
+    with (
+        pytest.raises(GlassraftError, match=r"(?s)^n\d exited: .*name 'misspelt' is not defined"),
+        LocalCluster(2, make_supervisor=supervise_with_broken("become_candidate")),
+    ):
+        pass
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("is_deliberate", [False, True])
+def test_failed_measurement_names_a_node_only_if_it_exited_by_itself(is_deliberate):
+    def measure():
+        with LocalCluster(1) as cluster:
+            if is_deliberate:
+                cluster.kill_leader()
+            else:
+                os.kill(cluster.pids()[1], signal.SIGTERM)
+            eventually(lambda: cluster.supervisor.node(1).last_exit)
+            raise GlassraftError("the submission failed")
+
+    with pytest.raises(GlassraftError, match=r"^the submission failed") as caught:
+        measure()
+    assert ("n1 exited" in str(caught.value)) != is_deliberate
 
 
 def test_free_ports_are_distinct():
