@@ -13,8 +13,10 @@ from typing import NamedTuple
 
 from glassraft.util.plurals import format_count
 
-MAX_BACKLOG_LINES = 10_000
-"""Lines per source that may wait for the terminal. The oldest are dropped, because a crash's error comes last."""
+MAX_BACKLOG_BYTES = 32 * 1024 * 1024
+"""Approximate memory per source for waiting lines. The oldest are dropped, because a crash's error comes last."""
+
+LINE_OVERHEAD_BYTES = 160
 
 Write = Callable[[str], None]
 
@@ -23,6 +25,10 @@ class _WaitingLine(NamedTuple):
     number: int
     text: str
     write: Write
+
+    @property
+    def size_bytes(self) -> int:
+        return LINE_OVERHEAD_BYTES + len(self.text)
 
 
 class BackgroundPrinter:
@@ -36,6 +42,7 @@ class BackgroundPrinter:
         self._write_notice = write_notice
         self._changed = threading.Condition()
         self._backlogs: defaultdict[str, deque[_WaitingLine]] = defaultdict(deque)
+        self._backlog_bytes: Counter[str] = Counter()
         self._dropped: Counter[str] = Counter()
         self._line_numbers = itertools.count()
         self._thread: threading.Thread | None = None
@@ -68,10 +75,11 @@ class BackgroundPrinter:
 
     def _add_to_backlog(self, source: str, line: _WaitingLine) -> None:
         backlog = self._backlogs[source]
-        if len(backlog) == MAX_BACKLOG_LINES:
-            backlog.popleft()
-            self._dropped[source] += 1
         backlog.append(line)
+        self._backlog_bytes[source] += line.size_bytes
+        while self._backlog_bytes[source] > MAX_BACKLOG_BYTES:
+            self._backlog_bytes[source] -= backlog.popleft().size_bytes
+            self._dropped[source] += 1
         self._changed.notify()
 
     def _run(self) -> None:
@@ -84,12 +92,13 @@ class BackgroundPrinter:
                 backlogs = list(self._backlogs.values())
                 dropped = self._dropped.copy()
                 self._backlogs.clear()
+                self._backlog_bytes.clear()
                 self._dropped.clear()
             self._write_batch(backlogs, dropped)
 
     def _write_batch(self, backlogs: list[deque[_WaitingLine]], dropped: Counter[str]) -> None:
         """Write the lines in their original order and in few calls, to keep up with a burst."""
         for source, count in dropped.items():
-            self._write_notice(f"Dropped {format_count(count, 'line')} from {source}: the terminal could not keep up.")
+            self._write_notice(f"Dropped {format_count(count, 'line')} from {source}: the output could not keep up.")
         for write, lines in itertools.groupby(heapq.merge(*backlogs), key=lambda line: line.write):
             write("\n".join(line.text for line in lines))

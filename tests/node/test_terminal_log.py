@@ -108,7 +108,7 @@ def test_node_commits_and_exits_cleanly_if_its_terminal_accepts_no_output(
 def test_stopped_terminal_gets_the_newest_lines_and_a_count_of_the_others(
     terminal: Terminal, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(background_printer, "MAX_BACKLOG_LINES", 10)
+    monkeypatch.setattr(background_printer, "MAX_BACKLOG_BYTES", 2_000)
     terminal.set_stopped(True)
     writer = TerminalWriter(terminal.device)
     for _ in range(100):
