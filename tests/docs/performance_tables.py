@@ -81,8 +81,8 @@ def task_queue_settings_table() -> Sequence[str]:
     return format_table(["System", "Version", "Settings"], rows)
 
 
-def readme_rows() -> Iterator[tuple[str, str, str, str]]:
-    """Yield the case, Glassraft's median, another system's median and the release of each headline figure."""
+def readme_rows() -> Iterator[tuple[str, str, str]]:
+    """Yield the case, Glassraft's median and another system's median of each headline figure."""
     for case, step, row, other, template in (
         ("A backlog of mixed jobs", "everyday", "A backlog of mixed", "Celery", "{:,.0f} jobs/s"),
         ("Four producers and a worker", "everyday", "Four producers", "Celery", "{:,.0f} jobs/s"),
@@ -93,13 +93,15 @@ def readme_rows() -> Iterator[tuple[str, str, str, str]]:
         [other_values] = (values for column, values in cells.items() if column.startswith(other))
         ours = template.format(statistics.median(cells["Glassraft"]))
         theirs = template.format(statistics.median(other_values))
-        yield case, ours, f"{other}: {theirs}", read_release(step)
+        yield case, ours, f"{other}: {theirs}"
     gap_ms = statistics.median(read_cells("failover")["partitioned", "Failover time, ms"])
-    yield "Failover after a partition", f"{gap_ms:,.0f} ms", "", read_release("failover")
+    yield "Failover after a partition", f"{gap_ms:,.0f} ms", ""
 
 
 def readme_table() -> Sequence[str]:
-    return format_table(["Median", "Glassraft", "Comparison", "Release"], readme_rows())
+    releases = {step: read_release(step) for step in ("evaluation", "everyday", "peers", "failover")}
+    assert len(set(releases.values())) == 1, f"the README's figures must be of one release; measure again: {releases}"
+    return format_table(["Median", "Glassraft", "Comparison"], readme_rows())
 
 
 def describe_scenario_cluster(run: dict[str, str]) -> str:
