@@ -149,7 +149,7 @@ class LocalCluster:
             process = self.supervisor.node(node)
             last_exit = process.last_exit
             if last_exit is not None and last_exit.ending is None and not process.alive:
-                return f"n{node} exited: {last_exit.reason}{_format_errors(last_exit.last_errors)}"
+                return f"n{node} exited: {last_exit.reason}{format_error_lines(last_exit.last_errors)}"
         return ""
 
     def _start_nodes(self) -> bool:
@@ -176,7 +176,7 @@ class LocalCluster:
     def _raise_start_failure(self, node: int) -> None:
         process = self.supervisor.node(node)
         reason = process.last_exit.reason if process.last_exit else f"no response within {NODE_START_TIMEOUT_S:g} s"
-        raise GlassraftError(f"n{node} did not start: {reason}{_format_errors(process.last_errors())}")
+        raise GlassraftError(f"n{node} did not start: {reason}{format_error_lines(process.last_errors())}")
 
     def _make_config(self) -> Config:
         ports = find_free_ports(self._node_count)
@@ -202,7 +202,8 @@ class LocalCluster:
         return load(path)
 
 
-def _format_errors(lines: Iterable[str]) -> str:
+def format_error_lines(lines: Iterable[str]) -> str:
+    """Format a node's last lines of stderr as an indented block that can be appended to an error message."""
     return "".join(f"\n    {line}" for line in lines)
 
 

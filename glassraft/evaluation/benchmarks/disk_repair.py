@@ -26,7 +26,7 @@ from glassraft.evaluation.harness.cluster_control import call_node, find_leader_
 from glassraft.evaluation.harness.worker_processes import cluster_with_workers
 from glassraft.events.reader import read_node
 from glassraft.storage.repair import list_damaged_copies
-from glassraft.supervisor.local_cluster import LocalCluster
+from glassraft.supervisor.local_cluster import LocalCluster, format_error_lines
 from glassraft.util.progress_bar import Progress
 
 NODE_COUNT: Final = 3
@@ -134,7 +134,7 @@ def _await_repair(cluster: LocalCluster, queue: JobQueue, node: int) -> tuple[fl
         raise GlassraftError(f"n{node} did not find the damage within {REPAIR_TIMEOUT_S:g} s")
     found_at = time.time()
     if not poll_until(has_returned, REPAIR_TIMEOUT_S, POLL_INTERVAL_S):
-        errors = "".join(f"\n    {line}" for line in cluster.supervisor.node(node).last_errors())
+        errors = format_error_lines(cluster.supervisor.node(node).last_errors())
         raise GlassraftError(f"n{node} did not return within {REPAIR_TIMEOUT_S:g} s{errors}")
     return found_at, time.time()
 
