@@ -144,7 +144,7 @@ class LocalCluster:
             raise GlassraftError(description)
 
     def _describe_unrequested_exit(self) -> str:
-        """Return the reason and the last errors of a node that has exited by itself, or "" if there is none."""
+        """Describe the first node exit that the supervisor did not request, or return "" if there is none."""
         for node in self.config.members():
             process = self.supervisor.node(node)
             last_exit = process.last_exit

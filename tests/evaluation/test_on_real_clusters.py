@@ -185,7 +185,7 @@ def test_local_cluster_reports_an_error_in_the_election_code():
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("is_deliberate", [False, True])
-def test_failed_measurement_names_a_node_only_if_it_exited_by_itself(is_deliberate):
+def test_failed_measurement_names_a_node_only_if_its_exit_was_not_requested(is_deliberate):
     def measure():
         with LocalCluster(1) as cluster:
             if is_deliberate:
