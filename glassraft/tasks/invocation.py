@@ -20,10 +20,14 @@ from typing import Any, Final
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.validators import MAX_ERROR_BYTES, MAX_TRACEBACK_BYTES, TooLarge, encode_payload
-from glassraft.tasks import current_job_context, django_connections, tracing
+from glassraft.tasks import current_job_context, django_connections, exception_groups, tracing
 from glassraft.tasks.attempt_outcome import TOO_LATE_OUTCOME, AttemptOutcome
 from glassraft.tasks.current_job_context import NULL_WORKER_CHANNEL, CurrentJob, WorkerChannel
-from glassraft.tasks.exception_groups import find_decisive_error, unwrap_snooze_or_cancel
+from glassraft.tasks.exception_groups import (
+    await_despite_repeated_cancellation,
+    find_decisive_error,
+    unwrap_snooze_or_cancel,
+)
 from glassraft.tasks.hook_context import HookContext
 from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks, has_awaited_process_hook
 from glassraft.tasks.outcomes import Cancel, GiveUp, JobTimedOut, Snooze
@@ -32,7 +36,12 @@ from glassraft.tasks.typed_calls import suggest_typed_task
 
 LOGGER: Final = logging.getLogger("glassraft.worker")
 
-_CALLING_MODULES: Final = (__name__, django_connections.__name__, "glassraft.tasks.shared_event_loop")
+_CALLING_MODULES: Final = (
+    __name__,
+    django_connections.__name__,
+    exception_groups.__name__,
+    "glassraft.tasks.shared_event_loop",
+)
 
 
 class _InvalidResultError(BadArgument):
@@ -110,7 +119,7 @@ async def run_task_async(
             async with connections, HookContext(hooks, context, tracing.make_tracing_hook(job), failure.log):
                 args, kwargs = task.decode_call(job["args"], job["kwargs"])
                 with unwrap_snooze_or_cancel(task), _exit_forked_children():
-                    result = await task.function(*args, **kwargs)
+                    result = await await_despite_repeated_cancellation(task, task.function(*args, **kwargs))
                 return _outcome_from_result(task, context, result)
         except BaseException as error:
             return _outcome_from_error(task, error, failure.has_logged)

@@ -1,11 +1,12 @@
 """Tests of the retry rules for a task that raises an exception group."""
 
 import asyncio
+from contextlib import AsyncExitStack
 
 import pytest
 
 from glassraft import Cancel, GiveUp, JobQueue, Snooze, task
-from glassraft.tasks.hooks import JobLifecycleHooks
+from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks
 from glassraft.tasks.invocation import run_task, run_task_async
 from glassraft.tasks.registry import TASKS
 from glassraft.testing import ManualClock, drain
@@ -114,3 +115,86 @@ def test_grouped_snooze_that_handles_an_interruption_is_deliberate():
         raise group(snooze)
 
     assert run_task(claim_job(snoozes_in_group)).is_deliberate
+
+
+def interrupt(function, hooks=NO_HOOKS):
+    """Return the outcome of an async job that is cancelled, as at its timeout, once it sets its argument."""
+
+    async def run():
+        has_started = asyncio.Event()
+
+        @task(name=f"interrupted-{len(TASKS)}")
+        async def interrupted():
+            return await function(has_started)
+
+        job = asyncio.create_task(run_task_async(claim_job(interrupted), hooks=hooks))
+        await has_started.wait()
+        job.cancel()
+        return await job
+
+    return asyncio.run(run())
+
+
+async def raise_when_cancelled(error, has_started):
+    try:
+        has_started.set()
+        await asyncio.Event().wait()
+    finally:
+        raise error
+
+
+async def in_task_group(coroutine):
+    async with asyncio.TaskGroup() as children:
+        children.create_task(coroutine)
+
+
+async def in_nested_task_groups(coroutine):
+    await in_task_group(in_task_group(coroutine))
+
+
+async def in_task_group_with_cleanup(coroutine):
+    async with AsyncExitStack() as connections:
+        connections.push_async_callback(asyncio.sleep, 0)
+        await in_task_group(coroutine)
+
+
+@pytest.mark.parametrize("wrap", [in_task_group, in_nested_task_groups, in_task_group_with_cleanup])
+@pytest.mark.parametrize("make_error", [lambda: GiveUp("half sent"), lambda: Snooze(60), lambda: Cancel("paid")])
+def test_interrupted_child_of_a_task_group_chooses_the_outcome(wrap, make_error):
+    bare = interrupt(lambda has_started: raise_when_cancelled(make_error(), has_started))
+    grouped = interrupt(lambda has_started: wrap(raise_when_cancelled(make_error(), has_started)))
+    for field in ("error", "retry", "snooze_s", "cancel", "is_deliberate"):
+        assert getattr(grouped, field) == getattr(bare, field)
+
+
+def test_async_hook_finishes_after_an_interrupted_task_group():
+    finished = []
+
+    async def after(job):
+        await asyncio.sleep(0)
+        finished.append(job)
+
+    hooks = JobLifecycleHooks(after=after)
+    outcome = interrupt(lambda has_started: in_task_group(raise_when_cancelled(Snooze(60), has_started)), hooks)
+    assert (outcome.snooze_s, len(finished)) == (60, 1)
+
+
+def test_task_can_replace_the_error_of_its_interrupted_task_group():
+    async def translates(has_started):
+        try:
+            await in_task_group(raise_when_cancelled(OSError("half sent"), has_started))
+        except ExceptionGroup:
+            return Snooze(60)
+
+    assert interrupt(translates).snooze_s == 60
+
+
+def test_interruption_during_the_handling_of_an_earlier_group_stays_an_interruption():
+    async def handles_group(has_started):
+        try:
+            raise group(GiveUp("declined"))
+        except ExceptionGroup:
+            has_started.set()
+            await asyncio.Event().wait()
+
+    assert "CancelledError" in interrupt(handles_group).error
