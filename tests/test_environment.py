@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests import __main__ as runner
+from tests import newest_python
 from tests.support.missing_packages import find_missing_package
 from tests.support.requirements import REQUIRE_ALL_ENV_VAR
 from tests.support.scripts import ROOT
@@ -56,6 +57,34 @@ def test_workflow_and_lock_cover_the_oldest_and_the_newest_python() -> None:
     oldest, *_, newest = re.findall(r"Python :: (3\.\d+)", (ROOT / "pyproject.toml").read_text("utf-8"))
     assert f'python: ["{oldest}", "{newest}"]' in (ROOT / ".github/workflows/tests.yml").read_text("utf-8")
     assert newest == "{}.{}".format(*runner.NEWEST_LOCKED_PYTHON)
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="the interpreters are imitated by shell scripts")
+def test_newest_working_python_is_found_in_path_or_pyenv(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    scripts = {
+        "bin/python3.9": "echo 3 9 18",
+        "bin/python3.99": "exit 127",
+        "bin/python3.99-config": "echo 3 99 0",
+        "versions/3.98.1/bin/python3": "echo 3 98 1",
+    }
+    for name, script in scripts.items():
+        path = tmp_path / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(f"#!/bin/sh\n{script}\n")
+        path.chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path / "bin"))
+    monkeypatch.setenv("PYENV_ROOT", str(tmp_path))
+    own = newest_python.Python((3, 11, 0), Path(sys.executable))
+    assert newest_python.find_newest(newest_python.list_executables(), own).version == (3, 98, 1)
+
+
+def test_host_with_one_python_passes_and_names_it(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setenv("PATH", str(tmp_path / "missing"))
+    monkeypatch.setenv("PYENV_ROOT", str(tmp_path / "missing"))
+    assert newest_python.main() == 0
+    assert sys.executable in capsys.readouterr().out
 
 
 def test_missing_extension_module_of_tk_is_noticed() -> None:
