@@ -20,13 +20,13 @@ from typing import Any
 from glassraft.api_types import JobDetails
 from glassraft.client.async_client import AsyncJobQueue
 from glassraft.client.client import JobQueue
-from glassraft.client.default_cluster import redirect_default_cluster
+from glassraft.client.default_cluster import DefaultClusterTransport, redirect_default_cluster
 from glassraft.client.inline_execution import run_ready
 from glassraft.embedded.clock import ManualClock
 from glassraft.embedded.transport import EmbeddedTransport
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import canonical
-from glassraft.tasks.default_queue import default_queue, using
+from glassraft.tasks.default_queue import configure, configured_queue, default_queue
 from glassraft.tasks.django_connections import run_inline_jobs_in_thread
 from glassraft.tasks.hooks import restart_process_in_loop
 from glassraft.tasks.job_handle import Job
@@ -45,8 +45,22 @@ def isolated_queue(clock: ManualClock | None = None) -> Iterator[JobQueue]:
         clock: The queue's clock, or None for the system clock.
     """
     transport = EmbeddedTransport(None, clock)
-    with JobQueue(transport) as queue, using(queue), redirect_default_cluster(transport):
-        yield queue
+    previous = configured_queue()
+    with JobQueue(transport) as queue, redirect_default_cluster(transport):
+        configure(queue)
+        try:
+            yield queue
+        finally:
+            configure(previous or _find_configured_default_cluster_client())
+
+
+def _find_configured_default_cluster_client() -> JobQueue | None:
+    """Return the default queue if it is a client without an address.
+
+    A module that a test imports may have configured it, and will not do so again for later tests.
+    """
+    queue = configured_queue()
+    return queue if isinstance(getattr(queue, "_transport", None), DefaultClusterTransport) else None
 
 
 def drain(queue: JobQueue | None = None, *, raise_errors: bool = False) -> Sequence[Job[Any]]:

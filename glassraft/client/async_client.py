@@ -143,7 +143,7 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
             **options: `timeout_s` and `session_ttl_s`, as for `JobQueue`. They are ignored when wrapping a queue.
 
         Raises:
-            BadArgument: An address or option is invalid, or no cluster is given or configured.
+            BadArgument: An address or option is invalid.
             ConfigError: The config.json is missing or invalid.
         """
         self._is_borrowed = isinstance(nodes, JobQueue)

@@ -30,7 +30,7 @@ from glassraft.client.addresses import ClusterLocation, resolve_cluster
 from glassraft.client.batches import encode_job_filter
 from glassraft.client.bulk_operations import BulkOperationsMixin, parse_submitted_jobs
 from glassraft.client.deduplicated_rpc_client import SessionClient
-from glassraft.client.default_cluster import connect_to_default_cluster
+from glassraft.client.default_cluster import DefaultClusterTransport
 from glassraft.client.job_claim_api import WorkerApiMixin
 from glassraft.client.job_rpc_coalescers import (
     JobClaimCoalescer,
@@ -144,13 +144,14 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
                 comma-separated string of `HOST:PORT`, a sequence of such strings, or a sequence of `(host, port)`
                 pairs. A string address can include a scheme and credentials: `https://NAME:SECRET@HOST:PORT`.
                 None uses the `GLASSRAFT_CLUSTER` environment variable, or else the config.json of the Glassraft
-                checkout. Another client's `cluster` and a custom `Transport` are also accepted.
+                checkout. If neither exists, each call raises `BadArgument`, as do `nodes` and `cluster`. Another
+                client's `cluster` and a custom `Transport` are also accepted.
             timeout_s: Seconds that each call may spend finding the leader and getting a response.
             session_ttl_s: Seconds, from 60 to 86,400, after which the cluster expires an idle session. The client
                 then starts a new session automatically.
 
         Raises:
-            BadArgument: An address or `session_ttl_s` is invalid, or no cluster is given or configured.
+            BadArgument: An address or `session_ttl_s` is invalid.
             ConfigError: The config.json is missing or invalid, or `nodes` is an empty sequence.
         """
         if not 60 <= session_ttl_s <= 86_400:
@@ -158,7 +159,7 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
         self._transport = _make_transport(nodes, timeout_s)
         self._session_client = SessionClient(self._transport, session_ttl_s)
         # Coalesce only for a cluster: an in-process queue may run jobs during a call.
-        if isinstance(self._transport, LeaderClient):
+        if isinstance(self._transport, LeaderClient | DefaultClusterTransport):
             self._submit_coalescer = SubmitCoalescer(self._session_client)
             self._complete_coalescer = JobCompletionCoalescer(self._transport)
             self._get_take_coalescer = lru_cache(CLAIM_COALESCER_CACHE_SIZE)(
@@ -221,16 +222,18 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
     @property
     def nodes(self) -> Sequence[tuple[str, int]]:
         """The known `(host, port)` addresses of the cluster's nodes. Empty for an embedded or inline queue."""
-        return tuple(self._transport.known_nodes.nodes) if isinstance(self._transport, LeaderClient) else ()
+        cluster = self.cluster
+        return () if cluster is None else cluster.addresses
 
     @property
     def cluster(self) -> NodeAddressesAndCredentials | None:
         """The cluster's addresses and credentials, for use by another process. None for an in-process queue."""
-        return (
-            NodeAddressesAndCredentials(self.nodes, self._transport.access)
-            if isinstance(self._transport, LeaderClient)
-            else None
-        )
+        transport = self._transport
+        if isinstance(transport, DefaultClusterTransport):
+            transport = transport.target
+        if not isinstance(transport, LeaderClient):
+            return None
+        return NodeAddressesAndCredentials(tuple(transport.known_nodes.nodes), transport.access)
 
     def __enter__(self) -> "JobQueue":
         return self
@@ -728,7 +731,7 @@ def _make_transport(
     if isinstance(nodes, Transport):
         return nodes
     if nodes is None:
-        return connect_to_default_cluster(timeout_s)
+        return DefaultClusterTransport(timeout_s)
     cluster = nodes if isinstance(nodes, NodeAddressesAndCredentials) else resolve_cluster(nodes)
     return LeaderClient(cluster.addresses, timeout_s=timeout_s, access=cluster.access)
 

@@ -1,4 +1,4 @@
-"""The transports of clients that are given no address, which a test can redirect to its own queue.
+"""The transport of clients that are given no address, which a test can redirect to its own queue.
 
 An application creates its client at import, in a factory or in a lifespan, where a test cannot replace it. The
 redirection therefore applies to each call, whenever the client was created.
@@ -8,9 +8,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from glassraft.client.addresses import resolve_cluster
+from glassraft.client.addresses import default_cluster_location, resolve_cluster
 from glassraft.client.transport import Transport
-from glassraft.errors import NoQueue
+from glassraft.embedded.clock import Clock
+from glassraft.errors import BadArgument
 from glassraft.rpc.leader_client import LeaderClient
 
 _test_transport: Transport | None = None
@@ -28,36 +29,48 @@ def redirect_default_cluster(transport: Transport) -> Iterator[None]:
         _test_transport = previous
 
 
-def connect_to_default_cluster(timeout_s: float) -> Transport:
-    """Return a transport for the default cluster. During a test, none needs to be configured."""
-    if _test_transport is not None:
-        return _TestOnlyTransport(timeout_s)
-    cluster = resolve_cluster(None)
-    return _DefaultClusterClient(cluster.addresses, timeout_s=timeout_s, access=cluster.access)
+class DefaultClusterTransport:
+    """A transport to the current test's queue, or outside a test, to the default cluster.
 
-
-class _DefaultClusterClient(LeaderClient):
-    """The transport of a client that was created outside a test."""
-
-    def call(self, method: str, *params: Any, **options: Any) -> Any:
-        if _test_transport is not None:
-            return _test_transport.call(method, *params, **options)
-        return super().call(method, *params, **options)
-
-
-class _TestOnlyTransport:
-    """The transport of a client that was created during a test. An imported module may keep it for later tests."""
+    The cluster is looked up at once, so that a later change of the directory or the environment has no effect. During a
+    test, or if no cluster is configured, the lookup waits until the cluster is needed.
+    """
 
     def __init__(self, timeout_s: float) -> None:
         self.timeout_s = timeout_s
+        self._leader_client: LeaderClient | None = None
+        if _test_transport is None and _is_cluster_configured():
+            self._get_leader_client()
+
+    @property
+    def target(self) -> Transport:
+        """The transport that serves calls now. Raises `BadArgument` or `ConfigError` if the lookup fails."""
+        return _test_transport or self._get_leader_client()
+
+    @property
+    def manual_clock(self) -> Clock | None:
+        """The clock of the test's queue if only the test moves it, for stalled_waits.py."""
+        return getattr(_test_transport, "manual_clock", None)
 
     def call(self, method: str, *params: Any, **options: Any) -> Any:
-        if _test_transport is None:
-            raise NoQueue(
-                "this client was created during a test, so it never reaches a cluster: use the job_queue fixture or "
-                "glassraft.testing.isolated_queue here too"
-            )
-        return _test_transport.call(method, *params, **options)
+        return self.target.call(method, *params, **options)
 
     def close(self) -> None:
-        """Leave the test's queue open."""
+        """Close the connections to the cluster, but leave a test's queue open."""
+        if self._leader_client is not None:
+            self._leader_client.close()
+
+    def _get_leader_client(self) -> LeaderClient:
+        # No lock is needed: if two threads create a client, the spare one closes its connections when it is freed.
+        if self._leader_client is None:
+            cluster = resolve_cluster(None)
+            self._leader_client = LeaderClient(cluster.addresses, timeout_s=self.timeout_s, access=cluster.access)
+        return self._leader_client
+
+
+def _is_cluster_configured() -> bool:
+    try:
+        default_cluster_location()
+    except BadArgument:
+        return False
+    return True

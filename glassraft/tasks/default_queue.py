@@ -75,6 +75,11 @@ def use_worker_client_as_fallback(queue: "JobQueue | None") -> Iterator[None]:
         _worker_queue_client_var.reset(token)
 
 
+def configured_queue() -> "JobQueue | None":
+    """Return the queue that `configure` or `using` has set, or None."""
+    return _configured_queue
+
+
 def configured_or_worker_queue() -> "JobQueue | None":
     """Return the configured queue, or else the worker's queue, or else None."""
     queue = _configured_queue or _worker_queue_client_var.get()

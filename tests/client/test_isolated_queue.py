@@ -1,22 +1,32 @@
 """Tests of `isolated_queue` and `drain_async`, with which applications test themselves."""
 
 import asyncio
+import subprocess
+import sys
 
 import pytest
 
 from glassraft import (
     AsyncJobQueue,
+    BadArgument,
+    ConfigError,
     JobQueue,
     NoCluster,
     NoQueue,
+    NotFinished,
+    Worker,
     configure,
     on_process_start,
     on_process_stop,
     remove_hook,
     task,
+    using,
 )
+from glassraft.client import addresses, stalled_waits
 from glassraft.tasks import hooks
-from glassraft.testing import assert_submitted, drain, drain_async, isolated_queue
+from glassraft.tasks.default_queue import default_queue
+from glassraft.testing import ManualClock, assert_submitted, drain, drain_async, isolated_queue
+from tests.support.scripts import ROOT
 
 pytestmark = pytest.mark.usefixtures("tasks_as_before")
 
@@ -27,6 +37,18 @@ def closed_address(ports, monkeypatch):
     [port] = ports.take(1)
     monkeypatch.setenv("GLASSRAFT_CLUSTER", f"127.0.0.1:{port}")
     return f"127.0.0.1:{port}"
+
+
+@pytest.fixture
+def no_cluster(tmp_path, monkeypatch):
+    monkeypatch.delenv("GLASSRAFT_CLUSTER", raising=False)
+    monkeypatch.setattr(addresses, "DEFAULT_PATH", tmp_path / "config.json")
+
+
+@pytest.fixture(autouse=True)
+def reset_default_queue():
+    yield
+    configure(None)
 
 
 def count_jobs(queue):
@@ -44,16 +66,128 @@ def test_client_from_before_the_tests_uses_each_tests_queue_and_then_its_cluster
             client.submit("t")
 
 
-def test_client_from_one_test_serves_later_tests_but_never_a_cluster(closed_address):
+def test_client_from_one_test_serves_later_tests_and_then_its_cluster(closed_address):
     with isolated_queue():
-        client = JobQueue()
+        client = JobQueue(timeout_s=0.05)
         client.submit("t")
         client.close()
     with isolated_queue() as queue:
         client.submit("t")
         assert count_jobs(queue) == 1
-    with pytest.raises(NoQueue, match="created during a test"):
+    with client, pytest.raises(NoCluster, match=closed_address):
         client.submit("t")
+
+
+def test_client_without_a_cluster_serves_tests_and_fails_only_at_a_real_call(no_cluster):
+    async def submit_async():
+        async with AsyncJobQueue() as client:
+            await client.submit("t")
+
+    with JobQueue() as client:
+        for submit in (lambda: client.submit("t"), lambda: asyncio.run(submit_async())):
+            with isolated_queue() as queue:
+                submit()
+                assert count_jobs(queue) == 1
+            with pytest.raises(BadArgument, match="no cluster is specified"):
+                submit()
+
+
+def test_worker_without_a_cluster_fails_at_its_start(no_cluster):
+    with pytest.raises(BadArgument, match="no cluster is specified"):
+        Worker(JobQueue())
+
+
+def test_client_keeps_the_first_cluster_that_it_finds(no_cluster, monkeypatch):
+    early = JobQueue()
+    monkeypatch.setenv("GLASSRAFT_CLUSTER", "127.0.0.1:1")
+    late = JobQueue()
+    assert early.nodes == (("127.0.0.1", 1),)
+    monkeypatch.setenv("GLASSRAFT_CLUSTER", "127.0.0.1:2")
+    assert early.nodes == late.nodes == (("127.0.0.1", 1),)
+
+
+def test_missing_file_of_a_configured_cluster_is_reported_at_once(tmp_path, monkeypatch):
+    monkeypatch.setenv("GLASSRAFT_CLUSTER", str(tmp_path / "missing.json"))
+    with pytest.raises(ConfigError):
+        JobQueue()
+
+
+def test_client_gives_no_addresses_to_other_processes_during_a_test(closed_address):
+    client = JobQueue()
+    with isolated_queue():
+        assert (client.nodes, client.cluster) == ((), None)
+    assert client.cluster.addresses == client.nodes != ()
+
+
+def test_default_queue_of_a_module_that_a_test_imports_outlasts_the_test(no_cluster):
+    with isolated_queue():
+        client = JobQueue()
+        configure(client)
+    assert default_queue() is client
+
+
+def test_other_changes_of_the_default_queue_end_with_the_test(closed_address):
+    with JobQueue.embedded() as earlier, using(earlier):
+        with isolated_queue():
+            configure(JobQueue())
+        assert default_queue() is earlier
+    with isolated_queue():
+        configure(JobQueue(closed_address))
+    with pytest.raises(NoQueue):
+        default_queue()
+
+
+def test_wait_through_the_applications_client_notices_the_stopped_clock(no_cluster, monkeypatch):
+    @task
+    def fails_in_test():
+        raise KeyError("currency")
+
+    monkeypatch.setattr(stalled_waits, "STOPPED_CLOCK_LIMIT_S", 0.05)
+    with isolated_queue(ManualClock()):
+        job = JobQueue().submit(fails_in_test)
+        drain()
+        with pytest.raises(NotFinished, match="ManualClock"):
+            job.result()
+
+
+FIXTURE_ORDER_TESTS = """
+import pytest
+from glassraft import JobQueue, NoCluster
+
+pytest_plugins = ["glassraft.pytest_plugin"]
+client = JobQueue(timeout_s=0.05)
+
+@pytest.fixture
+def app():
+    JobQueue().submit("at_startup")
+    yield
+    JobQueue().submit("at_shutdown")
+
+def test_with_fixture(app, job_queue):
+    assert job_queue.list()["jobs"] == []
+
+def test_without_fixture():
+    with pytest.raises(NoCluster):
+        client.submit("t")
+
+class TestOwnFixture:
+    @pytest.fixture
+    def job_queue(self):
+        return client
+
+    def test_reaches_the_cluster(self, job_queue):
+        with pytest.raises(NoCluster):
+            job_queue.submit("t")
+"""
+
+
+@pytest.mark.thorough
+def test_fixture_that_precedes_job_queue_does_not_reach_the_cluster(closed_address, tmp_path, monkeypatch):
+    (tmp_path / "test_app.py").write_text(FIXTURE_ORDER_TESTS, encoding="utf-8")
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    process = subprocess.run([sys.executable, "-m", "pytest"], cwd=tmp_path, capture_output=True, text=True)
+    assert process.returncode == 0, process.stdout
 
 
 def test_application_factory_cannot_replace_the_tests_queue(closed_address):

@@ -68,6 +68,11 @@ def test_refresh(job_queue):
     assert job.result() == "/products/7"
 """,
 }
+HIDE_CHECKOUT_CONFIG = """
+from pathlib import Path
+from glassraft.client import addresses
+addresses.DEFAULT_PATH = Path("config.json")
+"""
 TEST_PREAMBLE = """
 from glassraft.testing import assert_submitted, drain, drain_async
 pytest_plugins = ["glassraft.pytest_plugin"]
@@ -213,13 +218,24 @@ def test_fastapi_tasks_share_the_client_that_a_hook_opens(
     assert "Traceback" not in recipe.stop()
 
 
+@pytest.mark.parametrize("has_cluster", [True, False])
 @pytest.mark.parametrize(
     ("file", "module", "program"), [("shop.py", "flask", "flask"), ("api.py", "fastapi", "uvicorn")]
 )
-def test_tested_recipe_does_not_reach_the_cluster(
-    recipe: Recipe, queue: JobQueue, service: FakeService, tmp_path: Path, file: str, module: str, program: str
+def test_tested_recipe_does_not_reach_or_need_the_cluster(
+    recipe: Recipe,
+    queue: JobQueue,
+    service: FakeService,
+    tmp_path: Path,
+    file: str,
+    module: str,
+    program: str,
+    has_cluster: bool,
 ) -> None:
     recipe.load("web-frameworks.md", module, "httpx", file=file, program=program)
+    if not has_cluster:
+        del recipe.environment["GLASSRAFT_CLUSTER"]
+        (tmp_path / "conftest.py").write_text(HIDE_CHECKOUT_CONFIG, encoding="utf-8")
     recipe.environment["PRICES_URL"] = f"http://{service.address}"
     (tmp_path / "test_app.py").write_text(TEST_PREAMBLE + APPLICATION_TESTS[file], encoding="utf-8")
     jobs_before = [job["id"] for job in queue.list()["jobs"]]
