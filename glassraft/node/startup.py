@@ -28,16 +28,19 @@ from glassraft.raft.configuration import Address
 from glassraft.storage.node_files import NodeFiles
 from glassraft.storage.snapshot_file import remove_database
 from glassraft.util.build_id import compute_build_id
-from glassraft.util.console import enable_line_buffering
 from glassraft.util.non_raising_logging import disable_info_logging, log_warning
+from glassraft.util.protected_output import protect_output
 
 THREAD_SWITCH_INTERVAL_S = 0.001
 """Python's thread switch interval. With the default of 5 ms, one switch can take as long as five commits."""
 
+OUTPUT_WAIT_S = 0.1
+"""Seconds for which a `print` may block. In the Raft loop, this must be well below the election timeout."""
+
 
 def configure_process(options: argparse.Namespace, shutdown: ShutdownRequest) -> None:
     """Set up logging, signal handlers, thread switching and the memory allocator."""
-    enable_line_buffering()
+    protect_output(OUTPUT_WAIT_S)
     if options.quiet and not options.supervised:  # the supervisor waits for the startup message
         disable_info_logging()
     if options.supervised:

@@ -11,7 +11,6 @@ from glassraft.config import DEFAULT_PATH, Config
 from glassraft.supervisor.leader_discovery import VoterPollResult
 from glassraft.supervisor.restartable_process import ProcessExit, describe_exit
 from glassraft.util import console, non_raising_logging
-from glassraft.util.background_printer import BackgroundPrinter
 from glassraft.util.suggested_commands import format_command
 
 MAX_ERROR_LINES_SHOWN = 12  # Unused, and remains because earlier releases offered it.
@@ -24,27 +23,15 @@ LAUNCHER_NAME = "cluster"
 OUTPUT_LOCK = threading.Lock()
 
 
-def _write_to_stdout(text: str) -> None:
+def print_status(text: str) -> None:
+    """Print a message to stdout, with control characters escaped."""
     with OUTPUT_LOCK:
         non_raising_logging.log_info(console.escape_controls_keeping_newlines(text))
 
 
-def _write_to_stderr(text: str) -> None:
-    with OUTPUT_LOCK:
-        non_raising_logging.log_warning(console.escape_controls_keeping_newlines(text))
-
-
-PRINTER = BackgroundPrinter(write_notice=_write_to_stdout)
-"""The way of all output to the terminal. cluster.py starts its thread before the first process."""
-
-
-def print_status(text: str) -> None:
-    """Print a message to stdout, with control characters escaped."""
-    PRINTER.print(LAUNCHER_NAME, text, _write_to_stdout)
-
-
 def print_error(text: str) -> None:
-    PRINTER.print(LAUNCHER_NAME, f"{LAUNCHER_NAME}: {text}", _write_to_stderr)
+    with OUTPUT_LOCK:
+        non_raising_logging.log_warning(console.escape_controls_keeping_newlines(f"{LAUNCHER_NAME}: {text}"))
 
 
 class ClusterStatusPrinter:
@@ -127,4 +114,4 @@ class ClusterStatusPrinter:
     def print_child_process_line(self, name: str, line: str) -> None:
         """Print a line of a process's output, prefixed with the process's name."""
         self._latest_lines.append(line)
-        PRINTER.print(name, f"{name}: {line.removeprefix(f'{name}: ')}", _write_to_stdout)
+        print_status(f"{name}: {line.removeprefix(f'{name}: ')}")

@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterator
 from queue import Empty, SimpleQueue
 
-from glassraft.util.stop_with_parent import hangup_signals_to_handle
+from glassraft.util.stop_with_parent import hangup_signals_to_handle, ignore_hangup_without_terminal
 
 SIGNAL_POLL_INTERVAL_S = 0.1
 
@@ -27,6 +27,7 @@ class StopSignals:
         """True once a stop signal, such as SIGINT, has been received by `wait`."""
         self._pending_signals: SimpleQueue[int] = SimpleQueue()
         self._should_interrupt = False
+        ignore_hangup_without_terminal()
         numbers = [signal.SIGINT, signal.SIGTERM, *hangup_signals_to_handle()]
         if sys.platform == "win32":
             numbers.append(signal.SIGBREAK)

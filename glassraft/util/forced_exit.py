@@ -2,11 +2,11 @@
 
 import multiprocessing
 import os
-import sys
 import threading
 import time
-from contextlib import suppress
 from typing import Final
+
+from glassraft.util.protected_output import drain_output
 
 FORCED_EXIT_DELAY_S: Final = 2.0
 """Seconds that an exiting worker process waits for threads and processes left behind by its tasks."""
@@ -31,8 +31,7 @@ def schedule_forced_exit(status: int = 0) -> None:
         time.sleep(FORCED_EXIT_DELAY_S)
         for process in multiprocessing.active_children():
             process.kill()
-        with suppress(OSError, ValueError):
-            sys.stdout.flush()
+        drain_output()
         os._exit(status)
 
     threading.Thread(target=force_exit, name="end", daemon=True).start()

@@ -1,7 +1,8 @@
 """Logging of messages and non-fatal errors to stdout and stderr. A failed write never stops the process.
 
 The output may be on a full disk or a closed pipe. If it is the systemd journal, each line is prefixed with its
-priority (sd-daemon(3)).
+priority (sd-daemon(3)). Clients use this module too. In nodes and workers, protected_output.py also keeps it from
+blocking.
 """
 
 import os

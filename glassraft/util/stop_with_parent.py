@@ -5,8 +5,8 @@ import select
 import signal
 import sys
 import threading
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from functools import cache
 
 from glassraft.util.console import ensure_standard_streams, redirect_to_devnull
@@ -17,12 +17,12 @@ def ignore_hangup_without_terminal() -> None:
 
     To a service, the signal is a request to reload, as from logrotate. systemd would not restart one that exited.
     """
-    if threading.current_thread() is threading.main_thread() and not _has_controlling_terminal():
+    if threading.current_thread() is threading.main_thread() and not has_controlling_terminal():
         for number in hangup_signals_to_handle():
             signal.signal(number, lambda *_: None)  # The programs that tasks start would inherit SIG_IGN.
 
 
-def _has_controlling_terminal() -> bool:
+def has_controlling_terminal() -> bool:
     try:
         os.close(os.open("/dev/tty", os.O_RDONLY))
     except OSError:
@@ -38,6 +38,27 @@ def hangup_signals_to_handle() -> Sequence[signal.Signals]:
     if sys.platform == "win32" or signal.getsignal(signal.SIGHUP) is not signal.SIG_DFL:
         return ()
     return (signal.SIGHUP,)
+
+
+@contextmanager
+def block_terminal_signals() -> Iterator[None]:
+    """Block SIGINT and SIGHUP in this thread, so that they cannot kill a child before it has installed its handlers.
+
+    A child that is started within the block inherits the mask, and may call `unblock_terminal_signals`.
+    """
+    if sys.platform == "win32":
+        yield
+        return
+    previous = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT, signal.SIGHUP})
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, previous)
+
+
+def unblock_terminal_signals() -> None:
+    if sys.platform != "win32":
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT, signal.SIGHUP})
 
 
 def stop_with_parent(stop_now: Callable[[], None]) -> None:
@@ -79,7 +100,8 @@ def redirect_stdin_to_devnull() -> None:
 def discard_output_on_broken_pipe() -> None:
     """Start a thread that redirects stdout or stderr to the null device when its pipe closes, as with `| head`.
 
-    Repeated calls have no effect. This does nothing on Windows, which cannot wait for a pipe to close.
+    A task's subprocesses inherit the descriptors, and would be killed by SIGPIPE. Repeated calls have no effect. This
+    does nothing on Windows, which cannot wait for a pipe to close.
     """
     if sys.platform == "win32":
         return

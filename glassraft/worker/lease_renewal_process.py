@@ -22,7 +22,8 @@ from typing import Any, Final
 import glassraft
 from glassraft.errors import GlassraftError
 from glassraft.rpc.client_credentials import ClientCredentials, NodeAddressesAndCredentials
-from glassraft.util.stop_with_parent import hangup_signals_to_handle
+from glassraft.util.protected_output import protect_output
+from glassraft.util.stop_with_parent import block_terminal_signals, hangup_signals_to_handle
 from glassraft.worker.core.attempt import Attempt
 from glassraft.worker.queue_client_interface import LOGGER
 
@@ -60,9 +61,10 @@ class LeaseRenewalProcess:
         root = str(Path(glassraft.__file__).parents[1])
         arguments = (root, self._worker_name, str(self._lease_s), str(os.getpid()))
         try:
-            self._process = subprocess.Popen(
-                [get_executable(), "-I", "-c", _SUBPROCESS_STARTUP_CODE, *arguments], stdin=subprocess.PIPE
-            )
+            with block_terminal_signals():
+                self._process = subprocess.Popen(
+                    [get_executable(), "-I", "-c", _SUBPROCESS_STARTUP_CODE, *arguments], stdin=subprocess.PIPE
+                )
         except (OSError, ValueError, TypeError) as error:
             LOGGER.warning(
                 "cannot start the lease renewal process, so a task that holds the GIL may lose its lease: %s", error
@@ -128,6 +130,7 @@ def run_lease_process(worker: str, lease_s: str, parent: str) -> None:
     # Stopping a worker or closing its terminal may signal all of its processes.
     for number in (signal.SIGINT, signal.SIGTERM, *hangup_signals_to_handle()):
         signal.signal(number, signal.SIG_IGN)
+    protect_output()
     messages: SimpleQueue[Any] = SimpleQueue()
     threading.Thread(target=_read_messages, args=(messages,), daemon=True).start()
     interval_s = 0.0

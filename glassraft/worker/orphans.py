@@ -14,6 +14,8 @@ from contextlib import suppress
 from multiprocessing.process import BaseProcess
 from typing import Final
 
+from glassraft.util.protected_output import drain_output
+
 
 def adopts_orphans() -> bool:
     return sys.platform == "linux" and os.getpid() == 1
@@ -55,7 +57,7 @@ def fork_init_if_pid_1() -> None:
         return
     forwarded = {signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2}
     mask = signal.pthread_sigmask(signal.SIG_BLOCK, {*forwarded, signal.SIGCHLD, signal.SIGTTOU})
-    sys.stdout.flush()
+    drain_output()
     if worker := os.fork():
         while True:
             if (number := signal.sigwait({*forwarded, signal.SIGCHLD})) in forwarded:

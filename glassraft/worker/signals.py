@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from types import FrameType
 from typing import Any, Final
 
-from glassraft.util.stop_with_parent import hangup_signals_to_handle
+from glassraft.util.stop_with_parent import hangup_signals_to_handle, has_controlling_terminal
 
 STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
 
@@ -61,14 +61,15 @@ if sys.platform != "win32":
 def stop_on_signals(stop: Callable[[], None]) -> Iterator[None]:
     """Call `stop` in a new thread on each SIGTERM or Ctrl-C within the block. Main thread only.
 
-    SIGHUP calls `stop` only if it is the first signal, because a closing terminal may send two and should not
-    cause an immediate stop.
+    SIGHUP is ignored if the process has no terminal. Otherwise it calls `stop` only if it is the first signal, because
+    a closing terminal may send two and should not cause an immediate stop.
     """
+    has_terminal = has_controlling_terminal()
     was_signalled = False
 
     def on_signal(number: int, frame: object) -> None:
         nonlocal was_signalled
-        if not was_signalled or number in STOP_SIGNALS:
+        if number in STOP_SIGNALS or (has_terminal and not was_signalled):
             was_signalled = True
             # The signal may have interrupted the main thread while it held a lock that `stop` needs.
             threading.Thread(target=stop, daemon=True).start()

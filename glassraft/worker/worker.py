@@ -28,6 +28,7 @@ from glassraft.util import dask_cluster
 from glassraft.util.available_cpus import count_available_cpus
 from glassraft.util.console import enable_line_buffering, ensure_standard_streams
 from glassraft.util.keyword_aliases import alias_of, resolve_aliases
+from glassraft.util.protected_output import temporarily_protected_output
 from glassraft.worker.core.claims import CLAIM_LONG_POLL_S
 from glassraft.worker.core.events import Ended, NotStarted
 from glassraft.worker.core.prefetch_policy import MAX_PREFETCH
@@ -317,7 +318,10 @@ class Worker:
         atexit.register(exit_handler)
         try:
             is_main = thread is threading.main_thread()
-            with stop_on_signals(self.on_signal) if is_main else nullcontext():
+            with (
+                temporarily_protected_output() if is_main else nullcontext(),
+                stop_on_signals(self.on_signal) if is_main else nullcontext(),
+            ):
                 self._run_until_stopped(grace_s)
         finally:
             atexit.unregister(exit_handler)

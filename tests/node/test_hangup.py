@@ -1,16 +1,21 @@
-"""Tests that SIGHUP stops a node or a worker only if it has a terminal."""
+"""Tests that SIGHUP stops a node, a worker, the launcher or the dashboard only if it has a terminal."""
 
+import json
 import os
 import signal
 import subprocess
 import sys
+import urllib.request
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
 from glassraft import JobQueue
 from glassraft.config import Config
+from tests.cluster.cluster_process import descendants
 from tests.node.conftest import RunNode
+from tests.support.live_cluster import eventually
 from tests.support.scripts import ROOT
 
 pytestmark = [pytest.mark.thorough, pytest.mark.skipif(sys.platform == "win32", reason="Windows has no SIGHUP")]
@@ -104,3 +109,95 @@ def test_programs_that_a_service_starts_can_still_be_hung_up() -> None:
     )
     status = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, preexec_fn=detach)
     assert int(status) == -signal.SIGHUP
+
+
+WAITING_TASKS = """
+import os, subprocess, sys, time
+from glassraft import JobQueue, Worker, task
+
+@task(name="wait", max_attempts=1)
+def wait():
+    open("started", "w").close()
+    while not os.path.exists("finish"):
+        time.sleep(0.01)
+    return subprocess.call("kill -HUP $$", shell=True)
+
+@task(name="wait_async", max_attempts=1)
+async def wait_async():
+    return wait.function()
+
+if __name__ == "__main__":
+    Worker(JobQueue(sys.argv[1]), concurrency=1).run()
+"""
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="looks for processes in /proc")
+@pytest.mark.parametrize(
+    ("options", "task"),
+    [([], "wait"), ([], "wait_async"), (["--executor", "threads"], "wait"), (["--reload"], "wait"), (None, "wait")],
+    ids=["processes", "async", "threads", "reload", "application"],
+)
+def test_sighup_to_every_process_of_a_service_ends_none(
+    config: Config, run_node: RunNode, tmp_path: Path, options: list[str] | None, task: str
+) -> None:
+    """`systemctl kill` signals every process. The programs that a task starts still get the default action."""
+    run_node(config, "--new").wait_until_leader()
+    (tmp_path / "waiting.py").write_text(WAITING_TASKS)
+    if options is None:
+        command = [sys.executable, "waiting.py", config.path]
+    else:
+        command = [sys.executable, ROOT / "jobs.py", "worker", "--config", config.path, "--tasks", "waiting.py"]
+        command += ["--concurrency", "1", *options]
+    environment = {**os.environ, "PYTHONPATH": str(ROOT)}
+    with (
+        JobQueue(config.path) as queue,
+        subprocess.Popen(command, cwd=tmp_path, env=environment, preexec_fn=detach) as worker,
+    ):
+        try:
+            job = queue.submit(task, max_attempts=1)
+            eventually((tmp_path / "started").exists, 60)
+            processes = {worker.pid, *descendants(worker.pid)}
+            for pid in processes:
+                os.kill(pid, signal.SIGHUP)
+            (tmp_path / "finish").touch()
+            assert job.result(60) == -signal.SIGHUP
+            assert queue.submit(task, delay=0.5).result(60) == -signal.SIGHUP
+            assert processes <= {worker.pid, *descendants(worker.pid)}
+        finally:
+            (tmp_path / "finish").touch()
+            worker.terminate()
+
+
+@pytest.mark.parametrize("has_terminal", [False, True])
+def test_sighup_stops_launcher_only_in_terminal(config: Config, terminal: Terminal, has_terminal: bool) -> None:
+    command = [sys.executable, ROOT / "cluster.py", "--headless", "--no-worker", "--config", config.path]
+    prepare = terminal.attach if has_terminal else detach
+    with subprocess.Popen(command, preexec_fn=prepare, stdout=subprocess.PIPE, text=True) as launcher:
+        try:
+            next(line for line in launcher.stdout if "Running without a window" in line)
+            if has_terminal:
+                terminal.window.close()
+                assert launcher.wait(60) == 0
+            else:
+                launcher.send_signal(signal.SIGHUP)
+                with JobQueue(config.path) as queue:
+                    assert not queue.submit("primes", 1, 100).wait(1)
+                assert launcher.poll() is None
+        finally:
+            launcher.terminate()
+
+
+def test_dashboard_ignores_sighup_without_terminal(config: Config, run_node: RunNode) -> None:
+    pytest.importorskip("flask")
+    pytest.importorskip("waitress")
+    run_node(config, "--new").wait_until_leader()
+    command = [sys.executable, ROOT / "jobs.py", "web", "--config", config.path, "--port", "0", "--json"]
+    with subprocess.Popen(command, preexec_fn=detach, stdout=subprocess.PIPE) as dashboard:
+        try:
+            url = json.loads(dashboard.stdout.readline())["url"]
+            dashboard.send_signal(signal.SIGHUP)
+            without_proxy = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with without_proxy.open(url, timeout=60) as response:
+                assert response.status == 200
+        finally:
+            dashboard.terminate()

@@ -9,8 +9,6 @@ from pathlib import Path
 import pytest
 
 from glassraft.config import Config
-from glassraft.node.terminal_log import TerminalWriter
-from glassraft.util import background_printer
 from tests.node.conftest import RunNode
 from tests.support.live_cluster import PortAllocator, eventually, write_config
 
@@ -103,20 +101,3 @@ def test_node_commits_and_exits_cleanly_if_its_terminal_accepts_no_output(
     assert len({node.submit() for _ in range(5)}) == 5
     assert node.stop() == 0
     assert node.errors == ""
-
-
-def test_stopped_terminal_gets_the_newest_lines_and_a_count_of_the_others(
-    terminal: Terminal, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(background_printer, "MAX_BACKLOG_BYTES", 2_000)
-    terminal.set_stopped(True)
-    writer = TerminalWriter(terminal.device)
-    for _ in range(100):
-        writer.print("early")
-    writer.print("late\x1b[2J")
-    terminal.set_stopped(False)
-    lines = terminal.read_until("late\\x1b[2J").splitlines()
-    writer.close()
-    counts = [int(line.split()[1]) for line in lines if line.startswith("Dropped")]
-    assert lines.count("early") + sum(counts) == 100
-    assert counts

@@ -345,8 +345,9 @@ def sighup() -> Iterator[signal.Signals]:
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no SIGHUP")
-def test_repeated_sighup_counts_as_one_stop_signal(queue: InMemoryQueue, sighup: signal.Signals) -> None:
+def test_repeated_sighup_counts_as_one_stop_signal(sighup: signal.Signals, monkeypatch: pytest.MonkeyPatch) -> None:
     """Closing a terminal sends SIGHUP twice: once from the shell and once from the kernel."""
+    monkeypatch.setattr("glassraft.worker.signals.has_controlling_terminal", lambda: True)
     stops: SimpleQueue[str] = SimpleQueue()
     with stop_on_signals(lambda: stops.put("stop")):
         assert callable(signal.getsignal(sighup))

@@ -21,6 +21,7 @@ from glassraft.jobqueue.validators import normalise_name
 from glassraft.tasks.registry import TASKS
 from glassraft.util import dask_cluster
 from glassraft.util.plurals import format_count
+from glassraft.util.protected_output import protect_output
 from glassraft.util.stop_with_parent import ignore_hangup_without_terminal
 from glassraft.worker import SHUTDOWN_GRACE_PERIOD_S, Worker, stop_with_parent
 from glassraft.worker.orphans import fork_init_if_pid_1
@@ -175,6 +176,7 @@ def _supervise_if_needed(options: argparse.Namespace) -> bool:
     """
     ignore_hangup_without_terminal()
     fork_init_if_pid_1()
+    protect_output()
     if not options.reload or is_reloaded_worker():
         return False
     reloader = WorkerReloader(getattr(options, "tasks", None) or os.environ.get(TASKS_ENV_VAR, "").split(","))

@@ -23,7 +23,7 @@ from glassraft.tasks.default_queue import set_fallback_queue_factory
 from glassraft.tasks.django_setup import DjangoSetup, is_django_set_up
 from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks, describe_hooks, warn_of_missing_hooks
 from glassraft.tasks.job_handle import Progress
-from glassraft.util.console import enable_line_buffering
+from glassraft.util.protected_output import protect_output
 from glassraft.worker.core.events import Event
 from glassraft.worker.core.settings import ProcessId
 from glassraft.worker.executors.execution import Execution
@@ -67,7 +67,7 @@ class JobProcessSetup:
         """Prepare the current process for jobs: set up Django and import the tasks. The caller runs the start hooks."""
         if os.getpid() != self.worker_pid:
             mark_as_job_process()
-            enable_line_buffering()
+            protect_output()
             if self.django is not None:
                 self.django.set_up_and_import(self.modules)
         if self.cluster is not None:

@@ -23,7 +23,13 @@ from glassraft.tasks import hooks, invocation
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.hooks import JobLifecycleHooks
 from glassraft.tasks.outcomes import JobTimedOut
-from glassraft.util.stop_with_parent import discard_output_on_broken_pipe, redirect_stdin_to_devnull
+from glassraft.util.protected_output import drain_output, protect_output
+from glassraft.util.stop_with_parent import (
+    discard_output_on_broken_pipe,
+    hangup_signals_to_handle,
+    redirect_stdin_to_devnull,
+    unblock_terminal_signals,
+)
 from glassraft.worker.executors.base import JobProcessSetup, PickledSetup
 from glassraft.worker.executors.event_loop import EventLoopThread
 from glassraft.worker.executors.job_status_shared_memory import SharedJobState
@@ -50,7 +56,7 @@ PARENT_CHECK_INTERVAL_S: Final = 1.0
 LEFTOVER_WAIT_S: Final = 1.0
 """Seconds that an exiting job process waits for the threads and processes that its tasks left running."""
 
-
+OUTPUT_POLL_INTERVAL_S: Final = 0.1
 WINDOWS_POLL_INTERVAL_S: Final = 0.1
 
 
@@ -68,9 +74,20 @@ def serve_sync_jobs(connection: Connection, shared_state: SharedJobState, pickle
                 break
             shared_state.mark_received()
             done = invocation.ensure_picklable(runner.run(job, setup.hooks))
+            _wait_for_slow_reader(job, shared_state)
             pipe.send((tuple(done), setup.recycle_policy.recycle_reason(jobs)))  # a plain tuple is quicker to pickle
     hooks.stop_process()
     limit_wait_for_leftovers()
+
+
+def _wait_for_slow_reader(job: Mapping[str, Any], shared_state: SharedJobState) -> None:
+    """Let a slow reader catch up with a finished job's output, because an exiting process gets only a few seconds.
+
+    The job's outcome comes first, so do not wait if a timeout or a shutdown could abort the attempt.
+    """
+    while job["timeout_ms"] is None and not shared_state.is_worker_stopping():
+        if drain_output(OUTPUT_POLL_INTERVAL_S):
+            return
 
 
 def serve_async_jobs(connection: Connection, job_states: Any, pickled_setup: PickledSetup) -> None:
@@ -166,11 +183,14 @@ class _AsyncJobChildLoop:
 def detach_from_worker() -> None:
     """Separate this process from the worker's input, terminal and stop signals, and arrange to exit with the worker."""
     redirect_stdin_to_devnull()  # `multiprocessing` replaces only `sys.stdin`, which subprocesses do not use
-    discard_output_on_broken_pipe()  # A task's `print` must not fail its job.
+    protect_output()
+    discard_output_on_broken_pipe()
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     # A service manager may signal every process. Use a handler, because subprocesses would inherit SIG_IGN.
-    install_handler(signal.SIGTERM, lambda *_: None)
+    for number in (signal.SIGTERM, *hangup_signals_to_handle()):
+        install_handler(number, lambda *_: None)
     _start_process_group()
+    unblock_terminal_signals()
     parent = multiprocessing.parent_process()
     if parent is not None:
         threading.Thread(
@@ -200,7 +220,6 @@ else:
         import termios
 
         os.setpgid(0, 0)
-        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})  # blocked by the parent until now
         with suppress(OSError, AttributeError), open("/dev/tty", "rb", buffering=0) as terminal:
             fcntl.ioctl(terminal, termios.TIOCNOTTY)
 
@@ -228,9 +247,7 @@ def limit_wait_for_leftovers() -> None:
         if is_exiting.wait(LEFTOVER_WAIT_S):
             return
         atexit._run_exitfuncs()
-        for output in (sys.stdout, sys.stderr):
-            with suppress(Exception):
-                output.flush()
+        drain_output()
         _kill_own_process_group()
 
     atexit.register(is_exiting.set)  # the handler that is registered last runs first

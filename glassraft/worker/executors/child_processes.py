@@ -19,6 +19,7 @@ from typing import Any, Final
 from weakref import WeakSet
 
 from glassraft.errors import GlassraftError
+from glassraft.util.stop_with_parent import block_terminal_signals
 from glassraft.worker.executors import child_main
 from glassraft.worker.orphans import JOB_PROCESS_GROUPS
 
@@ -87,7 +88,7 @@ def spawn_process(target: Any, *args: Any, closed: threading.Event | None = None
 
 
 def _start(target: Any, args: tuple[Any, ...]) -> tuple[BaseProcess, Connection]:
-    with _spawn_lock, _set_pythonsafepath(), _block_sigint():
+    with _spawn_lock, _set_pythonsafepath(), block_terminal_signals():
         parent_end, child_end = SPAWN_CONTEXT.Pipe()
         with child_end:
             process = SPAWN_CONTEXT.Process(target=target, args=(child_end, *args))
@@ -98,19 +99,6 @@ def _start(target: Any, args: tuple[Any, ...]) -> tuple[BaseProcess, Connection]
                 raise
         _spawned.add(process)
     return process, parent_end
-
-
-@contextmanager
-def _block_sigint() -> Iterator[None]:
-    """Block SIGINT while spawning, so that Ctrl-C cannot interrupt the child's imports. The child unblocks it."""
-    if sys.platform == "win32":
-        yield
-        return
-    previous = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
-    try:
-        yield
-    finally:
-        signal.pthread_sigmask(signal.SIG_SETMASK, previous)
 
 
 @contextmanager
