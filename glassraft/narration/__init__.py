@@ -9,8 +9,8 @@ supplies records that give no reasons. entry_names.py and node_and_job_wording.p
 Three narrators select the statements:
 
 - narrator.py makes the window's list of events, with the summaries of repeated_event_summaries.py.
-- node_log.py writes the log that each node keeps for people. entry_narrator.py names or counts its jobs, within the
-  limits of allowance.py.
+- node_log.py writes the log that each node keeps for people. entry_narrator.py names or counts its jobs, by the rule in
+  job_load.py.
 - The `logs` command is log_command.py (options), log_printer.py (output), log_narrator.py (final lines),
   job_narrator.py (one job's life) and log_filter.py (selection).
 """

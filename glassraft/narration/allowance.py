@@ -22,3 +22,7 @@ class Allowance:
         self._left = max(0.0, left - units)
         self._counted_at = now
         return left >= units
+
+    def use_up(self, now: float) -> None:
+        self._left = 0.0
+        self._counted_at = now

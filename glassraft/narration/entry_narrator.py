@@ -1,6 +1,7 @@
 """The lines of a node's own log about the entries that it appends, commits and applies.
 
 A quiet node names every job at once. A busy node only counts their changes, except that it reports deaths at once.
+job_load.py decides when a node is busy.
 """
 
 import json
@@ -12,6 +13,7 @@ from glassraft.events import ReplayedNode
 from glassraft.events.heartbeat_filter import BufferedEvent
 from glassraft.narration.allowance import SUMMARY_INTERVAL_S, Allowance
 from glassraft.narration.entry_statements import LeaderCommitted
+from glassraft.narration.job_load import MAX_LISTED, JobLoad
 from glassraft.narration.job_statements import JobChanged, JobsChanged
 from glassraft.narration.node_and_job_wording import BOOKKEEPING_OPERATIONS, name_job
 from glassraft.narration.node_log_line import Line
@@ -28,20 +30,10 @@ from glassraft.narration.records import (
 )
 from glassraft.narration.statement import Statement
 
-NAMED_JOBS_BURST: Final = 60
-NAMED_JOBS_PER_S: Final = 2.0
-CHANGES_PER_JOB: Final = 30
-"""The changes of a job that uses all ten default attempts. This limits the lines while a backlog is drained."""
-MAX_NAMED_PER_EVENT: Final = 300
-"""The most changes that are named in one step, because writing their lines delays the Raft loop."""
-
 NAMED_DEATHS_PER_MINUTE: Final = 60
 DEATH_COUNTS_BURST: Final = 1000
 """The number of lines that count further deaths at once. A longer flood must not rotate the rest of the log away."""
 DEATH_COUNT_INTERVAL_S: Final = 0.5
-
-MAX_LISTED: Final = 4
-"""The most operations or removed jobs of one event that are listed individually."""
 
 _parse_json: Final = json.JSONDecoder().raw_decode
 
@@ -55,12 +47,10 @@ class EntryNarrator:
         """The index of the last entry that is not bookkeeping, or that was stored before the node started."""
         self.summary_due = math.inf
         """The monotonic time at which `take_summary` must be called."""
-        self._submissions = Allowance(NAMED_JOBS_BURST, NAMED_JOBS_PER_S)
-        self._changes = Allowance(NAMED_JOBS_BURST * CHANGES_PER_JOB, NAMED_JOBS_PER_S * CHANGES_PER_JOB)
+        self._load = JobLoad()
         self._replication_lines = Allowance(burst=600, per_s=20)
         self._death_counts = Allowance(DEATH_COUNTS_BURST, 1 / DEATH_COUNT_INTERVAL_S)
         self._named_death_times = deque([-math.inf] * NAMED_DEATHS_PER_MINUTE, maxlen=NAMED_DEATHS_PER_MINUTE)
-        self._busy_until = -math.inf
         self._collected: dict[str, tuple[EventFields, EventFields]] = {}
         """The first and the latest event of the next summary, by event name."""
         self._counts: JobChangeCounts = Counter()
@@ -76,7 +66,7 @@ class EntryNarrator:
             self.last_notable_index = notable[-1]
         elif fields["was"] >= self.last_notable_index:
             return []
-        is_held = now < self._busy_until or not self._replication_lines.take(now)
+        is_held = now < self._load.busy_until or not self._replication_lines.take(now)
         earlier = [] if is_held else self.take_summary()
         self._latest_time_and_term = ts, term
         self._collect(name, fields, now)
@@ -90,8 +80,9 @@ class EntryNarrator:
         if not fields["jobs"]:
             return []
         counts = count_job_changes(fields)
-        was_busy = now < self._busy_until
-        if self._may_name(counts, now):
+        was_busy = now < self._load.busy_until
+        self._load.add(counts, now)
+        if now >= self._load.busy_until:
             earlier = self.take_summary()
             self._latest_time_and_term = ts, term
             return earlier + self._name_changes(fields, counts)
@@ -122,19 +113,6 @@ class EntryNarrator:
         self._collected[name] = first, fields
         self.summary_due = min(self.summary_due, now + SUMMARY_INTERVAL_S)
 
-    def _may_name(self, counts: JobChangeCounts, now: float) -> bool:
-        """Charge changes to the allowances. Removals cost little, so that yesterday's load hides no job of today."""
-        submissions = changes = 0
-        for (before, after), count in counts.items():
-            changes += count if after else min(count, MAX_LISTED)
-            if not before:
-                submissions += count
-        has_few_submissions = self._submissions.take(now, submissions)
-        has_few_changes = self._changes.take(now, changes)
-        if not (has_few_submissions and has_few_changes) or changes > MAX_NAMED_PER_EVENT:
-            self._busy_until = now + SUMMARY_INTERVAL_S
-        return now >= self._busy_until
-
     def _name_changes(self, fields: EventFields, counts: JobChangeCounts) -> list[Line]:
         first, last, changes = decode_apply(fields)
         removals = sum(count for (_, after), count in counts.items() if not after)
@@ -155,7 +133,8 @@ class EntryNarrator:
             first, last, changes = decode_apply(fields)
             for change in changes:
                 if change.after == "dead" and self._may_name_death(now):
-                    self._named_death_times.append(now)
+                    if now < self._load.flooded_until:
+                        self._named_death_times.append(now)
                     lines.append(self._name_change(change, first, last))
         if len(lines) == deaths:
             return lines
@@ -165,7 +144,7 @@ class EntryNarrator:
         return lines
 
     def _may_name_death(self, now: float) -> bool:
-        return now - self._named_death_times[0] >= 60
+        return now >= self._load.flooded_until or now - self._named_death_times[0] >= 60
 
     def _take_counts(self) -> Line:
         first, last = self._collected.pop("apply")
