@@ -425,7 +425,8 @@ EVENT_TYPES: Mapping[str, EventType] = _index_event_types_by_name(
             ),
             "causes": Field(
                 "causes",
-                "the entry and cause of each run of `jobs`; the name is a submission's task or a claim's worker",
+                "the entry and cause of each run of `jobs`; the name is a submission's task, a claim's worker, or "
+                '"timeout" or "crash" for such a failure',
                 optional=True,
             ),
             "attempts": Field("attempts", "the attempt of each job that had failed before", optional=True),

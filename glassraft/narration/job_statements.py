@@ -22,6 +22,11 @@ CAUSE_PHRASES: Final[Mapping[str | None, str]] = {
 }
 """The words for each cause that the change of state does not imply."""
 
+_FAILURE_KIND_PHRASES: Final[Mapping[str | None, str]] = {
+    "timeout": "its worker reported a timeout",
+    "crash": "its worker reported that its process died",
+}
+
 
 @dataclass(frozen=True, slots=True)
 class JobChanged(Statement):
@@ -72,7 +77,9 @@ def describe_change(change: JobChange) -> str:
         details.append(f"task {change.task}")
     if change.attempt is not None and (change.attempt > 1 or change.cause in CAUSE_PHRASES):
         details.append(f"attempt {change.attempt}")
-    if change.cause in CAUSE_PHRASES:
+    if change.failure_kind in _FAILURE_KIND_PHRASES:
+        details.append(_FAILURE_KIND_PHRASES[change.failure_kind])
+    elif change.cause in CAUSE_PHRASES:
         details.append(CAUSE_PHRASES[change.cause])
     return f"{predicate} ({', '.join(details)})" if details else predicate
 

@@ -91,6 +91,10 @@ class NodeLog:
         if self._last_timer is not None:
             node.apply(self._to_event(self._last_timer))
             self._last_timer = None
+        is_vote_request = event["event"] == "send" and event["kind"] == "RequestVote"
+        if is_vote_request and not self._describer.has_recently_lost_message(event):
+            # A follower sends no requests, so the peer may have returned at any time since the last election.
+            self._unreachable.discard(event["to"])
         if event["event"] in _SUMMARY_BOUNDARIES and (summary := self._entries.take_summary()):
             self._write(summary)
         if self._student_describer is not None:

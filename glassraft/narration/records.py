@@ -61,6 +61,8 @@ class JobChange(NamedTuple):
     """The worker, if the change is its claim."""
     attempt: int | None = None
     """The number of the attempt that starts, succeeds or fails. A release does not use up an attempt."""
+    failure_kind: str | None = None
+    """Either "timeout" or "crash", if the change is a worker's report of one."""
 
 
 class EntriesApplied(NamedTuple):
@@ -114,17 +116,18 @@ def _decode_job_changes(event: EventFields, skipped: int) -> Iterator[JobChange]
     for index, count, cause, name in _read_causes(event):
         task = name if cause == "submitted" else None
         worker = name if cause == "taken" else None
+        failure_kind = name if cause == "failed" and name else None
         has_attempt = cause in _ATTEMPT_CAUSES and "attempts" in event
         for position in range(max(start, skipped), start + count):
             job, before, after = rows[position]
             id = format_job_id(job) if isinstance(job, int) else job  # Older releases record a number.
             attempt = later_attempts.get(position, 1) if has_attempt else None
-            yield JobChange(id, before, after, cause, index, task, worker, attempt)
+            yield JobChange(id, before, after, cause, index, task, worker, attempt, failure_kind)
         start += count
 
 
 def _read_causes(event: EventFields) -> Sequence[tuple[int | None, int, str | None, str]]:
-    """Return (log index, number of changes, cause, task or worker) for each run of an event's changes.
+    """Return (log index, number of changes, cause, task or worker or kind of failure) for each run of changes.
 
     Older releases record no causes. The index is then known only if the event covers a single entry.
     """

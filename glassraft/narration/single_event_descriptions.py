@@ -58,6 +58,11 @@ class EventDescriber:
         if event["kind"].endswith("Reply"):
             self._last_seen_by_key.pop(("lost", event["node"], event["from"]), None)
 
+    def has_recently_lost_message(self, event: Event) -> bool:
+        """Return whether the receiver of a `send` event is in an outage that the sender is still observing."""
+        lost_at = self._last_seen_by_key.get(("lost", event["node"], event["to"]), float("-inf"))
+        return bool(event["ts"] - lost_at < REPEATED_TEXT_SUPPRESSION_S)
+
     def _describe_node_start(self, event: Event, node: ReplayedNode) -> NodeRecord | None:
         self._failed_elections[node.id] = FailedElections(node.id, STARTUP_GRACE_S)
         if node.is_restart_for_repair(event):

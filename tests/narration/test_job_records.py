@@ -73,6 +73,21 @@ def test_change_is_described_with_what_is_known(before, after, cause, attempt, e
     assert describe_change(JobChange("a200", before, after, cause, attempt=attempt)) == expected
 
 
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [
+        ("timeout", "a timeout"),
+        ("crash", "that its process died"),
+        ("", "a failure"),
+        ("of a later release", "a failure"),
+    ],
+)
+def test_failure_is_described_by_its_kind(name, expected):
+    event = {"first": 8, "last": 8, "jobs": [["a200", "running", "dead"]], "causes": [[8, 1, "failed", name]]}
+    [change] = decode_apply(event).changes
+    assert describe_change(change) == f"is dead (its worker reported {expected})"
+
+
 def test_summary_counts_every_possible_change():
     counts = Counter((before, after) for moves in TRANSITIONS.values() for before in moves for after in moves[before])
     parts = JobsChanged(1, 2, counts).text.partition(": ")[2].split(", ")

@@ -238,6 +238,15 @@ def test_unreachable_peer_is_reported_once_and_so_is_its_return(node):
     ]
 
 
+@pytest.mark.parametrize(("pause_s", "is_reported"), [(1, True), (240, False)])
+def test_return_of_a_peer_is_reported_only_if_the_node_kept_trying(node, pause_s, is_reported):
+    node.write("lost", "connection refused", to=2, kind="RequestVote", id="a")
+    node.now += pause_s
+    node.write("send", to=2, kind="RequestVote", id="b", msg_term=1, last=[0, 0])
+    node.write("receive", kind="RequestVoteReply", granted=True, **{"from": 2})
+    assert ("reaches n2 again" in read_messages(node.path)) == is_reported
+
+
 @pytest.mark.parametrize(
     "task",
     [

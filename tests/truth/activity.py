@@ -19,6 +19,7 @@ from glassraft.simulation.settings import START_WALL_CLOCK_MS
 from glassraft.simulation.world.node import Node
 from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COMPONENTS
 from glassraft.simulation.world.world import make_node_in_memory
+from tests.truth.state import ERROR_BY_FAILURE_KIND
 
 START_TIME = START_WALL_CLOCK_MS / 1000
 LARGE_BURST_JOBS = 200
@@ -143,7 +144,7 @@ class BusyWorld(RandomWorld):
                     commands.check_complete_jobs_command([[job, token, f"sent {token}"] for job, token in claims]),
                 )
             case "fail":
-                failures = [[job, token, f"ValueError: secret {token}", "", True] for job, token in claims]
+                failures = [[job, token, _choose_error(token), "", True] for job, token in claims]
                 self._send("Fail", commands.check_fail_jobs_command(failures))
             case "release":
                 self._send("Release", commands.check_release_jobs_command([[*each, 1_000] for each in claims]))
@@ -196,3 +197,8 @@ def act_at_random(window: MainWindow, random: Random) -> None:
     if links:
         weights[partial(runner.change_network_link, *random.choice(links), actions.CUT_LINK_ONE_WAY_ACTION)] = 0.5
     random.choices(list(weights), list(weights.values()))[0]()
+
+
+def _choose_error(token: int) -> str:
+    errors = (f"ValueError: secret {token}", *ERROR_BY_FAILURE_KIND.values())
+    return errors[token % len(errors)]

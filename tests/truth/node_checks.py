@@ -1,5 +1,6 @@
 """Checks of the records about a node's process, its elections, its log and its peers."""
 
+from dataclasses import replace
 from itertools import pairwise
 
 from glassraft.narration import election_records, node_records, replication_records
@@ -240,6 +241,8 @@ def _check_unreachable_peer(record: replication_records.PeerUnreachable, truth: 
 @checks(replication_records.PeerReached)
 def _check_reached_peer(record: replication_records.PeerReached, truth: Truth) -> None:
     assert True in _recent_reachability(record.node, record.peer, truth)
+    moments = [replace(truth, ts=truth.ts - steps * MAX_NOTICE_DELAY_S) for steps in range(3)]
+    assert any(False in _recent_reachability(record.node, record.peer, each) for each in moments), "the line is late"
 
 
 @checks(replication_records.NoQuorumReturned)

@@ -11,7 +11,7 @@ from glassraft.narration.node_log_line import Line
 from glassraft.narration.node_log_statements import CommitLearned, EntriesAppended, JobsRemoved
 from glassraft.narration.records import JobChange
 from tests.truth.registry import Run, checks, each_run
-from tests.truth.state import History, TrueChange, TrueNode, Truth
+from tests.truth.state import ERROR_BY_FAILURE_KIND, History, TrueChange, TrueNode, Truth
 
 AppliedChanges = Sequence[tuple[float, TrueChange]]
 """The changes that one process applied, each after its time."""
@@ -94,7 +94,18 @@ def check_named_job(statement: JobChanged, truth: Truth) -> None:
         true for true in _applied_changes(statement.first, statement.last, truth) if true.job == submission.job
     )
     for change in (*statement.earlier_changes, statement.change):
-        assert any(_describes(change, true) for true in remaining), truth.changes_of(submission.job)
+        true = next((each for each in remaining if _describes(change, each)), None)
+        assert true is not None, truth.changes_of(submission.job)
+        if change.cause is not None:
+            assert change.failure_kind == _find_failure_kind(true, truth)
+
+
+def _find_failure_kind(change: TrueChange, truth: Truth) -> str | None:
+    if change.cause != "failed":
+        return None
+    items = truth.history.committed[change.log_index].arguments["items"]
+    errors = [error for job, _, error, *_ in items if job == change.job]
+    return next((kind for kind, error in ERROR_BY_FAILURE_KIND.items() if error == errors[0]), None)
 
 
 @checks(JobsChanged)
@@ -164,4 +175,5 @@ def _was_busy(applied: AppliedChanges, ts: float) -> bool:
     recent = [change for at, change in applied if ts - 41 <= at <= ts]
     simultaneous = Counter(at for at, _ in applied if ts - 11 <= at <= ts)
     submissions = sum(not change.before for change in recent)
-    return submissions > 60 or len(recent) > 1800 or max(simultaneous.values()) > 300
+    successes = sum(change.after == "succeeded" for change in recent)
+    return submissions > 60 or successes > 60 or len(recent) > 1800 or max(simultaneous.values()) > 300

@@ -60,6 +60,13 @@ class TrueEntry(NamedTuple):
     """The client's session and sequence number, which a retry repeats."""
 
 
+ERROR_BY_FAILURE_KIND = {
+    "timeout": "timed out: it ran longer than 1 s; its event loop was blocked by secret",
+    "crash": "the job's process died (secret)",
+}
+"""The errors that the simulated worker reports besides exceptions."""
+
+
 class TrueChange(NamedTuple):
     """A job's change of state in the entry at `log_index`, and its row in the queue after that entry."""
 

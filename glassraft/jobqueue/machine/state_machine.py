@@ -80,7 +80,7 @@ class EntryApplyResult:
     removed: Sequence[tuple[str, Sequence[int]]] = ()
     """The jobs that this log entry deleted after its state changes, as groups of (state, ascending job IDs)."""
     causes: Sequence[tuple[int, str, str]] = ()
-    """The cause of each run of `transitions`: (length, job event, a submission's task or a claim's worker or "")."""
+    """The cause of each run of `transitions`: (length, job event, its task, worker or kind of failure, or "")."""
     limit_reached: Rejection | None = None
     """The `full` rejection of the command, or of one of its jobs."""
     later_attempts: Sequence[tuple[int, int]] = ()

@@ -18,6 +18,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 from glassraft.errors import GlassraftError
 from glassraft.jobqueue import ids, states
 from glassraft.jobqueue.commands import cluster_settings
+from glassraft.jobqueue.failure_kinds import classify_failure
 from glassraft.jobqueue.job_row_lookup import fetch_job_rows
 from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_offset
 from glassraft.jobqueue.machine.dispatch.queue_limits import QueueSettings
@@ -343,7 +344,8 @@ class Store:
         `token` and `worker` if the transition starts an attempt.
         """
         if jobs:
-            self.causes.append((len(jobs), event, worker or ""))
+            name = classify_failure(error) if event == "failed" and error else worker
+            self.causes.append((len(jobs), event, name or ""))
         numbers = []
         partitioned = self.partitions.partitioned_queues
         for (queue, before), similar_jobs in groupby(jobs, _get_queue_and_state):
