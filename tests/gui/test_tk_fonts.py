@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+from unittest.mock import Mock
 
 import pytest
 
@@ -37,6 +38,29 @@ def test_text_and_layout_follow_the_resolution_of_xft(display, tmp_path):
         assert scale == dpi / 96
         widths.append(width)
     assert max(widths) < 1.05 * min(widths)
+
+
+@pytest.mark.parametrize("resource", [b"", b"large", b"0", b"-96", b"nan", b"9600", OSError("no Xlib")])
+def test_missing_or_implausible_resolution_is_ignored(monkeypatch, resource):
+    monkeypatch.setattr(fonts, "_read_xft_dpi", Mock(side_effect=[resource]))
+    root = Mock(winfo_fpixels=lambda distance: 96.0)
+    fonts._adopt_xft_resolution(root)
+    root.tk.call.assert_not_called()
+
+
+def test_scale_is_one_if_tk_discards_the_pixel_size_of_fonts(display, monkeypatch):
+    """Tk 9.1 gives the default size to a font whose X name has only a size in pixels."""
+    monkeypatch.setenv("DISPLAY", display)
+    root = canvas.create_root_window()
+    try:
+        root.tk.eval("""
+            rename font real_font
+            proc font args {real_font {*}[string map {--100-*- --*-120-} $args]}
+        """)
+        fonts.prepare_fonts(root)
+        assert canvas.display_scale(root) == 1
+    finally:
+        root.destroy()
 
 
 @pytest.mark.parametrize(("is_bitmap", "expected"), [(True, "ä -> \\u2211"), (False, "ä → ∑")])

@@ -4,6 +4,7 @@ On Windows and macOS, Tk draws a font at the size that it is asked for. On X11 i
 by a resolution of its own, or was built without Xft and has only the X server's bitmap fonts.
 """
 
+import ctypes
 import math
 import sys
 import tkinter
@@ -25,9 +26,8 @@ BITMAP_FONTS_WARNING: Final = (
     'or with conda run: conda install -c conda-forge "tk=*=xft_*"'
 )
 
-# Tk passes these X font names to Xft without converting their sizes.
-_FONT_OF_100_PIXELS: Final = "-*-sans-medium-r-normal--100-*-*-*-*-*-*-*"
-_FONT_OF_100_POINTS: Final = "-*-sans-medium-r-normal--*-1000-*-*-*-*-*-*"
+PLAUSIBLE_DPI: Final = (48, 480)
+"""The resolutions of desktops that are scaled to 50% and to 500%."""
 
 
 def prepare_fonts(root: tkinter.Misc) -> None:
@@ -60,11 +60,30 @@ def _adopt_xft_resolution(root: tkinter.Misc) -> None:
     Tk converts a font's pixels to points at the X server's resolution, and Xft converts them back at `Xft.dpi`.
     A scaled desktop raises only the latter, which would enlarge the text and nothing else.
     """
-    scaled_width = int(root.tk.call("font", "measure", _FONT_OF_100_POINTS, "Glassraft"))
-    plain_width = int(root.tk.call("font", "measure", _FONT_OF_100_PIXELS, "Glassraft"))
-    pixels_per_point = scaled_width / plain_width
-    if not math.isclose(pixels_per_point, root.winfo_fpixels("1p"), rel_tol=0.02):  # Widths are rounded.
-        root.tk.call("tk", "scaling", pixels_per_point)
+    try:
+        dpi = float(_read_xft_dpi(root.winfo_screen()))
+    except (OSError, ValueError):  # Without this resource, Xft also uses the X server's resolution.
+        return
+    lowest, highest = PLAUSIBLE_DPI
+    if lowest <= dpi <= highest and not math.isclose(dpi, root.winfo_fpixels("1i"), rel_tol=0.02):
+        root.tk.call("tk", "scaling", dpi / 72)
+
+
+def _read_xft_dpi(screen: str) -> bytes:
+    """Return the X resource `Xft.dpi`, which is empty if it is not set. Raises `OSError` if Xlib cannot be loaded.
+
+    Tk has no command for this. Measuring a font is no substitute, because Tk 9.1 discards a font's size in pixels.
+    """
+    xlib = ctypes.CDLL("libX11.so.6")
+    xlib.XOpenDisplay.restype = ctypes.c_void_p
+    xlib.XGetDefault.restype = ctypes.c_char_p
+    display = ctypes.c_void_p(xlib.XOpenDisplay(screen.encode()))
+    if not display:
+        return b""
+    try:
+        return xlib.XGetDefault(display, b"Xft", b"dpi") or b""
+    finally:
+        xlib.XCloseDisplay(display)
 
 
 class WindowFonts:
