@@ -6,6 +6,7 @@ submission order. The string is the integer in Crockford's base 32, after a lett
 digits, so strings sort like integers. Entry 1234, position 0 is "c16j00".
 """
 
+import re
 from bisect import bisect_left
 from collections.abc import Sequence
 from functools import lru_cache
@@ -25,6 +26,7 @@ _ID_LENGTH_TO_PREFIX_LETTER = {count: letter for letter, count in _PREFIX_LETTER
 _BASE32_DIGIT_PAIRS = [high + low for high in _BASE32_DIGITS for low in _BASE32_DIGITS]
 _VALUE_BY_BASE32_PAIR = {pair: position for position, pair in enumerate(_BASE32_DIGIT_PAIRS)}
 _TYPO_CORRECTIONS = str.maketrans("OoIiLl", "001111")
+_DEFERRED_ID_PATTERN = re.compile("deferred-[0-9a-f]{32}")
 _ID_PREFIX_CACHE_SIZE = 64
 """Number of job ID prefixes that are cached. A larger cache would fragment the heap and slow down allocation."""
 
@@ -98,6 +100,13 @@ def _parse_id_allowing_typos(text: str) -> int:
     return job
 
 
+def is_deferred_id(text: object) -> bool:
+    """Return True for an ID that the Django backend issues before the job exists. The job has it as a tag."""
+    return isinstance(text, str) and _DEFERRED_ID_PATTERN.fullmatch(text) is not None
+
+
 def _invalid_id_error(text: object) -> BadArgument:
+    if is_deferred_id(text):
+        return BadArgument(f"a Django result's ID is not a job ID; find its job with the command `list --tag {text}`")
     excerpt = repr(text) if len(repr(text)) <= 60 else repr(text)[:57] + "..."
     return BadArgument(f"{excerpt} is not a job ID; IDs look like 'm2d17bgg7esc00'")

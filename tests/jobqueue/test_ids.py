@@ -52,6 +52,12 @@ def test_malformed_id_is_rejected(text: str) -> None:
         ids.parse_job_id(text)
 
 
+def test_deferred_id_is_rejected_with_the_command_that_finds_its_job() -> None:
+    deferred_id = "deferred-" + "3f" * 16
+    with pytest.raises(BadArgument, match=f"`list --tag {deferred_id}`"):
+        ids.parse_job_id(deferred_id)
+
+
 def test_non_string_id_is_rejected() -> None:
     with pytest.raises(BadArgument):
         ids.parse_job_id(1024)  # type: ignore[arg-type]
