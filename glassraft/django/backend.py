@@ -16,8 +16,10 @@ from glassraft.django.registration import discover_tasks
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.jobqueue.commands.job_options import check_job
+from glassraft.jobqueue.ids import is_deferred_id
 from glassraft.jobqueue.validators import SizeLimits, TooLarge
 from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.tasks.job_handle import Job
 from glassraft.tasks.job_specs import job_to_wire, merge_options
 from glassraft.tasks.options import check_options
 from glassraft.tasks.registry import TASKS
@@ -61,7 +63,7 @@ class Backend(tasks_api.BaseTaskBackend):
         """
         super().validate_task(task)
         try:
-            options = self.settings.options_for(task)
+            options = results.without_deferred_dependencies(self.settings.options_for(task))
             check_options(task_name(task), stored_options(options))
             registration.register(task, self)
         except BadArgument as error:
@@ -95,14 +97,15 @@ class Backend(tasks_api.BaseTaskBackend):
         """
         spec = self.build_job_spec(task, args, kwargs)
         # A task may pass its own job's tags on, but a result's ID must belong to one job.
-        spec["tags"] = [tag for tag in spec.get("tags") or () if not results.is_deferred_id(tag)] or None
+        spec["tags"] = [tag for tag in spec.get("tags") or () if not is_deferred_id(tag)] or None
         queue = self.queue
         if open_connections := deferred.list_connections_in_transaction():
             if self.settings.enqueue_on_commit:
                 return self._enqueue_on_commit(queue, task, spec, open_connections)
             if self.settings.enqueue_on_commit is None and queue.cluster is not None:
                 deferred.log_hint_once(self.alias)
-        return self._submit(queue, task, spec)
+        job = deferred.submit_spec(queue, spec, known_job_ids={})
+        return self._announce(queue, task, spec, job)
 
     def _enqueue_on_commit(
         self, queue: JobQueue, task: Any, spec: Mapping[str, Any], open_connections: Sequence[Any]
@@ -111,15 +114,15 @@ class Backend(tasks_api.BaseTaskBackend):
         tagged_spec = {**spec, "tags": [*(spec["tags"] or ()), result.id]}
         _check_before_commit(tagged_spec, queue)
 
-        def submit() -> None:
-            submitted = self._submit(queue, task, tagged_spec)
+        def on_submitted(job: Job[Any]) -> None:
+            submitted = self._announce(queue, task, tagged_spec, job)
             object.__setattr__(result, "id", submitted.id)  # It differs if another job holds the key.
 
-        self._deferred_submitter.defer(submit, f"task {spec['task']} (result {result.id})", open_connections)
+        self._deferred_submitter.defer(queue, tagged_spec, result.id, open_connections, on_submitted)
         return result
 
-    def _submit(self, queue: JobQueue, task: Any, spec: Mapping[str, Any]) -> Any:
-        job = queue.submit(spec["task"], **{name: value for name, value in spec.items() if name != "task"})
+    def _announce(self, queue: JobQueue, task: Any, spec: Mapping[str, Any], job: Job[Any]) -> Any:
+        """Send `task_enqueued` for a job that has been submitted, and return its result."""
         if job.how == "new" and queue.cluster is not None:
             result = results.EnqueuedTaskResult.of(task, job, spec)
         else:  # The job may have run already.
@@ -159,7 +162,7 @@ class Backend(tasks_api.BaseTaskBackend):
 
 def _check_before_commit(spec: Mapping[str, Any], queue: JobQueue) -> None:
     """Raise `BadArgument` for an invalid job while its transaction can still be rolled back."""
-    job = job_to_wire(spec)
+    job = job_to_wire(results.without_deferred_dependencies(spec))
     try:
         check_job(job)
     except TooLarge:  # The cluster may allow more than the default.

@@ -6,13 +6,24 @@ calling thread, and submits nothing if one of them is rolled back.
 
 import logging
 import time
-from collections.abc import Callable, Sequence
-from functools import cache
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cache, partial
 from typing import Any, Final
+from weakref import WeakValueDictionary
 
 from django.db import connections
 
+from glassraft.client.client import JobQueue
+from glassraft.django import tasks_api
+from glassraft.django.commit_callbacks import call_after_commit
+from glassraft.django.error_log import log_error
+from glassraft.django.results import find_job_id
 from glassraft.errors import GlassraftError, NoQuorum, OutcomeUnknown
+from glassraft.jobqueue.ids import is_deferred_id
+from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.tasks.job_handle import Job
+from glassraft.tasks.job_specs import get_dependencies
 
 LOGGER: Final = logging.getLogger("glassraft.django")
 
@@ -39,40 +50,104 @@ def log_hint_once(alias: str) -> None:
     )
 
 
+def submit_spec(queue: JobQueue, spec: Mapping[str, Any], known_job_ids: Mapping[str, str]) -> Job[Any]:
+    """Submit a job whose `after` may hold deferred IDs. Those that `known_job_ids` lacks are looked up by tag.
+
+    Raises:
+        Fault: `not_found` if a deferred result has no job.
+    """
+
+    def resolve(dependency: Any) -> Any:
+        if not is_deferred_id(dependency):
+            return dependency
+        try:
+            return known_job_ids.get(dependency) or find_job_id(queue, dependency)
+        except tasks_api.TaskResultDoesNotExist:
+            message = f"there is no job {dependency} that it could come after: it was not submitted, or was deleted"
+            raise Fault.named("not_found", message) from None
+
+    options = dict(spec)
+    task = options.pop("task")
+    if dependencies := get_dependencies(spec):
+        options["after"] = [*map(resolve, dependencies)]
+    job: Job[Any] = queue.submit(task, **options)
+    return job
+
+
+@dataclass
+class _DeferredJob:
+    queue: JobQueue
+    spec: Mapping[str, Any]
+    result_id: str
+    on_submitted: Callable[[Job[Any]], None]
+    uncommitted_count: int
+    dependencies: Sequence["_DeferredJob"]
+    """The jobs in `after` that were still deferred. Their tags may find nothing, if other jobs hold their keys."""
+    deferred_at: float = field(default_factory=time.perf_counter)
+    callback_error: BaseException | None = None
+    job_id: str = ""
+
+    def report_loss(self, reason: str, error: BaseException, *, is_certain: bool = True) -> None:
+        outcome = "was not submitted" if is_certain else "may not have been submitted"
+        log_error(f"task {self.spec['task']} (result {self.result_id}) {outcome} after the commit: {reason}", error)
+
+
+_deferred_jobs: Final[WeakValueDictionary[str, _DeferredJob]] = WeakValueDictionary()
+"""The jobs that wait for a commit, by deferred ID. Their commit callbacks keep them alive."""
+
+
 class DeferredSubmitter:
     """The deferred submissions of one backend object, and so of one thread or request."""
 
     def __init__(self) -> None:
         self._outage_noticed_at = float("-inf")
 
-    def defer(self, submit: Callable[[], None], description: str, open_connections: Sequence[Any]) -> None:
-        """Call `submit` once all the connections have committed.
-
-        Django logs an exception of `submit`, and continues with the transaction's other callbacks.
-        """
-        deferred_at = time.perf_counter()
-        uncommitted_count = len(open_connections)
-
-        def submit_job() -> None:
-            nonlocal uncommitted_count
-            uncommitted_count -= 1
-            if uncommitted_count == 0:
-                self._submit(submit, description, deferred_at)
-
+    def defer(
+        self,
+        queue: JobQueue,
+        spec: Mapping[str, Any],
+        result_id: str,
+        open_connections: Sequence[Any],
+        on_submitted: Callable[[Job[Any]], None],
+    ) -> None:
+        """Submit a job once all the connections have committed. A failure is logged, and affects no other callback."""
+        deferred_ids = filter(is_deferred_id, get_dependencies(spec))
+        dependencies = [*filter(None, map(_deferred_jobs.get, deferred_ids))]
+        job = _DeferredJob(queue, spec, result_id, on_submitted, len(open_connections), dependencies)
+        _deferred_jobs[result_id] = job
         for connection in open_connections:
-            connection.on_commit(submit_job, robust=True)
+            call_after_commit(connection, partial(self._count_commit, job))
 
-    def _submit(self, submit: Callable[[], None], description: str, deferred_at: float) -> None:
-        """Submit a job, unless an earlier one of the same commit has already waited in vain for the cluster.
+    def _count_commit(self, job: _DeferredJob, callback_error: BaseException | None) -> None:
+        job.uncommitted_count -= 1
+        if callback_error is not None:
+            job.callback_error = callback_error
+        if job.uncommitted_count > 0:
+            return
+        if job.callback_error is not None:
+            job.report_loss(f"an earlier commit callback raised {job.callback_error!r}", job.callback_error)
+        elif job.deferred_at < self._outage_noticed_at:
+            # Waiting once per job could take so long that the web server kills the process, which would log nothing.
+            error = NoQuorum("the cluster was unavailable")
+            job.report_loss(str(error), error)
+        else:
+            self._submit(job)
 
-        Waiting once per job could take so long that the web server kills the process, which would log nothing.
-        """
-        if deferred_at < self._outage_noticed_at:
-            raise NoQuorum(f"{description} was not submitted, because the cluster was unavailable at the commit")
+    def _submit(self, job: _DeferredJob) -> None:
         try:
-            submit()
-        except GlassraftError as error:
+            known_job_ids = {each.result_id: each.job_id for each in job.dependencies}
+            submitted = submit_spec(job.queue, job.spec, known_job_ids)
+        except Exception as error:
             if isinstance(error, NoQuorum | OutcomeUnknown):
                 self._outage_noticed_at = time.perf_counter()
-            error.add_note(f"This happened while submitting {description} after the commit.")
+            is_certain = isinstance(error, GlassraftError) and not isinstance(error, OutcomeUnknown)
+            job.report_loss(f"{type(error).__name__}: {error}", error, is_certain=is_certain)
+            return
+        except BaseException as error:
+            job.report_loss(f"interrupted by {error!r}", error, is_certain=False)
             raise
+        job.job_id = submitted.id
+        try:
+            job.on_submitted(submitted)
+        except Exception as error:
+            log_error(f"task {job.spec['task']} has job {job.job_id}, but its enqueue then raised {error!r}", error)

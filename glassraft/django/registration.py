@@ -17,6 +17,7 @@ from glassraft.django import tasks_api
 from glassraft.django.attempts import Attempt
 from glassraft.django.clients import glassraft_backends
 from glassraft.django.options import task_name
+from glassraft.django.results import without_deferred_dependencies
 from glassraft.tasks import registry
 from glassraft.tasks.callables import get_signature
 
@@ -34,7 +35,8 @@ def register(task: Any, backend: Any) -> None:
     for attribute in ("__module__", "__name__", "__qualname__", "__doc__"):
         setattr(function, attribute, getattr(task.func, attribute))
     function.__signature__ = _signature_of_jobs(task)
-    registry.task(name=name, **backend.settings.options_for(task))(function)
+    options = without_deferred_dependencies(backend.settings.options_for(task))
+    registry.task(name=name, **options)(function)
     DJANGO_TASKS[name] = task
 
 

@@ -17,8 +17,10 @@ from glassraft.api_types import HistoryEvent, JobDetails
 from glassraft.client.client import JobQueue
 from glassraft.django import tasks_api
 from glassraft.errors import GlassraftError, JobFailed
+from glassraft.jobqueue.ids import is_deferred_id
 from glassraft.jobqueue.states import CANCELLED, DEAD, RUNNING, SUCCEEDED
 from glassraft.tasks.job_handle import Job
+from glassraft.tasks.job_specs import get_dependencies
 
 _STATUS_BY_STATE: Final = {
     RUNNING: tasks_api.TaskResultStatus.RUNNING,
@@ -28,7 +30,6 @@ _STATUS_BY_STATE: Final = {
 }
 _EXCEPTION_NAME_PATTERN: Final = re.compile(r"^([^\W\d][\w.<>]*)(?::|$)", re.MULTILINE)
 """The class name in an error as Python formats it. Only the indented lines of a `SyntaxError` come before it."""
-_DEFERRED_ID_PATTERN: Final = re.compile("deferred-[0-9a-f]{32}")
 
 
 def make_deferred_id() -> str:
@@ -36,8 +37,12 @@ def make_deferred_id() -> str:
     return f"deferred-{secrets.token_hex(16)}"
 
 
-def is_deferred_id(text: str) -> bool:
-    return _DEFERRED_ID_PATTERN.fullmatch(text) is not None
+def without_deferred_dependencies(options: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return job options that can be validated before the deferred IDs in `after` are resolved."""
+    dependencies = get_dependencies(options)
+    if not any(map(is_deferred_id, dependencies)):
+        return options
+    return {**options, "after": [each for each in dependencies if not is_deferred_id(each)]}
 
 
 def result_id_of_job(job_id: str, tags: Sequence[str]) -> str:

@@ -9,8 +9,6 @@ import pytest
 from glassraft import JobQueue
 from tests.django.processes import MANAGE, project_environment, run, running_worker
 
-pytestmark = pytest.mark.thorough
-
 CLIENT = """
 import json, django
 django.setup()
@@ -64,6 +62,13 @@ print([tasks.read_cents.get_result(id).return_value for id in sys.argv[1:]])
 """
 
 
+def test_deferred_job_is_submitted_only_by_a_commit(tmp_path: Path) -> None:
+    case = "deferred_cases.Deferred.test_rollback_and_savepoint_rollback_submit_nothing"
+    process = run([*MANAGE, "test", case], tmp_path, project_environment())
+    assert process.returncode == 0, process.stderr
+
+
+@pytest.mark.thorough
 def test_jobs_enqueued_from_post_save_see_the_committed_rows(address: str, queue: JobQueue, tmp_path: Path) -> None:
     database = json.dumps({"ENGINE": "django.db.backends.sqlite3", "NAME": "shop.db"})
     options = json.dumps({"ENQUEUE_ON_COMMIT": True})
@@ -78,6 +83,7 @@ def test_jobs_enqueued_from_post_save_see_the_committed_rows(address: str, queue
     assert reader.stdout == "[2, 3]\n", reader.stderr
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("cases", ["backend_cases", "dashboard_cases", "deferred_cases"])
 def test_cases_pass_in_the_project(cases: str, tmp_path: Path) -> None:
     process = run([*MANAGE, "test", cases], tmp_path, project_environment())
@@ -85,6 +91,7 @@ def test_cases_pass_in_the_project(cases: str, tmp_path: Path) -> None:
     assert "Ran 0 tests" not in process.stderr
 
 
+@pytest.mark.thorough
 def test_worker_command_runs_discovered_tasks_and_no_others(address: str, queue: JobQueue, tmp_path: Path) -> None:
     host, port = queue.nodes[0]
     config = {"nodes": [{"id": 1, "host": host, "port": port}], "worker": {"slots": 1}}
@@ -109,6 +116,7 @@ def test_worker_command_runs_discovered_tasks_and_no_others(address: str, queue:
     assert "was imported" not in log.read_text(encoding="utf-8")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("missing", "name"),
     [(["django"], "glassraft.django"), (["django.tasks", "django_tasks"], "glassraft.django.backend")],

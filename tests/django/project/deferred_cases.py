@@ -1,18 +1,22 @@
 """Tests of the option ENQUEUE_ON_COMMIT. test_backend.py runs them with Django's test runner."""
 
 import asyncio
-from contextlib import contextmanager, nullcontext, suppress
+import logging
+from contextlib import contextmanager, nullcontext, redirect_stderr, suppress
+from io import StringIO
 from unittest import mock
 
+import django
 import pytest
 from asgiref.sync import async_to_sync
 from backend_cases import backend_with
-from django.db import transaction
+from django.core import mail
+from django.db import connection, transaction
 from django.test import TestCase, TransactionTestCase, override_settings
 from shop import tasks
 from shop.models import Order
 
-from glassraft import BadArgument, Fault, JobQueue, NoQuorum
+from glassraft import BadArgument, Fault, JobQueue, NoQuorum, OutcomeUnknown
 from glassraft.django import deferred, get_job, submit_on_commit
 from glassraft.django.tasks_api import TaskResultDoesNotExist, signals, task_backends
 from glassraft.testing import drain, drain_async, isolated_queue
@@ -25,6 +29,25 @@ def rolled_back(using="default"):
     with suppress(ZeroDivisionError), transaction.atomic(using):
         yield
         raise ZeroDivisionError
+
+
+@contextmanager
+def without_autocommit():
+    transaction.set_autocommit(False)
+    try:
+        yield
+    finally:
+        transaction.rollback()
+        transaction.set_autocommit(True)
+
+
+def fail(**_):
+    raise ZeroDivisionError
+
+
+def enqueue_behind_failing_callback():
+    transaction.on_commit(fail)
+    tasks.add.enqueue(1, 1)
 
 
 class WithQueue:
@@ -102,9 +125,9 @@ class Deferred(WithQueue, TransactionTestCase):
         for signal in (signals.task_enqueued, signals.task_started, signals.task_finished):
             signal.connect(receive)
             self.addCleanup(signal.disconnect, receive)
-        for connection in (self.as_if_remote(), nullcontext()):
+        for location in (self.as_if_remote(), nullcontext()):
             seen.clear()
-            with connection, transaction.atomic():
+            with location, transaction.atomic():
                 result = tasks.describe_own_result.using(tags=["a", "z"]).enqueue()
                 stored_id = result.id
                 assert seen == []
@@ -176,6 +199,177 @@ class Deferred(WithQueue, TransactionTestCase):
         with transaction.atomic():
             submit_on_commit(tasks.add, 1, 1)
         assert self.count_jobs() == 1
+
+
+@ON_COMMIT
+class Reports(WithQueue, TransactionTestCase):
+    def lose_job(self, error):
+        """Enqueue a task whose submission fails, and return what was written to stderr."""
+        with (
+            redirect_stderr(StringIO()) as stderr,
+            mock.patch.object(JobQueue, "submit", side_effect=error),
+            transaction.atomic(),
+        ):
+            tasks.add.enqueue(1, 1)
+        return stderr.getvalue()
+
+    @override_settings(ADMINS=[("Ada", "ada@example.org")] if django.VERSION < (6,) else ["ada@example.org"])
+    def test_default_logging_prints_and_mails_a_loss(self):
+        assert self.lose_job(NoQuorum("no leader")).count("shop.tasks.add") == 1
+        [message] = mail.outbox
+        assert "shop.tasks.add" in message.subject
+
+    def test_handler_of_the_site_gets_the_only_report(self):
+        for name in ("", "django"):
+            handler = logging.StreamHandler(StringIO())
+            logger = logging.getLogger(name)
+            with mock.patch.object(logger, "handlers", [*logger.handlers, handler]):
+                assert self.lose_job(NoQuorum("no leader")) == ""
+            assert handler.stream.getvalue().count("shop.tasks.add") == 1
+
+    @override_settings(DEBUG=True)
+    def test_console_gets_the_only_report_with_debug(self):
+        [console] = [each for each in logging.getLogger("django").handlers if each.name == "console"]
+        with mock.patch.object(console, "stream", StringIO()) as stream:
+            assert self.lose_job(NoQuorum("no leader")) == ""
+        assert stream.getvalue().count("shop.tasks.add") == 1
+
+    def test_loss_is_printed_if_the_logger_is_disabled(self):
+        with (
+            mock.patch.object(logging.getLogger(), "handlers", [logging.StreamHandler(StringIO())]),
+            mock.patch.object(logging.getLogger("django.db.backends.base"), "disabled", new=True),
+        ):
+            assert "shop.tasks.add" in self.lose_job(OSError())
+
+    def test_report_says_if_the_job_may_exist(self):
+        assert "was not submitted" in self.lose_job(NoQuorum("no leader"))
+        assert "may not have been submitted" in self.lose_job(OutcomeUnknown("no response"))
+
+    def test_only_jobs_behind_a_failing_callback_are_reported(self):
+        with self.assertLogs("django.db") as logs, suppress(ZeroDivisionError), transaction.atomic():
+            tasks.add.enqueue(1, 1)
+            transaction.on_commit(fail)
+            with rolled_back():
+                tasks.add.enqueue(2, 2)
+            dropped = tasks.echo_async.enqueue(3)
+        [line] = logs.output
+        assert f"task shop.tasks.echo_async (result {dropped.id}) was not submitted" in line
+        assert self.count_jobs() == 1
+
+    def test_failing_callback_is_no_loss_if_another_database_is_rolled_back(self):
+        with self.assertNoLogs("django.db"), rolled_back("archive"), transaction.atomic():
+            enqueue_behind_failing_callback()
+        with (
+            self.assertLogs("django.db") as logs,
+            transaction.atomic("archive"),
+            pytest.raises(ZeroDivisionError),
+            transaction.atomic(),
+        ):
+            enqueue_behind_failing_callback()
+        assert (len(logs.output), self.count_jobs()) == (1, 0)
+
+    def test_exit_during_a_submission_reports_every_remaining_job(self):
+        with (
+            mock.patch.object(JobQueue, "submit", side_effect=SystemExit),
+            self.assertLogs("django.db") as logs,
+            suppress(SystemExit),
+            transaction.atomic(),
+        ):
+            tasks.add.enqueue(1, 1)
+            tasks.add.enqueue(2, 2)
+        assert ["may not have been" in record.getMessage() for record in logs.records] == [True, False]
+
+    def test_failing_signal_receiver_is_not_reported_as_a_loss(self):
+        signals.task_enqueued.connect(fail)
+        self.addCleanup(signals.task_enqueued.disconnect, fail)
+        with self.assertLogs("django.db") as logs, transaction.atomic():
+            tasks.add.enqueue(1, 1)
+        [record] = logs.records
+        assert "submitted" not in record.getMessage()
+        assert self.count_jobs() == 1
+
+
+@ON_COMMIT
+class ManualTransactions(WithQueue, TransactionTestCase):
+    def test_job_is_submitted_once_by_commit_and_never_after_a_rollback(self):
+        with without_autocommit():
+            for end in (transaction.rollback, transaction.commit):
+                Order.objects.create()
+                with transaction.atomic():
+                    tasks.add.enqueue(1, 1)
+                assert self.count_jobs() == 0
+                end()
+            assert self.count_jobs() == 1
+            transaction.commit()
+        assert self.count_jobs() == 1
+
+    def test_job_is_submitted_if_sqlite_commits_at_the_end_of_the_block(self):
+        with without_autocommit():
+            with rolled_back():
+                tasks.add.enqueue(1, 1)
+            with transaction.atomic():
+                Order.objects.create()
+                tasks.add.enqueue(2, 2)
+        assert (Order.objects.count(), self.count_jobs()) == (1, 1)
+
+    def test_job_is_submitted_at_once_without_atomic(self):
+        with without_autocommit():
+            tasks.add.enqueue(1, 1)
+            assert self.count_jobs() == 1
+
+    def test_callbacks_keep_their_order_with_autocommit(self):
+        counts = []
+        with transaction.atomic():
+            transaction.on_commit(lambda: counts.append(self.count_jobs()))
+            tasks.add.enqueue(1, 1)
+            transaction.on_commit(lambda: counts.append(self.count_jobs()))
+        assert (counts, connection.run_on_commit) == ([0, 1], [])
+
+
+@ON_COMMIT
+class Dependencies(WithQueue, TransactionTestCase):
+    def test_job_waits_for_a_deferred_result_of_the_same_or_an_earlier_transaction(self):
+        plain = tasks.add.enqueue(0, 0)
+        with transaction.atomic():
+            first = tasks.add.enqueue(1, 1)
+            second = tasks.add.using(after=[plain.id, first.id], priority=1).enqueue(2, 2)
+        with transaction.atomic():
+            third = tasks.add.using(after=[second.id], priority=2).enqueue(3, 3)
+        tasks.add.using(after=[third.id], priority=3).enqueue(4, 4)
+        assert [job.result() for job in drain()] == [0, 2, 4, 6, 8]
+
+    def test_job_waits_for_the_holder_of_its_dependencys_key(self):
+        keyed = tasks.add.using(key="k")
+        keyed.enqueue(1, 1)
+        with transaction.atomic():
+            tasks.add.using(after=[keyed.enqueue(2, 2).id], priority=1).enqueue(3, 3)
+        assert [job.result() for job in drain()] == [2, 6]
+
+    def test_dependency_without_a_job_is_reported_or_raised(self):
+        with self.assertLogs("django.db") as logs, transaction.atomic():
+            with rolled_back():
+                missing = tasks.add.enqueue(1, 1)
+            tasks.echo_async.using(after=[missing.id]).enqueue(2)
+        [record] = logs.records
+        assert "shop.tasks.echo_async" in record.getMessage()
+        assert missing.id in record.getMessage()
+        with pytest.raises(Fault, match=missing.id):
+            tasks.add.using(after=[missing.id]).enqueue(3, 3)
+        assert self.count_jobs() == 0
+
+    def test_other_uses_of_a_deferred_id_give_the_command_that_finds_the_job(self):
+        with transaction.atomic():
+            result = tasks.add.enqueue(1, 1)
+        for use in (
+            self.queue.why,
+            self.queue.retry,
+            self.queue.cancel,
+            lambda id: self.queue.job(id).state,
+            lambda id: self.queue.job(id).result(1),
+            lambda id: self.queue.submit("any", after=[id]),
+        ):
+            with pytest.raises((BadArgument, Fault), match=f"list --tag {result.id}"):
+                use(result.id)
 
 
 @ON_COMMIT
