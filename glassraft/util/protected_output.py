@@ -33,7 +33,7 @@ class _ProtectedStream:
         self.backlog = backlog
         self.wait_s = wait_s
         self._buffer: Any = stream.buffer
-        raw = getattr(self._buffer, "raw", self._buffer)  # `python -u` has no buffer in between.
+        raw: Any = getattr(self._buffer, "raw", self._buffer)  # `python -u` has no buffer in between.
         self.output = RawOutput(raw.fileno(), raw.write)
 
     def install(self) -> None:
