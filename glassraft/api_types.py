@@ -697,6 +697,8 @@ class WorkerDetails(TypedDict):
     """The backend in which the worker runs jobs, such as "processes" or "threads"."""
     life: NotRequired[str]
     """A random ID that changes each time the worker starts."""
+    problem: NotRequired[str]
+    """The reason why the worker's job processes do not start, if that is so."""
 
 
 class ClaimedJob(_JobBase):

@@ -126,7 +126,9 @@ _RPC_METHODS_BY_ACCESS_RIGHTS: Final[Mapping[tuple[AccessRight, ...], str]] = {
     "DropSchedule "
     "RunSchedule "
     "OpenBatch CloseBatch",
-    _WORKER_RIGHTS: "Take Extend Complete CompleteMany Fail FailMany Release ReleaseMany TellTasks TellEnd",
+    _WORKER_RIGHTS: (
+        "Take Extend Complete CompleteMany Fail FailMany Release ReleaseMany TellTasks TellProblem TellEnd"
+    ),
     _READ_RIGHTS: "Get List Why Stats Wait GetQueue GetSchedule ListSchedules GetBatch ListBatches GetBulk GetCluster "
     "TaskStats ListWorkers",
     ("watch", "admin"): "State Events Entries Scrub /metrics /",

@@ -378,6 +378,20 @@ class WorkerApiMixin:
         advice: UnknownTaskAdvice = self._transport.call("TellTasks", *params)
         return advice
 
+    def tell_problem(self, worker: str, queues: Sequence[str], problem: str, *, about: Mapping[str, Any]) -> None:
+        """Report why a worker cannot start jobs. The leader lists the problem for 15 seconds.
+
+        Args:
+            worker: Name of the worker.
+            queues: Names of the worker's queues.
+            problem: The rest of a sentence that begins with the worker's name, or "" if the problem has ended.
+            about: Worker details, as for `take`.
+
+        Raises:
+            Fault: `unknown_method` if the nodes are too old for this call.
+        """
+        self._transport.call("TellProblem", worker, canonical(list(queues)), problem, canonical(about))
+
     def tell_end(self, worker: str, life: str) -> None:
         """Notify the leader that a worker is exiting, so that it is no longer listed and no job waits for it.
 

@@ -8,16 +8,29 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from glassraft.jobqueue.canonical_json import encode_json_without_validation
+from glassraft.jobqueue.commands.commands import check_worker_and_queues
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.service.name_resolver import NameResolver
 from glassraft.service.queue_read_rpcs import QueueReadRpcHandlers, WaitingJobExplainer
 from glassraft.service.queue_write_rpcs import QueueWriteRpcHandlers
 from glassraft.service.replica_access import QueueBackend, parse_json_param, require_leader
-from glassraft.service.worker_registry import check_task_names
+from glassraft.service.worker_registry import check_task_names, check_worker_info
 
 WORKER_METHODS: Final = frozenset(
-    {"Take", "Extend", "Complete", "CompleteMany", "Fail", "FailMany", "Release", "ReleaseMany", "TellTasks", "TellEnd"}
+    {
+        "Take",
+        "Extend",
+        "Complete",
+        "CompleteMany",
+        "Fail",
+        "FailMany",
+        "Release",
+        "ReleaseMany",
+        "TellTasks",
+        "TellProblem",
+        "TellEnd",
+    }
 )
 """The calls by which a node recognises a worker's connection."""
 
@@ -68,6 +81,7 @@ def queue_rpc_handlers(backend: QueueBackend) -> dict[str, Callable[..., Any]]:
         "ListWorkers": workers.list_workers,
         "QuietWorker": workers.set_worker_paused,
         "TellTasks": workers.register_tasks,
+        "TellProblem": workers.register_problem,
         "TellEnd": workers.unregister_worker,
     }
 
@@ -83,8 +97,9 @@ class WorkerRegistryRpcHandlers:
         """List the workers.
 
         Returns `{"workers": JSON list}`, by name, of the workers that called `Take` or `Extend` in the last five
-        minutes. Each has `worker`, `queues`, `quiet`, `seen_ms` (the time since its last call) and the fields of its
-        `about`. The list is only in the leader's memory, and a new leader rebuilds it within seconds.
+        minutes. Each has `worker`, `queues`, `quiet`, `seen_ms` (the time since its last call), the fields of its
+        `about`, and any `problem`. The list is only in the leader's memory, and a new leader rebuilds it within
+        seconds.
         """
         return {
             "workers": encode_json_without_validation(
@@ -110,6 +125,24 @@ class WorkerRegistryRpcHandlers:
         """
         worker = self._names.resolve("worker", worker)
         self._backend.workers.remove(require_leader(self._backend), worker, life)
+        return {"worker": worker}
+
+    def register_problem(self, worker: str, queues: str, problem: str, about: str) -> dict[str, Any]:
+        """Report why a worker cannot start jobs.
+
+        `problem` continues a sentence that begins with the worker's name, and is cut to 300 characters. The leader
+        keeps it for 15 seconds, or until a call with "". `queues` and `about` are as in `Take`. Returns
+        `{"worker"}`.
+        """
+        worker = self._names.resolve("worker", worker)
+        requested = self._names.resolve_all("queue", parse_json_param(queues, "queues"))
+        names = list(requested) if isinstance(requested, dict) else requested
+        check_worker_and_queues(worker, names)
+        info = check_worker_info(parse_json_param(about, "about"))
+        term = require_leader(self._backend)
+        now = time.monotonic()
+        self._backend.workers.record_contact(term, worker, now, info, names)
+        self._backend.workers.set_problem(worker, problem, now)
         return {"worker": worker}
 
     def register_tasks(self, worker: str, tasks: str, queue: str, task: str) -> dict[str, Any]:

@@ -40,6 +40,10 @@ _WORKER_INFO_FIELD_TYPES: Final[Mapping[str, type]] = {
 """The type of each field with which a worker describes itself. `life` is a random ID that changes at each restart."""
 _MAX_WORKER_INFO_FIELD_LENGTH: Final = 200
 
+PROBLEM_EXPIRY_S: Final = 15.0
+"""Seconds for which a worker's problem is listed, unless the worker repeats it."""
+_MAX_PROBLEM_LENGTH: Final = 300
+
 MAX_TASKS_PER_WORKER: Final = 10_000
 KNOWN_TASKS_CACHE_TTL_S: Final = 1.0
 """Seconds for which the combined set of tasks that a queue's workers can run is cached."""
@@ -75,6 +79,11 @@ class _WorkerRecord:
     """The random IDs of the most recent worker runs (one per start) that used this name."""
     tasks: frozenset[str] | None = None
     """The tasks that the worker can run, or None if it has not reported them and may run any."""
+    problem: str = ""
+    problem_expires_at: float = 0.0
+
+    def find_problem(self, now: float) -> str:
+        return self.problem if now < self.problem_expires_at else ""
 
 
 def _union_of_tasks(workers: Iterable[_WorkerRecord]) -> frozenset[str] | None:
@@ -114,6 +123,7 @@ class WorkerRegistry:
                 record.incarnations = (*record.incarnations[-3:], incarnation)
                 record.is_quiet = info.get("quiet", False)
                 record.tasks = None
+                record.problem = ""
             record.last_contact_at = now
             record.queues = record.queues if queues is None else queues
             record.info = info or record.info
@@ -128,6 +138,13 @@ class WorkerRegistry:
                 record.tasks = next(equal_sets, tasks)  # workers with the same tasks share one set, to save memory
                 self._tasks_by_queue.clear()
             return record is not None
+
+    def set_problem(self, worker: str, problem: str, now: float) -> None:
+        """Record why a registered worker cannot start jobs, or "" if it can."""
+        with self._lock:
+            if record := self._workers.get(worker):
+                record.problem = problem[:_MAX_PROBLEM_LENGTH]
+                record.problem_expires_at = now + PROBLEM_EXPIRY_S
 
     def known_tasks(self, worker: str) -> SupportedTasks | None:
         """Return the tasks that a worker can run and a lookup for other workers', or None if it reported none."""
@@ -165,6 +182,7 @@ class WorkerRegistry:
                 active=[name for name, _ in active],
                 last_contact_ago_ms=int((now - active[0][1].last_contact_at) * 1_000) if active else 0,
                 tasks=_union_of_tasks(record for _, record in active),
+                problems=[(name, problem) for name, record in active if (problem := record.find_problem(now))],
                 quiet=[name for name, record in serving if record.is_quiet],
                 silent=[
                     name
@@ -221,6 +239,7 @@ class WorkerRegistry:
                     "queues": list(record.queues),
                     "seen_ms": int((now - record.last_contact_at) * 1_000),
                     "quiet": record.is_quiet,
+                    **({"problem": problem} if (problem := record.find_problem(now)) else {}),
                 }
                 for name, record in sorted(self._workers.items())
             ]

@@ -217,6 +217,7 @@ COVERAGE_DESCRIPTIONS: Final[Mapping[str, str]] = {
 REAL_WORKER_DESCRIPTIONS: Final[Mapping[str, str]] = {
     "shutdowns_requested": "requests to stop a worker, gracefully or immediately",
     "slow_process_starts": "job processes that started slowly",
+    "hung_starts": "job processes that never finished starting",
     "failed_process_starts": "job processes that failed to start",
     "jobs_accepted_slowly": "jobs that their executor was slow to accept",
     "idle_processes_died": "job processes that died before they received their job",

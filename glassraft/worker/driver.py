@@ -53,7 +53,7 @@ class WorkerDriver:
         self._executions: dict[Attempt, Execution] = {}
         self._answers: dict[Attempt, SimpleQueue[actions.AnswerStart]] = {}
         self._calls: dict[str, SimpleQueue[Callable[[], object] | None]] = {
-            name: SimpleQueue() for name in ("claim", "renew", "report", "start", "signal")
+            name: SimpleQueue() for name in ("claim", "renew", "report", "problem", "start", "signal")
         }
         """The calls that each thread has yet to make."""
         self.is_stopping = False
@@ -117,6 +117,8 @@ class WorkerDriver:
                 self._prepare(action.attempt)
             case actions.StartProcess():
                 self._start_process(action.process)
+            case actions.AbandonStart():
+                self._runner.abandon_start(action.process)
             case actions.SendClaim():
                 self._send("claim", lambda: requests.claim(action, self.describe_load()), events.ClaimFailed)
             case actions.SendRenewals():
@@ -125,6 +127,8 @@ class WorkerDriver:
                 self._send("report", lambda: requests.report(action), events.ReportFailed)
             case actions.SendKnownTasks():
                 self._calls["report"].put(lambda: self.step(requests.send_known_tasks(action)))
+            case actions.SendProblem():
+                self._calls["problem"].put(lambda: self.step(requests.send_problem(action, self.describe_load())))
             case actions.SendSignal() if execution := self._executions.get(action.attempt):
                 self._calls["signal"].put(lambda: execution.deliver(action.signal))
             case actions.Poll():

@@ -15,7 +15,8 @@ QueueNamesOrWeights: TypeAlias = Sequence[str] | Mapping[str, int]
 class WorkerQueueClient(Protocol):
     """The subset of `JobQueue` that a worker uses. Implementations must be thread-safe.
 
-    The `about` parameters carry the worker's details for the leader's worker list.
+    The `about` parameters carry the worker's details for the leader's worker list. If the object also has
+    `tell_problem`, as `JobQueue` does, the worker reports job processes that do not start.
     """
 
     def take(

@@ -72,6 +72,13 @@ class QueueRequests:
         hint = f", which may have been added to {file}: restart this worker" if file else ""
         return events.Advised(action.queue, action.task, advice, hint, failure)
 
+    def send_problem(self, action: actions.SendProblem, load: Mapping[str, Any]) -> events.ProblemSent:
+        """Report a problem if the queue object and the nodes support that. The worker's log has it in any case."""
+        if report := getattr(self._queue, "tell_problem", None):
+            with suppress(GlassraftError):
+                report(self._name, list(self._queues), action.problem, about=self._describe(load))
+        return events.ProblemSent()
+
     def deregister(self) -> None:
         """Remove this worker from the leader's worker list. If that fails, the entry expires later."""
         with suppress(GlassraftError):

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from glassraft import JobQueue
+from glassraft import BadArgument, JobQueue
 from glassraft.raft.messages import AppendEntries, LogPosition
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.service import worker_registry
@@ -41,6 +41,28 @@ def test_why_reports_missing_busy_and_quiet_workers(
     single_node.call("QuietWorker", "w1", True)
     conclusion = "All workers of queue 'default' are quiet and do not claim jobs: w1."
     assert explain(single_node, second) == [condition, False, conclusion]
+
+
+def test_why_reports_workers_that_cannot_start_processes(single_node: ServiceHarness) -> None:
+    job = submit(single_node)
+    single_node.call("TellProblem", "w1", '["default"]', "cannot start processes", "{}")
+    assert explain(single_node, job)[2] == "Worker w1 cannot start processes. Look in its log."
+    single_node.call("TellProblem", "w2", '["default"]', "", "{}")
+    assert explain(single_node, job)[2].startswith("The job is next")
+
+
+def test_problem_is_forgotten_unless_the_worker_repeats_it() -> None:
+    workers = WorkerRegistry()
+    workers.record_contact(1, "w1", 0.0, {}, ["default"])
+    workers.set_problem("w1", "x" * 1_000, 0.0)
+    assert workers.list_workers(1, 14.0)[0]["problem"] == "x" * 300
+    assert "problem" not in workers.list_workers(1, 15.0)[0]
+
+
+@pytest.mark.parametrize("queues", ["[]", "3", '[""]', "{"])
+def test_problem_with_invalid_queues_is_rejected(single_node: ServiceHarness, queues: str) -> None:
+    with pytest.raises((Fault, BadArgument)):
+        single_node.call("TellProblem", "w1", queues, "cannot start processes", "{}")
 
 
 def test_follower_redirects_why_to_leader() -> None:

@@ -197,6 +197,12 @@ def test_missing_worker_is_flagged_wherever_jobs_are_shown(queue: JobQueue, path
     assert "no active worker" not in Visitor(queue).open(path)
 
 
+def test_worker_whose_processes_do_not_start_is_flagged(queue: JobQueue) -> None:
+    queue.tell_problem("w1", ["default"], "cannot start processes: <b>", about={"slots": 4, "running": 0})
+    assert "processes do not start" in Visitor(queue).open("/workers")
+    assert "This worker cannot start processes: <b>" in Visitor(queue).open("/worker?name=w1")
+
+
 def test_worker_page_shows_elapsed_time_and_omits_prefetched_jobs(queue: JobQueue, clock: ManualClock) -> None:
     running, buffered = queue.submit_many([{"task": "send"}] * 2)
     queue.take("w1", ["default"], prefetch=1)

@@ -106,3 +106,11 @@ def fail_to_start_without(path: Path) -> None:
 def hang_during_startup(directory: Path) -> None:
     (directory / str(os.getpid())).touch()
     time.sleep(600)
+
+
+def hang_during_first_startup(directory: Path) -> None:
+    try:
+        (directory / "first").mkdir()
+    except FileExistsError:
+        return
+    hang_during_startup(directory / "first")

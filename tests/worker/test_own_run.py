@@ -13,7 +13,7 @@ from unittest.mock import Mock
 import pytest
 
 from glassraft import JobQueue, Worker
-from glassraft.worker.core import claims, process_pool
+from glassraft.worker.core import claims, pending_starts, process_pool
 from glassraft.worker.executors import async_job_process, child_processes, sync_job_process
 from glassraft.worker.executors.child_processes import ProcessStartError
 from tests.support.live_cluster import eventually
@@ -61,6 +61,7 @@ def test_worker_whose_processes_cannot_start_says_so_and_does_not_churn_through_
         eventually(lambda: "tries again in 0.04 s: a job process exited during startup" in caplog.text, 60)
         claim_count = sum(events(job).count("taken") for job in jobs)
         assert claim_count <= 1
+        eventually(lambda: "cannot start processes" in queue.workers.list()[0].get("problem", ""), 60)
         (tmp_path / "fixed").touch()
         assert all(job.result(60) for job in jobs)
     assert [job.refresh()["attempt"] for job in jobs] == [1] * 9
@@ -90,6 +91,21 @@ def test_shutdown_kills_a_process_whose_start_hangs(queue, task, tmp_path, monke
         eventually(lambda: any(tmp_path.iterdir()), 60)
     [pid_file] = tmp_path.iterdir()
     eventually(lambda: int(pid_file.name) not in [each.pid for each in multiprocessing.active_children()], 60)
+
+
+@pytest.mark.parametrize("task", ["returns_pid", "returns_pid_async"])
+def test_hung_start_of_the_only_process_is_replaced_and_killed(queue, task, tmp_path, monkeypatch):
+    monkeypatch.setattr(pending_starts, "MAX_START_DELAY_S", 0.0)
+    monkeypatch.setattr(pending_starts, "HUNG_START_S", 600.0)
+    initializer = partial(lifecycle_tasks.hang_during_first_startup, tmp_path)
+    worker = Worker(queue, {task: TASKS[task]}, concurrency=1, executor="processes", initializer=initializer)
+    with running_workers(worker):
+        eventually(lambda: any(tmp_path.glob("first/*")), 60)
+        [pid_file] = tmp_path.glob("first/*")
+        monkeypatch.setattr(pending_starts, "HUNG_START_S", 0.5)
+        assert queue.submit(task, max_attempts=1).result(60) != int(pid_file.name)
+        eventually(lambda: int(pid_file.name) not in [each.pid for each in multiprocessing.active_children()], 60)
+        eventually(lambda: "problem" not in queue.workers.list()[0], 60)
 
 
 def test_job_that_an_executor_rejects_uses_no_attempt_and_is_not_claimed_until_it_recovers(queue, caplog):

@@ -35,7 +35,7 @@ from glassraft.service.repair_status import is_suspect, parse_copy_position
 from glassraft.supervisor.scrub_client import ScrubResult, scrub_nodes
 from glassraft.util import host_port
 from glassraft.util.build_id import compute_build_id
-from glassraft.util.console import quote_command
+from glassraft.util.console import escape_to_single_line, quote_command
 from glassraft.util.plurals import format_count
 from glassraft.util.suggested_commands import format_command
 
@@ -501,7 +501,14 @@ def _format_megabytes(scrub: ScrubResult) -> str:
 
 
 def check_queues_without_workers(stats: Stats, workers: Sequence[WorkerDetails]) -> Iterator[Finding]:
-    """Report the queues that have long-waiting jobs and no active worker."""
+    """Report the workers whose processes do not start, and the queues with long-waiting jobs and no active worker."""
+    broken = [worker for worker in workers if "problem" in worker]
+    for worker in broken:
+        yield Finding(
+            escape_to_single_line(f"worker {worker['worker']}"),
+            escape_to_single_line(worker["problem"]),
+            "look in its log for an error, and check its start hooks and the imports of its tasks",
+        )
     served = {queue for worker in workers if not worker["quiet"] for queue in worker["queues"]}
     idle = {queue: s for queue, s in _find_queues_with_old_ready_jobs(stats).items() if queue not in served}
     for queue, seconds in idle.items():
@@ -511,7 +518,7 @@ def check_queues_without_workers(stats: Stats, workers: Sequence[WorkerDetails])
             f"has {format_count(ready, 'ready job')} but no active worker; the oldest job has waited {seconds:,.0f} s",
             f"start a worker: {quote_command('worker', '--queues', queue)} --tasks ...",
         )
-    if not idle:
+    if not (idle or broken):
         yield Finding("workers", f"{len(workers)} seen recently; no queue is waiting for a worker")
 
 

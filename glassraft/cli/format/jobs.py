@@ -289,7 +289,9 @@ def format_workers(worker_list: Sequence[Mapping[str, Any]]) -> str:
         for each in worker_list
     ]
     headers = ["WORKER", "HOST", "BUSY", "EXECUTOR", "QUEUES", "RUNNING", "SEEN"]
-    return format_table(headers, rows) if rows else "no workers"
+    problems = [f"warning: worker {each['worker']} {each['problem']}" for each in worker_list if "problem" in each]
+    table = format_table(headers, rows) if rows else "no workers"
+    return "\n".join([table, *map(console.escape_to_single_line, problems)])
 
 
 def _format_worker_status(worker: Mapping[str, Any]) -> str:

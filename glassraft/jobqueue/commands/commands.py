@@ -190,6 +190,18 @@ def check_claim_jobs_command(
     Up to `prefetch` extra jobs may follow, as far as one command has room for them. `count` may then be 0. With
     `start`, the command records the starts of last attempts.
     """
+    check_worker_and_queues(worker, queues)
+    check_prefetch(prefetch, prefetch_bytes)
+    max_jobs = DEFAULT_COMMAND_SIZE_LIMITS.max_items
+    int_validator("count", 0 if prefetch else 1, max_jobs)(count)
+    check_lease_duration(lease_ms)
+    prefetch = min(prefetch, max_jobs - count)
+    claim = Claim(worker, list(dict.fromkeys(queues)), count, lease_ms, prefetch, prefetch_bytes, start)
+    return canonical(claim.to_wire())
+
+
+def check_worker_and_queues(worker: Any, queues: Any) -> None:
+    """Raise `BadArgument` unless these are the names of a worker and of the queues that it serves."""
     check_name(worker, "worker")
     if not isinstance(queues, list | tuple) or not 1 <= len(queues) <= MAX_QUEUES_PER_CLAIM:
         raise BadArgument(
@@ -198,13 +210,6 @@ def check_claim_jobs_command(
         )
     for queue in queues:
         check_name(queue, "queue")
-    check_prefetch(prefetch, prefetch_bytes)
-    max_jobs = DEFAULT_COMMAND_SIZE_LIMITS.max_items
-    int_validator("count", 0 if prefetch else 1, max_jobs)(count)
-    check_lease_duration(lease_ms)
-    prefetch = min(prefetch, max_jobs - count)
-    claim = Claim(worker, list(dict.fromkeys(queues)), count, lease_ms, prefetch, prefetch_bytes, start)
-    return canonical(claim.to_wire())
 
 
 def check_prefetch(prefetch: Any, prefetch_bytes: Any) -> None:

@@ -93,6 +93,10 @@ class RealWorker:
                 self._requests.report(action)
             case actions.SendKnownTasks():
                 self._requests.send_known_tasks(action)
+            case actions.SendProblem():
+                self.step(events.ProblemSent())
+            case actions.AbandonStart():
+                self.processes.abandon(action.process)
             case actions.StartProcess():
                 self.processes.start(action.process)
             case actions.Prepare():

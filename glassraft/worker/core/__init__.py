@@ -4,6 +4,7 @@
 (../driver.py), and the simulator performs them in simulated time.
 
 Read attempt.py first, for the states of an attempt, and then events.py, actions.py and worker_core.py. The core has
-one part for each kind of request: claims.py, leases.py and outbox.py. process_pool.py starts job processes, and
-readiness.py limits the claims while they do not start. The other modules each decide one question.
+one part for each kind of request: claims.py, leases.py and outbox.py. process_pool.py starts job processes,
+pending_starts.py replaces hung ones, and readiness.py limits the claims while they do not start. The other modules each
+decide one question.
 """

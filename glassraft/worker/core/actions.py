@@ -64,6 +64,13 @@ class SendKnownTasks(Action):
     task: str
 
 
+@dataclass
+class SendProblem(Action):
+    """Report why job processes do not start, or "" if they start again. Respond with `ProblemSent` in any case."""
+
+    problem: str
+
+
 # For the executor
 
 
@@ -82,6 +89,13 @@ class Signal(Enum):
 @dataclass
 class StartProcess(Action):
     """Start a job process, and respond with `ProcessReady` or `ProcessFailed`."""
+
+    process: ProcessId
+
+
+@dataclass
+class AbandonStart(Action):
+    """Kill a process that is starting, or that has only just reported `ProcessReady`. It must get no job."""
 
     process: ProcessId
 

@@ -77,6 +77,10 @@ class Advised(Event):
     """The error, if the leader may still have an earlier list."""
 
 
+class ProblemSent(Event):
+    """The response to `SendProblem`, whether or not the leader has received it."""
+
+
 # From the executor
 
 

@@ -17,7 +17,7 @@ class Readiness:
     """A worker's process pools, and the limits that the impaired ones put on its claims."""
 
     def __init__(self, settings: WorkerSettings, step: Step) -> None:
-        self.pools = {each.kind: ProcessPool(each, settings.slots, step) for each in settings.pools}
+        self.pools = {each.kind: ProcessPool(each, settings, step) for each in settings.pools}
         self._main_pools = [pool for pool in self.pools.values() if pool.kind is not PoolKind.SUSPECT_ASYNC]
         self._pools_by_task = {task: pool for pool in self._main_pools for task in pool.tasks}
         self._impaired: Collection[ProcessPool] = []
@@ -82,6 +82,14 @@ class Readiness:
 
     def lacks_slot_in(self, pool: ProcessPool) -> bool:
         return pool in self._impaired and not pool.count_free_ready_slots()
+
+    def waits_in_vain(self, attempt: Attempt) -> bool:
+        """Return whether a job waits in a pool whose starts are already overdue, so that it should be released."""
+        pool = self.find_awaited_pool(attempt)
+        return pool in self._main_pools and pool.is_overdue and not self.claims_despite(pool)
+
+    def describe_problem(self) -> str:
+        return next(filter(None, (pool.describe_problem() for pool in self._main_pools)), "")
 
     def claims_despite(self, pool: ProcessPool) -> bool:
         """Return whether the worker keeps claiming for other pools, although this one is unusable."""

@@ -14,6 +14,7 @@ from glassraft.worker.core.burst import Burst
 from glassraft.worker.core.leases import Leases
 from glassraft.worker.core.outbox import Outbox
 from glassraft.worker.core.outcome_reports import build_outcome_report, build_unstarted_report
+from glassraft.worker.core.problem_reports import ProblemReports
 from glassraft.worker.core.readiness import Readiness
 from glassraft.worker.core.settings import WorkerSettings
 from glassraft.worker.core.slots import Slots
@@ -59,6 +60,7 @@ class WorkerCore:
         self._leases = Leases(step)
         self._task_list = TaskList(settings, step, self._readiness)
         self._unknown_tasks = UnknownTasks(step, self.outbox, self._task_list)
+        self._problem_reports = ProblemReports(step, self._readiness)
         self._suspects = SuspectJobs(random)
         pools = self._readiness.pools
         self._handlers: dict[type[events.Event], Callable[[Any], None]] = {
@@ -71,6 +73,7 @@ class WorkerCore:
             events.Reported: self.outbox.on_response,
             events.ReportFailed: self.outbox.on_failure,
             events.Advised: self._on_advised,
+            events.ProblemSent: self._problem_reports.on_response,
             events.ProcessReady: lambda event: pools[event.process.pool].on_ready(event.process),
             events.ProcessRestarting: lambda event: pools[event.process.pool].on_starting(event.process),
             events.ProcessRetired: lambda event: pools[event.process.pool].on_retired(event.process),
@@ -104,6 +107,7 @@ class WorkerCore:
             self._task_list.restore_if_due()
             slots.fill_from_buffer()
             self.claims.send_if_due()
+            self._problem_reports.send_if_due()
         self.outbox.send_if_due(is_claim_imminent=self.claims.is_claim_imminent())
         if slots.occupied and step.has_reached(self._poll_at):
             self._poll_at = now + POLL_INTERVAL_S
@@ -140,6 +144,8 @@ class WorkerCore:
                 self._postpone(attempt, delays[attempt])
             else:
                 self._assign(attempt)
+        for attempt in filter(self._readiness.waits_in_vain, for_slots):  # Their processes keep starting.
+            self._withdraw(attempt, ReleaseReason.NO_READY_SLOT)
         if event.is_quiet:
             self._withdraw_buffer(ReleaseReason.WORKER_QUIET)
 
@@ -182,8 +188,9 @@ class WorkerCore:
             return
         pool = self._readiness.pools[event.process.pool]
         pool.on_failed(event.process, event.reason)
-        for attempt in pool.list_jobs_without_process():
-            self._withdraw(attempt, event.reason)
+        if pool.failure:
+            for attempt in pool.list_jobs_without_process():
+                self._withdraw(attempt, event.reason)
 
     def _on_advised(self, event: events.Advised) -> None:
         self._task_list.on_response(event)

@@ -48,6 +48,7 @@ class AsyncJobProcess:
         process_id: ProcessId,
         report: EventCallback,
         closed: threading.Event,
+        abandoned: threading.Event,
     ) -> None:
         """Start the process and wait until it is ready, as `spawn_process` does. Then call `read_messages`."""
         self._listener = listener
@@ -66,7 +67,7 @@ class AsyncJobProcess:
         self._blocked_loop_reporter = BlockedLoopReporter()
         # Only the reader thread closes the connection, since a closed descriptor may be reused.
         self._process, self._connection = spawn_process(
-            child_main.serve_async_jobs, self._job_states, PickledSetup(setup), closed=closed
+            child_main.serve_async_jobs, self._job_states, PickledSetup(setup), closed=closed, abandoned=abandoned
         )
 
     @property

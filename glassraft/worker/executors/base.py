@@ -128,6 +128,9 @@ class JobRunner(Protocol):
     def start_process(self, process_id: ProcessId, report: EventCallback) -> None:
         """Start a process of one of the executor's pools in the background, and report each change of its state."""
 
+    def abandon_start(self, process_id: ProcessId) -> None:
+        """Kill a process that has not been given a job yet, without waiting for it to exit."""
+
     def run(self, attempt: Execution) -> None:
         """Start running an attempt, without waiting for it to finish. Waiting for it to start can block."""
 

@@ -61,11 +61,13 @@ if sys.platform != "win32":
     )
 
 
-def spawn_process(target: Any, *args: Any, closed: threading.Event | None = None) -> tuple[BaseProcess, Connection]:
+def spawn_process(
+    target: Any, *args: Any, closed: threading.Event | None = None, abandoned: threading.Event | None = None
+) -> tuple[BaseProcess, Connection]:
     """Spawn a process that calls `target(connection, *args)`, and wait until it is ready.
 
     Return the process and the parent's end of the pipe, or raise `ProcessStartError`. Once `closed` is set, the process
-    has a few more seconds to start, and is then killed.
+    has a few more seconds to start, and is then killed. Once `abandoned` is set, it is killed at once.
     """
     try:
         process, connection = _start(target, args)
@@ -73,7 +75,8 @@ def spawn_process(target: Any, *args: Any, closed: threading.Event | None = None
         raise ProcessStartError(f"cannot start a job process ({error})") from error
     try:
         while closed is not None and not connection.poll(LIVENESS_CHECK_INTERVAL_S):
-            if closed.is_set() and not connection.poll(ORDERLY_EXIT_TIMEOUT_S):
+            is_abandoned = abandoned is not None and abandoned.is_set()
+            if is_abandoned or (closed.is_set() and not connection.poll(ORDERLY_EXIT_TIMEOUT_S)):
                 kill_process_group(process)
                 raise EOFError
         connection.recv_bytes()

@@ -110,6 +110,9 @@ class ConcurrentFuturesRunner:
         else:
             threading.Thread(target=self._probe, args=(process_id, report), name="probe", daemon=True).start()
 
+    def abandon_start(self, process_id: ProcessId) -> None:
+        """Do nothing, because the executor owns its processes."""
+
     def _probe(self, process_id: ProcessId, report: EventCallback) -> None:
         try:
             self._executor.submit(bool)

@@ -54,6 +54,7 @@ class ProcessRunner:
         self._closed = threading.Event()
         self._lock = threading.Lock()
         self._threads: list[threading.Thread] = []
+        self._abandoned: dict[ProcessId, threading.Event] = {}
         self._processes: dict[PoolKind, _SyncProcesses | _AsyncProcesses] = {}
         for pool in self.pools:
             create = _AsyncProcesses if pool.kind.is_shared else _SyncProcesses
@@ -74,13 +75,20 @@ class ProcessRunner:
         with self._lock:
             self._threads = [*(each for each in self._threads if each.is_alive()), thread]
 
+    def abandon_start(self, process_id: ProcessId) -> None:
+        if abandoned := self._abandoned.get(process_id):
+            abandoned.set()
+
     def _serve(self, process_id: ProcessId, report: EventCallback) -> None:
+        abandoned = self._abandoned[process_id] = threading.Event()
         try:
-            self._processes[process_id.pool].serve(process_id, report)
+            self._processes[process_id.pool].serve(process_id, report, abandoned)
         except ProcessStartError as error:
             report(ProcessFailed(process_id, str(error)))
         except Exception as error:  # Shared memory may be exhausted, for example.
             report(ProcessFailed(process_id, f"cannot use a job process ({type(error).__name__}: {error})"))
+        finally:
+            del self._abandoned[process_id]
 
     def run(self, attempt: Execution) -> None:
         assert attempt.record.pool is not None
@@ -105,21 +113,25 @@ class _SyncProcesses:
         self._closed = closed
         self._lock = threading.Lock()
         self._live: set[ProcessId] = set()
+        """The processes that have finished starting."""
         self.pending: SimpleQueue[Execution | None] = SimpleQueue()
 
-    def serve(self, process_id: ProcessId, report: EventCallback) -> None:
+    def serve(self, process_id: ProcessId, report: EventCallback, abandoned: threading.Event) -> None:
         """Start a process and run jobs in it, until it has died or is no longer needed."""
         process = SyncJobProcess(self._setup)
-        self._live.add(process_id)
         try:
             while not self._closed.is_set():
-                process.start(self._closed)
+                process.start(self._closed, abandoned)
                 report(ProcessReady(process_id))
+                if abandoned.is_set():
+                    break
+                self._live.add(process_id)
                 while process.is_usable and (attempt := self._wait_for_attempt(process_id, report)):
                     self._run(process, attempt, process_id, report)
                 if not process.recycle_reason:
                     break
                 LOGGER.info("replacing a job process: %s", process.recycle_reason)
+                self._live.discard(process_id)
                 process.close()
                 report(ProcessRestarting(process_id))
         finally:
@@ -196,10 +208,14 @@ class _AsyncProcesses:
         self._live: list[AsyncJobProcess] = []
         self.pending: SimpleQueue[Execution | None] = SimpleQueue()
 
-    def serve(self, process_id: ProcessId, report: EventCallback) -> None:
+    def serve(self, process_id: ProcessId, report: EventCallback, abandoned: threading.Event) -> None:
         """Start a process, and handle its messages until it has exited."""
-        process = AsyncJobProcess(self._setup, self._listener, self._slots, process_id, report, self._closed)
+        process = AsyncJobProcess(self._setup, self._listener, self._slots, process_id, report, self._closed, abandoned)
         report(ProcessReady(process_id))
+        if abandoned.is_set():
+            process.close()
+            process.read_messages()
+            return
         with self._changed:
             self._live.append(process)
             self._changed.notify()

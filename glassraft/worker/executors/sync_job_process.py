@@ -57,11 +57,15 @@ class SyncJobProcess:
     def is_usable(self) -> bool:
         return self._process is not None and not self.recycle_reason
 
-    def start(self, closed: threading.Event) -> None:
+    def start(self, closed: threading.Event, abandoned: threading.Event) -> None:
         """Start a process and wait until it is ready, as `spawn_process` does."""
         self.clear_job_state()
         self._process, self._connection = spawn_process(
-            child_main.serve_sync_jobs, self._shared_state, PickledSetup(self._setup), closed=closed
+            child_main.serve_sync_jobs,
+            self._shared_state,
+            PickledSetup(self._setup),
+            closed=closed,
+            abandoned=abandoned,
         )
         self._pipe = RequestPipe(self._connection)
 

@@ -58,6 +58,9 @@ class ThreadRunner:
     def start_process(self, process_id: ProcessId, report: EventCallback) -> None:
         raise AssertionError("the thread executor has no process pools")
 
+    def abandon_start(self, process_id: ProcessId) -> None:
+        raise AssertionError("the thread executor has no process pools")
+
     def run(self, attempt: Execution) -> None:
         if self._is_async[attempt.job["task"]]:
             self._run_async_job(attempt)

@@ -13,6 +13,7 @@ SYNC = [PoolSettings(PoolKind.SYNC, {"t"}, 2)]
 ASYNC = [PoolSettings(PoolKind.ASYNC, {"t"}, 1), PoolSettings(PoolKind.SUSPECT_ASYNC, {"t"})]
 EXTERNAL = [PoolSettings(PoolKind.EXTERNAL, {"t"}, 1)]
 MIXED = [*SYNC, PoolSettings(PoolKind.ASYNC, {"a"})]
+MIXED_WITH_ALL_SLOTS_STARTING = [PoolSettings(PoolKind.SYNC, {"t"}, 8), PoolSettings(PoolKind.ASYNC, {"a"})]
 ASYNC_JOB = {"task": "a"}
 
 for_each_executor = pytest.mark.parametrize("pools", [SYNC, ASYNC, EXTERNAL], ids=["sync", "async", "external"])
@@ -24,6 +25,15 @@ class PooledWorker(SteppedWorker):
 
     def pop_starts(self):
         return [each.process for each in self.pop(actions.StartProcess)]
+
+    def pop_abandoned(self):
+        return [each.process for each in self.pop(actions.AbandonStart)]
+
+    def pop_problems(self):
+        problems = [each.problem for each in self.pop(actions.SendProblem)]
+        if problems:
+            self.step(events.ProblemSent())
+        return problems
 
     def finish_starts(self):
         processes = self.pop_starts()
@@ -184,57 +194,154 @@ def test_suspect_async_job_shares_a_process_only_if_its_own_keeps_failing():
 # Overdue starts
 
 
-@pytest.mark.parametrize(("pools", "duration_s"), [(SYNC, 29), (ASYNC, 300)], ids=["sync", "async"])
-def test_slow_start_hook_causes_no_further_claim_or_process(pools, duration_s):
+@pytest.mark.parametrize("pools", [SYNC, ASYNC], ids=["sync", "async"])
+def test_one_job_starts_no_further_process_while_a_hook_is_slow(pools):
     worker = PooledWorker(pools)
     processes = worker.pop_starts()
     worker.grant(PLAIN)
     worker.wait(5.2)
     assert worker.releases() == [(ReleaseReason.SLOW_PROCESS, 0)]
-    worker.grant({"id": "j1"})
-    assert worker.releases() == [(ReleaseReason.NO_READY_SLOT, 0)]
-    worker.wait(duration_s)
-    assert worker.claim is None
+    claimed_at = []
+    while worker.now < 29:
+        if worker.claim:
+            claimed_at.append(round(worker.now))
+            worker.grant({"id": "j1"})
+            assert worker.releases() == [(ReleaseReason.NO_READY_SLOT, 0)]
+        worker.wait(0.1)
+    assert claimed_at == ([5, 10, 21] if pools is SYNC else [5])
     worker.step(events.ProcessReady(processes[0]))
     assert worker.start(PLAIN)
     assert not worker.pop_starts()
     assert worker.pop_log().count("is taking over 5 s to start") == 1
 
 
-@pytest.mark.parametrize("is_busy", [False, True])
-def test_start_that_hangs_does_not_keep_a_busy_worker_from_growing(is_busy):
+@pytest.mark.parametrize("ready_count", [0, 1])
+def test_backlog_starts_the_other_processes_although_starts_are_overdue(ready_count):
+    worker = PooledWorker(SYNC)
+    for process in worker.pop_starts()[:ready_count]:
+        worker.step(events.ProcessReady(process))
+    worker.wait(8)
+    worker.grant()
+    assert len(worker.start(*[PLAIN] * 8)) == ready_count
+    assert worker.releases() == [(ReleaseReason.NO_READY_SLOT, 0)] * (8 - ready_count)
+    worker.wait(0.1)
+    assert len(worker.finish_starts()) == 6
+    assert worker.claim is not None
+
+
+def test_job_does_not_wait_for_a_start_that_is_much_slower_than_the_last():
     worker = PooledWorker(SYNC)
     worker.step(events.ProcessReady(worker.pop_starts()[0]))
-    if is_busy:
-        worker.start(PLAIN)
-    worker.wait(40)
-    assert len(worker.pop_starts()) == is_busy
+    worker.start(PLAIN)
+    worker.wait(6)
+    worker.grant(PLAIN)
+    assert len(worker.pop_starts()) == 1
 
 
-def test_starts_that_all_hang_are_retried_up_to_the_concurrency():
-    worker = PooledWorker(SYNC)
-    worker.wait(5)
-    worker.pop_starts()
-    for delay_s in (30, 60, 120, 240, 480, 600):
-        worker.wait(delay_s - 1)
-        assert not worker.pop_starts()
-        worker.wait(1)
-        assert len(worker.pop_starts()) == 1
-    worker.wait(86_400)
+# Hung starts
+
+for_one_process = pytest.mark.parametrize(
+    "pools", [[PoolSettings(PoolKind.SYNC, {"t"}, 1)], ASYNC], ids=["sync", "async"]
+)
+
+
+@for_one_process
+@pytest.mark.parametrize("is_hung", [False, True])
+def test_first_of_a_slow_start_and_its_spare_is_kept(pools, is_hung):
+    worker = PooledWorker(pools, slots=1)
+    [first] = worker.pop_starts()
+    worker.wait(30)
+    [spare] = worker.pop_starts()
+    winner, loser = (spare, first) if is_hung else (first, spare)
+    worker.step(events.ProcessReady(winner))
+    assert worker.pop_abandoned() == [loser]
+    worker.step(events.ProcessReady(loser))
+    assert worker.pop_abandoned() == [loser]
+    worker.step(events.ProcessFailed(loser, "it was killed"))
+    assert worker.start(PLAIN)
+    worker.wait(3_600)
     assert not worker.pop_starts()
 
 
-@pytest.mark.parametrize("is_waiting", [False, True])
-def test_lent_slots_get_processes_although_a_start_hangs(is_waiting):
+@for_one_process
+def test_spare_is_replaced_after_doubling_delays_and_the_first_start_is_kept(pools):
+    worker = PooledWorker(pools, slots=1)
+    worker.pop_starts()
+    spares = []
+    for delay_s in (30, 60, 120, 240, 480, 600, 600):
+        worker.wait(delay_s - 1)
+        assert not worker.pop_starts()
+        worker.wait(1)
+        assert worker.pop_abandoned() == spares
+        spares = worker.pop_starts()
+        assert len(spares) == 1
+
+
+def test_spare_replaces_all_starts_that_it_has_overtaken():
+    worker = PooledWorker(SYNC)
+    hung = worker.pop_starts()
+    worker.wait(30)
+    worker.finish_starts()
+    assert worker.pop_abandoned() == hung
+
+
+def test_spare_that_fails_neither_ends_a_burst_nor_is_retried_sooner():
+    worker = PooledWorker(ASYNC, is_burst=True)
+    [first] = worker.pop_starts()
+    for delay_s in (30, 60):
+        worker.wait(delay_s)
+        assert len(worker.fail_starts()) == 1
+    worker.step(events.ProcessReady(first))
+    assert worker.start(PLAIN)
+
+
+def test_start_that_is_as_slow_as_the_last_one_gets_no_spare():
+    worker = PooledWorker([PoolSettings(PoolKind.SYNC, {"t"}, 1)], slots=1)
+    [process] = worker.pop_starts()
+    worker.wait(100)
+    worker.step(events.ProcessReady(process))
+    worker.pop_starts()
+    worker.step(events.ProcessRestarting(process))
+    worker.wait(199)
+    assert not worker.pop_starts()
+    worker.wait(1)
+    assert worker.pop_starts()
+
+
+def test_lent_slots_get_processes_although_a_start_hangs():
     worker = PooledWorker(SYNC, slots=2, can_lend_slots=True)
     worker.step(events.ProcessReady(worker.pop_starts()[0]))
     worker.wait(6)
-    for _ in range(3 if is_waiting else 1):
-        attempts = worker.start(PLAIN)
-        if is_waiting:
-            worker.waiting.update(attempts)
-        worker.wait(31)
-        assert len(worker.finish_starts()) == is_waiting
+    for _ in range(3):
+        worker.waiting.update(worker.start(PLAIN))
+        worker.wait(0.2)
+        worker.grant(PLAIN)
+        worker.acknowledge()
+        assert len(worker.finish_starts()) == 1
+
+
+def test_lasting_problem_is_reported_every_five_seconds_and_its_end_once():
+    worker = PooledWorker(ASYNC)
+    worker.fail_starts()
+    worker.wait(1)
+    assert worker.pop_problems() == []
+    worker.fail_starts()
+    for _ in range(2):
+        assert worker.pop_problems() == ["cannot start processes for async jobs: the hook failed"]
+        worker.wait(5)
+    worker.pop_problems()
+    worker.finish_starts()
+    assert worker.pop_problems() == [""]
+    worker.wait(60)
+    assert worker.pop_problems() == []
+
+
+def test_start_is_reported_as_a_problem_only_when_it_appears_hung():
+    worker = PooledWorker(SYNC)
+    worker.wait(29)
+    assert worker.pop_problems() == []
+    worker.wait(1)
+    assert worker.pop_problems() == ["has waited over 30 s for a process for sync jobs to start"]
 
 
 @pytest.mark.parametrize("stopped_count", [1, 2])
@@ -252,7 +359,7 @@ def test_start_of_a_recycled_process_is_timed_from_the_end_of_its_stop_hooks(sto
 
 
 def worker_whose_only_ready_sync_process_is_busy():
-    worker = PooledWorker(MIXED)
+    worker = PooledWorker(MIXED_WITH_ALL_SLOTS_STARTING)
     worker.step(events.ProcessReady(worker.pop_starts()[0]))
     worker.wait(6)
     assert not worker.pop_starts()
@@ -292,7 +399,7 @@ def test_impaired_pool_with_a_backlog_limits_claims_while_its_jobs_keep_ending()
 
 
 def test_async_process_is_tried_without_a_job_if_sync_ones_hang():
-    worker = PooledWorker(MIXED)
+    worker = PooledWorker(MIXED_WITH_ALL_SLOTS_STARTING)
     worker.pop_starts()
     worker.wait(5)
     worker.grant()

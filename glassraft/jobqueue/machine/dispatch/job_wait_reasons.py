@@ -65,6 +65,8 @@ class QueueWorkerAvailability(NamedTuple):
     """Other queues that an active worker serves in preference to this one."""
     is_complete: bool = True
     """Whether all workers are known. It is False shortly after an election, when some may not have called yet."""
+    problems: Sequence[tuple[str, str]] = ()
+    """The active workers whose processes do not start, each with its name and its description of the problem."""
 
     def may_support_task(self, task: str) -> bool:
         return self.tasks is None or task in self.tasks
@@ -380,7 +382,7 @@ def _find_jobs_ahead(context: _JobToExplain) -> tuple[Sequence[int], bool]:
 
 
 def _check_worker_availability(context: _JobToExplain) -> Iterator[_StartCondition]:
-    """Yield three conditions for starting a job: a worker polls its queue, supports its task and is idle."""
+    """Yield the conditions that a worker polls the job's queue, is healthy, supports its task and is idle."""
     job, workers = context.job, context.workers
     queue = f"queue {job.queue!r}"
     polling = Condition(
@@ -392,6 +394,13 @@ def _check_worker_availability(context: _JobToExplain) -> Iterator[_StartConditi
     others = f" and {len(workers.active) - 1} more" if len(workers.active) > 1 else ""
     heard = f"last seen {format_duration_ms(workers.last_contact_ago_ms)} ago"
     yield _StartCondition(Condition(polling.words, True, f"{workers.active[0]}{others}, {heard}"))
+    if workers.problems:
+        name, problem = workers.problems[0]
+        has_healthy_worker = len(workers.problems) < len(workers.active)
+        yield _StartCondition(
+            Condition("one of those workers can start processes", has_healthy_worker, f"{name} cannot"),
+            f"Worker {name} {problem}. Look in its log.",
+        )
     if workers.tasks is not None:
         yield _StartCondition(
             Condition("one of those workers knows its task", job.task in workers.tasks, job.task),
