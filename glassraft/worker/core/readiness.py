@@ -42,12 +42,12 @@ class Readiness:
         for pool in self.pools.values():
             pool.advance(waiting, is_stopping=is_stopping)
         self._impaired = self.list_impaired_pools()
-        if self._impaired and not is_stopping:
+        if not is_stopping:
             self._try_unused_pools()
 
     def _try_unused_pools(self) -> None:
-        """Start the pools that wait for their first job, if another pool's impairment prevents all claims."""
-        if self._has_usable_process() or not any(pool.has_lasting_impairment for pool in self._impaired):
+        """Start the pools that wait for their first job, if another pool's starts may prevent all claims."""
+        if not any(pool.has_lasting_impairment and not pool.expects_free_slot() for pool in self._main_pools):
             return
         for pool in self._main_pools:
             if not pool.size and not pool.is_impaired:

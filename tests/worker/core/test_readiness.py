@@ -408,6 +408,13 @@ def test_async_process_is_tried_without_a_job_if_sync_ones_hang():
     assert worker.start(ASYNC_JOB)
 
 
+def test_async_process_starts_in_advance_if_sync_ones_are_slow():
+    worker = PooledWorker(MIXED)
+    worker.pop_starts()
+    worker.wait(5)
+    assert [each.pool for each in worker.pop_starts()] == [PoolKind.ASYNC]
+
+
 def worker_that_holds_a_job_of_its_broken_pool():
     worker = PooledWorker(MIXED)
     worker.finish_starts()
