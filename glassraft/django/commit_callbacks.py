@@ -23,13 +23,16 @@ class _Callback:
             self.on_commit(earlier_error)
 
 
-def call_after_commit(connection: Any, on_commit: Callable[[BaseException | None], None]) -> None:
+def call_after_commit(
+    connection: Any, on_commit: Callable[[BaseException | None], None], *, robust: bool = True
+) -> None:
     """Call `on_commit` once if the connection's current atomic block is committed.
 
-    Its argument is None, or the exception of an earlier callback because of which Django skipped this one.
+    Its argument is None, or the exception of an earlier callback because of which Django skipped this one. `robust`
+    is as in Django's `on_commit`.
     """
     callback = _Callback(on_commit, is_in_manual_transaction=not connection.commit_on_exit)
-    connection.on_commit(callback.run, robust=True)
+    connection.on_commit(callback.run, robust=robust)
     connection.run_and_clear_commit_hooks = partial(_run_all_callbacks, connection)
     if callback.is_in_manual_transaction:
         connection.commit = partial(_commit, connection)

@@ -1,5 +1,6 @@
 """Submission of a job when the database transaction commits."""
 
+from collections.abc import Callable
 from copy import deepcopy
 from typing import Any
 
@@ -7,6 +8,10 @@ from django.db import transaction
 
 from glassraft.django import tasks_api
 from glassraft.django.backend import Backend
+from glassraft.django.commit_callbacks import call_after_commit
+from glassraft.django.error_log import log_error
+from glassraft.django.options import task_name
+from glassraft.errors import GlassraftError
 from glassraft.tasks.default_queue import default_queue
 from glassraft.tasks.job_specs import build_job_spec, encode_job_as_json
 
@@ -33,9 +38,28 @@ def submit_on_commit(task: Any, /, *args: Any, **kwargs: Any) -> None:
         if isinstance(backend := task.get_backend(), Backend):
             encode_job_as_json(backend.build_job_spec(task, args, kwargs))
         json_args, json_kwargs = tasks_api.normalize_json([args, kwargs])
-        transaction.on_commit(lambda: task.enqueue(*json_args, **json_kwargs))
+        _submit_after_commit(task_name(task), lambda: task.enqueue(*json_args, **json_kwargs))
     else:
         spec, queue = dict(build_job_spec(task, args, kwargs)), default_queue()
         encode_job_as_json(spec)
         spec |= {name: deepcopy(spec[name]) for name in ("args", "kwargs") if name in spec}
-        transaction.on_commit(lambda: queue.submit_many([spec]))
+        _submit_after_commit(spec["task"], lambda: queue.submit_many([spec]))
+
+
+def _submit_after_commit(name: str, submit: Callable[[], object]) -> None:
+    def on_commit(earlier_error: BaseException | None = None) -> None:
+        if earlier_error is not None:
+            reason = f"an earlier commit callback raised {earlier_error!r}"
+            log_error(f"task {name} was not submitted after the commit: {reason}", earlier_error)
+            return
+        try:
+            submit()
+        except GlassraftError as error:
+            error.add_note(f"This happened while submitting task {name} after the commit.")
+            raise
+
+    connection = transaction.get_connection()
+    if connection.in_atomic_block:
+        call_after_commit(connection, on_commit, robust=False)
+    else:
+        transaction.on_commit(on_commit)  # Django calls it at once, or rejects it if autocommit is off.

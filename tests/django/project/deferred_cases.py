@@ -256,6 +256,29 @@ class Reports(WithQueue, TransactionTestCase):
         assert f"task shop.tasks.echo_async (result {dropped.id}) was not submitted" in line
         assert self.count_jobs() == 1
 
+    def test_submit_on_commit_raises_its_own_error_and_reports_the_jobs_behind_it(self):
+        @transaction.atomic
+        def submit_two():
+            submit_on_commit(tasks.add, 1, 1)
+            submit_on_commit(tasks.echo_async, 3)
+
+        with (
+            override_settings(TASKS=backend_with()),
+            mock.patch.object(JobQueue, "submit", side_effect=NoQuorum("no leader")),
+            self.assertLogs("django.db") as logs,
+            pytest.raises(NoQuorum, match=r"task shop\.tasks\.add"),
+        ):
+            submit_two()
+        [line] = logs.output
+        assert "task shop.tasks.echo_async was not submitted" in line
+
+    def test_submit_on_commit_works_without_autocommit(self):
+        with without_autocommit():
+            with transaction.atomic():
+                submit_on_commit(tasks.add, 1, 1)
+            transaction.commit()
+            assert self.count_jobs() == 1
+
     def test_failing_callback_is_no_loss_if_another_database_is_rolled_back(self):
         with self.assertNoLogs("django.db"), rolled_back("archive"), transaction.atomic():
             enqueue_behind_failing_callback()
