@@ -73,5 +73,7 @@ def client_for(options: BackendOptions) -> JobQueue:
     with _lock:
         key = (repr(options.cluster), options.timeout)
         if key not in _clients:
-            _clients[key] = JobQueue(options.cluster, timeout_s=options.timeout)
+            client = JobQueue(options.cluster, timeout_s=options.timeout)
+            _ = client.cluster  # Report a missing cluster now, while a transaction can still be rolled back.
+            _clients[key] = client
         return _clients[key]

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 import cluster
+from glassraft import JobQueue, using
 from glassraft.cli import main
 from glassraft.client.addresses import CLUSTER_ENV_VAR, default_config_path
 from glassraft.config import DEFAULT_PATH
@@ -58,6 +59,17 @@ def test_membership_command_has_the_documented_exit_status(
     monkeypatch.setattr(cluster, "fetch_members", fail)
     monkeypatch.setattr(sys, "argv", ["cluster.py", "members", "--cluster", "127.0.0.1:1"])
     assert cluster.main() == status
+
+
+def test_worker_exits_if_the_default_queue_of_its_tasks_has_no_cluster(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr("glassraft.client.addresses.DEFAULT_PATH", tmp_path / "config.json")
+    monkeypatch.setattr("glassraft.cli.commands.run_worker.run_worker", lambda options, queue: None)
+    monkeypatch.delenv(CLUSTER_ENV_VAR, raising=False)
+    with JobQueue() as queue, using(queue):
+        assert main(["worker", "--tasks", "tests.support.sample_tasks", "--cluster", "127.0.0.1:1"]) == 2
+    assert "no cluster is specified" in capsys.readouterr().err
 
 
 def test_worker_needs_no_config_file_if_variable_holds_addresses(

@@ -18,6 +18,7 @@ from glassraft.client.client import JobQueue
 from glassraft.config import WorkerSettings, load
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.validators import normalise_name
+from glassraft.tasks.default_queue import configured_queue
 from glassraft.tasks.registry import TASKS
 from glassraft.util import dask_cluster
 from glassraft.util.plurals import format_count
@@ -132,6 +133,8 @@ def _run_worker_command(options: argparse.Namespace) -> None:
         options.concurrency = load(config).worker.slots
     if not TASKS:
         raise BadArgument(f"no tasks are registered: specify a module with --tasks or {TASKS_ENV_VAR}")
+    if (default := configured_queue()) is not None:
+        _ = default.cluster  # If it has no cluster, fail now instead of in every job that submits another.
     with args.open_queue(options) as queue:
         run_worker(options, queue)
 

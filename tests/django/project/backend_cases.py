@@ -1,11 +1,13 @@
 """Tests of the backend on an embedded queue. test_backend.py runs them with Django's test runner."""
 
 import json
+import os
 import pickle
 import sys
 from contextlib import suppress
 from datetime import datetime, timedelta
 from io import StringIO
+from pathlib import Path
 from unittest import mock, skipIf
 
 import django
@@ -371,6 +373,14 @@ class Settings(TestCase):
         ):
             with self.subTest(options), override_settings(TASKS=backend_with(**{"CLUSTER": "127.0.0.1:1"} | options)):
                 assert message in self.problems()[f"glassraft.{check}"]
+
+    def test_missing_default_cluster_is_reported(self):
+        with (
+            mock.patch("glassraft.client.addresses.DEFAULT_PATH", Path("missing.json")),
+            mock.patch.dict(os.environ, GLASSRAFT_CLUSTER=""),
+            override_settings(TASKS=backend_with(CLUSTER=None, TIMEOUT=7)),
+        ):
+            assert "no cluster is specified" in self.problems()["glassraft.W002"]
 
     def test_persistent_connections_need_health_checks(self):
         database = {"ENGINE": "django.db.backends.postgresql", "CONN_MAX_AGE": None}
