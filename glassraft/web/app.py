@@ -57,12 +57,16 @@ def create_app(
             the headers that reveal a proxy. Set it only if no proxy forwards requests to the server.
 
     Raises:
-        BadArgument: No cluster is given or configured.
+        BadArgument: Neither a queue nor addresses are given, and no cluster is configured.
         ConfigError: An option or the cluster's config.json is invalid.
     """
     from glassraft.web.pages import blueprint
 
-    queue = queue_or_addresses if isinstance(queue_or_addresses, JobQueue) else JobQueue(queue_or_addresses)
+    if isinstance(queue_or_addresses, JobQueue):
+        queue = queue_or_addresses
+    else:
+        queue = JobQueue(queue_or_addresses)
+        _ = queue.cluster  # This raises `BadArgument` if no cluster is configured.
     settings, hosts = Settings(read_only, hide_arguments), HostPolicy(allowed_hosts, public_url, trust_loopback)
     dashboard = Dashboard(settings, hosts, Authenticator(queue, login, authorize))
     app = Flask("glassraft.web")
@@ -86,7 +90,7 @@ class Dashboard:
         self._hosts = hosts
         self.authenticator = authenticator
         self.history = History()
-        self.sampler = Sampler(authenticator.own_source, self.history)
+        self.sampler = Sampler(authenticator.get_own_source, self.history)
 
     def close(self) -> None:
         """Stop sampling and close the connections to the nodes. A `JobQueue` that was passed in stays open."""

@@ -45,9 +45,22 @@ class Authenticator:
             raise ConfigError("the dashboard accepts either login or authorize, but not both")
         self._login_digest = None if login is None else _digest(_parse_login(login))
         self._authorize = authorize
-        self._accounts = None if queue.cluster is None else ClusterAccounts(queue.cluster)
-        self.own_source: Source = InProcessSource(queue) if self._accounts is None else self._accounts.own_source
-        """The connection with the credentials of the dashboard's process."""
+        self._queue = queue
+        self._cluster_accounts: ClusterAccounts | None = None
+
+    @property
+    def _accounts(self) -> ClusterAccounts | None:
+        """The cluster's accounts, or None for a queue in this process. A test can make a client serve such a queue."""
+        cluster = self._queue.cluster
+        if cluster is None:
+            return None
+        if self._cluster_accounts is None:
+            self._cluster_accounts = ClusterAccounts(cluster)
+        return self._cluster_accounts
+
+    def get_own_source(self) -> Source:
+        """Return the connection with the credentials of the dashboard's process."""
+        return InProcessSource(self._queue) if self._accounts is None else self._accounts.own_source
 
     def has_authentication(self) -> bool:
         """Return whether visitors must prove who they are. This may ask a node."""
@@ -72,8 +85,8 @@ class Authenticator:
         return self._use_own_account("")
 
     def close(self) -> None:
-        if self._accounts is not None:
-            self._accounts.close()
+        if self._cluster_accounts is not None:
+            self._cluster_accounts.close()
 
     def _admit_by_application(self, authorize: Authorize, request: Request) -> Visitor | Response:
         decision: object
@@ -88,7 +101,7 @@ class Authenticator:
         if decision is True:
             return self._use_own_account(request.remote_user or "")
         if decision == "read":
-            return Visitor(request.remote_user or "", Permissions(), self.own_source)
+            return Visitor(request.remote_user or "", Permissions(), self.get_own_source())
         if decision:  # Such as a coroutine or a method that was not called. Being truthy must not admit anyone.
             raise TypeError(f'authorize must return True, "read", False or a response, not {type(decision).__name__}')
         raise Forbidden("you are not allowed to see this dashboard")
@@ -98,7 +111,7 @@ class Authenticator:
 
     def _use_own_account(self, name: str) -> Visitor:
         permissions = ALL_PERMISSIONS if self._accounts is None else self._accounts.own_permissions()
-        return Visitor(name, permissions, self.own_source)
+        return Visitor(name, permissions, self.get_own_source())
 
 
 def _parse_login(login: str) -> bytes:

@@ -7,7 +7,7 @@ page is open. The history is empty after its process restarts.
 import threading
 import time
 from collections import deque
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from itertools import pairwise
 from typing import Final, NamedTuple
@@ -121,8 +121,8 @@ def _make_sample(earlier_ms: int, earlier: _Reading, ms: int, reading: _Reading)
 class Sampler:
     """Reads the statistics at regular intervals, once it is started. A forked process starts its own thread."""
 
-    def __init__(self, source: Source, history: History) -> None:
-        self._source = source
+    def __init__(self, get_source: Callable[[], Source], history: History) -> None:
+        self._get_source = get_source
         self._history = history
         init_now_and_after_fork(self)
 
@@ -146,7 +146,7 @@ class Sampler:
     def _run(self) -> None:
         while not self._stopped.is_set():
             with suppress(GlassraftError):  # An outage leaves a gap in the history.
-                stats, staleness = self._source.read(lambda queue, stale: queue.stats(stale=stale))
+                stats, staleness = self._get_source().read(lambda queue, stale: queue.stats(stale=stale))
                 if staleness is None:
                     self._history.record(stats)
             # Aim for the middle of the next interval, so that jitter neither skips an interval nor repeats one.
