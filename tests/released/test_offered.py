@@ -32,6 +32,7 @@ CONFLICTS = {
     "2968de2a": {},
     "22dfa11b": {},
     "23dd1dc7": {},
+    "06118482": {},
 }
 """The parameters whose positions differ between the releases. The later release wins, as the upgrade page says."""
 

@@ -2,7 +2,7 @@
 
 The archives were made with those releases and must never be regenerated:
 
-- `RELEASE.tar.xz` has the data and event files of three nodes (on ports between 27411 and 27443), an embedded queue,
+- `RELEASE.tar.xz` has the data and event files of three nodes (on ports between 27411 and 27453), an embedded queue,
   a backup, a packed run, a teacher's lesson and three scenario scripts. `expected.json` and `expected-embedded.json`
   hold every job, setting and schedule as they were read just before the stop. The archives have solutions of the lab
   from 2968de2a on, and the nodes' readable logs from 23dd1dc7 on.
@@ -67,7 +67,7 @@ def extract(archive: str, directory: Path) -> Path:
     return directory / re.split(r"[_.]", archive)[0]
 
 
-@pytest.fixture(params=mostly_thorough(["56c858f", "2968de2a", "22dfa11b", "23dd1dc7"], "23dd1dc7"))
+@pytest.fixture(params=mostly_thorough(["56c858f", "2968de2a", "22dfa11b", "23dd1dc7", "06118482"], "06118482"))
 def stored(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     return extract(f"{request.param}.tar.xz", tmp_path)
 
@@ -224,6 +224,7 @@ def test_script_plays_to_the_same_state(stored: Path, name: str) -> None:
         ("22dfa11b", "my_raft.py", STAGES),
         ("22dfa11b", "my_snapshots.py", ALL_STAGES),
         ("23dd1dc7", "my_raft.py", STAGES),
+        ("06118482", "my_raft.py", STAGES),
     ],
 )
 def test_lab_solution_passes_every_stage_and_runs_the_job_queue(
