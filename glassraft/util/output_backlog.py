@@ -14,6 +14,7 @@ from _thread import LockType, RLock, allocate_lock, start_new_thread
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import cache
 from time import monotonic, sleep
 from typing import Final, NamedTuple
 
@@ -73,7 +74,7 @@ class OutputBacklog:
         self._progressed_at = 0.0
 
     def write(self, output: RawOutput, data: bytes, wait_s: float) -> None:
-        """Write `data` after all earlier output, and wait up to `wait_s` for the destination to accept it.
+        """Write `data` after all earlier output, and wait until the destination has accepted nothing for `wait_s`.
 
         If the backlog is full, also wait for room, unless the destination is stalled.
         """
@@ -93,8 +94,10 @@ class OutputBacklog:
             self._append(output, data)
             position = self._added_count
         if wait_s > 0 and not self._is_behind:
-            deadline = monotonic() + wait_s
-            if not self._wait_until(lambda: self._finished_count >= position, lambda: deadline):
+            is_written = self._wait_until(
+                lambda: self._finished_count >= position, lambda: self._progressed_at + wait_s
+            )
+            if not is_written:
                 self._is_behind = True
         if not self._wait_until(self._has_room, self._stalls_at):
             self._drop_oldest()
@@ -209,11 +212,16 @@ def _split_into_chunks(data: bytes) -> Iterator[bytes]:
 def _write_without_blocking(output: RawOutput, data: bytes) -> int:
     """Write as much as is possible without waiting for a reader, and return the number of bytes.
 
-    This saves two thread switches per line for a file, and on recent versions of Linux for a pipe or a socket.
+    This saves two thread switches per line for a file or a terminal, and on recent Linux for a pipe or a socket.
     """
     try:
-        if stat.S_ISREG(os.fstat(output.descriptor).st_mode):
+        status = os.fstat(output.descriptor)
+        if stat.S_ISREG(status.st_mode):
             return output.write(data) or 0
+        if stat.S_ISCHR(status.st_mode):
+            terminal = _reopen_terminal(output.descriptor, status.st_rdev)
+            if terminal is not None and os.fstat(terminal).st_rdev == status.st_rdev:  # A task may have closed it.
+                return os.write(terminal, data)
         if sys.platform == "linux" and hasattr(os, "RWF_NOWAIT"):
             current_position = -1
             return os.pwritev(output.descriptor, [data], current_position, os.RWF_NOWAIT)
@@ -221,6 +229,20 @@ def _write_without_blocking(output: RawOutput, data: bytes) -> int:
         if isinstance(error, TimeoutError) and error.errno is None:  # raised by a task's signal handler
             raise
     return 0
+
+
+@cache
+def _reopen_terminal(descriptor: int, device: int) -> int | None:
+    """Return a non-blocking descriptor for a terminal, if possible. `device` only distinguishes the cached results.
+
+    Making the original non-blocking would affect every process that shares it, including the shell.
+    """
+    if sys.platform == "linux":
+        with suppress(OSError):
+            path = os.ttyname(descriptor)
+            if not path.endswith("ptmx"):  # Opening the master's device would create another terminal.
+                return os.open(path, os.O_WRONLY | os.O_NONBLOCK | os.O_NOCTTY)
+    return None
 
 
 def _write_all(output: RawOutput, data: bytes) -> int:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
 
 WRITE_WAIT_S: Final = 0.5
-"""Seconds for which a write waits for a slow destination, by default."""
+"""Seconds for which a write waits for a destination that accepts nothing, by default."""
 
 
 class _ProtectedStream:
@@ -60,8 +60,8 @@ def protect_output(wait_s: float = WRITE_WAIT_S) -> None:
     """Protect this process until it exits, and make each line appear at once. Repeated calls have no effect.
 
     Args:
-        wait_s: Seconds for which a write waits for the destination. After that, writes do not wait until the
-            destination has caught up.
+        wait_s: Seconds for which a write waits while the destination accepts nothing. After that, writes do not
+            wait until the destination has caught up.
     """
     if _streams:
         return
@@ -72,6 +72,12 @@ def protect_output(wait_s: float = WRITE_WAIT_S) -> None:
                 protected.install()
                 _streams.append(protected)
     atexit.register(_drain_at_exit)
+
+
+def shorten_output_wait(wait_s: float) -> None:
+    """Lower the `wait_s` of `protect_output`, unless it is already lower."""
+    for each in _streams:
+        each.wait_s = min(each.wait_s, wait_s)
 
 
 def _choose_backlog(stream: io.TextIOWrapper) -> OutputBacklog:
@@ -109,7 +115,7 @@ def print_without_waiting(text: str) -> None:
 def drain_output(timeout_s: float = math.inf) -> bool:
     """Wait until all output is written or its destination is stalled. Return False on timeout.
 
-    A normal exit does this by itself, but `os._exit` does not.
+    A normal exit does this automatically, but `os._exit` does not.
     """
     for stream in (sys.stdout, sys.stderr):
         with suppress(Exception):  # The stream may be missing, closed or replaced.
@@ -119,5 +125,13 @@ def drain_output(timeout_s: float = math.inf) -> bool:
 
 def _drain_at_exit() -> None:
     drain_output()
-    for each in _streams:  # Nothing would drain the output of later exit handlers.
+    _wait_until_stalled()  # Nothing would drain the output of later exit handlers.
+
+
+def _wait_until_stalled() -> None:
+    for each in _streams:
         each.wait_s = STALL_TIMEOUT_S
+
+
+if sys.platform != "win32":
+    os.register_at_fork(after_in_child=_wait_until_stalled)  # A forked child usually ends with `os._exit`.

@@ -13,6 +13,7 @@ import pytest
 
 from glassraft import JobFailed, JobQueue
 from glassraft.config import Config
+from glassraft.util.output_backlog import STALL_TIMEOUT_S
 from tests.node.conftest import RunNode
 from tests.support.broken_outputs import BROKEN_OUTPUTS, open_broken_output
 from tests.support.live_cluster import eventually
@@ -23,7 +24,7 @@ pytestmark = [pytest.mark.thorough, pytest.mark.skipif(sys.platform == "win32", 
 TIMEOUT_S = 90
 
 TASKS = """
-import logging, sys
+import logging, multiprocessing, sys
 from glassraft import JobQueue, Worker, task
 
 @task(name="talk")
@@ -35,8 +36,14 @@ def talk(count=1):
     return count
 
 @task(name="talk_async")
-async def talk_async():
-    return talk.function()
+async def talk_async(count=1):
+    return talk.function(count)
+
+@task(name="talk_in_child")
+def talk_in_child(count):
+    child = multiprocessing.get_context("fork").Process(target=talk.function, args=[count])
+    child.start()
+    child.join()
 
 @task(name="save")
 def save():
@@ -120,14 +127,28 @@ def test_worker_finishes_jobs_that_print_and_exits(
         assert worker.wait(TIMEOUT_S) == 0
 
 
+def test_stalled_reader_does_not_use_up_a_short_timeout(config: Config, run_node: RunNode, tmp_path: Path) -> None:
+    run_node(config, "--new").wait_until_leader()
+    with (
+        JobQueue(config.path) as queue,
+        open_broken_output("stalled") as output,
+        running(worker_arguments(config, tmp_path, "processes"), tmp_path, output) as worker,
+    ):
+        for task in ("talk", "talk_async"):
+            assert queue.submit(task, max_attempts=1, timeout=STALL_TIMEOUT_S).result(TIMEOUT_S) == 1
+        worker.terminate()
+        assert worker.wait(TIMEOUT_S) == 0
+
+
+@pytest.mark.parametrize("task", ["talk", "talk_async", "talk_in_child"])
 def test_reader_that_pauses_gets_every_line_of_a_recycled_process(
-    config: Config, run_node: RunNode, tmp_path: Path
+    config: Config, run_node: RunNode, tmp_path: Path, task: str
 ) -> None:
     """Reading takes longer than the time that a job process gets for its exit."""
     run_node(config, "--new").wait_until_leader()
     count = 50_000
     with JobQueue(config.path) as queue:
-        queue.submit("talk", count)
+        queue.submit(task, count, timeout=600)
     arguments = [*worker_arguments(config, tmp_path, "processes"), "--burst", "--max-jobs-per-process", "1"]
     read, write = os.pipe()
     with running(arguments, tmp_path, write), open(read, "rb", buffering=0) as reader:

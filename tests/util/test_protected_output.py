@@ -21,7 +21,7 @@ from glassraft.util.protected_output import protect_output, temporarily_protecte
 
 @pytest.fixture(params=["direct", "thread"])
 def prelude(request: pytest.FixtureRequest) -> str:
-    """Return a script's first lines. With "thread", every write takes the path that a terminal or Windows needs."""
+    """Return a script's first lines. With "thread", every write takes the path that macOS or Windows needs."""
     without_shortcut = "output_backlog._write_without_blocking = lambda *_: 0\n"
     return IMPORTS + (without_shortcut if request.param == "thread" else "")
 
@@ -47,6 +47,24 @@ sys.exit(7)
     with open_broken_output(kind) as output:
         command = [sys.executable, *options, "-c", IMPORTS + source]
         assert subprocess.run(command, stdout=output, stderr=output, cwd=ROOT, timeout=100).returncode == 7
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems use the thread for every write to a terminal")
+def test_terminal_needs_the_thread_only_when_it_is_full_and_stays_blocking() -> None:
+    source = """
+from glassraft.util.protected_output import _streams
+output_backlog.STALL_TIMEOUT_S = 0.01
+protect_output(0.01)
+print("line")
+assert not _streams[0].backlog._has_thread
+print("line\\n" * 100_000)
+assert _streams[0].backlog._has_thread
+assert os.get_blocking(1)
+"""
+    master, terminal = os.openpty()
+    with open(master, "rb", buffering=0) as screen, open(terminal, "wb") as output:
+        subprocess.run([sys.executable, "-c", IMPORTS + source], stdout=output, cwd=ROOT, timeout=100, check=True)
+        assert screen.read(6) == b"line\r\n"
 
 
 @posix_only

@@ -23,7 +23,8 @@ from glassraft.tasks import hooks, invocation
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.hooks import JobLifecycleHooks
 from glassraft.tasks.outcomes import JobTimedOut
-from glassraft.util.protected_output import drain_output, protect_output
+from glassraft.util.output_backlog import STALL_TIMEOUT_S
+from glassraft.util.protected_output import drain_output, protect_output, shorten_output_wait
 from glassraft.util.stop_with_parent import (
     discard_output_on_broken_pipe,
     hangup_signals_to_handle,
@@ -56,7 +57,6 @@ PARENT_CHECK_INTERVAL_S: Final = 1.0
 LEFTOVER_WAIT_S: Final = 1.0
 """Seconds that an exiting job process waits for the threads and processes that its tasks left running."""
 
-OUTPUT_POLL_INTERVAL_S: Final = 0.1
 WINDOWS_POLL_INTERVAL_S: Final = 0.1
 
 
@@ -73,21 +73,16 @@ def serve_sync_jobs(connection: Connection, shared_state: SharedJobState, pickle
             if (job := pipe.receive()) is None:
                 break
             shared_state.mark_received()
+            _keep_stalled_output_from_timing_out(job)
             done = invocation.ensure_picklable(runner.run(job, setup.hooks))
-            _wait_for_slow_reader(job, shared_state)
             pipe.send((tuple(done), setup.recycle_policy.recycle_reason(jobs)))  # a plain tuple is quicker to pickle
     hooks.stop_process()
     limit_wait_for_leftovers()
 
 
-def _wait_for_slow_reader(job: Mapping[str, Any], shared_state: SharedJobState) -> None:
-    """Let a slow reader catch up with a finished job's output, because an exiting process gets only a few seconds.
-
-    The job's outcome comes first, so do not wait if a timeout or a shutdown could abort the attempt.
-    """
-    while job["timeout_ms"] is None and not shared_state.is_worker_stopping():
-        if drain_output(OUTPUT_POLL_INTERVAL_S):
-            return
+def _keep_stalled_output_from_timing_out(job: Mapping[str, Any]) -> None:
+    if job["timeout_ms"] is not None:
+        shorten_output_wait(job["timeout_ms"] / 1_000 / 4)
 
 
 def serve_async_jobs(connection: Connection, job_states: Any, pickled_setup: PickledSetup) -> None:
@@ -148,6 +143,7 @@ class _AsyncJobChildLoop:
             job, state_index = arguments
             channel = self._channels[run_id] = SharedJobState(self._job_states[state_index])
             channel.mark_received()
+            _keep_stalled_output_from_timing_out(job)
             self._event_loop.submit_job(run_id, job, channel)
         else:
             self._event_loop.cancel_job(run_id)
@@ -183,7 +179,7 @@ class _AsyncJobChildLoop:
 def detach_from_worker() -> None:
     """Separate this process from the worker's input, terminal and stop signals, and arrange to exit with the worker."""
     redirect_stdin_to_devnull()  # `multiprocessing` replaces only `sys.stdin`, which subprocesses do not use
-    protect_output()
+    protect_output(STALL_TIMEOUT_S)  # An exiting job process has little time for a backlog, so avoid having one.
     discard_output_on_broken_pipe()
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     # A service manager may signal every process. Use a handler, because subprocesses would inherit SIG_IGN.
