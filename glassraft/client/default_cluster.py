@@ -29,6 +29,10 @@ def redirect_default_cluster(transport: Transport) -> Iterator[None]:
         _test_transport = previous
 
 
+def is_default_cluster_redirected() -> bool:
+    return _test_transport is not None
+
+
 class DefaultClusterTransport:
     """A transport to the current test's queue, or outside a test, to the default cluster.
 

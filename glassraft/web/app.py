@@ -12,6 +12,7 @@ from werkzeug.wrappers import Response
 
 from glassraft.client.addresses import ClusterLocation
 from glassraft.client.client import JobQueue
+from glassraft.client.default_cluster import is_default_cluster_redirected
 from glassraft.errors import GlassraftError
 from glassraft.web import security
 from glassraft.web.authentication import Authenticator, Authorize, Visitor
@@ -112,7 +113,8 @@ class Dashboard:
         g.glassraft_data = DashboardData(
             visitor.source, self.history, self._settings, visitor.name, visitor.permissions
         )
-        if not current_app.testing:
+        # The sampler's thread would outlive a test, and then poll the real cluster.
+        if not (current_app.testing or is_default_cluster_redirected()):
             self.sampler.start()
         if request.method not in security.SAFE_METHODS:
             if self._settings.read_only:

@@ -1,5 +1,7 @@
 """Tests of a dashboard that an application mounts at import, with a client that has no address."""
 
+import threading
+
 import pytest
 
 from glassraft import BadArgument, JobQueue
@@ -22,6 +24,12 @@ def test_dashboard_shows_the_queue_of_each_test_and_otherwise_the_error():
                 queue.submit(task)
                 assert task in visitor.open("/jobs")
         assert "no cluster is specified" in visitor.open("/jobs", 503)
+
+
+def test_request_during_a_test_starts_no_thread_that_would_outlive_it():
+    with JobQueue() as client, isolated_queue():
+        assert create_app(client).test_client().get("/jobs").status_code == 200
+    assert "glassraft-web-sampler" not in [thread.name for thread in threading.enumerate()]
 
 
 def test_dashboard_without_a_queue_needs_a_configured_cluster():
