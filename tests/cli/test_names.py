@@ -257,6 +257,10 @@ USES: dict[str, Use] = {
     "$ schedules run name": (lambda c: run("schedules", "run", c.name), finds),
     "schedules.drop(name)": (lambda c: c.client.schedules.drop(c.name), finds),
     "$ schedules drop name": (lambda c: run("schedules", "drop", c.name), finds),
+    "tell_problem(queues)": (
+        lambda c: (c.queue.tell_problem("w", [c.name], "is broken", about={}), c.queue.workers.list())[1],
+        lambda c, workers: workers[0]["queues"] == [c.stored],
+    ),
     "workers.quiet(worker)": (lambda c: (c.queue.take(c.stored), c.client.workers.quiet(c.name)), finds),
     "workers.resume(worker)": (lambda c: (c.queue.take(c.name), c.client.workers.resume(NORMAL)), finds),
     "$ workers quiet worker": (lambda c: (c.queue.take(NORMAL), run("workers", "quiet", c.name)), finds),
@@ -285,7 +289,7 @@ def create_objects_before_upgrade(queue: JobQueue, name: str) -> str:
         (use, variant)
         for use in USES
         for variant in ("normalised", "stored by an older release", "async")
-        if variant != "async" or not use.startswith(("$", "take", "complete"))
+        if variant != "async" or not use.startswith(("$", "take", "complete", "tell"))
     ],
 )
 def test_spelling_reaches_the_stored_name(

@@ -89,7 +89,7 @@ class Readiness:
         return pool in self._main_pools and pool.is_overdue and not self.claims_despite(pool)
 
     def describe_problem(self) -> str:
-        return next(filter(None, (pool.describe_problem() for pool in self._main_pools)), "")
+        return ", and ".join(filter(None, map(ProcessPool.describe_problem, self._main_pools)))
 
     def claims_despite(self, pool: ProcessPool) -> bool:
         """Return whether the worker keeps claiming for other pools, although this one is unusable."""
