@@ -84,6 +84,14 @@ def test_jobs_of_an_abandoned_transaction_are_discarded(shop: Shop, end: str) ->
     assert shop.found == {2: True}
 
 
+def test_rollback_discards_a_job_that_preceded_every_statement(shop: Shop) -> None:
+    with shop.sessions() as session:
+        shop._submit_on_commit(session, shop._find_order, 1)
+        session.rollback()
+        session.commit()
+    assert shop.found == {}
+
+
 def test_commit_raises_but_keeps_the_row_if_the_cluster_is_down(shop: Shop, ports: PortAllocator) -> None:
     [port] = ports.take(1)
     with shop.sessions() as session:
