@@ -12,6 +12,7 @@ import io
 import math
 import os
 import sys
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, Final
@@ -54,6 +55,9 @@ class _ProtectedStream:
 
 
 _streams: Final[list[_ProtectedStream]] = []
+_users: Final[set[object]] = set()
+"""A token for each reason to protect the streams. Several workers may run in the threads of one application."""
+_users_lock = threading.Lock()
 
 
 def protect_output(wait_s: float = WRITE_WAIT_S) -> None:
@@ -63,8 +67,27 @@ def protect_output(wait_s: float = WRITE_WAIT_S) -> None:
         wait_s: Seconds for which a write waits while the destination accepts nothing. After that, writes do not
             wait until the destination has caught up.
     """
-    if _streams:
-        return
+    _add_user("the process", wait_s)
+
+
+def _add_user(user: object, wait_s: float) -> None:
+    with _users_lock:
+        if not _users:
+            _install(wait_s)
+        _users.add(user)
+
+
+def _remove_user(user: object) -> None:
+    with _users_lock:
+        _users.remove(user)
+        if not _users:
+            drain_output()
+            atexit.unregister(_drain_at_exit)
+            while _streams:
+                _streams.pop().uninstall()
+
+
+def _install(wait_s: float) -> None:
     for stream in (sys.__stdout__, sys.__stderr__):
         if isinstance(stream, io.TextIOWrapper):
             with suppress(OSError, ValueError):  # The program may have closed or detached the stream.
@@ -91,17 +114,12 @@ def _choose_backlog(stream: io.TextIOWrapper) -> OutputBacklog:
 @contextmanager
 def temporarily_protected_output() -> Iterator[None]:
     """Protect an application's process during the block. Afterwards, its write errors are raised again."""
-    if _streams:
-        yield
-        return
-    protect_output()
+    user = object()
+    _add_user(user, WRITE_WAIT_S)
     try:
         yield
     finally:
-        drain_output()
-        atexit.unregister(_drain_at_exit)
-        while _streams:
-            _streams.pop().uninstall()
+        _remove_user(user)
 
 
 def print_without_waiting(text: str) -> None:
@@ -133,5 +151,11 @@ def _wait_until_stalled() -> None:
         each.wait_s = STALL_TIMEOUT_S
 
 
+def _reset_after_fork() -> None:
+    global _users_lock
+    _users_lock = threading.Lock()
+    _wait_until_stalled()  # A forked child usually ends with `os._exit`.
+
+
 if sys.platform != "win32":
-    os.register_at_fork(after_in_child=_wait_until_stalled)  # A forked child usually ends with `os._exit`.
+    os.register_at_fork(after_in_child=_reset_after_fork)

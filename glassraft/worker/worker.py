@@ -318,10 +318,7 @@ class Worker:
         atexit.register(exit_handler)
         try:
             is_main = thread is threading.main_thread()
-            with (
-                temporarily_protected_output() if is_main else nullcontext(),
-                stop_on_signals(self.on_signal) if is_main else nullcontext(),
-            ):
+            with temporarily_protected_output(), stop_on_signals(self.on_signal) if is_main else nullcontext():
                 self._run_until_stopped(grace_s)
         finally:
             atexit.unregister(exit_handler)

@@ -24,7 +24,7 @@ pytestmark = [pytest.mark.thorough, pytest.mark.skipif(sys.platform == "win32", 
 TIMEOUT_S = 90
 
 TASKS = """
-import logging, multiprocessing, sys
+import logging, multiprocessing, signal, sys, threading
 from glassraft import JobQueue, Worker, task
 
 @task(name="talk")
@@ -52,7 +52,14 @@ def save():
 
 if __name__ == "__main__":
     logging.basicConfig(level=logging.INFO)
-    Worker(JobQueue(sys.argv[1]), concurrency=1, executor="threads").run()
+    worker = Worker(JobQueue(sys.argv[1]), concurrency=1, executor="threads")
+    if sys.argv[2] == "application":
+        worker.run()
+    else:
+        signal.signal(signal.SIGTERM, lambda *_: worker.stop())
+        thread = threading.Thread(target=worker.run)
+        thread.start()
+        thread.join()
 """
 
 TALKATIVE_NODE = """
@@ -90,8 +97,8 @@ def is_listening(config: Config) -> bool:
 
 def worker_arguments(config: Config, directory: Path, executor: str) -> list[object]:
     (directory / "talking.py").write_text(TASKS)
-    if executor == "application":
-        return ["talking.py", config.path]
+    if executor.startswith("application"):
+        return ["talking.py", config.path, executor]
     options = ["--tasks", "talking.py", "--concurrency", "1", "--executor", executor]
     return [ROOT / "jobs.py", "worker", "--config", config.path, *options]
 
@@ -108,7 +115,7 @@ def test_node_that_prints_in_its_raft_loop_serves_and_exits(config: Config, tmp_
 
 
 @pytest.mark.parametrize("kind", BROKEN_OUTPUTS)
-@pytest.mark.parametrize("executor", ["processes", "threads", "application"])
+@pytest.mark.parametrize("executor", ["processes", "threads", "application", "application-thread"])
 def test_worker_finishes_jobs_that_print_and_exits(
     config: Config, run_node: RunNode, tmp_path: Path, executor: str, kind: str
 ) -> None:

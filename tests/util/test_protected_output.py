@@ -173,7 +173,9 @@ def test_debugger_prompts_on_a_terminal() -> None:
 def test_application_gets_its_write_errors_again_after_the_block() -> None:
     source = """
 with temporarily_protected_output():
-    print("dropped")
+    with temporarily_protected_output():
+        print("dropped")
+    print("dropped too")
     print("protected", file=sys.stderr)
 try:
     print("raises")
