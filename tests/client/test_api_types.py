@@ -179,6 +179,7 @@ def exercise_cluster(check, queue):
     about = {"host": "h", "pid": 1, "slots": 2, "running": 0, "executor": "threads", "life": "a1"}
     queue.take("described", about=about)
     queue.take("anonymous")
+    queue.tell_problem("broken", ["default"], "cannot start processes", about={})
     check(queue.workers.list)
 
 
