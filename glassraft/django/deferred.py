@@ -17,7 +17,7 @@ from django.db import connections
 from glassraft.client.client import JobQueue
 from glassraft.django import tasks_api
 from glassraft.django.commit_callbacks import call_after_commit
-from glassraft.django.error_log import log_error
+from glassraft.django.error_log import log_error, log_lost_job, log_skipped_job
 from glassraft.django.results import find_job_id
 from glassraft.errors import GlassraftError, NoQuorum, OutcomeUnknown
 from glassraft.jobqueue.ids import is_deferred_id
@@ -87,9 +87,9 @@ class _DeferredJob:
     callback_error: BaseException | None = None
     job_id: str = ""
 
-    def report_loss(self, reason: str, error: BaseException, *, is_certain: bool = True) -> None:
-        outcome = "was not submitted" if is_certain else "may not have been submitted"
-        log_error(f"task {self.spec['task']} (result {self.result_id}) {outcome} after the commit: {reason}", error)
+    @property
+    def description(self) -> str:
+        return f"task {self.spec['task']} (result {self.result_id})"
 
 
 _deferred_jobs: Final[WeakValueDictionary[str, _DeferredJob]] = WeakValueDictionary()
@@ -125,11 +125,11 @@ class DeferredSubmitter:
         if job.uncommitted_count > 0:
             return
         if job.callback_error is not None:
-            job.report_loss(f"an earlier commit callback raised {job.callback_error!r}", job.callback_error)
+            log_skipped_job(job.description, job.callback_error)
         elif job.deferred_at < self._outage_noticed_at:
             # Waiting once per job could take so long that the web server kills the process, which would log nothing.
             error = NoQuorum("the cluster was unavailable")
-            job.report_loss(str(error), error)
+            log_lost_job(job.description, str(error), error)
         else:
             self._submit(job)
 
@@ -141,10 +141,10 @@ class DeferredSubmitter:
             if isinstance(error, NoQuorum | OutcomeUnknown):
                 self._outage_noticed_at = time.perf_counter()
             is_certain = isinstance(error, GlassraftError) and not isinstance(error, OutcomeUnknown)
-            job.report_loss(f"{type(error).__name__}: {error}", error, is_certain=is_certain)
+            log_lost_job(job.description, f"{type(error).__name__}: {error}", error, is_certain=is_certain)
             return
         except BaseException as error:
-            job.report_loss(f"interrupted by {error!r}", error, is_certain=False)
+            log_lost_job(job.description, f"interrupted by {error!r}", error, is_certain=False)
             raise
         job.job_id = submitted.id
         try:

@@ -14,6 +14,15 @@ from django.utils.log import AdminEmailHandler, RequireDebugTrue
 _LOGGER: Final = logging.getLogger("django.db.backends.base")
 
 
+def log_lost_job(description: str, reason: str, error: BaseException, *, is_certain: bool = True) -> None:
+    outcome = "was not submitted" if is_certain else "may not have been submitted"
+    log_error(f"{description} {outcome} after the commit: {reason}", error)
+
+
+def log_skipped_job(description: str, callback_error: BaseException) -> None:
+    log_lost_job(description, f"an earlier commit callback raised {callback_error!r}", callback_error)
+
+
 def log_error(message: str, error: BaseException) -> None:
     if logging.lastResort is not None and not any(map(_records_errors, _find_handlers())):
         logging.lastResort.handle(logging.makeLogRecord({"msg": message, "levelno": logging.ERROR}))

@@ -9,7 +9,7 @@ from django.db import transaction
 from glassraft.django import tasks_api
 from glassraft.django.backend import Backend
 from glassraft.django.commit_callbacks import call_after_commit
-from glassraft.django.error_log import log_error
+from glassraft.django.error_log import log_skipped_job
 from glassraft.django.options import task_name
 from glassraft.errors import GlassraftError
 from glassraft.tasks.default_queue import default_queue
@@ -49,8 +49,7 @@ def submit_on_commit(task: Any, /, *args: Any, **kwargs: Any) -> None:
 def _submit_after_commit(name: str, submit: Callable[[], object]) -> None:
     def on_commit(earlier_error: BaseException | None = None) -> None:
         if earlier_error is not None:
-            reason = f"an earlier commit callback raised {earlier_error!r}"
-            log_error(f"task {name} was not submitted after the commit: {reason}", earlier_error)
+            log_skipped_job(f"task {name}", earlier_error)
             return
         try:
             submit()
