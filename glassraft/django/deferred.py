@@ -63,7 +63,7 @@ def submit_spec(queue: JobQueue, spec: Mapping[str, Any], known_job_ids: Mapping
         try:
             return known_job_ids.get(dependency) or find_job_id(queue, dependency)
         except tasks_api.TaskResultDoesNotExist:
-            message = f"there is no job {dependency} that it could come after: it was not submitted, or was deleted"
+            message = f"its dependency, job {dependency}, does not exist: it was not submitted, or was deleted"
             raise Fault.named("not_found", message) from None
 
     options = dict(spec)
@@ -127,7 +127,7 @@ class DeferredSubmitter:
         if job.callback_error is not None:
             log_skipped_job(job.description, job.callback_error)
         elif job.deferred_at < self._outage_noticed_at:
-            # Waiting once per job could take so long that the web server kills the process, which would log nothing.
+            # If each job waited, the web server could kill the process at its own timeout, and nothing would be logged.
             error = NoQuorum("the cluster was unavailable")
             log_lost_job(job.description, str(error), error)
         else:

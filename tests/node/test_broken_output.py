@@ -163,5 +163,5 @@ def test_reader_that_pauses_gets_every_line_of_a_recycled_process(
         output = b""
         while data := reader.read(65_536):
             output += data
-            time.sleep(1)
+            time.sleep(1)  # This makes the reader slow. The loop waits for the end of the output.
     assert [line for line in output.splitlines() if line.startswith(b"line")] == [b"line %d" % n for n in range(count)]

@@ -72,7 +72,7 @@ def _adopt_xft_resolution(root: tkinter.Misc) -> None:
 def _read_xft_dpi(screen: str) -> bytes:
     """Return the X resource `Xft.dpi`, which is empty if it is not set. Raises `OSError` if Xlib cannot be loaded.
 
-    Tk has no command for this. Measuring a font is no substitute, because Tk 9.1 discards a font's size in pixels.
+    Tk has no command for this. Font metrics do not reveal it either, because Tk 9.1 discards a font's size in pixels.
     """
     xlib = ctypes.CDLL("libX11.so.6")
     xlib.XOpenDisplay.restype = ctypes.c_void_p
