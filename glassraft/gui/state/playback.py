@@ -5,6 +5,8 @@ which is an election or a round of replication: the window replays it in slow mo
 actions apply to the present, so each of them ends the replay, and the window reports what was skipped.
 
 While a leader really replicates slowly, nothing is replayed, so that the user can act on the moment shown.
+
+After a pause, the window continues from the paused frame. It catches up by skipping the idle time between milestones.
 """
 
 import math
@@ -13,6 +15,7 @@ from typing import Final
 
 from glassraft.gui.event_sources.base import ConnectionState, NodeConnectionStatus
 from glassraft.gui.event_sources.reorder_buffer import MAX_EVENT_DELIVERY_DELAY_S
+from glassraft.gui.state import milestones
 from glassraft.gui.state.cluster_model import DISPLAY_DELAY_S, ClusterModel
 from glassraft.gui.state.elections import Election
 from glassraft.gui.state.event_history import EventHistory, TimestampedHistoryRecord, position_after_time
@@ -33,6 +36,9 @@ CATCH_UP_SPEED: Final = 4.0
 
 HURRY_LAG_S, MAX_LAG_S = 6.0, 15.0
 """Seconds of lag behind a running cluster above which slow motion speeds up, and above which it is abandoned."""
+
+MAX_CATCH_UP_S: Final = 30.0
+"""Seconds after a pause for which the window plays what it has missed, before it skips the rest."""
 
 FIRST_TIMEOUT_LEAD_S, FIRST_TIMEOUT_SPEED = 0.55, 0.25
 """Seconds before a cluster's first election from which it is shown, and the speed until the election starts."""
@@ -66,12 +72,16 @@ class Playback:
         self._reading_pause_s = 0.0
         self._replay: SlowMotionReplay | None = None
         self._is_trailing = False
-        """Whether the window lags behind a running cluster because of an episode, not because the user rewound."""
+        """Whether the window lags behind a running cluster because of an episode or a pause, not a rewind."""
+        self._is_making_up_for_pause = False
+        """Whether the window trails because of a pause, so that its lag is no reason to hurry."""
         self._shown_until = -math.inf
         self._missed_election: Election | None = None
         """The election that a cluster held before the window opened, while it is being shown."""
         self._is_pause_of_present = False
         """Whether the user paused a running cluster and has at most stepped forward since."""
+        self._paused_at = math.inf
+        """The displayed time when the user last resumed playback."""
         self._resumed_at = math.inf
         """The present's time when the user last resumed playback."""
         self._seen: SeenMoment | None = None
@@ -180,6 +190,7 @@ class Playback:
         self.model, self.is_playing = self.present, False
         self._replay, self._is_trailing, self._missed_election = None, False, None
         self._is_pause_of_present = False
+        self._is_making_up_for_pause = False
 
     def toggle_pause(self) -> None:
         """Pause or resume playback. At the end of a recorded run, play it from the beginning."""
@@ -187,14 +198,24 @@ class Playback:
         if self._is_trailing:
             self._is_trailing, self._is_pause_of_present = False, True
         elif not self.is_showing_present:
-            self.is_playing = not self.is_playing
-            self._resumed_at = self.present.now
+            self._toggle_playing_the_past()
         elif self._live:
             self.seek(self.present.now)
             self._is_pause_of_present = True
         else:
             self.seek(self._history.start_time or self.present.now)
             self.is_playing = True
+
+    def _toggle_playing_the_past(self) -> None:
+        """Pause or play the past. After a pause of a running cluster at normal speed, trail the present again."""
+        self._paused_at = self.model.now
+        self._resumed_at = self.present.now
+        if self.is_playing or not self._is_pause_of_present or self.speed != PLAYBACK_SPEEDS[0]:
+            self.is_playing = not self.is_playing
+            return
+        self._replay = self._replay or SlowMotionReplay(self.model, self._position, self.present, self._history)
+        self._is_trailing = True
+        self._is_making_up_for_pause = True
 
     def seek(self, timestamp: float) -> None:
         """Pause at a wall-clock time in seconds, or at the nearest time that the history covers."""
@@ -259,16 +280,8 @@ class Playback:
             self._reading_pause_s = READING_TIME_PER_WORD_S * self._count_script_comment_words(before)
 
     def _has_played_enough(self, replay: SlowMotionReplay) -> bool:
-        """Return whether to leave the past of a running cluster, whose present playback would never reach.
-
-        After a pause at normal speed, only missed elections are played. Otherwise all that preceded Resume is.
-        """
-        if self.lag_s is None or replay.is_slowed:
-            return False
-        if self.model.now >= self._resumed_at:
-            return True
-        is_uneventful = self.present.elections.next_slowed(self.model.now) is None
-        return is_uneventful and self._is_pause_of_present and self.speed == PLAYBACK_SPEEDS[0]
+        """Return whether all that preceded Resume was played. Playback would never reach a running cluster."""
+        return self.lag_s is not None and not replay.is_slowed and self.model.now >= self._resumed_at
 
     # Slow motion of a running cluster
 
@@ -279,10 +292,12 @@ class Playback:
         """
         if not self.is_showing_present or self.present.watched_since is None:
             return
+        step_s = min(elapsed_s, MAX_SLOW_MOTION_STEP_S)
+        if self._is_making_up_for_pause and self._replay is not None and self._missed_election is None:
+            return self._make_up_for_pause(self._replay, step_s)
         if self.present.is_replicating_slowly:
             return self.skip_to_present() if self._is_trailing else self.go_to_present()
         if (replay := self._replay) is not None:
-            step_s = min(elapsed_s, MAX_SLOW_MOTION_STEP_S)
             if self._missed_election is None:
                 self._trail_present(replay, step_s)
             else:
@@ -302,6 +317,39 @@ class Playback:
         count = self._advance_replay(replay, elapsed_s * hurry, CATCH_UP_SPEED)
         if replay.has_reached_present or (count > MAX_CATCH_UP_ITEMS_PER_FRAME and not replay.is_slowed):
             self._show_present()
+
+    def _make_up_for_pause(self, replay: SlowMotionReplay, elapsed_s: float) -> None:
+        """Play the time around the milestones that a pause has missed, and skip the idle time between them."""
+        milestone = milestones.find_next_milestone(self.present, self.model.now)
+        is_lingering = replay.is_slowed or milestones.is_lingering(self.present, self._paused_at, self.model.now)
+        is_idle = (milestone or self.present.now) - self.model.now > milestones.MAX_PLAYED_GAP_S
+        is_next_copy_live = milestone is None and self.present.is_replicating_slowly  # The user may want to act on it.
+        if (is_idle or is_next_copy_live) and not is_lingering:
+            return self._skip_ahead(milestone)
+        speed = CATCH_UP_SPEED if milestone is None and not is_lingering else 1.0
+        self._advance_replay(replay, elapsed_s, speed)
+        if replay.has_reached_present:
+            self.go_to_present()
+        elif self._cannot_make_up_for_pause(replay):
+            seen_at = self.model.now
+            self._skip_ahead(None)
+            self._skipped_events = self._skipped_events or EventsSkipped(seen_at, self.model.now, None, None)
+
+    def _cannot_make_up_for_pause(self, replay: SlowMotionReplay) -> bool:
+        """Return whether the cluster is too busy, or too much has happened. Neither interrupts what is slowed."""
+        if replay.is_slowed or self.model.is_replicating_slowly:
+            return False
+        is_busy = self.model.now < self.model.rounds.crowded_until
+        return is_busy or self.present.now > self._resumed_at + MAX_CATCH_UP_S
+
+    def _skip_ahead(self, milestone: float | None) -> None:
+        """Skip to just before the time `milestone`, or else to the present. Report anything of note in between."""
+        seen = SeenMoment(self.model)
+        if milestone is None:
+            self.go_to_present()
+        else:
+            self._start_slow_motion(milestone - milestones.LEAD_IN_S, None)
+        self._skipped_events = seen.find_skipped_events(self.model)
 
     def start_missed_election(self) -> None:
         """Play a running cluster's first election from its beginning, if it began before the window opened."""
@@ -370,6 +418,7 @@ class Playback:
         self.model = model
         self._position = position
         self._replay, self._is_trailing = None, False
+        self._is_making_up_for_pause = False
 
     def _replay_history_items(
         self, model: ClusterModel, items: Iterable[TimestampedHistoryRecord], timestamp: float

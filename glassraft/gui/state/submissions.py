@@ -8,6 +8,7 @@ from glassraft.events import Event, ReplayedNode
 from glassraft.narration.records import decode_append
 
 MAX_RETAINED_SUBMISSIONS: Final = 32
+MAX_RETAINED_COPY_TIMES: Final = 64
 
 EARLIEST_TIMEOUT_S: Final = 4.95
 """Seconds from an `append` event to its request's timeout. The leader's five seconds begin just before the event."""
@@ -90,6 +91,8 @@ class SubmissionLog:
 
     def __init__(self) -> None:
         self.recent: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
+        self.copy_times: deque[float] = deque(maxlen=MAX_RETAINED_COPY_TIMES)
+        """The latest wall-clock times at which any node appended a submission."""
         self._unsettled: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
         self._seen_nodes: set[int] = set()
         self._events_missing_until = 0.0
@@ -123,6 +126,8 @@ class SubmissionLog:
                 self._events_missing_until = max(self._events_missing_until, event["ts"])
                 self._forget_submissions()
         self._seen_nodes.add(node.id)
+        if event["event"] == "append" and any(entry.operation == "Submit" for entry in decode_append(event)):
+            self.copy_times.append(event["ts"])
         for submission in list(self._unsettled):
             submission.record_event(event, node)
             if submission.is_settled:
