@@ -58,3 +58,13 @@ def test_failed_job_keeps_its_attempt_and_cause_among_newer_jobs():
     assert " ".join(line.text for line in lines) == "attempt 2: its worker reported a failure"
     assert all(line.x + line.max_width < WIDTH / 3 for line in lines)
     assert not list(find_text_problems(drawn, WIDTH, layout.MIN_QUEUE_HEIGHT))
+
+
+@pytest.mark.parametrize("height", [layout.MIN_QUEUE_HEIGHT, 137])
+def test_notes_give_way_if_every_job_of_a_column_then_has_a_card(height):
+    model = apply_changes(("a", "", "scheduled"), ("b", "", "scheduled"))
+    model.metrics.jobs["a"].attempt = 2
+    model.metrics.jobs["a"].interruption = "failed"
+    drawn = draw(model, height)
+    assert find_columns(drawn) == {"a": 0, "b": 0}
+    assert not list(find_text_problems(drawn, WIDTH, height))

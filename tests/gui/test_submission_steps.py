@@ -78,7 +78,7 @@ def test_entry_with_one_copy_is_lost_and_the_retry_creates_the_job():
         "failed: n1 was killed at 1 of 5 copies, before the commit.",
         "failed: The client got no response, so it must retry.",
         "failed: n2 was elected without entry 2, so that entry is lost.",
-        "done: The retry reached a majority: exactly one job, job x.",
+        "done: The retry reached a majority, and created job x.",
     ]
 
 
@@ -92,7 +92,7 @@ def test_entry_on_a_minority_can_survive_and_makes_the_retry_a_duplicate():
     script = f"{FIVE_NODES}; {KILL_AT_TWO_COPIES}; timeout n2; again c n2; heartbeat n2"
     assert list_steps(script)[2:] == [
         "done: n2 was elected with entry 2, and committed it.",
-        "done: The retry was recognised as a duplicate: only job x exists.",
+        "done: The retry was recognised as a duplicate of job x.",
     ]
     assert "majority" not in simple_view.choose_statements(show(script)).explanation.text
 
@@ -172,6 +172,14 @@ def test_hints_invite_the_early_kill_then_a_partition_then_the_logs():
     assert actions == [Action.SUBMIT_AND_KILL, Action.PARTITION, Action.READ_LOG]
 
 
+def test_last_hint_leads_to_the_lessons():
+    context = show(f"cluster 1 leader=n1; {FINISHED_JOB}")
+    with_logs = replace(ALL_FEATURES, has_lessons=True)
+    assert choose_action(replace(context, features=with_logs)) == Action.READ_LOG
+    without_logs = WindowCapabilities(can_submit=True, has_lessons=True)
+    assert choose_action(replace(context, features=without_logs)) == Action.OPEN_LESSONS
+
+
 def test_hint_waits_for_the_retry_but_not_for_a_client_that_gave_up():
     context = show(f"{FIVE_NODES}; {KILL_AT_ONE_COPY}; timeout n2")
     assert choose_action(context) == Action.WATCH_RETRY
@@ -219,6 +227,20 @@ def test_hint_does_not_ask_to_restart_a_starting_node():
     assert choose_action(context) == Action.RESTART_OR_KILL
     model.restart_requests[5] = model.now
     assert choose_action(context) == Action.SUBMIT
+
+
+def test_no_experiment_is_suggested_while_a_node_starts():
+    context = show(f"cluster 3 leader=n1; {FINISHED_JOB}; crash n1; timeout n2")
+    model = context.model
+    model.statuses[1] = NodeConnectionStatus(1, "refusing", model.now)
+    model.restart_requests[1] = model.now
+    assert simple_view.choose_statements(context).hint is None
+
+
+def test_partition_is_not_suggested_if_a_missing_node_would_cost_the_quorum():
+    context = show(f"cluster 3 leader=n1; {FINISHED_JOB}")
+    context.model.statuses[3] = NodeConnectionStatus(3, "unreachable", context.model.now)
+    assert choose_action(context) == Action.READ_LOG
 
 
 @pytest.mark.parametrize(

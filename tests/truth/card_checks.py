@@ -21,6 +21,7 @@ from tests.truth.registry import check, checks, each_frame
 from tests.truth.state import TrueChange, Truth
 
 COLUMN_WIDTH = 500
+CARDS_PER_COLUMN = 5
 STATES_BY_COLUMN = {
     "waiting": {"waiting", "scheduled", "ready"},
     "running on a worker": {"running"},
@@ -176,8 +177,9 @@ def check_queue_panel(truth: Truth) -> None:
         assert texts[f"column {column}"] == count.text
         if _has_seen_everything(truth):
             bottoms = [each.box.y1 for each in placed if each.card.state in count.states]
+            job_count = sum(job.after in count.states for job in truth.jobs.values())
             is_full = max(bottoms, default=0) > context.height - 2 * queue_panel.CARD_HEIGHT
-            assert is_full or len(bottoms) == sum(job.after in count.states for job in truth.jobs.values())
+            assert len(bottoms) == job_count or (is_full and job_count > CARDS_PER_COLUMN)
     for card, area in zip(cards, drawn.clickable_areas, strict=True):
         check(card, truth)
         assert texts[f"job {card.id} name"] == card.title
@@ -189,7 +191,9 @@ def check_queue_panel(truth: Truth) -> None:
             assert (frame.outline == context.theme.warning) == (card.appearance.style in ("troubled", "dead"))
             assert texts.get(f"job {card.id} detail", card.name) == card.details[0]
             note_lines = [text for key, text in texts.items() if key.startswith(f"job {card.id} note")]
-            assert " ".join(note_lines) == card.appearance.note
+            bottom = max(each.box.y1 for each in placed if each.card.state in counts[column].states)
+            is_crowded = bottom > context.height - queue_panel.CARD_HEIGHT
+            assert " ".join(note_lines) == card.appearance.note or (is_crowded and not note_lines)
 
 
 @each_frame

@@ -41,6 +41,8 @@ def _can_kill_before_commit(truth: Truth, id: str) -> bool:
 
 
 def _can_isolate_leader(truth: Truth, id: str) -> bool:
+    if any(node.process == "killed" for node in truth.nodes.values()):
+        return False
     return truth.history.setting != "landing" and truth.leader.id == int(id) and len(truth.reachable_from(int(id))) > 1
 
 
@@ -88,6 +90,10 @@ def _is_old_leader(truth: Truth, id: str) -> bool:
     return truth.history.setting == "playground" and truth.nodes[int(id)] in list_leaders(truth)[:-1]
 
 
+def _has_lessons_button(truth: Truth) -> bool:
+    return truth.history.setting != "landing" and truth.context.features.has_lessons
+
+
 def _can_deliver(truth: Truth) -> bool:
     return truth.context.is_message_delivery_manual and bool(truth.context.playground_step.held_messages)
 
@@ -122,6 +128,7 @@ CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Right-click a node and open its log, to read what it did": lambda truth: (
         truth.history.setting in ("live", "late")
     ),
+    r"Click “Lessons” to learn Raft's rules step by step": _has_lessons_button,
     r"Your job is next": _is_submission_unshown,
     r"Click “Submit a job”, and watch a majority store it": _can_commit,
     r"Right-click n(\d+) to submit a job to the old leader": _is_old_leader,

@@ -50,6 +50,7 @@ class Action(Enum):
     KILL_LEADER_NOW = "{click} {node} now, to kill it before the commit."
     PARTITION = "{right_click} {node} and isolate it, to partition the network."
     READ_LOG = "{right_click} a node and open its log, to read what it did."
+    OPEN_LESSONS = "{click} “Lessons” to learn Raft's rules step by step."
     RESTART = "{click} {node} to restart it."
     RESTART_OR_KILL = "{click} {node} to restart it, or another node to kill it."
     STOP_BY_HAND = "Stop {node} in its terminal to see an election, or submit a job."
@@ -194,14 +195,16 @@ def _choose_recovery(context: RenderContext, restart: Action) -> Hint | None:
     return None
 
 
-def _choose_experiment(context: RenderContext, leader: ReplayedNode) -> Hint:
-    """Return the first experiment that is possible and untried: a job, a kill, a partition, and then the log files."""
+def _choose_experiment(context: RenderContext, leader: ReplayedNode) -> Hint | None:
+    """Return the first experiment that is possible and untried: a job, a kill, a partition, a log, the lessons."""
     model = context.model
     present = context.latest_cluster_model
     if present.metrics.submitted > model.metrics.submitted and _has_new_job(present, present.watched_since):
         return Hint(Action.AWAIT_JOB)  # Slow motion has not reached the user's submission yet.
     if not _has_new_job(model, present.watched_since):
         return Hint(Action.SUBMIT)
+    if _find_dead_nodes(model):
+        return None  # They are starting. Another fault has to wait for them.
     can_kill = context.features.can_control_nodes
     if can_kill and _is_early_kill_next(context):
         return Hint(Action.SUBMIT_AND_KILL)
@@ -209,10 +212,12 @@ def _choose_experiment(context: RenderContext, leader: ReplayedNode) -> Hint:
     can_replace_leader = _can_replace_leader(model)
     if can_replace_leader and len(model.leader_changes.leaders_by_term) < 2:
         return end_leader
-    if context.features.can_fault_links and len(model.voters) > 1 and model.link_fault_at is None:
+    if context.features.can_fault_links and _is_partition_instructive(model) and model.link_fault_at is None:
         return Hint(Action.PARTITION, leader.id)
     if context.features.can_open_logs:
         return Hint(Action.READ_LOG)
+    if context.features.has_lessons:
+        return Hint(Action.OPEN_LESSONS)
     return end_leader if can_replace_leader else Hint(Action.SUBMIT)
 
 
@@ -223,6 +228,12 @@ def _has_new_job(model: ClusterModel, since: float | None) -> bool:
 
 def _can_replace_leader(model: ClusterModel) -> bool:
     return len(compute_quorum_status(model).reachable) > model.majority
+
+
+def _is_partition_instructive(model: ClusterModel) -> bool:
+    """Return whether the leader has followers to lose, and no missing node would spoil the outcome."""
+    is_complete = all(map(model.is_node_running, model.voters))
+    return len(model.voters) > 1 and (is_complete or _can_replace_leader(model))
 
 
 def _find_dead_nodes(model: ClusterModel) -> list[int]:

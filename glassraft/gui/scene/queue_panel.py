@@ -1,6 +1,6 @@
 """The simple view's picture of the job queue. Waiting, running and finished jobs each have a column of cards."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple, assert_never
 
@@ -76,7 +76,7 @@ def place_cards(context: RenderContext) -> Sequence[PlacedCard]:
     jobs = sorted(context.model.metrics.recent_jobs(), key=lambda job: job.interruption is None)
     placed: list[PlacedCard] = []
     for number, column in enumerate(COLUMNS):
-        cards = (make_job_card(job, now) for job in jobs if job.state in column.states)
+        cards = [make_job_card(job, now) for job in jobs if job.state in column.states]
         left = round(MARGIN + number * _column_width(context))
         top = CARDS_TOP
         for each in sorted(_fit_cards(context, cards), key=lambda each: each.card.id):
@@ -85,17 +85,20 @@ def place_cards(context: RenderContext) -> Sequence[PlacedCard]:
     return placed
 
 
-def _fit_cards(context: RenderContext, cards: Iterable[JobCard]) -> Iterator[PlacedCard]:
-    """Yield the cards that fit into a column, at the origin. A note is cut only if it overflows an empty column."""
+def _fit_cards(context: RenderContext, cards: Sequence[JobCard]) -> Iterator[PlacedCard]:
+    """Yield the cards that fit into a column, at the origin. Notes are cut if that lets every job have a card."""
     width = round(_column_width(context)) - 10
     room = max(CARD_HEIGHT, context.height - CARDS_TOP - CARD_GAP)
-    max_lines = int((room - CARD_HEIGHT) / NOTE_LINE_HEIGHT)
+    spare = room + CARD_GAP - len(cards) * (CARD_HEIGHT + CARD_GAP)
+    do_all_fit = spare >= 0
     for card in cards:
+        room_for_note = spare if do_all_fit else room - CARD_HEIGHT
+        max_lines = int(room_for_note / NOTE_LINE_HEIGHT)
         lines = _wrap_note(context, card.appearance.note, width - 2 * CARD_PADDING, max_lines)
-        height = CARD_HEIGHT + len(lines) * NOTE_LINE_HEIGHT
-        if height <= room:
-            yield PlacedCard(card, Box(0, 0, width, height), lines)
-            room -= height + CARD_GAP
+        note_height = len(lines) * NOTE_LINE_HEIGHT
+        yield PlacedCard(card, Box(0, 0, width, CARD_HEIGHT + note_height), lines)
+        spare -= note_height
+        room -= CARD_HEIGHT + note_height + CARD_GAP
         if room < CARD_HEIGHT:
             return
 

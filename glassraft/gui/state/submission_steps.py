@@ -113,8 +113,8 @@ class RetryStep(Step):
         if self.job is None:
             return "The client repeats its request until a leader responds."
         if self.is_duplicate:
-            return f"The retry was recognised as a duplicate: only job {self.job} exists."
-        return f"The retry reached a majority: exactly one job, job {self.job}."
+            return f"The retry was recognised as a duplicate of job {self.job}."
+        return f"The retry reached a majority, and created job {self.job}."
 
 
 def find_followed_submission(model: ClusterModel, present: ClusterModel, round: Round | None) -> Submission | None:

@@ -146,7 +146,7 @@ class LandingWindow(ClusterWindowBase):
 
     def _make_render_context(self, box: Box) -> RenderContext:
         context = super()._make_render_context(box)
-        return replace(context, features=replace(context.features, has_menus=False))
+        return replace(context, features=replace(context.features, has_lessons=False, has_menus=False))
 
     # Reduced motion
 
