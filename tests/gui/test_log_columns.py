@@ -1,4 +1,4 @@
-"""Tests of how the Logs panel collapses runs of bookkeeping entries."""
+"""Tests of how the Logs panel collapses runs of bookkeeping entries. test_simple_logs.py covers the simple view."""
 
 import pytest
 
@@ -20,7 +20,7 @@ class RunningJob:
 
     def __init__(self, **view):
         self.script, history = start_cluster(), EventHistory()
-        self.model, self.view = ClusterModel(MEMBERS, history), ViewState(**{"shows_details": False, **view})
+        self.model, self.view = ClusterModel(MEMBERS, history), ViewState(**view)
         self.playback, self.time = Playback(self.model, history, live=True), 0.0
         self.append("noop", nodes=MEMBERS[1:])
         for operation, count in (("Submit", 1), ("Take", 1), ("Tick", 5)):
@@ -90,7 +90,8 @@ def test_membership_change_has_its_own_column():
 
 @pytest.mark.parametrize("old_leader_has", [0, 1, 2], ids=["fewer", "the same", "more"])
 def test_whole_job_is_visible_after_a_leader_is_killed(old_leader_has):
-    panel = RunningJob().append("Tick", 20).append("Tick", nodes=MEMBERS[1:]).append("Tick", old_leader_has, nodes=[1])
+    panel = RunningJob(shows_details=False).append("Tick", 20)
+    panel.append("Tick", nodes=MEMBERS[1:]).append("Tick", old_leader_has, nodes=[1])
     for operation, count in (("noop", 1), ("Tick", 9), ("Complete", 1), ("Tick", 1)):
         panel.append(operation, count, nodes=MEMBERS[1:], term=2)
     assert {"submit job 2", "claim", "done"} <= {*panel.read_row(2)}
@@ -98,7 +99,7 @@ def test_whole_job_is_visible_after_a_leader_is_killed(old_leader_has):
 
 @pytest.mark.parametrize(("match", "match_column", "next_column"), [(8, 3, 4), (7, 3, 3), (4, 3, 4), (2, 1, 2)])
 def test_progress_markers_are_in_the_columns_of_their_indexes(match, match_column, next_column):
-    panel = RunningJob(shows_details=True)
+    panel = RunningJob()
     panel.script.write(1, "progress", peer=2, match=match, next=match + 1)
     shapes = panel.draw().shapes
     width = shapes["index 1"].x - shapes["index 0"].x

@@ -77,6 +77,7 @@ def test_one_job_can_be_followed_however_long_the_log_is(size, ticks):
     index = ticks + 2
     for operation in ("Submit", "Take", "Complete"):
         script.append(1, 1, operation)
+    script.commit(1, index + 2, 0)
     changes = [("", "ready"), ("ready", "running"), ("running", "succeeded")]
     for at, change in enumerate(changes, start=index):
         script.apply(1, at, at, (job_id(index), *change))

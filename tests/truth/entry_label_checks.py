@@ -5,6 +5,7 @@ from random import Random
 
 from glassraft.gui.scene import log_panel
 from glassraft.gui.scene.log_labels import EntryCopies, EntryLabel, count_copies
+from glassraft.gui.scene.visible_logs import find_visible_logs
 from tests.truth.card_checks import find_name, read_texts
 from tests.truth.registry import check, checks, each_frame
 from tests.truth.state import TrueChange, TrueEntry, Truth
@@ -87,7 +88,7 @@ def check_log_panel(truth: Truth) -> None:
     if Random(truth.ts).random() > 0.2:  # The panel is expensive, and a label stays for many frames.
         return
     context = replace(truth.context, width=700, height=600, measure=lambda text, font: len(text))
-    logs = log_panel._find_visible_logs(context)
+    logs = find_visible_logs(context)
     are_all_nodes_visible = all(map(context.model.is_node_running, truth.nodes))
     for label in logs.labels.values():
         check(label, truth)
@@ -97,8 +98,18 @@ def check_log_panel(truth: Truth) -> None:
     for id in filter(context.model.is_node_running, truth.nodes):
         for column, indexes in logs.find_cells(context.model.node(id)):
             term = truth.entry(id, indexes.start).term
+            if logs.columns[column].kind == "gap":
+                _check_gap(truth, id, logs.columns[column].indexes)
+                continue
             label = logs.labels[indexes.start, term]
             subject = label.subject if len(indexes) == 1 else f"+{len(indexes) - 1:,} more"
             assert texts[f"row {id} {column} term"] in (str(term), f"t{term}")
             assert texts[f"row {id} {column} command"] == label.action
             assert texts.get(f"row {id} {column} job", "") in (subject, f"{subject} {label.task}")
+
+
+def _check_gap(truth: Truth, id: int, indexes: range) -> None:
+    """Check that a node has all entries of a gap, that they have one term, and that none is about a job's state."""
+    entries = [truth.entry(id, index) for index in indexes]
+    assert len({entry.term for entry in entries}) == 1
+    assert not {entry.operation for entry in entries} & {"Noop", "Configuration", *CAUSE_BY_OPERATION}

@@ -56,6 +56,10 @@ PREFERRED_LOG_ROW_HEIGHT = 54.0
 """The height of a row whose cells have a line each for the term, the command and the job."""
 LOG_GRID_MARGINS = 80.0
 """The height of the logs panel without its rows."""
+SIMPLE_LOG_GRID_TOP, SIMPLE_LOG_GRID_BOTTOM_MARGIN = 52.0, 3.0
+MAX_SIMPLE_LOG_ROW_HEIGHT = 90.0
+LARGE_TYPE_LOG_ROW_HEIGHT = 43.0
+"""The height of a row of the simple view whose cells have two lines of large type."""
 
 LOG_ROW_HEIGHT, COMPACT_LOG_ROW_HEIGHT = 29.0, 21.0
 """Height in pixels of a node's row in a comparison page's log grid: normally, and in a window of little height."""
@@ -252,11 +256,13 @@ def simplify_layout(
     shown: Collection[str],
     is_lesson: bool,
     has_history: bool = True,
+    is_about_logs: bool = False,
 ) -> dict[str, Box]:
     """Rearrange the five panels for the simple view, and keep those in `shown`.
 
     The text keeps its place when another panel appears. Without `has_history`, the time panel has room only for its
-    buttons. The queue is left out if it would make the cluster or the logs unreadable.
+    buttons. The queue is left out if it would make the cluster or the logs unreadable. A lesson that `is_about_logs`
+    gives them the full width, except while the time panel is shown.
     """
     is_half_screen = window_width < boxes["header"].width and not is_lesson
     if has_history:
@@ -267,6 +273,8 @@ def simplify_layout(
         return _simplify_one_column(boxes, shown, time_height, is_lesson=is_lesson)
     if is_half_screen:
         simple = _layout_half_screen(window_width, boxes["time"].y1 + WINDOW_MARGIN, nodes, shown, time_height)
+    elif is_about_logs and "logs" in shown and "time" not in shown:
+        simple = _layout_wide_logs(boxes, nodes)
     else:
         simple = _simplify_two_columns(boxes, nodes, shown, time_height, is_lesson=is_lesson)
     return {name: box for name, box in simple.items() if name in shown}
@@ -312,7 +320,7 @@ def _simplify_two_columns(
         simple[above], simple["time"] = _split_off_bottom(simple[above], time_height)
     if is_queue_above_logs:
         queue_height = _choose_queue_height(
-            simple["logs"].height - PANEL_GAP, min_logs_height(nodes), _preferred_logs_height(nodes)
+            simple["logs"].height - PANEL_GAP, _large_type_logs_height(nodes), _preferred_logs_height(nodes)
         )
         simple["queue"], simple["logs"] = _split_off_top(simple["logs"], queue_height)
     elif has_queue:
@@ -321,6 +329,19 @@ def _simplify_two_columns(
             queue_height = min(spare, PREFERRED_QUEUE_HEIGHT)
             simple["cluster"], simple["queue"] = _split_off_bottom(simple["cluster"], queue_height)
     return simple
+
+
+def _layout_wide_logs(boxes: dict[str, Box], nodes: int) -> dict[str, Box]:
+    """Put the cluster next to a lesson's text, and the logs below both."""
+    whole = boxes["cluster"]._replace(x1=boxes["logs"].x1, y1=boxes["time"].y1)
+    logs_height = max(min_logs_height(nodes), min(whole.height / 2, whole.height - MIN_LESSON_TEXT_HEIGHT))
+    upper, logs = _split_off_bottom(whole, round(logs_height))
+    return {
+        "header": boxes["header"],
+        "cluster": upper._replace(x1=boxes["cluster"].x1),
+        "logs": logs,
+        "tabs": upper._replace(x0=boxes["logs"].x0),
+    }
 
 
 def _layout_half_screen(
@@ -388,6 +409,10 @@ def _min_squeezed_cluster_height(nodes: int) -> float:
 
 def min_logs_height(nodes: int) -> float:
     return LOG_GRID_MARGINS + (LOG_ROW_HEIGHT if nodes <= 5 else COMPACT_LOG_ROW_HEIGHT) * max(nodes, 2)
+
+
+def _large_type_logs_height(nodes: int) -> float:
+    return SIMPLE_LOG_GRID_TOP + LARGE_TYPE_LOG_ROW_HEIGHT * nodes + SIMPLE_LOG_GRID_BOTTOM_MARGIN
 
 
 def _preferred_logs_height(nodes: int) -> float:
@@ -503,6 +528,14 @@ def layout_log_grid(width: float, height: float, rows: int, last_index: int = 0,
     if columns < needed <= available / (MIN_LOG_CELL_WIDTH + 2):
         columns = needed
     return LogGrid(left, top, pitch, cell_height, columns, available // columns - 2, text_lines)
+
+
+def layout_simple_log_rows(height: float, rows: int) -> LogGrid:
+    """Lay out the rows of the simple view's log grid. Its columns depend on the type, so it has none yet."""
+    rows_height = height - SIMPLE_LOG_GRID_TOP - SIMPLE_LOG_GRID_BOTTOM_MARGIN
+    pitch = min(MAX_SIMPLE_LOG_ROW_HEIGHT, rows_height / max(rows, 1))
+    cell_height = float(int(max(11.0, pitch - max(2.0, pitch * 0.08))))
+    return LogGrid(66.0, SIMPLE_LOG_GRID_TOP, pitch, cell_height, columns=0, cell_width=0.0)
 
 
 @dataclass(frozen=True, slots=True)

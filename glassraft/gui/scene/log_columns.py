@@ -1,15 +1,18 @@
 """The columns of the Logs panel. A column holds one log index, or a run of bookkeeping entries.
 
 A run ends wherever the nodes differ: at a change of term, at the end of a node's log and at the end of its compacted
-part. The newest entries are the exception. Nodes always differ there for a moment, so a column for each of them would
-appear and vanish every second while a job runs.
+part. The detailed view makes an exception for the newest entries. Nodes always differ there for a moment, so a column
+for each of them would keep appearing and vanishing, and its cells count their entries anyway.
+
+The simple view folds a run into a gap, which is too thin for any text. A gap therefore also ends at each commit index,
+so that a node has all of it or none, and has committed all of it or none.
 """
 
 from bisect import bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from glassraft.gui.scene.log_labels import OperationFinder, is_collapsible
+from glassraft.gui.scene.log_labels import UNKNOWN_OPERATION, OperationFinder, is_collapsible, is_foldable
 from glassraft.gui.scene.render_context import RenderContext
 
 MAX_ENTRIES_IN_FLIGHT: Final = 3
@@ -25,6 +28,8 @@ class LogColumns(NamedTuple):
     starts: Sequence[int]
     """The first index of each column that holds an entry."""
     last_index: int
+    gaps: Collection[int] = ()
+    """The first index of each column that is folded into a gap."""
 
     def indexes(self, column: int) -> range:
         return range(self._first_index(column), self._first_index(column + 1))
@@ -37,27 +42,74 @@ class LogColumns(NamedTuple):
         return self.starts[column] if column < len(self.starts) else self.last_index + 1 + column - len(self.starts)
 
 
-def find_columns(context: RenderContext, *, collapses: bool) -> LogColumns:
-    nodes = context.model.fold.nodes.values()
-    last = max((node.last_index for node in nodes), default=0)
-    if not collapses:
-        return LogColumns(range(1, last + 1), last)
-    ends = [node.last_index for node in nodes]
-    if context.shows("progress") and (leader := context.model.leader):
-        ends += [*leader.match_index.values(), *(index - 1 for index in leader.next_index.values())]
-    starts = {1, *(end + 1 for end in ends if end < last - MAX_ENTRIES_IN_FLIGHT)}
-    for node in nodes:
-        starts.update((node.first_log_index, *(first for first, _, _ in node.log)))
-    for index in _find_separate_entries(context, last - MAX_EXAMINED_ENTRIES + 1):
-        starts.update((index, index + 1))
+def list_every_index(context: RenderContext) -> LogColumns:
+    last = _find_last_index(context)
+    return LogColumns(range(1, last + 1), last)
+
+
+def collapse_bookkeeping(context: RenderContext) -> LogColumns:
+    """Return the columns of the detailed view."""
+    last = _find_last_index(context)
+    starts = _find_term_starts(context)
+    starts.update(end + 1 for end in _list_log_ends(context) if end < last - MAX_ENTRIES_IN_FLIGHT)
+    for index, operation in _find_operations(context, last):
+        if not is_collapsible(operation):
+            starts.update((index, index + 1))
     return LogColumns(sorted(index for index in starts if 1 <= index <= last), last)
 
 
-def _find_separate_entries(context: RenderContext, lowest: int) -> Iterator[int]:
-    """Yield the indexes from `lowest` at which some node has an entry that needs its own column."""
+def fold_bookkeeping(context: RenderContext, discussed: Collection[int]) -> LogColumns:
+    """Return the columns of the simple view. Neither a `discussed` index nor a conflict between logs is folded."""
+    nodes = context.model.fold.nodes.values()
+    last = _find_last_index(context)
+    starts = _find_term_starts(context)
+    starts.update(end + 1 for end in _list_log_ends(context))
+    separate = {*discussed}
+    foldable: set[int] = set()
+    for index, operation in _find_operations(context, last):
+        if is_foldable(operation):
+            foldable.add(index)
+        elif operation != UNKNOWN_OPERATION:
+            separate.add(index)
+    for index in separate:
+        starts.update((index, index + 1))
+    starts.update(index for index in foldable if index - 1 not in foldable)
+    starts.update(index + 1 for index in foldable if index + 1 not in foldable)
+    starts.update(node.commit_index + 1 for node in nodes if node.commit_index in foldable)
+    gaps = set()
+    for index in (starts & foldable) - separate:
+        terms = {node.term_at(index) for node in nodes} - {0}
+        if len(terms) == 1:
+            gaps.add(index)
+    return LogColumns(sorted(index for index in starts if 1 <= index <= last), last, gaps)
+
+
+def _find_last_index(context: RenderContext) -> int:
+    return max((node.last_index for node in context.model.fold.nodes.values()), default=0)
+
+
+def _find_term_starts(context: RenderContext) -> set[int]:
+    """Return the indexes at which any node's log, or one of its terms, begins."""
+    starts = {1}
+    for node in context.model.fold.nodes.values():
+        starts.update((node.first_log_index, *(first for first, _, _ in node.log)))
+    return starts
+
+
+def _list_log_ends(context: RenderContext) -> list[int]:
+    """Return the index at which each log ends, and at which the leader believes so if its markers are shown."""
+    ends = [node.last_index for node in context.model.fold.nodes.values()]
+    if context.shows("progress") and (leader := context.model.leader):
+        ends += [*leader.match_index.values(), *(index - 1 for index in leader.next_index.values())]
+    return ends
+
+
+def _find_operations(context: RenderContext, last_index: int) -> Iterator[tuple[int, str]]:
+    """Yield the index and the operation of each distinct entry near the end of the logs."""
+    lowest = last_index - MAX_EXAMINED_ENTRIES + 1
     indexes_by_term: dict[int, set[int]] = {}
     for first, last, term in {tuple(run) for node in context.model.fold.nodes.values() for run in node.log}:
         indexes_by_term.setdefault(term, set()).update(range(max(first, lowest), last + 1))
     finder = OperationFinder(context)
     for term, indexes in indexes_by_term.items():
-        yield from (index for index in indexes if not is_collapsible(finder.find(index, term)))
+        yield from ((index, finder.find(index, term)) for index in indexes)

@@ -6,6 +6,7 @@ from typing import Final, NamedTuple
 
 from glassraft.explain import ClusterState
 from glassraft.explain.commit import find_nodes_with_entry
+from glassraft.gui.scene.client_requests import find_job_names
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.entry_jobs import EntryJobs
 from glassraft.narration.entry_names import BOOKKEEPING_NAMES_AND_MEANINGS, name_operation
@@ -120,6 +121,16 @@ def is_collapsible(operation: str) -> bool:
     return operation == UNKNOWN_OPERATION or (
         operation in BOOKKEEPING_NAMES_AND_MEANINGS and operation != "Configuration"
     )
+
+
+def is_foldable(operation: str) -> bool:
+    """Return whether the simple view reduces an entry to a thin gap. A no-op and a membership change are Raft's own."""
+    return operation in BOOKKEEPING_NAMES_AND_MEANINGS and operation not in ("Noop", "Configuration")
+
+
+def find_scripted_names(context: RenderContext) -> Mapping[tuple[int, int], str]:
+    """Return the names that a playground's script gives to jobs, by the index and the term of their entries."""
+    return {} if context.playground_step is None else find_job_names(context.playground_step)
 
 
 def label_entry(context: RenderContext, index: int, term: int, scripted: Mapping[tuple[int, int], str]) -> EntryLabel:

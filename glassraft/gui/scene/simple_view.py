@@ -13,18 +13,26 @@ from typing import Final, NamedTuple, TypedDict
 from glassraft.events import MessageRecord
 from glassraft.gui.drawing.layout import PANEL_NAMES
 from glassraft.gui.drawing.shapes import Circle, DisplayList, Polygon, Rect, Shape, Text, ZOrder, wrap_text
-from glassraft.gui.scene.client_requests import find_job_names
 from glassraft.gui.scene.glyphs import CHECK_MARK_VERTICES, CROSS_VERTICES, scale_polygon
 from glassraft.gui.scene.hints import Hint, choose_hint
-from glassraft.gui.scene.log_labels import UNKNOWN_OPERATION, label_entry
+from glassraft.gui.scene.log_labels import UNKNOWN_OPERATION, find_scripted_names, label_entry
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.state.job_summary import JobProgress
+from glassraft.gui.state.replication_statements import (
+    CopiesConfirmed,
+    EntriesOverwritten,
+    EntryPending,
+    LeaderInMinority,
+    NamedEntry,
+)
 from glassraft.gui.state.submission_steps import Mark, Step, find_followed_submission, list_steps
+from glassraft.gui.state.submissions import Submission
 from glassraft.gui.state.summary import compute_quorum_status, summarise
 from glassraft.gui.state.view_state import OptionalPart
 from glassraft.narration.statement import Statement
 
 PATTERNS_BY_PART: Final[Mapping[OptionalPart, re.Pattern[str]]] = {
-    "logs": re.compile(r"\b(logs?|entry|index|no-op)\b|Index\b", re.IGNORECASE),
+    "logs": re.compile(r"\b(logs?|entry|entries|index|no-op)\b|Index\b", re.IGNORECASE),
     "commit index": re.compile(r"commit ?Index|leaderCommit", re.IGNORECASE),
     "progress": re.compile(r"(match|next) ?Index", re.IGNORECASE),
 }
@@ -88,6 +96,7 @@ class LayoutOptions(TypedDict):
     shown: Collection[str]
     is_lesson: bool
     has_history: bool
+    is_about_logs: bool
 
 
 def find_needed_parts(context: RenderContext) -> set[OptionalPart]:
@@ -139,7 +148,22 @@ def choose_layout_options(context: RenderContext) -> LayoutOptions:
     if context.lesson_picture:
         is_needed["logs"] = context.lesson_picture == "queues and logs"
     shown = [name for name in PANEL_NAMES if is_needed.get(name, True)]
-    return LayoutOptions(shown=shown, is_lesson=runner is not None, has_history=not context.is_simulation_running)
+    return LayoutOptions(
+        shown=shown,
+        is_lesson=runner is not None,
+        has_history=not context.is_simulation_running,
+        is_about_logs=_is_lesson_about_logs(context),
+    )
+
+
+def _is_lesson_about_logs(context: RenderContext) -> bool:
+    """Return whether most steps mention the logs. The whole lesson counts, so that no panel moves between steps."""
+    runner = context.lesson_runner
+    if runner is None or context.lesson_picture:
+        return False
+    texts = [f"{record.step.text} {record.step.explanation}" for record in runner.records]
+    mentions = [text for text in texts if PATTERNS_BY_PART["logs"].search(text)]
+    return len(mentions) >= len(texts) / 2
 
 
 def draw(context: RenderContext) -> DisplayList:
@@ -218,9 +242,7 @@ def _draw_mark(key: str, y: float, mark: Mark, colour: str, background: str) -> 
 def choose_statements(context: RenderContext) -> PanelStatements:
     """Return what the panel says about the displayed moment. In a played scenario, the script's comments explain it."""
     sentences = context.narrated_events
-    call = None if context.playback is None else context.playback.client_call
-    round = None if call is None else call.round
-    submission = find_followed_submission(context.model, context.latest_cluster_model, round)
+    submission = _find_followed_submission(context)
     steps = () if submission is None else list_steps(context.model, submission)
     summary = summarise(context.model, sentences, partial(_name_entry, context), submission)
     comment = next((each.statement for each in reversed(sentences) if not each.node), None)
@@ -231,7 +253,31 @@ def choose_statements(context: RenderContext) -> PanelStatements:
     return PanelStatements(summary.headline, explanation, steps, hint)
 
 
+def find_discussed_indexes(context: RenderContext) -> set[int]:
+    """Return the log indexes of the entries that the panel's summary and steps are about."""
+    model = context.model
+    submission = _find_followed_submission(context)
+    steps = () if submission is None else list_steps(model, submission)
+    indexes = {step.log_index for step in steps}
+    for statement in summarise(model, context.narrated_events, submission=submission):
+        match statement:
+            case CopiesConfirmed(entry=entry) | EntryPending(entry=entry):
+                indexes.add(entry.log_index)
+            case LeaderInMinority(stuck_entry=NamedEntry(log_index=index)) | EntriesOverwritten(first=index):
+                indexes.add(index)
+            case JobProgress() if (job := model.metrics.latest_job) is not None:
+                job_index = job.entry_index if job.finished_at is None else job.change_index
+                if job_index is not None:
+                    indexes.add(job_index)
+    return indexes
+
+
+def _find_followed_submission(context: RenderContext) -> Submission | None:
+    call = None if context.playback is None else context.playback.client_call
+    round = None if call is None else call.round
+    return find_followed_submission(context.model, context.latest_cluster_model, round)
+
+
 def _name_entry(context: RenderContext, index: int, term: int) -> str:
-    names = {} if context.playground_step is None else find_job_names(context.playground_step)
-    label = label_entry(context, index, term, names)
+    label = label_entry(context, index, term, find_scripted_names(context))
     return "" if label.operation == UNKNOWN_OPERATION else label.subject

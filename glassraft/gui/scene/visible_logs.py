@@ -1,0 +1,234 @@
+"""The part of the logs that is in view: which columns the Logs panel shows, where, and in which type.
+
+The panel follows the end of the logs. In the simple view, an earlier entry that the text discusses stays at the left,
+and the columns between it and the newest ones are omitted.
+"""
+
+from bisect import bisect_right
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import chain, count
+from typing import Final, Literal, NamedTuple
+
+from glassraft.events import ReplayedNode
+from glassraft.gui.drawing import layout
+from glassraft.gui.drawing.layout import LogGrid
+from glassraft.gui.scene import log_columns
+from glassraft.gui.scene.lesson_focus import LessonFocus, find_lesson_focus
+from glassraft.gui.scene.log_cell_text import CellStyle, list_labelled_styles, list_term_styles
+from glassraft.gui.scene.log_columns import MAX_EXAMINED_ENTRIES, LogColumns
+from glassraft.gui.scene.log_labels import EntryLabel, find_scripted_names, is_scripted, label_entry
+from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.scene.simple_view import find_discussed_indexes
+
+COLUMN_SPACING: Final = 2.0
+GAP_WIDTH: Final = 6.0
+OMISSION_WIDTH: Final = 14.0
+RIGHT_MARGIN: Final = 4.0
+
+SPARE_WIDTH: Final = 3 * (GAP_WIDTH + COLUMN_SPACING)
+"""The part of a row of the simple view that is set aside for gaps, or for the number of entries that do not fit."""
+
+MIN_ENTRIES_IN_VIEW: Final = 5
+MIN_ENTRIES_IN_NARROW_VIEW: Final = 4
+"""Enough for a lost entry, and for the submission, the claim and the result of its retry."""
+
+ColumnKind = Literal["entries", "gap", "omitted"]
+Labels = Mapping[tuple[int, int], EntryLabel]
+
+
+class Column(NamedTuple):
+    """A visible column, between the x coordinates `x0` and `x1`."""
+
+    kind: ColumnKind
+    indexes: range
+    x0: float
+    x1: float
+
+
+class VisibleLogs(NamedTuple):
+    """The part of the logs that the panel shows, and what the current text talks about."""
+
+    cells: LogGrid
+    columns: Sequence[Column]
+    labels: Labels
+    """The label of the first entry of each cell, by (index, term)."""
+    focus: LessonFocus
+    shows_names_only: bool
+    """Whether cells omit "submit", because a lesson that only submits jobs is about the log."""
+    style: CellStyle | None = None
+    """The style of the simple view's cells, or None in the detailed view."""
+    discussed: Collection[int] = ()
+    """The log indexes that the simple view's text is about."""
+
+    def find_column(self, index: int) -> int:
+        """Return the number of the column that holds `index`. It is -1 or the number of columns if out of view."""
+        if index >= self.columns[-1].indexes.stop:
+            return len(self.columns)
+        return bisect_right(self.columns, index, key=lambda column: column.indexes.start) - 1
+
+    def find_cells(self, node: ReplayedNode) -> Iterator[tuple[int, range]]:
+        """Yield the column number and the log indexes of each of a node's visible cells."""
+        for number, (kind, indexes, _, _) in enumerate(self.columns):
+            if kind != "omitted" and node.term_at(indexes.start):
+                yield number, range(indexes.start, min(indexes.stop, node.last_index + 1))
+
+
+def find_visible_logs(context: RenderContext) -> VisibleLogs:
+    return _find_detailed_logs(context) if context.shows("details") else _find_simple_logs(context)
+
+
+def _find_detailed_logs(context: RenderContext) -> VisibleLogs:
+    is_whole = _shows_whole_logs(context)
+    columns = log_columns.list_every_index(context) if is_whole else log_columns.collapse_bookkeeping(context)
+    longest, term = _find_highest_index_and_term(context)
+    label_width = context.measure(f"job {longest}", "tiny") + context.measure(str(term)[1:], "cell")
+    rows = len(context.model.node_ids)
+    cells = layout.layout_log_grid(context.width, context.height, rows, longest if is_whole else 0, label_width)
+    first = _scroll(context, columns.starts, cells.columns - 1)  # One column is for nextIndex.
+    placed = []
+    for number in range(cells.columns):
+        x = cells.column_x(number)
+        placed.append(Column("entries", columns.indexes(first + number), x, x + cells.cell_width))
+    labels = _label_cells(context, (column.indexes for column in placed), columns.last_index)
+    return VisibleLogs(cells, placed, labels, find_lesson_focus(context), is_whole and _only_submits(labels))
+
+
+def _find_simple_logs(context: RenderContext) -> VisibleLogs:
+    focus = find_lesson_focus(context)
+    discussed = find_discussed_indexes(context) if context.lesson_runner is None else focus.indexes
+    names: Collection[str] = ()
+    if _shows_whole_logs(context):
+        columns = log_columns.list_every_index(context)
+        names = _list_names_if_only_submits(context, columns)
+    else:
+        columns = log_columns.fold_bookkeeping(context, discussed)
+    cells, style = _layout_simple_cells(context, names)
+    placed = _place_simple_columns(context, columns, cells, discussed)
+    labels = _label_cells(context, (each.indexes for each in placed if each.kind == "entries"), columns.last_index)
+    return VisibleLogs(cells, placed, labels, focus, bool(names), style, discussed)
+
+
+def _shows_whole_logs(context: RenderContext) -> bool:
+    """Return whether the window shows a lesson or a recorded scenario, whose text may mention any entry."""
+    is_free_play = context.playground_step is not None and not (context.lesson_runner or context.comparison_title)
+    return is_scripted(context) and not is_free_play
+
+
+def _find_highest_index_and_term(context: RenderContext) -> tuple[int, int]:
+    nodes = [*context.model.fold.nodes.values()]
+    if context.playground_step is not None:  # Size the cells for a step's result, so that they stay while it plays.
+        nodes += context.latest_cluster_model.fold.nodes.values()
+    return max((node.last_index for node in nodes), default=0), max((node.last_term for node in nodes), default=0)
+
+
+def _label_cells(context: RenderContext, columns: Iterable[range], last: int) -> Labels:
+    """Label the first entry of each cell."""
+    nodes, scripted = context.model.fold.nodes.values(), find_scripted_names(context)
+    labels = {}
+    for indexes in columns:
+        is_examined = len(indexes) == 1 or indexes.start > last - MAX_EXAMINED_ENTRIES
+        for term in {node.term_at(indexes.start) for node in nodes} - {0}:
+            labels[indexes.start, term] = (
+                label_entry(context, indexes.start, term, scripted) if is_examined else EntryLabel(indexes.start, term)
+            )
+    return labels
+
+
+def _only_submits(labels: Labels) -> bool:
+    return all(each.is_bookkeeping or each.operation == "Submit" for each in labels.values())
+
+
+def _list_names_if_only_submits(context: RenderContext, columns: LogColumns) -> Collection[str]:
+    """Return the words for cells that show only their job's name, or none if the commands are needed too."""
+    newest = (range(index, index + 1) for index in columns.starts[-layout.MAX_LOG_COLUMNS :])
+    labels = _label_cells(context, newest, columns.last_index)
+    if not _only_submits(labels) or any(each.subject and not each.job for each in labels.values()):
+        return ()
+    return {"no-op", *(each.job for each in labels.values())}
+
+
+def _layout_simple_cells(context: RenderContext, names: Collection[str]) -> tuple[LogGrid, CellStyle]:
+    """Choose the largest type in which enough cells fit. Whole logs fit even if that leaves room only for terms."""
+    rows = layout.layout_simple_log_rows(context.height, len(context.model.node_ids))
+    longest, term = _find_highest_index_and_term(context)
+    samples = [[name] for name in names] or [["submit", f"job {'0' * len(str(longest))}"]]
+    styles = [each for each in list_labelled_styles(context, term, samples) if each.fits_height(rows.cell_size)]
+    available = context.width - rows.left - RIGHT_MARGIN - SPARE_WIDTH
+    wanted = MIN_ENTRIES_IN_NARROW_VIEW if context.width < layout.NARROW_PANEL_WIDTH else MIN_ENTRIES_IN_VIEW
+    candidates = [(style, wanted) for style in styles]
+    if _shows_whole_logs(context):
+        term_styles = [each for each in list_term_styles(context, term) if each.fits_height(rows.cell_size)]
+        needed = max(wanted, longest + 1)  # Add a column for nextIndex.
+        if available / needed >= layout.MIN_LOG_CELL_WIDTH + COLUMN_SPACING:
+            candidates = [(style, needed) for style in (*styles, *term_styles)] + candidates
+
+    def count_cells(style: CellStyle) -> int:
+        return int(available // (max(style.min_width + 1, layout.MIN_LOG_CELL_WIDTH) + COLUMN_SPACING))
+
+    narrowest = max(styles, key=count_cells)
+    style, needed = next(((style, n) for style, n in candidates if count_cells(style) >= n), (narrowest, 1))
+    cell_count = needed if style.term_place == "alone" else max(1, count_cells(style))
+    return replace(rows, columns=cell_count, cell_width=available // cell_count - COLUMN_SPACING), style
+
+
+def _place_simple_columns(
+    context: RenderContext, columns: LogColumns, cells: LogGrid, discussed: Collection[int]
+) -> list[Column]:
+    """Scroll to the newest entries that fit next to the discussed ones, and place the columns from there."""
+    pinned = sorted({columns.find_column(index) for index in discussed if 1 <= index <= columns.last_index})
+    starts = [start for start in columns.starts if start == 1 or start not in columns.gaps]
+    right = context.width - RIGHT_MARGIN
+    last_needed = columns.last_index + 1 if context.shows("progress") else columns.last_index
+
+    def place(first_index: int) -> list[Column]:
+        return _place_columns(columns, cells, pinned, columns.find_column(first_index), right)
+
+    fitting = 1
+    while fitting < len(starts) and place(starts[-fitting - 1])[-1].indexes[-1] >= last_needed:
+        fitting += 1
+    first = _scroll(context, starts, fitting)
+    if context.view.logs_scroll:
+        pinned = []
+        right -= 2 * (GAP_WIDTH + COLUMN_SPACING)  # Leave space for the number of later entries.
+    return place(starts[min(first, len(starts) - 1)] if starts else 1)
+
+
+def _place_columns(
+    columns: LogColumns, cells: LogGrid, pinned: Sequence[int], first: int, right: float
+) -> list[Column]:
+    """Place the `pinned` columns before `first`, and then those from `first` that end to the left of `right`."""
+    widths = {"entries": cells.cell_width, "gap": GAP_WIDTH, "omitted": OMISSION_WIDTH}
+    placed: list[Column] = []
+    x = cells.left
+    for kind, indexes in _list_columns(columns, pinned, first):
+        # The newest entry leaves room for a gap, so that the view does not scroll for bookkeeping.
+        limit = right if kind == "gap" else right - GAP_WIDTH - COLUMN_SPACING
+        if placed and x + widths[kind] > limit:
+            break
+        placed.append(Column(kind, indexes, x, x + widths[kind]))
+        x += widths[kind] + COLUMN_SPACING
+    return placed
+
+
+def _list_columns(columns: LogColumns, pinned: Sequence[int], first: int) -> Iterator[tuple[ColumnKind, range]]:
+    """Yield the kind and the indexes of the `pinned` columns before `first`, and of all columns from `first`."""
+    previous = None
+    for number in chain((each for each in pinned if each < first), count(first)):
+        indexes = columns.indexes(number)
+        if previous is not None and previous.stop < indexes.start:
+            between = range(previous.stop, indexes.start)
+            is_one_gap = between.start in columns.gaps and between == columns.indexes(number - 1)
+            yield "gap" if is_one_gap else "omitted", between
+        yield "gap" if indexes.start in columns.gaps else "entries", indexes
+        previous = indexes
+
+
+def _scroll(context: RenderContext, starts: Sequence[int], fitting: int) -> int:
+    """Move the viewport so that it shows the last `fitting` of the columns at `starts`. Return the first in view."""
+    viewport = context.view.log_viewport
+    if context.features.is_live and context.shows_latest_state and len(starts) > fitting:
+        viewport.follow_log_end(starts, fitting, context.animation_time)
+    else:
+        viewport.scroll_to_end(starts, fitting)
+    return max(0, viewport.first_column - context.view.logs_scroll)
