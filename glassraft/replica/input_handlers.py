@@ -116,6 +116,8 @@ def _handle_raft_message(replica: Replica, item: MessageArrived, now: float) -> 
     message, metadata = item.message, item.metadata
     replica.recorder.record_received_message(message, metadata)
     replica.cluster_clock.add_sample(message.sender, metadata.wall_ms, now)
+    if metadata.idle is not None:
+        replica.idle_periods.record(metadata.idle)
     if metadata.status is not None and isinstance(message, AppendEntriesReply):
         _record_peer_status(replica, message, metadata.status, now)
     if metadata.lost_entry is not None and not replica.is_rejoining:

@@ -14,6 +14,7 @@ from glassraft.jobqueue.machine.state_machine import EntryApplyResult
 from glassraft.raft.configuration import Address
 from glassraft.raft.inputs import LeaderGone, SnapshotDamaged, SnapshotFailed, SnapshotVerified, StateMachineSynced
 from glassraft.raft.messages import LogPosition, Message
+from glassraft.replica.idle_periods import IdlePeriod
 from glassraft.replica.peer_status import PeerStatus
 
 if TYPE_CHECKING:
@@ -120,6 +121,7 @@ class MessageMetadata(NamedTuple):
     `digest` is the digest of the sender's state machine at log index `applied`; they are "" and 0 if absent.
     `status` is the report that a follower periodically attaches to its replies to the leader.
     `lost_entry`, on a heartbeat, is an entry that the receiver acknowledged earlier and has since denied having.
+    `idle`, on a heartbeat or a reply to a vote request, is the latest idle period that the sender knows of.
     """
 
     id: str
@@ -129,6 +131,7 @@ class MessageMetadata(NamedTuple):
     digest: str = ""
     status: PeerStatus | None = None
     lost_entry: LogPosition | None = None
+    idle: IdlePeriod | None = None
 
 
 class MessageArrived(NamedTuple):

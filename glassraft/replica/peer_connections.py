@@ -31,6 +31,7 @@ from glassraft.raft.messages import (
     TimeoutNow,
     TimeoutNowReply,
 )
+from glassraft.replica.idle_periods import IdlePeriod
 from glassraft.replica.loop_inputs import Input, MessageArrived, MessageLost, MessageMetadata
 from glassraft.replica.network_fault_injection import DelayLine, InjectedNetworkFaults, deliver_with_fault
 from glassraft.replica.peer_status import PeerStatus
@@ -202,6 +203,7 @@ class Peer:
             metadata.applied,
             metadata.digest,
             lost_entry=metadata.lost_entry,
+            idle=metadata.idle,
         )
         return encode_request(message, context, raw_commands=self._supports_length_prefix)
 
@@ -368,8 +370,9 @@ def to_message_metadata(context: RaftMessageHeader) -> MessageMetadata:
         if context.machine_version
         else None
     )
+    idle = IdlePeriod(*context.idle) if context.idle else None
     return MessageMetadata(
-        context.id, context.clock, context.wall_ms, context.applied, context.digest, status, context.lost_entry
+        context.id, context.clock, context.wall_ms, context.applied, context.digest, status, context.lost_entry, idle
     )
 
 

@@ -12,9 +12,10 @@ from collections.abc import Iterable, Sequence
 
 from glassraft.raft.core import APPLY_BATCH_ENTRIES
 from glassraft.raft.inputs import EntriesPartlyApplied, ShutdownStarted, TimerTick
-from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry, Message
+from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry, Message, RequestVoteReply
 from glassraft.raft.ready import Ready
 from glassraft.replica import low_disk_handling
+from glassraft.replica.idle_periods import IdlePeriod
 from glassraft.replica.input_handlers import HANDLER_BY_INPUT_TYPE
 from glassraft.replica.loop_inputs import (
     CommandApplied,
@@ -205,7 +206,14 @@ def _send_message(replica: Replica, message: Message) -> None:
         if replica.digests.mismatch is not None:
             _, applied, digest, _ = replica.digests.mismatch
     clock, wall_ms = replica.recorder.writer.clock, replica.clock.wall_ms()
-    replica.network.send(message, MessageMetadata(id, clock, wall_ms, applied, digest, status, lost_entry))
+    idle = _find_idle_period_to_report(replica, message)
+    replica.network.send(message, MessageMetadata(id, clock, wall_ms, applied, digest, status, lost_entry, idle))
+
+
+def _find_idle_period_to_report(replica: Replica, message: Message) -> IdlePeriod | None:
+    if isinstance(message, AppendEntries):
+        return replica.idle_periods.measure(replica.server, replica.queue.machine)
+    return replica.idle_periods.latest if isinstance(message, RequestVoteReply) else None
 
 
 def _apply_entries(replica: Replica, entries: Sequence[Entry], now: float) -> bool:

@@ -14,6 +14,7 @@ from glassraft.replica.cluster_clock import ClusterClock
 from glassraft.replica.cluster_health import HealthMonitor
 from glassraft.replica.disk_space_monitor import DiskSpaceMonitor
 from glassraft.replica.event_recorder import EventRecorder
+from glassraft.replica.idle_periods import IdlePeriodTracker
 from glassraft.replica.io_interfaces import (
     Clock,
     JobNotifier,
@@ -71,6 +72,7 @@ class Replica:
         self.clock = clock
         self.cluster_clock = cluster_clock
         self.job_notifier = job_notifier
+        self.idle_periods = IdlePeriodTracker()
         self.server = make_server(noop_command=self._make_noop_command, write_configuration=self._encode_configuration)
         self.addresses = dict(addresses)
         self.read_addresses = read_addresses
@@ -95,6 +97,7 @@ class Replica:
         self.has_leader_state = False
         """True from this node's election until the state that only a leader keeps has been cleared."""
         self.last_tick_index = 0
+        """The index of this leader's latest Tick or no-op. Until it is applied, timers' due times are outdated."""
         self.version_upgrade_index = 0
         self.scheduler = PeriodicJobScheduler()
         self.disk_monitor = disk_monitor or DiskSpaceMonitor()
@@ -160,7 +163,10 @@ class Replica:
         Return None if no such command is needed, or if one is already pending.
         """
         machine = self.queue.machine
-        return machine.next_time_advance_due_ms() if self.last_tick_index <= machine.applied_index else None
+        if self.last_tick_index > machine.applied_index:
+            return None
+        regular_ticks = self.idle_periods.needs_regular_ticks(machine)
+        return machine.next_time_advance_due_ms(regular_ticks=regular_ticks)
 
     def _make_noop_command(self, now: float) -> str:
         """Return a new leader's no-op command. Its timestamp continues from the last one in the log."""
@@ -169,7 +175,9 @@ class Replica:
             [newest] = self.server.log.slice(last, max_entries=1, max_bytes=1)
             self.cluster_clock.resume_from_timestamp(commands.parse_timestamp_ms(newest.command), now)
         self.cluster_clock.resume_from_timestamp(self.queue.machine.now_ms, now)
-        return commands.encode_noop(self.cluster_clock.next_timestamp(now, self.clock.wall_ms()))
+        self.last_tick_index = last + 1
+        timestamp_ms = self.cluster_clock.next_timestamp(now, self.clock.wall_ms())
+        return commands.encode_noop(timestamp_ms, self.idle_periods.begin_term(last))
 
     def _encode_configuration(self, configuration: Configuration, now: float) -> str:
         timestamp_ms = self.cluster_clock.next_timestamp(now, self.clock.wall_ms())

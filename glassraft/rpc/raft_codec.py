@@ -41,7 +41,8 @@ class RaftMessageHeader(NamedTuple):
     A heartbeat also carries the sender's `applied` index and the `digest` of its queue at that index, to detect
     diverging replicas. Some replies carry the state machine version that the sender supports (0 if omitted), the
     reason why it is low on disk space, whether it cannot connect to the leader, and whether it needs a snapshot.
-    A heartbeat to a voter that has lost an acknowledged entry names that entry.
+    A heartbeat to a voter that has lost an acknowledged entry names that entry. `idle` is a log index and the
+    milliseconds for which a leader was idle after that entry.
     """
 
     id: str
@@ -56,6 +57,7 @@ class RaftMessageHeader(NamedTuple):
     cannot_reach_leader: bool = False
     needs_snapshot: bool = False
     lost_entry: LogPosition | None = None
+    idle: tuple[int, int] | None = None
 
     def to_struct(self) -> dict[str, Any]:
         """Return the metadata as an XML-RPC struct, without the optional fields that are unset."""
@@ -78,6 +80,8 @@ class RaftMessageHeader(NamedTuple):
             struct["needsSnapshot"] = True
         if self.lost_entry is not None:
             struct["lostTerm"], struct["lostIndex"] = self.lost_entry
+        if self.idle is not None:
+            struct["idleIndex"], struct["idleMs"] = self.idle
         return struct
 
     @classmethod
@@ -98,6 +102,11 @@ class RaftMessageHeader(NamedTuple):
             lost_entry=(
                 LogPosition(_get_nonnegative_int(struct, "lostTerm"), _get_nonnegative_int(struct, "lostIndex"))
                 if "lostIndex" in struct
+                else None
+            ),
+            idle=(
+                (_get_nonnegative_int(struct, "idleIndex"), _get_nonnegative_int(struct, "idleMs"))
+                if "idleIndex" in struct
                 else None
             ),
         )

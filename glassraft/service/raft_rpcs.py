@@ -147,7 +147,7 @@ class RaftRpcHandlers:
     def _build_reply_metadata(self, metadata: MessageMetadata) -> RaftMessageHeader:
         own = self._backend.id, self._backend.cluster_id
         context = RaftMessageHeader(
-            metadata.id, metadata.clock, metadata.wall_ms, *own, metadata.applied, metadata.digest
+            metadata.id, metadata.clock, metadata.wall_ms, *own, metadata.applied, metadata.digest, idle=metadata.idle
         )
         status = metadata.status
         if status is None:

@@ -352,17 +352,6 @@ def test_job_lease_expires_without_client_request(lone_leader: ReplicaHarness) -
     assert lone_leader.queue.machine.job_counts_by_state()["ready"] == 1
 
 
-def test_tick_is_proposed_every_second_while_job_is_leased(lone_leader: ReplicaHarness) -> None:
-    """Lease time excludes the gap between the last timestamp and a new leader, so timestamps must be frequent."""
-    lone_leader.submit()
-    lone_leader.run_once(lone_leader.make_take(wait_s=0)[0])
-    for _ in range(5):
-        assert lone_leader.replica.next_deadline <= lone_leader.clock.now + 1.0
-        lone_leader.advance_clock(1.0)
-        lone_leader.run_once(DeadlineReached())
-    assert logged_operations(lone_leader) == ["Submit", "Take", *["Tick"] * 5]
-
-
 def test_job_lease_expires_despite_frequent_leader_changes(leader: ReplicaHarness) -> None:
     """Clients are idle. Each term lasts 3 s, and all terms together last 1.5 times the job lease."""
     leader.submit()

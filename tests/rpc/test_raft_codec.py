@@ -287,6 +287,12 @@ def test_batch_of_10000_entries_round_trips() -> None:
     assert decode_request(method, params, 1)[0] == message
 
 
+def test_idle_period_is_carried_by_the_header() -> None:
+    header = RaftMessageHeader("id", 1, 1, 3, "c", idle=(9, 2**40))
+    method, params = encode_request(AppendEntries(3, 2, 4, LogPosition(4, 9), (), 9, 1), header)
+    assert decode_request(*decode_call(encode_call(method, params)), 2)[1].idle == (9, 2**40)
+
+
 @pytest.mark.parametrize(("receiver", "expected"), [(2, LogPosition(4, 9)), (1, None)])
 def test_lost_entry_notice_reaches_only_its_addressee(receiver: int, expected: LogPosition | None) -> None:
     header = RaftMessageHeader("id", 1, 1, 3, "c", 5, "ab" * 32, lost_entry=LogPosition(4, 9))

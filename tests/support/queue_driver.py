@@ -60,10 +60,10 @@ class QueueDriver:
         self.pass_time(ms)
         return self.command("Tick", commands.encode_time_tick_command())
 
-    def new_leader(self, gap_ms: int) -> EntryApplyResult:
-        """Simulate `gap_ms` without a leader, followed by the no-op entry of a new leader."""
+    def new_leader(self, gap_ms: int, idle_ms: int = 0) -> EntryApplyResult:
+        """Let `gap_ms` pass, of which the old leader was idle for `idle_ms`, and apply a new leader's no-op."""
         self.pass_time(gap_ms)
-        return self.apply("noop", commands.encode_noop(self.now_ms))
+        return self.apply("noop", commands.encode_noop(self.now_ms, idle_ms))
 
     def command(self, op: str, arguments: str, session: str = "", number: int = 0, low: int = 0) -> EntryApplyResult:
         session = commands.validate_session_fields(session, number, low)

@@ -70,12 +70,14 @@ def encode_command(
     return f'{header},"s":"{session}","n":{number},"low":{low},"a":{arguments}}}'
 
 
-def encode_noop(timestamp_ms: int) -> str:
-    """Return the no-op command that a new leader appends. It contains only a timestamp."""
-    return f'{{"op":"Noop","t":{timestamp_ms}}}'
+def encode_noop(timestamp_ms: int, idle_ms: int = 0) -> str:
+    """Return a new leader's no-op command. The old leader was idle for `idle_ms` after its last entry."""
+    idle = f',"idle_ms":{idle_ms}' if idle_ms else ""
+    return f'{{"op":"Noop","t":{timestamp_ms}{idle}}}'
 
 
 _match_op_and_timestamp_prefix = re.compile(r'\{"op":"(\w+)","t":(\d+)[,}]').match
+_match_noop_with_idle_time = re.compile(r'\{"op":"Noop","t":\d+,"idle_ms":(\d+)}').fullmatch
 _match_membership_entry_json = re.compile(r'\{"addresses":.*,"t":(\d+),"voters":\[[\d,]*]}').fullmatch
 
 
@@ -92,6 +94,12 @@ def parse_timestamp_ms(command: str) -> int:
         return int(header[2])
     configuration = _match_membership_entry_json(command)
     return int(configuration[1]) if configuration else 0
+
+
+def parse_idle_ms(noop_command: str) -> int:
+    """Return the milliseconds for which a no-op command says that the old leader was idle."""
+    noop = _match_noop_with_idle_time(noop_command)
+    return int(noop[1]) if noop else 0
 
 
 _match_session_id = re.compile(r"[0-9a-fA-F]{32}(-[1-9][0-9]{1,4})?").fullmatch

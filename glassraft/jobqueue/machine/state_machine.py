@@ -39,12 +39,13 @@ from glassraft.jobqueue.machine.state_machine_versions import (
     LATEST_STATE_MACHINE_VERSION,
     STATE_MACHINE_V4,
     STATE_MACHINE_V5,
+    STATE_MACHINE_V8,
 )
 from glassraft.jobqueue.machine.store import NEXT_LEASE_EXPIRY_SQL, Job, PeriodicScheduleEvent, Rejection, Store
 from glassraft.jobqueue.machine.workflows import job_batches
 
 TICK_INTERVAL_WHILE_JOBS_RUN_MS: Final = 1_000
-"""Longest gap between log entries while jobs run, so that job leases keep ageing. A leader change takes longer."""
+"""The interval of regular Ticks, which keep job leases ageing where no idle periods are reported."""
 
 OTHER_RUNNING_TASK_SQL: Final = (
     "SELECT 1 FROM jobs INDEXED BY jobs_leased WHERE state = 'running' AND task != ? LIMIT 1"
@@ -235,7 +236,7 @@ class StateMachine:
             raise OutOfOrderEntry(f"cannot apply entry {index} out of order: lastApplied is {store.index}")
         store.begin_log_entry(index, term)
         if kind == "noop":
-            self._apply_noop(commands.parse_timestamp_ms(command))
+            self._apply_noop(command)
             response: dict[str, Any] | Rejection | None = None
         elif kind == "configuration":
             # Membership belongs to Raft. It is stored here so that a snapshot of the queue includes it.
@@ -304,6 +305,10 @@ class StateMachine:
     def job_counts_by_state(self) -> dict[str, int]:
         return self._store.counts.by_state()
 
+    @property
+    def has_running_jobs(self) -> bool:
+        return self._store.counts.running_job_count > 0
+
     def is_other_task_running(self, task: str) -> bool:
         return self._store.read(OTHER_RUNNING_TASK_SQL, (task,)).fetchone() is not None
 
@@ -339,23 +344,24 @@ class StateMachine:
         """Return the cluster time of the next timer, such as a lease expiry, or None if there is none."""
         return self._store.next_timer_due_ms()
 
-    def next_time_advance_due_ms(self) -> int | None:
-        """Return when the leader must propose a Tick, a command that only advances time, or None if it need not.
+    def next_time_advance_due_ms(self, *, regular_ticks: bool = True) -> int | None:
+        """Return the cluster time at which to propose a Tick, a command that only advances time, or None.
 
-        A Tick is needed when a timer is due and when finished jobs should be pruned. While jobs are running, one is
-        also needed soon after each command. Lease time excludes the gap between the last timestamp and a new
-        leader's first, so without regular timestamps no lease would expire under frequent leader changes. The
-        result is a cluster time, cached per log entry because the leader calls this several times per iteration.
+        A Tick is needed when a timer is due and when finished jobs should be pruned. With `regular_ticks`, one is
+        also needed soon after each command while jobs run, so that a later no-op does not count that time as an
+        outage. The timers are cached per log entry, because the leader calls this several times per iteration.
         """
         if self._tick_cache_index != self._store.index:
             self._tick_cache_index, self._cached_tick_ms = self._store.index, self._find_next_time_advance_due_ms()
-        return self._cached_tick_ms
+        due_ms = self._cached_tick_ms
+        if regular_ticks and self.has_running_jobs:
+            regular_ms = self.now_ms + TICK_INTERVAL_WHILE_JOBS_RUN_MS
+            return regular_ms if due_ms is None else min(due_ms, regular_ms)
+        return due_ms
 
     def _find_next_time_advance_due_ms(self) -> int | None:
-        soon_ms = self.now_ms + TICK_INTERVAL_WHILE_JOBS_RUN_MS if self._store.counts.running_job_count else None
-        if self._store.task_counts.uncounted_below:
-            soon_ms = self.now_ms + COUNTING_INTERVAL_MS
-        times = (self.next_timer_due_ms(), soon_ms, pruning.next_idle_pruning_time_ms(self._store))
+        counting_ms = self.now_ms + COUNTING_INTERVAL_MS if self._store.task_counts.uncounted_below else None
+        times = (self.next_timer_due_ms(), counting_ms, pruning.next_idle_pruning_time_ms(self._store))
         return min((ms for ms in times if ms is not None), default=None)
 
     def needs_command_to_advance_time(self, now_ms: int) -> bool:
@@ -364,13 +370,15 @@ class StateMachine:
 
     # Applying entries
 
-    def _apply_noop(self, timestamp_ms: int) -> None:
+    def _apply_noop(self, command: str) -> None:
         """Apply a new leader's no-op entry. Time advances, but job leases do not age by the leaderless period."""
         store = self._store
-        if timestamp_ms > store.now_ms:
-            if store.now_ms:
-                store.extend_job_leases_by_downtime(timestamp_ms - store.now_ms)
-            store.now_ms = timestamp_ms
+        timestamp_ms = commands.parse_timestamp_ms(command)
+        idle_ms = commands.parse_idle_ms(command) if store.is_version_at_least(STATE_MACHINE_V8) else 0
+        outage_ms = timestamp_ms - store.now_ms - idle_ms
+        if store.now_ms and outage_ms > 0:
+            store.extend_job_leases_by_downtime(outage_ms)
+        store.now_ms = max(store.now_ms, timestamp_ms)
 
     def _apply_parsed_command(self, command: dict[str, Any], command_json: str) -> dict[str, Any] | Rejection:
         store = self._store

@@ -66,5 +66,11 @@ STATE_MACHINE_V7: Final = 7
 - A Cancel, Retry or Purge can carry the rules of its error pattern (jobqueue/error_patterns/matching.py).
 """
 
-LATEST_STATE_MACHINE_VERSION: Final = STATE_MACHINE_V7
+STATE_MACHINE_V8: Final = 8
+"""State machine version 8, which differs from version 7 as follows:
+
+- A no-op can carry the time for which the old leader was idle, by which job leases age (replica/idle_periods.py).
+"""
+
+LATEST_STATE_MACHINE_VERSION: Final = STATE_MACHINE_V8
 """The highest state machine version that this release supports. A leader uses only what all members support."""

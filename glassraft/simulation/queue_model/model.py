@@ -142,8 +142,8 @@ class QueueModel(JobTimerAndCleanupModel):
         self.index, self.term = index, term
         self.on_dead_job_position, self.dependencies_changed = ids.IDS_PER_LOG_ENTRY, 0
         elapsed_ms = max(0, commands.parse_timestamp_ms(command_json) - self.now_ms)
-        if kind == "noop":  # job leases do not age between leaders
-            self.lease_gap_ms += elapsed_ms if self.now_ms else 0
+        if kind == "noop" and self.now_ms:  # job leases do not age between leaders
+            self.lease_gap_ms += max(0, elapsed_ms - commands.parse_idle_ms(command_json))
         self.now_ms += elapsed_ms
         if kind != "command":
             return None

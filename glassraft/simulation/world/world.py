@@ -24,6 +24,7 @@ from glassraft.replica.cluster_clock import ClusterClock
 from glassraft.replica.io_interfaces import JobNotifier
 from glassraft.simulation.checks.coverage_observer import CoverageCounts, CoverageObserver
 from glassraft.simulation.checks.damage_invariants import DamageChecks
+from glassraft.simulation.checks.lease_time_invariants import LeaseTimeChecks
 from glassraft.simulation.checks.queue_invariants import QueueChecks
 from glassraft.simulation.checks.raft_invariants import PropertyViolation, RaftChecks
 from glassraft.simulation.settings import NodeFactory, Settings
@@ -105,6 +106,7 @@ class World:
         self.coverage_observer = CoverageObserver(self)
         self.checks = self._make_invariant_checks()
         self.queue_checks = QueueChecks()
+        self.lease_time_checks = LeaseTimeChecks()
         self.damage_checks = DamageChecks(self)
         self.disk_damage = DiskDamage(self)
         self.membership_admin = MembershipAdmin(self)
@@ -299,6 +301,7 @@ class World:
         """Check an outgoing Raft message against the invariants and add it to the transcript."""
         self.damage_checks.on_message_sent(node, message)
         self.checks.on_message_sent(node, message)
+        self.lease_time_checks.on_message_sent(node, message)
         self.coverage_observer.on_message_sent(node, message)
         if self.listener is not None:
             self.add_transcript_line(f"{format_message(message)} term={message.term}")
@@ -348,6 +351,7 @@ class World:
     def on_entry_applied(self, node: Node, entry: Entry, outcome: EntryApplyResult) -> None:
         """Check an applied log entry against the Raft and job queue invariants, and update the coverage counts."""
         self.checks.on_entry_applied(node, entry)
+        self.lease_time_checks.on_entry_applied(entry)
         self.queue_checks.on_entry_applied(node, entry, outcome)
         self.coverage_observer.on_entry_applied(entry, outcome)
 

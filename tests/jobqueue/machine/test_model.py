@@ -389,9 +389,9 @@ class QueueAgainstModel(RuleBasedStateMachine):
     def pass_time(self, ms: int) -> None:
         self.queue.pass_time(ms)
 
-    @rule(ms=times)
-    def new_leader(self, ms: int) -> None:
-        self.queue.new_leader(ms)
+    @rule(ms=times, idle_ms=st.sampled_from([0, 0, 500, 40_000]))
+    def new_leader(self, ms: int, idle_ms: int) -> None:
+        self.queue.new_leader(ms, idle_ms)
 
     @rule()
     def restart(self) -> None:

@@ -33,6 +33,17 @@ def test_lease_time_excludes_gaps_at_leader_changes(queue: QueueDriver) -> None:
     assert queue.machine.job_lease_clock_ms == queue.machine.now_ms - 5_300
 
 
+@pytest.mark.parametrize(
+    ("version", "idle_ms", "outage_ms"), [(8, 4_000, 1_000), (8, 6_000, 0), (8, 0, 5_000), (7, 4_000, 5_000)]
+)
+def test_lease_time_includes_the_old_leaders_idle_time_from_v8(queue, version, idle_ms, outage_ms) -> None:
+    queue.connection.execute("UPDATE applied SET machine_version = ?", (version,))
+    queue.restart()
+    queue.tick()
+    queue.new_leader(5_000, idle_ms)
+    assert queue.machine.job_lease_clock_ms == queue.machine.now_ms - outage_ms
+
+
 def test_entry_without_timestamp_does_not_advance_time(queue: QueueDriver) -> None:
     queue.tick()
     queue.apply("noop", "")
