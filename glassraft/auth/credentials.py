@@ -133,7 +133,7 @@ _RPC_METHODS_BY_ACCESS_RIGHTS: Final[Mapping[tuple[AccessRight, ...], str]] = {
     "TaskStats ListWorkers",
     ("watch", "admin"): "State Events Entries Scrub /metrics /",
     _ADMIN_RIGHTS: "AddServer RemoveServer TransferLeadership SetCluster QuietWorker MakeBackup ReadBackup",
-    ("faults",): "SetLinks SubmitSlowly",
+    ("faults",): "SetLinks SubmitSlowly HoldSubmission",
 }
 
 UNAUTHENTICATED_HTTP_PATHS: Final = frozenset({"/healthz", "/readyz"})

@@ -3,10 +3,24 @@
 Nodes apply the faults (replica/network_fault_injection.py) and record them in their events, and the window shows them.
 """
 
-from typing import Literal, NamedTuple
+from typing import Final, Literal, NamedTuple
 
-SlowReplicationEnding = Literal["finished", "unreachable", "other_request", "lease", "overdue", "transfer", "deposed"]
+SlowReplicationEnding = Literal[
+    "finished",
+    "unreachable",
+    "other_request",
+    "lease",
+    "overdue",
+    "transfer",
+    "deposed",
+    "timer",
+    "hold_lapsed",
+    "hold_limit",
+]
 """The reason why a leader stopped sending an entry to one follower at a time."""
+
+MAX_HOLD_S: Final = 180.0
+"""Seconds for which a leader holds a slowly replicated entry at one number of copies."""
 
 
 class LinkFault(NamedTuple):

@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from glassraft.events.network_fault_types import CUT_LINK_FAULT, LinkFault
+from glassraft.events.network_fault_types import CUT_LINK_FAULT, LinkFault, SlowReplicationEnding
 from glassraft.events.reader import Event
 from glassraft.events.types import COMMON_EVENT_FIELDS, STUDENT_REASON
 
@@ -103,6 +103,10 @@ class ReplayedNode:
     """The follower that gets that entry `slow_step_s` after the wall-clock time `slow_step_started`; 0 if unknown."""
     slow_step_started: float = 0.0
     slow_step_s: float = 0.0
+    slow_held_at: float | None = None
+    """The wall-clock time since which that step has been held, or None."""
+    slow_ending: SlowReplicationEnding | None = None
+    """The reason why the latest slow replication ended, or None if it has not."""
 
     @property
     def last_index(self) -> int:
@@ -206,6 +210,7 @@ class ReplayedNode:
         if event.get("slow_index", 0) != self.slow_index:
             self.slow_index = event.get("slow_index", 0)
             self.slow_next = 0
+            self.slow_held_at = self.slow_ending = None
         if "cut" in event:
             self._replay_link_faults_event(event)
         if (repair := event.get("repair")) is not None:
@@ -226,10 +231,14 @@ class ReplayedNode:
         self.cut, self.ways = list(event["cut"]), parse_link_faults(event)
 
     def _replay_slow_replication_event(self, event: Event) -> None:
+        wait_s = event.get("wait_s", 0.0)
+        if event.get("next") != self.slow_next:  # Otherwise a hold interrupts or continues the same step.
+            self.slow_step_s = wait_s
+        self.slow_step_started = self.last_ts - (self.slow_step_s - wait_s)
         self.slow_index = 0 if event["over"] else event["index"]
         self.slow_next = event.get("next", 0)
-        self.slow_step_started = self.last_ts
-        self.slow_step_s = event.get("wait_s", 0.0)
+        self.slow_held_at = self.last_ts if event.get("held") else None
+        self.slow_ending = event["why"] if event["over"] else None
 
     def _replay_node_stop_event(self, event: Event) -> None:
         self.alive = self.is_stopped_for_repair = False

@@ -290,6 +290,7 @@ EVENT_TYPES: Mapping[str, EventType] = _index_event_types_by_name(
             "over": Field("bool", "true if the fault has ended; `why` gives the reason"),
             "next": Field("int", "the follower that gets the entry next", optional=True),
             "wait_s": Field("float", "the seconds until then", optional=True),
+            "held": Field("bool", "true if those seconds do not pass, because a window is paused", optional=True),
         },
         "Fault injection makes the leader send an entry to one follower at a time. Each step has an event.",
     ),

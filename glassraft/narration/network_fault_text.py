@@ -4,14 +4,14 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from glassraft.events.network_fault_types import NO_LINK_FAULT, LinkFault, SlowReplicationEnding
+from glassraft.events.network_fault_types import MAX_HOLD_S, NO_LINK_FAULT, LinkFault, SlowReplicationEnding
 from glassraft.narration import node_and_job_wording
 from glassraft.narration.node_records import NodeRecord
 
 FaultsByDirection = Mapping[tuple[int, int], LinkFault]
 """The injected network fault for each (sender ID, receiver ID)."""
 
-_SLOW_REPLICATION_ENDINGS: Mapping[SlowReplicationEnding, str] = {
+SLOW_REPLICATION_ENDINGS: Mapping[SlowReplicationEnding, str] = {
     "finished": "every available follower has had its turn",
     "unreachable": "no other follower is available",
     "other_request": "another request must not wait",
@@ -19,6 +19,9 @@ _SLOW_REPLICATION_ENDINGS: Mapping[SlowReplicationEnding, str] = {
     "overdue": "the commit is overdue",
     "transfer": "a leadership transfer was requested",
     "deposed": "it is no longer the leader",
+    "timer": "a job's timer is due",
+    "hold_lapsed": "the window stopped renewing its hold",
+    "hold_limit": f"a hold lasts at most {MAX_HOLD_S / 60:g} minutes",
 }
 
 
@@ -71,7 +74,7 @@ class SlowReplicationEnded(NodeRecord):
 
     @property
     def text(self) -> str:
-        return f"ends the injected delay of entry {self.index}: {_SLOW_REPLICATION_ENDINGS[self.ending]}"
+        return f"ends the injected delay of entry {self.index}: {SLOW_REPLICATION_ENDINGS[self.ending]}"
 
 
 class FaultChangeDescriber:

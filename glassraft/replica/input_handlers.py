@@ -35,6 +35,7 @@ from glassraft.replica.loop_inputs import (
     BackgroundWorkFailed,
     CommandRequest,
     DeadlineReached,
+    HoldRequest,
     InspectReplicaRequest,
     JobClaimRequest,
     LeadershipTransferRequest,
@@ -76,6 +77,8 @@ def _handle_client_command(replica: Replica, item: CommandRequest, now: float) -
         item.completion.deliver_result(RequestNotServed("too_new"))
     elif item.op in COMMANDS_THAT_ADD_JOBS and (reason := _disk_full_rejection_reason(replica, item, now)):
         item.completion.deliver_result(RequestNotServed("no_room", reason))
+    elif replica.slow_replication is not None and replica.slow_replication.must_defer(item.op):
+        item.completion.deliver_result(RequestNotServed("held"))
     elif item.slow_in_term and not replica.server.RUNS_STUDENT_CODE:
         _propose_slow_submission(replica, item, now)
     else:
@@ -102,10 +105,16 @@ def _disk_full_rejection_reason(replica: Replica, item: CommandRequest, now: flo
 
 
 def _handle_job_claim_request(replica: Replica, item: JobClaimRequest, now: float) -> None:
-    if replica.server.role == "leader":
+    fault = replica.slow_replication
+    if fault is not None and item.report is not None and fault.blocks_commits:
+        item.command.completion.deliver_result(RequestNotServed("held"))
+    elif replica.server.role == "leader":
         if item.report is not None:
             _handle_client_command(replica, item.report, now)
-        replica.long_polls.add(item, replica.server.log.last_index)
+        if fault is not None and fault.blocks_commits:
+            replica.long_polls.add(item, fault.index - 1)  # No claim follows that entry, so the poll can expire.
+        else:
+            replica.long_polls.add(item, replica.server.log.last_index)
     elif replica.server.transfer is not None:
         replica.postponed_requests.append(item)
     else:
@@ -237,6 +246,22 @@ def _handle_leadership_transfer(replica: Replica, item: LeadershipTransferReques
     replica.server.step(TransferLeadership(item.completion, item.target), now)
 
 
+def _handle_hold_request(replica: Replica, item: HoldRequest, now: float) -> None:
+    fault = replica.slow_replication
+    if fault is None or (fault.term, fault.index) != (item.term, item.index):
+        return
+    if not item.is_held and not fault.is_held:
+        return
+    if item.is_held:
+        fault.hold(now)
+    else:
+        fault.release_hold(now)
+    # A hold does not count towards the timeout of the clients that wait behind it.
+    deadline = now + COMMIT_OR_READ_TIMEOUT_S
+    for index, pending in replica.pending_proposals.items():
+        replica.pending_proposals[index] = pending._replace(deadline=deadline)
+
+
 def _run_inspection_callback(replica: Replica, item: InspectReplicaRequest, now: float) -> None:
     item.callback(replica)
 
@@ -259,6 +284,7 @@ HANDLER_BY_INPUT_TYPE: dict[type, Callable[[Replica, Any, float], None]] = {
     ReadRequest: _handle_linearizable_read,
     MembershipChangeRequest: _handle_membership_change,
     LeadershipTransferRequest: _handle_leadership_transfer,
+    HoldRequest: _handle_hold_request,
     InspectReplicaRequest: _run_inspection_callback,
     LeaderGone: _forward_to_raft,
     StateMachineSynced: _forward_to_raft,

@@ -40,6 +40,7 @@ class RequestNotServed:
         full            too many commands are waiting for a majority
         address_taken   a member already uses the address of the node to be added; see `detail`
         no_room         there is not enough space for more jobs; see `detail`
+        held            an injected fault holds an earlier entry (slow_replication.py)
 
     These mean that a command may or may not be committed:
 
@@ -226,6 +227,15 @@ class LeadershipTransferRequest:
 
 
 @dataclass(frozen=True, slots=True)
+class HoldRequest:
+    """A window's request to start, renew or release the hold on the slowly replicated entry at `index`."""
+
+    term: int
+    index: int
+    is_held: bool
+
+
+@dataclass(frozen=True, slots=True)
 class InspectReplicaRequest:
     """A request to call `callback` with the replica inside the node's Raft loop. It must be fast and read-only."""
 
@@ -257,6 +267,7 @@ Input = (
     | BackgroundWorkFailed
     | MembershipChangeRequest
     | LeadershipTransferRequest
+    | HoldRequest
     | InspectReplicaRequest
     | DeadlineReached
     | ShutDown

@@ -3,12 +3,14 @@
 A person can then kill the leader at any number of copies. The other followers are paused as if they were low on disk
 space, so heartbeats and reads continue, and no rule of Raft changes. Later entries wait behind the slow one. The
 fault therefore starts only on a quiet cluster, and ends as soon as an entry is appended that should not wait.
+
+A paused window holds the fault, which stops its schedule. The window must keep renewing the hold.
 """
 
 import json
 from typing import TYPE_CHECKING, Final
 
-from glassraft.events.network_fault_types import SlowReplicationEnding
+from glassraft.events.network_fault_types import MAX_HOLD_S, SlowReplicationEnding
 from glassraft.jobqueue.commands.commands import parse_operation_name, parse_timestamp_ms
 from glassraft.raft.log import Log
 from glassraft.replica.loop_inputs import CommandRequest
@@ -26,6 +28,9 @@ OVERDUE_AFTER_S: Final = 4.7
 EXTRA_COPY_INTERVAL_S: Final = 2.0
 """Seconds between the copies that a majority does not need."""
 
+HOLD_LAPSES_AFTER_S: Final = 4.0
+"""Seconds without a renewal after which a hold ends the fault, in time to meet `COMMIT_OR_READ_TIMEOUT_S`."""
+
 QUIET_PERIOD_MS: Final = 1_000
 MAX_ENTRIES_IN_QUIET_PERIOD: Final = 20
 
@@ -42,9 +47,12 @@ class SlowReplication:
     def __init__(self, replica: "Replica", now: float) -> None:
         server = replica.server
         self._replica = replica
-        self._term = server.current_term
+        self.term = server.current_term
         self._started_at = now
-        self._next_follower = 0
+        """The start of the schedule, which each hold postpones by its duration."""
+        self._held_at: float | None = None
+        self._hold_lapses_at = now
+        self._reported_step: tuple[int, bool] | None = None
         self.index = server.log.last_index
         self.held_followers = set(server.voters) - {server.id}
         self.next_deadline = now
@@ -55,14 +63,37 @@ class SlowReplication:
         """Let the entry of another slow submission travel with the first, without ending or extending the fault."""
         self._own_indexes.add(index)
 
+    @property
+    def is_held(self) -> bool:
+        return self._held_at is not None
+
+    @property
+    def blocks_commits(self) -> bool:
+        return self.is_held and not self._is_committed
+
+    def hold(self, now: float) -> None:
+        """Stop the schedule, or keep it stopped."""
+        if self._held_at is None:
+            self._held_at = now
+        self._hold_lapses_at = now + HOLD_LAPSES_AFTER_S
+
+    def release_hold(self, now: float) -> None:
+        """Continue the schedule from where it was stopped."""
+        self._started_at += now - self._schedule_time(now)
+        self._held_at = None
+
+    def must_defer(self, operation: str) -> bool:
+        """Return whether a worker must send its command again later. Its retries would otherwise fill the log."""
+        return self.blocks_commits and operation in OPERATIONS_THAT_CAN_WAIT
+
     def advance(self, now: float) -> None:
         """End the fault if it would do harm, or else release the followers whose turn has come."""
         server = self._replica.server
-        if server.role != "leader" or server.current_term != self._term:
+        if server.role != "leader" or server.current_term != self.term:
             self.end("deposed", now)
-        elif ending := self._check_new_entries():
+        elif ending := self._check_new_entries() or self._check_hold(now):
             self.end(ending, now)
-        elif not self._is_committed and now >= self._started_at + OVERDUE_AFTER_S:
+        elif not self._is_committed and self._schedule_time(now) >= self._started_at + OVERDUE_AFTER_S:
             self.end("overdue", now)
         else:
             self._release_due_followers(now)
@@ -78,6 +109,27 @@ class SlowReplication:
     @property
     def _is_committed(self) -> bool:
         return self._replica.server.commit_index >= self.index
+
+    def _schedule_time(self, now: float) -> float:
+        return now if self._held_at is None else self._held_at
+
+    def _check_hold(self, now: float) -> SlowReplicationEnding | None:
+        """Return why a hold cannot continue, if it cannot. Every heartbeat causes this check."""
+        replica = self._replica
+        if self._held_at is None:
+            return None
+        if now >= self._hold_lapses_at:
+            return "hold_lapsed"
+        if now >= self._held_at + MAX_HOLD_S:
+            return "hold_limit"
+        if self._is_committed:
+            return None  # Later entries reach the same majority without delay.
+        if _is_any_lease_short(replica):
+            return "lease"
+        timer_ms = replica.queue.machine.next_timer_due_ms()
+        if timer_ms is not None and timer_ms <= replica.now_ms():
+            return "timer"
+        return None
 
     def _check_new_entries(self) -> SlowReplicationEnding | None:
         log = self._replica.server.log
@@ -99,7 +151,7 @@ class SlowReplication:
         for follower in waiting:
             copies += 1
             due_at = self._started_at + self._delay_of_copy_s(copies)
-            if now < due_at:
+            if self._schedule_time(now) < due_at:
                 return self._wait_for_turn(follower, due_at, now)
             self.held_followers.remove(follower)
         self.end("finished" if waiting else "unreachable", now)
@@ -112,11 +164,19 @@ class SlowReplication:
 
     def _wait_for_turn(self, follower: int, due_at: float, now: float) -> None:
         update_paused_followers(self._replica, now)
-        self.next_deadline = due_at if self._is_committed else min(due_at, self._started_at + OVERDUE_AFTER_S)
-        if follower != self._next_follower:
-            self._next_follower = follower
-            wait_s = round(due_at - now, 3)
-            _record_event(self._replica, "slow_replication", index=self.index, over=False, next=follower, wait_s=wait_s)
+        if self.is_held:
+            self.next_deadline = self._hold_lapses_at
+        elif self._is_committed:
+            self.next_deadline = due_at
+        else:
+            self.next_deadline = min(due_at, self._started_at + OVERDUE_AFTER_S)
+        if self._reported_step != (follower, self.is_held):
+            self._reported_step = follower, self.is_held
+            self._record_step(follower, wait_s=round(due_at - self._schedule_time(now), 3))
+
+    def _record_step(self, follower: int, wait_s: float) -> None:
+        fields = {"index": self.index, "over": False, "next": follower, "wait_s": wait_s, "held": self.is_held}
+        _record_event(self._replica, "slow_replication", "", **fields)
 
 
 def on_slow_submission_appended(replica: "Replica", request: CommandRequest, now: float) -> None:
@@ -165,11 +225,14 @@ def _is_log_quiet(replica: "Replica") -> bool:
 def _find_reason_not_to_wait(replica: "Replica", operation: str) -> SlowReplicationEnding | None:
     if operation not in OPERATIONS_THAT_CAN_WAIT:
         return "other_request"
-    if operation == "Extend":
-        expiry_ms = replica.queue.machine.next_lease_expiry_ms()
-        if expiry_ms is not None and expiry_ms < replica.now_ms() + MIN_REMAINING_LEASE_MS:
-            return "lease"
+    if operation == "Extend" and _is_any_lease_short(replica):
+        return "lease"
     return None
+
+
+def _is_any_lease_short(replica: "Replica") -> bool:
+    expiry_ms = replica.queue.machine.next_lease_expiry_ms()
+    return expiry_ms is not None and expiry_ms < replica.now_ms() + MIN_REMAINING_LEASE_MS
 
 
 def _find_available_followers(replica: "Replica", now: float) -> set[int]:

@@ -104,13 +104,14 @@ class LeaderClient:
                 continue
             if method == "Take" and wait_s and search.has_found_busy_node:
                 params = _shorten_claim_wait(params, remaining_s=started_at + wait_s - now)
-            attempt_timeout_s = min(max(deadline - now, MIN_ATTEMPT_TIMEOUT_S), self.try_timeout_s + wait_s)
+            remaining_s = search.deadline - now
+            attempt_timeout_s = min(max(remaining_s, MIN_ATTEMPT_TIMEOUT_S), self.try_timeout_s + wait_s)
             try:
                 silence = KeepWaitingPolicy(
                     CHECK_FOR_NEW_LEADER_AFTER_S + wait_s, LEADER_CHECK_INTERVAL_S, partial(self._is_still_leader, node)
                 )
                 value = self.connection(node).call(
-                    method, *params, timeout_s=attempt_timeout_s, max_duration_s=deadline - now, silence=silence
+                    method, *params, timeout_s=attempt_timeout_s, max_duration_s=remaining_s, silence=silence
                 )
             except ConnectionFailed as failure:
                 now, sent, timed_out = time.monotonic(), failure.sent, failure.timed_out

@@ -113,7 +113,8 @@ class LeaderSearch:
     def __init__(
         self, known: KnownNodes, method: str, *, is_write: bool, now: float, deadline: float, rng: random.Random
     ) -> None:
-        self._deadline = deadline
+        self.deadline = deadline
+        self._timeout_s = deadline - now
         self.in_doubt = False
         """Whether an earlier try of this call may have taken effect, or still may."""
         self._known_nodes = known
@@ -130,7 +131,7 @@ class LeaderSearch:
         self._last_error = ""
         self._connection_errors: dict[int, str] = {}  # failures other than a refused connection, newest last
         self._busy_message = ""  # from an overloaded node, usually the leader that all others redirect to
-        self._is_evicted = False  # by the leader in this round, so the other nodes need not be tried
+        self._is_leader_busy = False  # in this round, so the other nodes need not be tried
         self._voter_count = len(known.nodes)  # an estimate until a node reports the number of voters
         self._voter_ids: list[int] | None = None  # older versions report neither these nor their own IDs
         self._configuration_index = 0
@@ -141,11 +142,11 @@ class LeaderSearch:
     def should_give_up(self, now: float) -> bool:
         """Return True if the deadline has passed or the cluster does not appear to be running."""
         is_cluster_down = len(self._down_nodes) == len(self._known_nodes.nodes) and not self._known_nodes.has_responded
-        return now >= self._deadline or (is_cluster_down and now - self._started_at > CLUSTER_DOWN_TIMEOUT_S)
+        return now >= self.deadline or (is_cluster_down and now - self._started_at > CLUSTER_DOWN_TIMEOUT_S)
 
     def next_node(self, now: float) -> int | None:
         """Return the index of the next node to try, or None if all have been tried since the last backoff."""
-        if self._is_evicted:
+        if self._is_leader_busy:
             return None
         node = self._preferred_node if self._preferred_node is not None else self._find_untried_node(now)
         if node is None and not self._tried:  # every node is being avoided, so try the best of them
@@ -160,8 +161,8 @@ class LeaderSearch:
         pause_s = self._backoff_s * self._rng.uniform(0.5, 1.5)
         self._backoff_s = min(self._backoff_s * 2, MAX_BACKOFF_S)
         self._tried.clear()
-        self._is_evicted = False
-        return max(0.0, min(pause_s, self._deadline - now))
+        self._is_leader_busy = False
+        return max(0.0, min(pause_s, self.deadline - now))
 
     def _find_untried_node(self, now: float) -> int | None:
         count = len(self._known_nodes.nodes)
@@ -211,8 +212,13 @@ class LeaderSearch:
         self._known_nodes.add_addresses_from_rpc_error(fault)
         if fault.name == "busy":
             self._busy_message = fault.message
+        if fault.detail.get("is_held"):  # A paused window holds the leader's log, for a limited time.
+            self.deadline = now + self._timeout_s
+            self._is_leader_busy = True
+            self._known_nodes.leader = self._preferred_node = node
+            return
         if isinstance(retry_after_ms := fault.detail.get("retry_after_ms"), int):
-            self._is_evicted = True
+            self._is_leader_busy = True
             self._known_nodes.last_eviction = Eviction(node, now, fault.message, retry_after_ms / 1000)
             self._known_nodes.leader = self._preferred_node = node
             return

@@ -74,7 +74,7 @@ _FAULT_KINDS = (
         16,
         "busy",
         "The node has too many pending requests or connections. The request had no effect; try again later.",
-        "retry_after_ms, if the leader ended a long poll to admit another connection",
+        "retry_after_ms, if the leader ended a long poll to admit another connection; is_held, see HoldSubmission",
     ),
     FaultKind(
         17,

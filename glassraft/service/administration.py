@@ -9,6 +9,7 @@ from glassraft.raft.configuration import Address
 from glassraft.replica.loop_inputs import (
     CommandApplied,
     Completion,
+    HoldRequest,
     LeadershipTransferRequest,
     LeadershipTransferResult,
     MembershipChangeRequest,
@@ -174,6 +175,22 @@ class AdminRpcHandlers:
         """
         self._require_faults_allowed()
         return QueueWriteRpcHandlers(self._backend).propose_slow_submission(session, number, low, job, term)
+
+    def hold_slow_submission(self, term: int, index: int, held: bool) -> dict[str, Any]:
+        """Hold the entry that `SubmitSlowly` delays at its number of copies, or release it, as the window's Pause does.
+
+        It needs `allow_faults`. Returns `{}`, and has no effect unless the entry at `index` is being delayed. The delay
+        ends if the hold is not repeated within 4 s, and after 3 minutes.
+
+        While an uncommitted entry is held, its client keeps waiting. Renewals and completions fail with `busy` and the
+        detail `is_held`, upon which Glassraft's client restarts its timeout and retries. The delay then also ends when
+        a job's timer is due, or any lease has less than 10 s left.
+        """
+        self._require_faults_allowed()
+        if self._backend.term_if_leader() != term:
+            raise self._backend.make_rpc_error_for_unserved_request(RequestNotServed("not_leader"))
+        self._backend.enqueue_loop_input(HoldRequest(term, index, held))
+        return {}
 
     def _require_faults_allowed(self) -> None:
         if not self._backend.links.allow_faults:

@@ -124,6 +124,7 @@ class NodeService:
         return {
             **{name: self._guard_and_log(name, method, name in queue_methods) for name, method in logged.items()},
             "SubmitSlowly": self._guard_and_log("Submit", admin.submit_slowly, needs_queue=True),
+            "HoldSubmission": admin.hold_slow_submission,
             "State": self.get_node_status,
             "Events": self.get_logged_events,
             "Entries": self.get_newest_entries,

@@ -186,6 +186,8 @@ def call_transfer_and_link_methods(client: StdlibClient) -> None:
         client.call("SetLinks", "[]", True)
     with pytest.raises(xmlrpc.client.Fault, match="does not allow faults"):
         client.call("SubmitSlowly", "", 1, 1, '{"task": "nap"}', response["term"])
+    with pytest.raises(xmlrpc.client.Fault, match="does not allow faults"):
+        client.call("HoldSubmission", response["term"], 1, True)
 
 
 @pytest.mark.parametrize(

@@ -37,7 +37,7 @@ METHODS_BY_SECTION = {
     "administration": {
         "Membership and leadership": "AddServer RemoveServer TransferLeadership",
         "Backup and recovery": "MakeBackup ReadBackup Retire",
-        "Simulating network faults": "SetLinks SubmitSlowly",
+        "Simulating network faults": "SetLinks SubmitSlowly HoldSubmission",
     },
     "nodes": {"Raft RPCs": "RequestVote AppendEntries InstallSnapshot TimeoutNow", "Repair": "Rejoin ConfirmRepair"},
 }

@@ -34,6 +34,15 @@ def test_removed_node_is_not_counted(removed: dict[str, Any], order: Sequence[in
     assert diagnose({node: details[node] for node in order}).startswith("no quorum: 2 of 5 nodes reachable, 3 needed")
 
 
+@pytest.mark.parametrize(("detail", "keeps_waiting"), [({"is_held": True}, True), ({}, False)])
+def test_only_a_held_log_restarts_the_timeout(detail: dict[str, Any], keeps_waiting: bool) -> None:
+    known = KnownNodes([("127.0.0.1", 7401)])
+    search = LeaderSearch(known, "Extend", is_write=True, now=0.0, deadline=15.0, rng=random.Random(1))
+    search.on_fault(0, 14.0, Fault.named("busy", "try again", detail))
+    assert search.should_give_up(28.0) != keeps_waiting
+    assert search.should_give_up(29.0)
+
+
 def test_node_with_two_addresses_is_counted_once() -> None:
     details = {0: membership(1, NEW_VOTERS, 9), 1: membership(2, NEW_VOTERS, 9), 5: membership(1, NEW_VOTERS, 9)}
     assert diagnose(details).startswith("no quorum: 2 of 5 nodes reachable")

@@ -72,6 +72,9 @@ class BusyWorld(RandomWorld):
         """Submit a job like the window's button, which asks for slow replication, or else like any other client."""
         if self._job_random.random() < 0.4:
             return self.submit_jobs(1)
+        self.submit_slowly()
+
+    def submit_slowly(self) -> None:
         leader = self.newest_leader
         term = 0 if leader is None else leader.server.current_term
         arguments = commands.check_submit_jobs_command([self._make_job()])

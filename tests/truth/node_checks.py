@@ -6,7 +6,7 @@ from itertools import pairwise
 from glassraft.narration import election_records, node_records, replication_records
 from glassraft.narration.network_fault_text import LinksChanged, SlowReplicationEnded, SlowReplicationStarted
 from glassraft.narration.node_records import NodeRecord
-from glassraft.replica.slow_replication import MAJORITY_AFTER_S
+from glassraft.replica.slow_replication import HOLD_LAPSES_AFTER_S, MAJORITY_AFTER_S
 from tests.truth.registry import checks
 from tests.truth.state import TrueNode, Truth
 
@@ -279,6 +279,7 @@ def _check_end_of_delay(record: SlowReplicationEnded, truth: Truth) -> None:
         "lease": "Extend" in later_operations,
         "overdue": after.commit_index < record.index and truth.ts - entries[0].appended_at > MAJORITY_AFTER_S,
         "deposed": steps[-1].role != "leader",
+        "hold_lapsed": truth.ts - entries[0].appended_at > HOLD_LAPSES_AFTER_S,
     }
     assert is_true_by_ending[record.ending]
 

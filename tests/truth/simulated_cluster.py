@@ -17,6 +17,7 @@ from glassraft.gui.event_sources.base import (
 from glassraft.gui.event_sources.job_details import MAX_JOBS_PER_FETCH, summarise_job
 from glassraft.gui.event_sources.live_cluster import JOB_QUEUE_POLL_INTERVAL_S, MAX_JOBS_IN_QUEUE_OVERVIEW
 from glassraft.jobqueue.states import FINISHED_STATES
+from glassraft.replica.loop_inputs import HoldRequest
 from glassraft.service.log_summary import read_newest_entries, summarise_entries
 from glassraft.simulation.world.node import Node
 from tests.truth.activity import START_TIME, BusyWorld
@@ -134,6 +135,10 @@ class SimulatedCluster(ReadOnlyClusterControls):
 
     def submit_sample_jobs(self) -> None:
         self._world.submit_one_job()
+
+    def hold_submission(self, term: int, index: int, *, is_held: bool) -> None:
+        if (leader := self._world.newest_leader) is not None:
+            leader.deliver_input(HoldRequest(term, index, is_held))
 
     def submit_many_jobs(self) -> None:
         self._world.submit_burst()

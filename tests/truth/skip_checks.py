@@ -17,7 +17,8 @@ def collect_skipped_events(truth: Truth) -> None:
 @each_frame
 def check_that_slow_replication_is_shown_at_once(truth: Truth) -> None:
     present = truth.context.latest_cluster_model
-    assert truth.context.model is present or not present.is_replicating_slowly
+    if truth.context.shows_latest_state and present.is_replicating_slowly:
+        assert truth.context.model is present
 
 
 @checks(EventsSkipped)

@@ -115,6 +115,11 @@ class UserActionRunner:
         ]
         return found + [self._notices.get() for _ in range(self._notices.qsize())]
 
+    @property
+    def is_starting_action(self) -> bool:
+        """Whether an action is in progress and has not yet been reported as slow."""
+        return bool(self._in_progress)
+
     # Node actions
 
     def can_run_on_node(self, action: NodeAction, id: int) -> tuple[bool, str]:

@@ -7,6 +7,7 @@ from glassraft.auth.credentials import load_user_credentials
 from glassraft.client.client import JobQueue
 from glassraft.config import Config
 from glassraft.errors import GlassraftError
+from glassraft.events.network_fault_types import MAX_HOLD_S
 from glassraft.gui.controllers.base import (
     FEATURE_BY_OPERATION_BEYOND_FIGURE_2,
     USER_ACTION_TIMEOUT_S,
@@ -23,6 +24,9 @@ from glassraft.supervisor.supervisor import NodeProcessAction as ProcessAction
 
 SINGLE_JOB_SLEEP_S = 25
 """The run time of the job that S submits. It lets the user watch the submission and then kill the leader."""
+
+SINGLE_JOB_LEASE_MS = round((MAX_HOLD_S + 30) * 1000)
+"""The lease of that job, which outlasts a hold of the next submission. No renewal is committed during a hold."""
 
 SAMPLE_JOB_SPECS = [
     ("primes", [1, 200_000]),
@@ -96,10 +100,13 @@ class AttachedClusterControls:
 
     def submit_sample_jobs(self) -> str:
         if self._config.allow_faults:
-            self._submitter.submit({"task": "nap", "args": [SINGLE_JOB_SLEEP_S]})
+            self._submitter.submit({"task": "nap", "args": [SINGLE_JOB_SLEEP_S], "lease_ms": SINGLE_JOB_LEASE_MS})
         else:
             self._queue.submit("nap", SINGLE_JOB_SLEEP_S)
         return "a job was submitted"
+
+    def hold_submission(self, term: int, index: int, *, is_held: bool) -> None:
+        self._submitter.hold(term, index, is_held=is_held)
 
     def submit_many_jobs(self) -> str:
         jobs = self._queue.submit_many([*SAMPLE_JOB_SPECS, *SAMPLE_SLEEP_JOB_SPECS])

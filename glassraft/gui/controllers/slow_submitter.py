@@ -2,22 +2,26 @@
 
 import json
 from collections.abc import Mapping, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 from typing import Any, Final
 
 from glassraft.client.session import SESSION_TTL_S, Session
 from glassraft.errors import GlassraftError, NoQuorum, OutcomeUnknown
+from glassraft.events.network_fault_types import MAX_HOLD_S
 from glassraft.raft.configuration import Address
 from glassraft.rpc.client_credentials import NO_CREDENTIALS, ClientCredentials
 from glassraft.rpc.leader_client import LIVENESS_CHECK_TIMEOUT_S, LeaderClient
 from glassraft.rpc.xmlrpc_faults import Fault
 
-SUBMISSION_TIMEOUT_S: Final = 120.0
-"""Seconds for which a submission is retried. They cover several elections, and a user who restarts a majority."""
+SUBMISSION_TIMEOUT_S: Final = 5 * MAX_HOLD_S
+"""Seconds for which a submission waits. They cover several holds, elections, and a user who restarts a majority.
 
-ATTEMPT_TIMEOUT_S: Final = 6.0
-"""Seconds to wait for one leader. This exceeds the leader's own timeout, so the delay never causes a retry."""
+One attempt may take all of them, so a hold causes no retry. The leader's own timeout or a new leader ends it earlier.
+"""
+
+HOLD_TIMEOUT_S: Final = 1.0
 
 
 class SlowSubmitter:
@@ -25,8 +29,10 @@ class SlowSubmitter:
 
     def __init__(self, addresses: Sequence[Address], access: ClientCredentials = NO_CREDENTIALS) -> None:
         self._client = LeaderClient(
-            addresses, timeout_s=SUBMISSION_TIMEOUT_S, try_timeout_s=ATTEMPT_TIMEOUT_S, access=access
+            addresses, timeout_s=SUBMISSION_TIMEOUT_S, try_timeout_s=SUBMISSION_TIMEOUT_S, access=access
         )
+        self._hold_sender = ThreadPoolExecutor(1, "hold")  # One thread keeps a renewal from overtaking the release.
+        self._last_hold: Future[None] | None = None
 
     def submit(self, job: Mapping[str, Any]) -> str:
         """Submit a job exactly once and return its ID, or raise `GlassraftError`.
@@ -45,8 +51,19 @@ class SlowSubmitter:
                 raise
         return send("Submit")
 
+    def hold(self, term: int, index: int, *, is_held: bool) -> None:
+        """Ask the leader of `term` to hold or release a delayed entry, without waiting. Its events show the result."""
+        if self._last_hold is not None:
+            self._last_hold.cancel()  # A backlog of renewals would outlast a window that freezes.
+        self._last_hold = self._hold_sender.submit(self._send_hold, term, index, is_held)
+
     def close(self) -> None:
+        self._hold_sender.shutdown(wait=False, cancel_futures=True)
         self._client.close()
+
+    def _send_hold(self, term: int, index: int, is_held: bool) -> None:
+        with suppress(GlassraftError):
+            self._client.call("HoldSubmission", term, index, is_held, timeout_s=HOLD_TIMEOUT_S)
 
     def _send(self, session: Session, job: str, method: str, *params: int) -> str:
         """Send the session's first command. Both methods log the same command, so one can be a retry of the other."""

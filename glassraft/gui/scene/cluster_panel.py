@@ -122,6 +122,8 @@ def _draw_title_and_footer(context: RenderContext) -> Iterator[Shape]:
 def _draw_footer(context: RenderContext, displaced_notice: str) -> Iterator[Shape]:
     skipped = context.view.skipped_events
     texts = [] if skipped is None else [skipped.without_outdated_entry(context.model).text]
+    if context.view.moved_on is not None:
+        texts.append(context.view.moved_on.text)
     if displaced_notice:
         texts.append(displaced_notice)
     return cluster_banner.draw(context, texts) if texts else _draw_legend(context)
@@ -132,6 +134,8 @@ def _slow_motion_text(context: RenderContext) -> str:
     playback = context.playback
     if playback is None or playback.lag_s is None:
         return "slow motion" if playback is not None and playback.is_in_slow_motion else ""
+    if context.view.shows_held_entry:
+        return "paused · the entry is held"
     if playback.is_in_slow_motion:
         text = "slow motion"
     elif playback.is_showing_present:

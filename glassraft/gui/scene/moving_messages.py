@@ -54,7 +54,7 @@ def _draw_delayed_entries(context: RenderContext, ring: NodeRingLayout) -> Itera
         path = message_path(ring, leader.id, leader.slow_next)
         if not leader.slow_index or path is None or context.view.perspective_node not in (None, leader.id):
             continue
-        waited_s = model.now - leader.slow_step_started
+        waited_s = (leader.slow_held_at or model.now) - leader.slow_step_started
         fraction = waited_s / leader.slow_step_s if 0 <= waited_s < leader.slow_step_s else 1.0
         reach = model.find_obstacle(leader.id, leader.slow_next) or 1.0
         x, y = point_on_path(path, min(fraction, reach))

@@ -123,7 +123,8 @@ class RenderContext:
     @property
     def invites_actions(self) -> bool:
         """Whether this is the simple view of a running cluster on which the user can act."""
-        is_watching = self.lesson_runner is None and self.shows_latest_state and not self.is_message_delivery_manual
+        is_current = self.shows_latest_state or self.view.shows_held_entry
+        is_watching = self.lesson_runner is None and is_current and not self.is_message_delivery_manual
         return is_watching and self.features.can_submit and not self.shows("details")  # Others are read-only.
 
     @property

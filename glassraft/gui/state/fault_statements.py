@@ -1,10 +1,14 @@
-"""The event list's statements about faults that a node cannot report itself. Each starts with a verb."""
+"""The window's statements about faults that a node cannot report itself. Those of the event list start with a verb."""
 
 from dataclasses import dataclass
-from typing import assert_never
+from typing import Literal, assert_never
 
+from glassraft.events.network_fault_types import SlowReplicationEnding
 from glassraft.gui.event_sources.base import ConnectionState
+from glassraft.narration.network_fault_text import SLOW_REPLICATION_ENDINGS
 from glassraft.narration.statement import Statement
+
+HoldEnding = SlowReplicationEnding | Literal["leader_lost", "not_held"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,3 +45,22 @@ class DamageInjected(Statement):
     @property
     def text(self) -> str:
         return f"has a disk fault that it has not noticed: {self.description}"
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterMovedOn(Statement):
+    """At the wall-clock time `at`, a leader no longer held the entry that a paused picture shows."""
+
+    leader: int
+    log_index: int
+    at: float
+    ending: HoldEnding
+
+    @property
+    def text(self) -> str:
+        start = f"The cluster has moved on: n{self.leader}"
+        if self.ending == "leader_lost":
+            return f"{start} is down or cut off from the majority."
+        if self.ending == "not_held":
+            return f"{start} did not hold entry {self.log_index}. It may run an older version."
+        return f"{start} released entry {self.log_index} because {SLOW_REPLICATION_ENDINGS[self.ending]}."

@@ -6,6 +6,7 @@ from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
+from glassraft.gui.state.fault_statements import ClusterMovedOn
 from glassraft.gui.state.skipped_events import EventsSkipped
 
 SKIP_BANNER_DURATION_S = 9.0
@@ -121,6 +122,10 @@ class ViewState:
     skipped_events: EventsSkipped | None = None
     """The events that the picture last skipped, for as long as they are reported."""
     skipped_events_until: float = 0.0
+    shows_held_entry: bool = False
+    """Whether the picture is paused and the leader holds its entry, so that the user can still act on it."""
+    moved_on: ClusterMovedOn | None = None
+    """The reason why the leader no longer holds the entry of the paused picture."""
     commit_indexes: dict[int, int] = field(default_factory=dict)
     """Each node's commit index, sampled when the header was last drawn, so that all panels show the same values."""
     held_message_positions: dict[tuple[str, int], float] = field(default_factory=dict)

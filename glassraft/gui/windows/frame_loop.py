@@ -12,6 +12,7 @@ from glassraft.events import Event
 from glassraft.explain import get_peer_knowledge
 from glassraft.gui.controllers.base import ClusterControls
 from glassraft.gui.controllers.node_and_network_actions import UserActionRunner
+from glassraft.gui.controllers.submission_hold import HoldControls, SubmissionHold
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
 from glassraft.gui.event_sources.adaptive_poll_rate import PollPolicy
@@ -120,6 +121,7 @@ class ClusterWindowBase(Window):
         self._polled_source = source if isinstance(source, PolledEventSource) else None
         self.playback = Playback(self.model, history, live=source.is_live, fates=fates)
         self.runner = UserActionRunner(self._controls, self.model, self._skip_to_present)
+        self._hold = SubmissionHold(self._controls if isinstance(self._controls, HoldControls) else None, self.playback)
 
     def _skip_to_present(self) -> None:
         """Show the moment to which the user's action applies, and end the banner about an earlier action."""
@@ -196,6 +198,7 @@ class ClusterWindowBase(Window):
             yield
         if self._live:
             self._follow_present(elapsed_s)
+            self._update_hold()
         if self.view.update_skip_banner(self.playback.take_skipped_events(), time.monotonic()):
             self.panels.request_redraw("cluster")
         self._redraw_all_panels_if_moment_changed()
@@ -223,6 +226,14 @@ class ClusterWindowBase(Window):
     def _follow_present(self, elapsed_s: float) -> None:
         """Advance the slow motion of a running cluster's elections and replication."""
         self.playback.follow_present(elapsed_s)
+
+    def _update_hold(self) -> None:
+        hold, view = self._hold, self.view
+        hold.update(is_acting=self.runner.is_starting_action)
+        if (view.shows_held_entry, view.moved_on) != (hold.is_shown, hold.moved_on):
+            view.shows_held_entry = hold.is_shown
+            view.moved_on = hold.moved_on
+            self.panels.request_redraw()
 
     def _request_full_rate_polling(self) -> None:
         """Make the event source poll a running cluster at full rate, because the user is active."""

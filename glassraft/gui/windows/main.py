@@ -366,7 +366,10 @@ class MainWindow(ClusterWindowBase):
 
     def change_playback_position(self, move: Callable[[], None]) -> None:
         """Call `move` to change the playback position, then clear the status message and reset the scroll positions."""
+        was_hold_shown = self._hold.is_shown
         move()
+        self._hold.on_playback_moved(was_shown=was_hold_shown)
+        self._update_hold()
         self.view.notice = ""
         self.view.event_list_scroll = self.view.logs_scroll = 0
         self.panels.request_redraw()
@@ -378,7 +381,7 @@ class MainWindow(ClusterWindowBase):
 
     def _check_not_viewing_past(self) -> bool:
         """Return whether the user may act on the cluster. If a running cluster's past is shown, explain why not."""
-        is_past = self._live and not self.playback.is_showing_present
+        is_past = self._live and not self.playback.is_showing_present and not self._hold.is_shown
         if is_past:
             self._show_notice(
                 f"you are viewing the past: press {BINDINGS_BY_KEY_NAME['n'].label} to return to the present"
