@@ -17,9 +17,10 @@ from glassraft.gui.state.submissions import Submission, SubmissionLog
 from glassraft.gui.state.view_state import ViewState
 from glassraft.playground.playground import Playground
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S
+from tests.gui.simulated_viewing import SLOW_RECORDING, watch_submission
 from tests.gui.text_fit import find_text_problems, measure_widest_font
 
-ALL_FEATURES = WindowCapabilities(can_submit=True, can_fault_links=True, can_open_logs=True)
+ALL_FEATURES = WindowCapabilities(can_submit=True, can_fault_links=True, suggests_opening_log=True)
 
 FIVE_NODES = "cluster 5 leader=n1"
 KILL_AT_ONE_COPY = "cut n1 | n2 n3 n4 n5; submit c n1 x; crash n1; heal"
@@ -178,6 +179,15 @@ def test_last_hint_leads_to_the_lessons():
     assert choose_action(replace(context, features=with_logs)) == Action.READ_LOG
     without_logs = WindowCapabilities(can_submit=True, has_lessons=True)
     assert choose_action(replace(context, features=without_logs)) == Action.OPEN_LESSONS
+
+
+@pytest.mark.parametrize(("is_held", "action"), [(True, Action.KILL_WHILE_PAUSED), (False, Action.RESUME_PLAYBACK)])
+def test_pause_invites_a_kill_only_while_the_entry_is_held(is_held, action):
+    viewing = watch_submission(-1.0, SLOW_RECORDING)
+    viewing.playback.toggle_pause()
+    context = replace(show(FIVE_NODES), model=viewing.playback.model, playback=viewing.playback)
+    context.view.shows_held_entry = is_held
+    assert choose_action(context) == action
 
 
 def test_hint_waits_for_the_retry_but_not_for_a_client_that_gave_up():

@@ -106,6 +106,10 @@ def _is_paused(truth: Truth) -> bool:
     return not truth.context.shows_latest_state and not truth.context.playback.is_playing
 
 
+def _can_kill_while_paused(truth: Truth, id: str) -> bool:
+    return _is_paused(truth) and truth.leader.id == int(id) and _can_replace_leader(truth)
+
+
 def _shows_past(truth: Truth) -> bool:
     return not (truth.context.features.is_live and truth.context.shows_latest_state)
 
@@ -114,6 +118,7 @@ CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Click a message to deliver or drop it": _can_deliver,
     r"Click the ring of a node to fire its timer": _can_fire_timer,
     r"Paused. Click “Resume”, or the timeline to rewind": _is_paused,
+    r"Paused. Click n(\d+) to kill it at this moment, or “Resume”": _can_kill_while_paused,
     r"Click the timeline to go to another moment": _shows_past,
     r"Watch the election": _is_election_due,
     r"Watch the old leader step down": _has_outdated_leader,

@@ -99,6 +99,7 @@ class UserActionRunner:
         self._notices: queue.SimpleQueue[str] = queue.SimpleQueue()
         self._in_progress: dict[str, float] = {}
         self._explanations: queue.SimpleQueue[tuple[str, Answer]] = queue.SimpleQueue()
+        self.has_opened_log = False
         self.queried_job = ""
         """The ID of the job for which the user has asked why it is waiting, or "" after a click elsewhere."""
 
@@ -150,7 +151,7 @@ class UserActionRunner:
         callback: Callable[[], str | None]
         match action.name:
             case "open_log":
-                callback = partial(_open_readable_log, self._controls.event_log_path(id), id)
+                callback = partial(self._open_log, id)
             case "cut" | "connect":
                 callback = partial(
                     self._controls.set_network_link_faults,
@@ -162,6 +163,10 @@ class UserActionRunner:
         self._start_change(
             f"{action.label.lower()} n{id}", self.can_run_on_node(action, id), callback, action.done_message.format(id)
         )
+
+    def _open_log(self, id: int) -> str:
+        self.has_opened_log = True
+        return _open_readable_log(self._controls.event_log_path(id), id)
 
     def _perform_node_operation(self, operation: NodeOperation, id: int) -> None:
         requested_at = self._model.now
@@ -230,8 +235,9 @@ class UserActionRunner:
         self._start_change("heal the network", permission, callback, "all links are healed")
 
     def submit_sample_jobs(self) -> None:
+        """Submit a job. Success has no message, which would precede the response in a picture that is behind."""
         permission = self._controls.can_perform_operation("submit", 0)
-        self._start_change(SUBMIT_DESCRIPTION, permission, self._controls.submit_sample_jobs, "a job was submitted")
+        self._start_change(SUBMIT_DESCRIPTION, permission, self._controls.submit_sample_jobs)
 
     def submit_many_jobs(self) -> None:
         permission = self._controls.can_perform_operation("submit", 0)

@@ -98,12 +98,11 @@ class AttachedClusterControls:
             addresses, links, cut=cut, one_way=one_way, delay_ms=delay_ms, loss=loss, access=self._access
         )
 
-    def submit_sample_jobs(self) -> str:
+    def submit_sample_jobs(self) -> None:
         if self._config.allow_faults:
             self._submitter.submit({"task": "nap", "args": [SINGLE_JOB_SLEEP_S], "lease_ms": SINGLE_JOB_LEASE_MS})
         else:
             self._queue.submit("nap", SINGLE_JOB_SLEEP_S)
-        return "a job was submitted"
 
     def hold_submission(self, term: int, index: int, *, is_held: bool) -> None:
         self._submitter.hold(term, index, is_held=is_held)

@@ -33,6 +33,7 @@ class Action(Enum):
     DELIVER = "{click} a message to deliver or drop it."
     FIRE_TIMER = "{click} the ring of a node to fire its timer."
     RESUME_PLAYBACK = "Paused. {click} “Resume”, or the timeline to rewind."
+    KILL_WHILE_PAUSED = "Paused. {click} {node} to kill it at this moment, or “Resume”."
     SEEK = "{click} the timeline to go to another moment."
     WATCH_ELECTION = "Watch the election."
     WATCH_STEP_DOWN = "Watch the old leader step down."
@@ -80,10 +81,18 @@ def choose_hint(context: RenderContext, summary: Summary, submission: Submission
     if context.is_message_delivery_manual:
         return _choose_manual_step(context)
     if context.features.is_live and not playback_controls.is_playing(context):
-        return Hint(Action.RESUME_PLAYBACK)
+        return _choose_pause_hint(context)
     if not context.shows_latest_state or not (context.features.is_live or context.playground_step):
         return Hint(Action.SEEK)
     return _choose_live_hint(context, summary, submission) if context.invites_actions else None
+
+
+def _choose_pause_hint(context: RenderContext) -> Hint:
+    leader = context.model.leader
+    is_held = context.view.shows_held_entry and context.does_click_kill_node
+    if is_held and leader is not None and _can_replace_leader(context.model):
+        return Hint(Action.KILL_WHILE_PAUSED, leader.id)
+    return Hint(Action.RESUME_PLAYBACK)
 
 
 def _choose_manual_step(context: RenderContext) -> Hint | None:
@@ -214,7 +223,7 @@ def _choose_experiment(context: RenderContext, leader: ReplayedNode) -> Hint | N
         return end_leader
     if context.features.can_fault_links and _is_partition_instructive(model) and model.link_fault_at is None:
         return Hint(Action.PARTITION, leader.id)
-    if context.features.can_open_logs:
+    if context.features.suggests_opening_log:
         return Hint(Action.READ_LOG)
     if context.features.has_lessons:
         return Hint(Action.OPEN_LESSONS)

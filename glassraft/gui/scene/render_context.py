@@ -35,7 +35,8 @@ class WindowCapabilities:
     label: str = ""
     can_open_playground: bool = False
     """Whether the user can continue from the displayed cluster state in the interactive simulator."""
-    can_open_logs: bool = False
+    suggests_opening_log: bool = False
+    """Whether the nodes' log files are on this host, and the user has not opened one yet."""
     has_menus: bool = True
     can_control_nodes: bool = True
     """Whether the user can kill and restart nodes. It is false if they were started by hand."""

@@ -349,7 +349,7 @@ class ClusterWindowBase(Window):
             self._live,
             self._label,
             has_playground,
-            has_logs,
+            suggests_opening_log=has_logs and not self.runner.has_opened_log,
             can_control_nodes=self._can_control_nodes(),
         )
         size = box.width, box.height
