@@ -110,6 +110,11 @@ def _can_kill_while_paused(truth: Truth, id: str) -> bool:
     return _is_paused(truth) and truth.leader.id == int(id) and _can_replace_leader(truth)
 
 
+def _can_kill_while_held(truth: Truth) -> bool:
+    present = truth.history.at(truth.context.latest_cluster_model.now)
+    return _is_paused(truth) and truth.context.does_click_kill_node and bool(present.leader.paused_followers)
+
+
 def _shows_past(truth: Truth) -> bool:
     return not (truth.context.features.is_live and truth.context.shows_latest_state)
 
@@ -119,6 +124,7 @@ CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Click the ring of a node to fire its timer": _can_fire_timer,
     r"Paused. Click “Resume”, or the timeline to rewind": _is_paused,
     r"Paused. Click n(\d+) to kill it at this moment, or “Resume”": _can_kill_while_paused,
+    r"The entry is held. Click a node to kill it now, or “Resume”": _can_kill_while_held,
     r"Click the timeline to go to another moment": _shows_past,
     r"Watch the election": _is_election_due,
     r"Watch the old leader step down": _has_outdated_leader,

@@ -45,6 +45,10 @@ class Lecture(Viewing):
                 for collect in FRAME_COLLECTORS:
                     collect(truth)
 
+    def sleep_without_frames(self, duration_s):
+        self._clock.sleep(duration_s)
+        self.world.run(duration_s)
+
     def wait_until(self, condition):
         while not condition():
             self.wait(FRAME_S)
@@ -68,7 +72,7 @@ def lecture(tmp_path, monkeypatch):
         yield Lecture(tmp_path, monkeypatch, stack)
 
 
-@pytest.mark.parametrize("copies", [2, 3])
+@pytest.mark.parametrize("copies", [1, 2])
 def test_pause_holds_the_entry_and_resume_continues_with_the_next_copy(lecture, copies):
     lecture.pause_at(copies)
     lecture.wait(6)
@@ -83,6 +87,14 @@ def test_paused_picture_advances_to_a_copy_that_it_had_yet_to_show(lecture):
     lecture.wait_until(lambda: lecture.real_copies == 2)
     assert lecture.shown_copies == 1
     lecture.window.press_key(" ")
+    lecture.wait(4)
+    assert lecture.shown_copies == lecture.real_copies == 2
+    assert lecture.window.view.shows_held_entry
+
+
+def test_hold_continues_if_the_window_was_far_behind_at_the_pause(lecture):
+    lecture.sleep_without_frames(2.5)
+    lecture.pause_at(1)
     lecture.wait(4)
     assert lecture.shown_copies == lecture.real_copies == 2
     assert lecture.window.view.shows_held_entry

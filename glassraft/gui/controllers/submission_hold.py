@@ -7,6 +7,7 @@ one more copy may already exist when the user pauses. The paused picture then ad
 from collections.abc import Sequence
 from typing import Final, NamedTuple, Protocol, runtime_checkable
 
+from glassraft.gui.event_sources.base import wall_clock
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.fault_statements import ClusterMovedOn, HoldEnding
 from glassraft.gui.state.playback import Playback
@@ -30,7 +31,7 @@ class HoldControls(Protocol):
 
 
 class HeldEntry(NamedTuple):
-    """The entry of a hold, and the present's time at which that was requested."""
+    """The entry of a hold, and the wall-clock time of its request. A busy window shows that time much later."""
 
     leader: int
     term: int
@@ -81,7 +82,7 @@ class SubmissionHold:
             self._release(entry)
         else:
             self._show_late_copy(entry)
-            if self._present.now >= self._renewed_at + RENEWAL_INTERVAL_S:
+            if wall_clock() >= self._renewed_at + RENEWAL_INTERVAL_S:
                 self._send(entry, is_held=True)
 
     @property
@@ -101,7 +102,7 @@ class SubmissionHold:
             return
         if present.leader is not None and present.is_replicating_slowly:
             leader = present.leader
-            self._entry = HeldEntry(leader.id, leader.term, leader.slow_index, present.now)
+            self._entry = HeldEntry(leader.id, leader.term, leader.slow_index, wall_clock())
             self._send(self._entry, is_held=True)
 
     def _find_ending(self, entry: HeldEntry) -> HoldEnding | None:
@@ -133,7 +134,7 @@ class SubmissionHold:
 
     def _send(self, entry: HeldEntry, *, is_held: bool) -> None:
         assert self._controls is not None
-        self._renewed_at = self._present.now
+        self._renewed_at = wall_clock()
         self._controls.hold_submission(entry.term, entry.log_index, is_held=is_held)
 
 

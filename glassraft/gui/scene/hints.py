@@ -34,6 +34,7 @@ class Action(Enum):
     FIRE_TIMER = "{click} the ring of a node to fire its timer."
     RESUME_PLAYBACK = "Paused. {click} “Resume”, or the timeline to rewind."
     KILL_WHILE_PAUSED = "Paused. {click} {node} to kill it at this moment, or “Resume”."
+    KILL_OR_RESUME = "The entry is held. {click} a node to kill it now, or “Resume”."
     SEEK = "{click} the timeline to go to another moment."
     WATCH_ELECTION = "Watch the election."
     WATCH_STEP_DOWN = "Watch the old leader step down."
@@ -80,6 +81,8 @@ def choose_hint(context: RenderContext, summary: Summary, submission: Submission
     """Return the hint to show below `summary` and the steps of `submission`, or None if there is nothing to suggest."""
     if context.is_message_delivery_manual:
         return _choose_manual_step(context)
+    if context.view.shows_held_entry and context.does_click_kill_node:
+        return Hint(Action.KILL_OR_RESUME)
     if context.features.is_live and not playback_controls.is_playing(context):
         return _choose_pause_hint(context)
     if not context.shows_latest_state or not (context.features.is_live or context.playground_step):
