@@ -38,6 +38,9 @@ ESTIMATED_VIEWING_TIME_PER_STEP_S: Final = 6.0
 RECAP_PREFIX: Final = "Recap:"
 """The start of a comment that ends a lesson. Any other comment after the last command is the author's own note."""
 
+TRANSCRIPT_COMMANDS: Final = frozenset({"quiet", "show", "logs", "jobs", "refusals"})
+"""The scenario commands that affect only the transcript, and leave the cluster as it is."""
+
 _REFERENCE_TO_ORDER_PATTERN: Final = re.compile(
     r"(?i:\b(?:the above|oben|obigen?)\b)|\b(?:[A-F] (?:and|n?or|und|oder|noch)|[Aa]nswer|[Cc]hoice|Antwort) [A-F]\b"
 )
@@ -77,6 +80,11 @@ class LessonStep:
     def pauses_to_show_result(self) -> bool:
         """Whether the lesson pauses after running this step, to show the correct answer or an explanation."""
         return bool(self.choices or self.explanation)
+
+    @property
+    def acts_on_cluster(self) -> bool:
+        """Whether running this step makes anything happen, unlike a question about what is already shown."""
+        return any(line.split()[0] not in TRANSCRIPT_COMMANDS for line in self.lines)
 
     @property
     def estimated_duration_s(self) -> float:

@@ -48,6 +48,11 @@ class LessonRunner:
         return False
 
     @property
+    def is_step_result_final(self) -> bool:
+        """Whether the current step has run before, and cannot run again."""
+        return False
+
+    @property
     def current_step_with_outcome(self) -> LessonStepWithOutcome:
         """The answer and output of the current step, or of the last step if the lesson is finished."""
         return self.records[min(self.step_index, self.step_count - 1)]

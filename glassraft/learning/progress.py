@@ -13,6 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, Protocol
 
+from glassraft.learning.moved_steps import FIRST_EDITION
 from glassraft.util.keyword_aliases import alias_of, resolve_aliases
 
 LESSON_DONE_JSON_KEY: Final = "done"
@@ -77,6 +78,11 @@ class LearnerProgress:
         """Return the index of the step at which the learner left a lesson, or 0 if none is saved."""
         step = self._records.get(name, {}).get("step", 0)
         return step if isinstance(step, int) and step > 0 else 0
+
+    def saved_edition(self, name: str) -> int:
+        """Return the edition of the course in which the saved step of a lesson was counted."""
+        edition = self._records.get(name, {}).get("edition")
+        return edition if isinstance(edition, int) else FIRST_EDITION
 
     def is_lesson_done(self, name: str) -> bool:
         return bool(self._records.get(name, {}).get(LESSON_DONE_JSON_KEY))

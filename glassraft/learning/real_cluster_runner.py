@@ -275,11 +275,15 @@ class RealClusterLessonRunner(LessonRunner):
         self.error = ""
         """Error message of the last step if it failed, otherwise empty."""
 
+    @property
+    def is_step_result_final(self) -> bool:
+        return self.current_step_with_outcome.transcript is not None
+
     def run_step_or_go_to_next(self) -> None:
         """Start the current step in a background thread, or move to the next step. Do nothing while a step runs."""
         if self.is_step_running or self.is_finished:
             return
-        if self.current_step.lines and not self.has_step_run and self.current_step_with_outcome.transcript is None:
+        if self.current_step.lines and not self.has_step_run and not self.is_step_result_final:
             self.is_step_running, self.error = True, ""
             threading.Thread(target=self._execute_step, name="lesson", daemon=True).start()
         elif self.current_step.lines and not self.has_step_run and self.current_step.pauses_to_show_result:

@@ -96,6 +96,7 @@ LESSON_END_WITH_SCORE_MESSAGE: Final = (
 )
 RETURN_TO_LESSON_BUTTON: Final = "Back to the lesson"
 RUN_LESSON_STEP_BUTTON: Final = "Run this step"
+SHOW_ANSWER_BUTTON: Final = "Show the answer"
 LESSON_STEP_RUNNING_LABEL: Final = "Running …"
 CONTINUE_BUTTON: Final = "Continue"
 SKIP_BUTTON: Final = "Skip"

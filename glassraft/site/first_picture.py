@@ -17,6 +17,7 @@ from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.view_state import LEGEND_PARTS, ViewState
 from glassraft.gui.windows.lesson import SimulatedLessonWindow
 from glassraft.learning.course import read_lessons_by_id
+from glassraft.learning.moved_steps import MOVED_STEPS
 from glassraft.learning.translations import ENGLISH_TRANSLATOR, load_translators
 from glassraft.site.app.address import Address
 from glassraft.site.app.bridge import Message
@@ -72,7 +73,12 @@ def render_lesson_pictures(ids: Collection[int] | None = None) -> Files:
     `ids` selects the lessons, and None selects all.
     """
     ids = read_lessons_by_id(SCRIPTS_DIR / "lessons") if ids is None else ids
-    index = {"ids": [*ids], "sizes": LESSON_SIZES_BY_SUFFIX, "language": ENGLISH_TRANSLATOR.language}
+    index = {
+        "ids": [*ids],
+        "sizes": LESSON_SIZES_BY_SUFFIX,
+        "language": ENGLISH_TRANSLATOR.language,
+        "moved": [f"{id}-{step}" for id, step in MOVED_STEPS],
+    }
     files = {"index.js": f"export default {json.dumps(index)};\n".encode()}
     languages = [translator.language for translator in load_translators(SCRIPTS_DIR / "lessons")]
     for id in ids:

@@ -24,6 +24,7 @@ from glassraft.gui.pages.teaching_plan import TeachingPlanPage, read_teaching_pl
 from glassraft.gui.surface import WindowRequest
 from glassraft.gui.windows.course import CourseWindow
 from glassraft.gui.windows.main import MainWindow
+from glassraft.gui.windows.simulated import SimulatedWindows
 from glassraft.learning.course import read_course, read_lesson
 from glassraft.learning.progress import LearnerProgress, default_progress_file
 from glassraft.learning.translations import load_translators
@@ -316,7 +317,7 @@ def test_teaching_plan_shows_which_part_of_lesson_to_use():
     acts = read_teaching_plan(ROOT / "docs" / "lessons.md")
     assert {act.lesson: act.lesson_part for act in acts} == {
         1: "",
-        3: "",
+        3: "first part",
         4: "",
         7: "first part",
         6: "first part",
@@ -363,6 +364,17 @@ def test_best_score_is_saved_only_for_built_in_game(tmp_path, monkeypatch):
     assert best() == []
     visualizer.run_scenario(ROOT / "lessons" / "classic" / "22_beat_it.txt", 3)
     assert best() == ["your best, in moves: - · - · 1"]
+
+
+def test_lesson_opens_in_the_simple_view_and_keeps_the_saved_choice(screen, tmp_path):
+    progress = LearnerProgress(tmp_path / "learning.json")
+    progress.save_record_fields("view", chosen="details")
+    request = WindowRequest("lesson", 86)
+    with closing(SimulatedWindows(ROOT, progress).create(request, screen.create_surface())) as window:
+        assert window.shows_queues
+        window.toggle_details()
+        window.toggle_details()
+    assert LearnerProgress(progress.store).preference("view") == "details"
 
 
 def test_progress_updates_from_two_windows_are_merged(tmp_path):

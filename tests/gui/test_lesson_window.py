@@ -5,8 +5,11 @@ from pathlib import Path
 
 import pytest
 
+from glassraft.gui.state.lesson_text import describe_lesson
 from glassraft.gui.windows.lesson import SimulatedLessonWindow
 from glassraft.learning.course import read_lesson_parts
+from glassraft.learning.lesson import parse_lesson_part
+from glassraft.learning.lesson_runner_base import LessonRunner
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from tests.gui.drivers import WindowDriver, on_tk
 from tests.gui.screens import Screen
@@ -99,6 +102,39 @@ def test_closing_a_finished_lesson_causes_no_tcl_error(lesson_driver: WindowDriv
     lesson_driver.wait_until(lambda: not window.is_open)
     window.surface.root.tk.eval("update")
     assert errors == []
+
+
+@on_tk
+def test_page_keys_change_the_step(lesson_driver: WindowDriver) -> None:
+    runner = lesson_driver.window.guide
+    lesson_driver.press("Prior", "Next", "Next")
+    lesson_driver.wait_until(lambda: runner.step_index == 1)
+    lesson_driver.press("Prior")
+    lesson_driver.wait_until(lambda: (runner.step_index, runner.has_step_run) == (0, True))
+
+
+def test_page_down_does_not_close_a_finished_lesson(lesson_driver: WindowDriver) -> None:
+    window, runner = lesson_driver.window, lesson_driver.window.guide
+    runner.records.pop()  # The last step is invalid.
+    while not runner.is_finished:
+        window.next_step()
+    lesson_driver.press("Next")
+    lesson_driver.wait_for_frames(2)
+    assert window.is_open
+
+
+@pytest.mark.parametrize(
+    ("step", "label"),
+    [
+        ("# Why?\nquiet\nlogs n1\n# = Because.", "Show the answer"),
+        ("# Who leads?\n# ? Nobody\nlogs", "Show the answer"),
+        ("# Look at the logs.\nlogs", "Continue"),
+        ("# Why?\ntimeout n1\nlogs\n# = Because.", "Run this step"),
+    ],
+)
+def test_button_offers_to_run_a_step_only_if_something_happens(step: str, label: str) -> None:
+    runner = LessonRunner([parse_lesson_part(["# T", "cluster 3", *step.splitlines()])])
+    assert describe_lesson(runner, is_playing=False, has_next_lesson=False).next_label == label
 
 
 def test_lessons_key_returns_to_the_course_without_a_second_window(lesson_driver: WindowDriver) -> None:

@@ -71,7 +71,7 @@ def test_lesson_ends_with_a_short_recap(file: Path) -> None:
 
 
 def test_recap_has_the_title_of_the_lesson_and_not_of_its_last_part() -> None:
-    runner = LessonRunner(read_lessons_by_id(LESSONS)[17].parts)
+    runner = LessonRunner(read_lessons_by_id(LESSONS)[84].parts)
     runner.step_index = runner.step_count - 2
     assert runner.title == "With the rule broken"
     runner.step_index += 1

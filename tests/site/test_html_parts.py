@@ -217,7 +217,7 @@ def test_course_page_is_numbered_in_order_and_offers_nothing_that_needs_processe
 def test_teaching_plan_has_the_numbers_of_the_cards(visit):
     buttons = [button for group in visit("plan").contents["groups"] for button in group["buttons"]]
     assert [(button["label"], button["href"]) for button in buttons[1::3]] == [
-        ("Lesson 3", "#lesson=3"),
+        ("Lesson 3, first part", "#lesson=3"),
         ("Lesson 9, first part", "#lesson=6"),
     ]
 
@@ -338,10 +338,22 @@ def test_no_text_leaves_its_panel_on_a_phone(visit, fragment, keys):
 
 
 def test_choice_of_details_is_saved_and_applies_to_the_next_window(visit):
-    page = visit("lesson=1")
+    page = visit("playground")
     assert not page.window.view.shows_details
     page.send("key", key="z")
     assert page.last("save_progress")["changes"] == {"view": {"chosen": "details"}}
+    page.send("address", fragment="playground=3")
+    assert page.window.view.shows_details
+
+
+def test_lesson_neither_follows_nor_changes_the_choice_of_details(visit):
+    page = visit("playground")
+    page.send("key", key="z")
+    page.send("address", fragment="lesson=86")
+    assert page.window.shows_queues
+    page.send("key", key="z")
+    assert page.window.view.shows_details
+    page.send("key", key="z")
     page.send("address", fragment="playground")
     assert page.window.view.shows_details
 

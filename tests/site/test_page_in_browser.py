@@ -237,6 +237,15 @@ def test_lesson_is_completed_by_keyboard_alone(desktop):
     expect(desktop.get_by_role("heading", level=1)).to_have_text("Log replication")
 
 
+@pytest.mark.parametrize("focused", ["#lesson-title", "#lesson-next", "#surface"])
+def test_page_keys_change_the_step_wherever_the_focus_is(desktop, focused):
+    go_to(desktop, "lesson=3&step=1")
+    desktop.locator(focused).press("PageDown")
+    expect(desktop.locator("#lesson")).to_have_attribute("data-step", "2")
+    desktop.locator(focused).press("PageUp")
+    expect(desktop.locator("#lesson")).to_have_attribute("data-step", "1")
+
+
 def test_search_keeps_the_focus_and_enter_opens_the_first_result(desktop):
     go_to(desktop, "lessons")
     desktop.get_by_role("searchbox").press_sequentially("figure 8")

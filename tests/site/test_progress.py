@@ -12,11 +12,26 @@ def test_lesson_resumes_from_a_desktop_progress_file():
         assert visitor.fragment == "lesson=6&step=3"
 
 
+@pytest.mark.parametrize(
+    ("saved", "text"),
+    [
+        ({"lesson 4": {"step": 9}}, "n3 has the longest log"),
+        ({"lesson 4": {"step": 3}}, "n1 committed a, but crashed"),  # The saved step is now in another lesson.
+        ({"lesson 2": {"step": 12}}, "Recap:"),
+        ({"lesson 2": {"step": 99}}, "Recap:"),
+        ({"lesson 4": {"step": 5, "edition": 2}}, "n1 and then n2 were leaders"),
+    ],
+)
+def test_lesson_resumes_at_the_saved_step_or_the_next_one_that_it_still_has(saved, text):
+    with visit(next(iter(saved)).replace(" ", "="), json.dumps(saved)) as visitor:
+        assert visitor.page.last("lesson")["content"]["text"].startswith(text)
+
+
 def test_only_changed_fields_are_saved_so_that_another_tab_loses_nothing():
     with visit("lesson=1", json.dumps({"lesson 2": {"step": 4}})) as visitor:
         visitor.page.send("stored_progress", text=json.dumps({"lesson 1": {"step": 0, "done": True}}))
         visitor.press(" ")
-        assert visitor.page.received("save_progress")[0]["changes"] == {"lesson 1": {"step": 1}}
+        assert visitor.page.received("save_progress")[0]["changes"] == {"lesson 1": {"step": 1, "edition": 2}}
         assert visitor.app.router.progress.is_lesson_done("lesson 1")
 
 

@@ -278,3 +278,18 @@ def test_lesson_on_real_processes_gives_its_command():
     with visit("live=3") as visitor:
         assert "needs real processes" in visitor.message
         assert visitor.message.endswith("--lesson 3")
+
+
+@pytest.mark.parametrize(
+    ("published", "current"),
+    [
+        ("lesson=2&step=10&result&answer=a", "lesson=87&step=7&result&answer=a"),
+        ("lesson=4&step=10&answer=b", "lesson=4&step=7&edition=2&answer=b"),
+        ("lesson=2&step=20", "lesson=2&step=9&edition=2"),
+    ],
+)
+def test_link_to_a_moved_step_leads_to_its_current_address(published, current):
+    with visit(published) as visitor:
+        assert visitor.fragment == current
+        visitor.open(current)
+        assert visitor.fragment == current

@@ -109,6 +109,9 @@ def _next_button_label(runner: "LessonRunner", *, is_playing: bool, has_next_les
         return ui_strings.RETURN_TO_LESSON_BUTTON
     if runner.is_finished:
         return final_button_label(has_next_lesson=has_next_lesson)
-    if runner.current_step.lines and not runner.has_step_run:
+    step = runner.current_step
+    if runner.has_step_run or not step.lines:
+        return ui_strings.CONTINUE_BUTTON
+    if step.acts_on_cluster and not runner.is_step_result_final:
         return ui_strings.RUN_LESSON_STEP_BUTTON
-    return ui_strings.CONTINUE_BUTTON
+    return ui_strings.SHOW_ANSWER_BUTTON if step.pauses_to_show_result else ui_strings.CONTINUE_BUTTON

@@ -13,6 +13,7 @@ from glassraft.gui.windows.lesson import SimulatedLessonWindow
 from glassraft.learning import ui_strings
 from glassraft.learning.course import MAX_QUIZ_POINTS, QUIZ_SUBDIR, read_course, read_quiz
 from glassraft.learning.lesson import LessonPart
+from glassraft.learning.moved_steps import CURRENT_EDITION, find_step_to_resume
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.learning.progress import LearnerProgress
 from glassraft.learning.translations import (
@@ -56,11 +57,11 @@ class CourseLessons:
             parts = [self.texts.translate_lesson_part(part) for part in read_quiz(self.directory)]
             title, save_progress, following = self.texts(ui_strings.QUIZ_TITLE), self._save_quiz_score, None
         elif request.number in self.lessons:
-            lesson, name, numbers = self.lessons[request.number], f"lesson {request.number}", list(self.lessons)
-            parts, save_progress = lesson.parts, partial(self._save_lesson_step, name)
+            lesson, numbers = self.lessons[request.number], list(self.lessons)
+            parts, save_progress = lesson.parts, partial(self._save_lesson_step, lesson.number)
             title = f"{self.texts.name_lesson(lesson.number)}: {lesson.title}"
             following = next(iter(numbers[numbers.index(lesson.number) + 1 :]), None)
-            step = self._progress.saved_lesson_step(name) if step is None else step
+            step = self._find_saved_step(lesson.number) if step is None else step
         else:
             raise BadArgument(f"no lesson has the ID {request.number}; choose one from the list of lessons")
 
@@ -84,16 +85,24 @@ class CourseLessons:
         except BaseException:
             guide.close()
             raise
-        window.use_saved_view(self._progress)
+        window.use_simple_view()
         window.on_close(lambda: self._save_seen_raft_rules(window.model.last_rule_uses))
         window.on_close(guide.close)
         return window
 
-    def _save_lesson_step(self, name: str, guide: PlaygroundLessonRunner) -> None:
+    def _find_saved_step(self, lesson_id: int) -> int:
+        """Return the index of the step at which the learner continues a lesson."""
+        name = f"lesson {lesson_id}"
+        step = self._progress.saved_lesson_step(name) + 1
+        return find_step_to_resume(lesson_id, step, self._progress.saved_edition(name)) - 1
+
+    def _save_lesson_step(self, lesson_id: int, guide: PlaygroundLessonRunner) -> None:
         """Save the current step. A finished lesson stays finished, even if another window finished it."""
+        name = f"lesson {lesson_id}"
         self._progress.reload()
         is_done = guide.is_finished or self._progress.is_lesson_done(name)
-        self._progress.save_record_fields(name, step=0 if guide.is_finished else guide.step_index, done=is_done)
+        step = 0 if guide.is_finished else guide.step_index
+        self._progress.save_record_fields(name, step=step, done=is_done, edition=CURRENT_EDITION)
 
     def _save_quiz_score(self, guide: PlaygroundLessonRunner) -> None:
         """Save the best score, once the quiz is finished."""

@@ -4,7 +4,7 @@
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Final
@@ -27,21 +27,27 @@ ANSWER_CHOICE_LETTERS: Final = "abcdef"
 
 
 def add_lesson_key_bindings(keys: Sequence[KeyBinding]) -> Sequence[KeyBinding]:
-    """Return `keys` with Space and the left and right arrows rebound to lesson navigation.
+    """Return `keys` with Space, the left and right arrows, Page Up and Page Down rebound to lesson navigation.
 
     The letters of the answers never do anything else in a lesson, so their usual actions need Shift.
     """
     lesson_keys, answer_labels = {" ", "Left", "Right"}, {*ANSWER_CHOICE_LETTERS.upper()}
     forward, back = (lambda window: window.next_step()), (lambda window: window.previous_step())
-    kept = [key for key in keys if not lesson_keys & set(key.handlers)]
+    page_handlers = {"Prior": back, "Next": lambda window: window.next_step_unless_closing()}
+    kept = [_remove_handlers(key, page_handlers) for key in keys if not lesson_keys & set(key.handlers)]
     return (
         KeyBinding("A … F", "choose an answer"),
         KeyBinding(
             "Space →", "continue the lesson, or skip the animation", {" ": forward, "Return": forward, "Right": forward}
         ),
         KeyBinding("←", "previous step of the lesson", {"Left": back}),
+        KeyBinding("PgUp PgDn", "previous or next step, for a presenter's remote", page_handlers),
         *[key._replace(needs_shift=key.label in answer_labels) for key in kept],
     )
+
+
+def _remove_handlers(key: KeyBinding, names: Collection[str]) -> KeyBinding:
+    return key._replace(handlers={name: handler for name, handler in key.handlers.items() if name not in names})
 
 
 class LessonWindowBase(MainWindow, ABC):
@@ -57,6 +63,16 @@ class LessonWindowBase(MainWindow, ABC):
     @abstractmethod
     def previous_step(self) -> None:
         """Return to the previous step of the lesson."""
+
+    def next_step_unless_closing(self) -> None:
+        """Continue like `next_step`, but keep the window open if a presenter presses the key once too often."""
+        if self.has_next_lesson or not self.guide.is_finished:
+            self.next_step()
+
+    def use_simple_view(self) -> None:
+        """Show the view for which lessons are written. A later choice of the details applies to this window only."""
+        self.view.shows_details = False
+        self._update_simple_view()
 
     def select_choice(self, index: int) -> None:
         """Choose an answer to the current step's question, if it still accepts one."""

@@ -16,7 +16,6 @@ from glassraft.gui.windows.course import find_real_cluster_lessons
 from glassraft.gui.windows.lesson import LessonWindowBase, add_lesson_key_bindings
 from glassraft.gui.windows.main import MainWindow
 from glassraft.learning.course import read_lesson_parts
-from glassraft.learning.progress import LearnerProgress, default_progress_file
 from glassraft.learning.real_cluster_runner import LessonCommandExecutor, RealClusterLessonRunner
 from glassraft.learning.translations import ENGLISH_TRANSLATOR, Translator, load_numbering
 
@@ -38,7 +37,7 @@ def run_real_cluster_lesson(
         cluster = stack.enter_context(contextlib.closing(LessonCommandExecutor(part.setup_lines)))
         controls = stack.enter_context(contextlib.closing(NodeProcessControls(cluster.cluster.supervisor)))
         window = RealClusterLessonWindow(RealClusterLessonRunner(part, cluster, texts), cluster.config, controls, theme)
-        window.use_saved_view(LearnerProgress(default_progress_file()))
+        window.use_simple_view()
         window.run()
 
 

@@ -10,6 +10,7 @@ from typing import Final
 from urllib.parse import quote, unquote
 
 from glassraft.errors import GlassraftError
+from glassraft.learning.moved_steps import FIRST_EDITION, choose_edition
 
 MAX_FRAGMENT_LENGTH: Final = 8_000
 MAX_QUOTED_LENGTH: Final = 60
@@ -51,6 +52,8 @@ class Address:
     """The position of a scenario in its file."""
     step: int = 0
     """The step of a lesson, counted from 1. With 0, the lesson continues where the learner left it."""
+    edition: int = FIRST_EDITION
+    """The edition of the course in which `step` is counted. See `learning/moved_steps.py`."""
     has_result: bool = False
     """Whether the step has run, so that its result is shown instead of its question."""
     answer: str = ""
@@ -76,6 +79,7 @@ class Address:
             self.place: self.value or bool(self.place),
             "part": self.part > 1 and self.part,
             "step": self.step,
+            "edition": self.edition != FIRST_EDITION and self.edition,
             "result": self.has_result,
             "answer": self.answer,
             "undo": self.undo,
@@ -89,6 +93,11 @@ class Address:
             for name, value in fields.items()
             if value
         )
+
+
+def address_of_lesson_step(lesson_id: int, step: int) -> Address:
+    """Return the address of a step of the current course, counted from 1."""
+    return Address("lesson", str(lesson_id), step=step, edition=choose_edition(lesson_id, step))
 
 
 def parse_address(fragment: str) -> Address:
@@ -110,6 +119,7 @@ def parse_address(fragment: str) -> Address:
         fields.get(place, ""),
         part=parse_number(fields.get("part", "1"), "part"),
         step=parse_number(fields.get("step", "0"), "step"),
+        edition=parse_number(fields.get("edition", str(FIRST_EDITION)), "edition"),
         has_result="result" in fields,
         answer=fields.get("answer", "").lower(),
         undo=parse_number(fields.get("undo", "0"), "undo"),

@@ -17,6 +17,7 @@ from glassraft.gui.state.view_state import ClickTarget
 from glassraft.gui.windows.course import CourseWindow
 from glassraft.learning import ui_strings
 from glassraft.learning.translations import Translator
+from glassraft.site.app.address import address_of_lesson_step
 from glassraft.site.app.bridge import Message
 
 Button = tuple[ClickTarget, str]
@@ -193,7 +194,7 @@ def _destination(target: ClickTarget) -> Message:
     """Return what a click opens. A lesson is a link, so that it can be copied or opened in another tab."""
     match target:
         case ("lesson", number, int(step)):
-            return {"href": f"#lesson={number}&step={step + 1}"}
+            return {"href": f"#{address_of_lesson_step(int(number), step + 1).fragment}"}
         case ("lesson", number, *_):
             return {"href": f"#lesson={number}"}
     return {"target": target}

@@ -112,7 +112,10 @@ class Appearance:
             is_lesson = isinstance(window, LessonWindowBase)
             window.view.shows_product_name = False
             window.set_layout(partial(layout.layout_page_panels, is_lesson=is_lesson))
-            window.use_saved_view(self._router.progress)
+            if isinstance(window, LessonWindowBase):
+                window.use_simple_view()
+            else:
+                window.use_saved_view(self._router.progress)
 
     def _follow_system_theme(self) -> None:
         has_changed, self._prefers_dark = self._prefers_dark != self._surface.prefers_dark, self._surface.prefers_dark

@@ -18,10 +18,11 @@ from glassraft.gui.windows.playground import PlaygroundWindow
 from glassraft.gui.windows.simulated import DEFAULT_PLAYGROUND_NODES, SimulatedWindows
 from glassraft.learning.broken_rule_lessons import BROKEN_RULE_LESSONS_DIR
 from glassraft.learning.course import CHALLENGE_LESSON_FILE_STEM, REAL_CLUSTER_LESSONS_SUBDIR
+from glassraft.learning.moved_steps import locate_step
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.learning.translations import ENGLISH_TRANSLATOR, load_translators
 from glassraft.playground.playground import Playground
-from glassraft.site.app.address import Address, LinkError, parse_address, parse_number, shorten
+from glassraft.site.app.address import Address, LinkError, address_of_lesson_step, parse_address, parse_number, shorten
 from glassraft.site.app.playground_links import (
     decode_steps,
     describe_moves,
@@ -52,7 +53,7 @@ def address_of_request(request: WindowRequest) -> Address:
     """Return the address of a simulated window. Raise `LinkError` if its script exceeds the limits of a link."""
     match request.kind:
         case "lesson":
-            return Address("lesson", str(request.number), step=0 if request.step is None else request.step + 1)
+            return address_of_lesson_step(request.number, 0 if request.step is None else request.step + 1)
         case "quiz":
             return Address("quiz")
         case "playground" if request.script:
@@ -81,7 +82,9 @@ class Places:
             self._use_language(address.language)
         match address.place:
             case "lesson":
-                return self._open_lesson(WindowRequest("lesson", parse_number(address.value, "lesson")), address)
+                lesson_id, step = locate_step(parse_number(address.value, "lesson"), address.step, address.edition)
+                address = replace(address, value=str(lesson_id), step=step)
+                return self._open_lesson(WindowRequest("lesson", lesson_id), address)
             case "quiz":
                 return self._open_lesson(WindowRequest("quiz"), address)
             case "playground":
@@ -197,9 +200,10 @@ def _restore_experiment(playground: Playground, address: Address) -> None:
 def _describe_lesson(guide: PlaygroundLessonRunner, place: Address) -> Address:
     undo, moves = describe_moves(guide.playground, guide.lesson_position_in_history)
     choice = None if guide.is_finished else guide.selected_choice
+    step = guide.step_index + 1
     return replace(
-        place,
-        step=guide.step_index + 1,
+        address_of_lesson_step(int(place.value), step) if place.place == "lesson" else place,
+        step=step,
         has_result=guide.has_step_run,
         answer="" if choice is None else ANSWER_CHOICE_LETTERS[choice],
         undo=undo,

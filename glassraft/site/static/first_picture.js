@@ -21,7 +21,10 @@ async function findStep(hash) {
   if (!index.ids.includes(id)) return null;
   if (!downloads.has(id)) downloads.set(id, fetch(locate(`${id}.json`)).then((response) => response.json()));
   const [{ texts, places }, records] = [await downloads.get(id), readRecords()];
-  const step = Number(fields.get("step")) || (records[`lesson ${id}`]?.step ?? 0) + 1;
+  const [linkedStep, saved] = [Number(fields.get("step")), records[`lesson ${id}`]];
+  const step = linkedStep || (saved?.step ?? 0) + 1;
+  const edition = Number((linkedStep ? fields.get("edition") : saved?.edition) ?? 1);
+  if (edition === 1 && index.moved.includes(`${id}-${step}`)) return null; // Python finds the step's new place.
   const language = [fields.get("lang"), records.language?.chosen, index.language].find((name) => Object.hasOwn(texts, name));
   return places[step - 1] && { name: `${id}-${step}`, text: texts[language][step - 1], place: places[step - 1] };
 }

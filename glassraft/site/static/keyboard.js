@@ -17,6 +17,7 @@ const KEY_NAMES = {
   Backspace: "BackSpace",
 };
 const SCROLLING_KEYS = ["ArrowUp", "ArrowDown", "PageUp", "PageDown", "Home", "End"];
+const PRESENTER_KEYS = ["PageUp", "PageDown"];
 const CONTROLS_WITH_OWN_KEYS = "input, textarea, select, dialog, [contenteditable], [data-own-keys]";
 const BUTTONS = "button, a[href], summary";
 
@@ -29,15 +30,21 @@ function isBrowserShortcut(event) {
   return event.ctrlKey || event.metaKey || (event.altKey && !typesSymbol);
 }
 
+/** In a lesson, the keys of a presenter's remote change the step instead of scrolling. */
+function isScrollingKey(key) {
+  const changesStep = document.body.dataset.view === "lesson" && PRESENTER_KEYS.includes(key);
+  return SCROLLING_KEYS.includes(key) && !changesStep;
+}
+
 function belongsToPage({ key, target }) {
   if (target.closest(CONTROLS_WITH_OWN_KEYS)) return true;
   if (key === "Enter" || key === " ") {
     if (target.closest(BUTTONS)) return true;
   }
   const hasFocus = target === surface || target === document.body;
-  if (SCROLLING_KEYS.includes(key) && !hasFocus) return true;
+  if (isScrollingKey(key) && !hasFocus) return true;
   const documentScrolls = document.scrollingElement.scrollHeight > innerHeight + 1;
-  return documentScrolls && target !== surface && (key === " " || SCROLLING_KEYS.includes(key));
+  return documentScrolls && target !== surface && (key === " " || isScrollingKey(key));
 }
 
 // The focus ring is for users who arrive by Tab. After a click, the first shortcut would otherwise make it appear.
@@ -49,7 +56,7 @@ addEventListener("keydown", (event) => {
   const showsWindow = surface.clientWidth > 0 && surface.querySelector("canvas");
   if (!key || !showsWindow || event.defaultPrevented || event.isComposing) return;
   if (isBrowserShortcut(event) || belongsToPage(event)) return;
-  if (!(SCROLLING_KEYS.includes(event.key) && canScroll())) event.preventDefault();
+  if (!(isScrollingKey(event.key) && canScroll())) event.preventDefault();
   // A key that is held down must stop acting when it is released, so its repetitions do not accumulate.
   const skipRepetition = (last, next) => (event.repeat && last.key === next.key ? last : undefined);
   send({ kind: "key", key, shift: event.shiftKey }, { droppable: true, merge: skipRepetition });
