@@ -34,6 +34,8 @@ NARROW_PANEL_WIDTH = 440
 
 MIN_RING_HALF_WIDTH = 120.0
 """Half the width that the ring of nodes keeps in a panel of little height, so that captions do not overlap."""
+WIDE_RING_ASPECT_RATIO = 1.75
+"""The ratio of a panel's width to its height from which the ring is flattened, to leave room for larger nodes."""
 SUMMARY_HEIGHT = 250.0
 HALF_SCREEN_SUMMARY_HEIGHT = 215.0
 WRAPPED_SUMMARY_HEIGHT = 290.0
@@ -463,7 +465,9 @@ def layout_node_ring(width: float, height: float, ids: tuple[int, ...]) -> NodeR
     directions = [(-math.cos(2 * math.pi * i / count), math.sin(2 * math.pi * i / count)) for i in range(count)]
     highest, lowest = (min(direction[0] for direction in directions), max(direction[0] for direction in directions))
     available = bottom - top
-    radius = max(22.0, min(60.0, available * 0.088, width * 0.115, available * 0.57 // count, 480.0 / count))
+    is_wide = width >= WIDE_RING_ASPECT_RATIO * height
+    share = 0.135 if is_wide else 0.088
+    radius = max(22.0, min(60.0, available * share, width * 0.115, available * 0.57 // count, 480.0 / count))
     if is_ring_crowded(width, count):
         radius = 22.0
     outer_radius = radius + max(6.0, radius * 0.18)
@@ -472,7 +476,8 @@ def layout_node_ring(width: float, height: float, ids: tuple[int, ...]) -> NodeR
     vertical = max(20.0, (available - above - below) / spread) if count > 1 else 0.0
     max_horizontal = width / 2 - outer_radius - 34
     vertical = min(vertical, 400.0, max_horizontal)
-    horizontal = min(max_horizontal, max(MIN_RING_HALF_WIDTH, vertical * (1.0 if count <= 5 else 1.6)))
+    stretch = 2.4 if is_wide else 1.0 if count <= 5 else 1.6
+    horizontal = min(max_horizontal, max(MIN_RING_HALF_WIDTH, vertical * stretch))
     used = vertical * spread + above + below if count > 1 else above + below
     centre_y = top + (available - used) / 2 + above - vertical * highest
     return NodeRingLayout(

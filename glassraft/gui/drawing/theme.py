@@ -35,6 +35,7 @@ class Font:
 FONTS: Mapping[str, Font] = {
     "brand": Font("sans", 19, "semibold"),
     "title": Font("sans", 24, "semibold"),
+    "entry": Font("sans", 32, "semibold"),
     "panel": Font("sans", 13, "semibold"),
     "node": Font("sans", 20, "semibold"),
     "node small": Font("sans", 15, "semibold"),

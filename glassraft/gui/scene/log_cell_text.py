@@ -24,7 +24,7 @@ MARKER_WIDTH = 9.0
 JOB_NAME_FONT_BY_TEXT_LINES = {1: "strong", 2: "large strong", 3: "node"}
 """The font of a cell that shows only a job's name."""
 
-SIMPLE_FONTS: Final = ("title", "node", "larger strong", "large strong", "lesson strong", "strong", "cell")
+SIMPLE_FONTS: Final = ("entry", "title", "node", "larger strong", "large strong", "lesson strong", "strong", "cell")
 """The fonts of the simple view's cells, largest first."""
 
 LINE_HEIGHT_PER_FONT_SIZE: Final = 1.1
@@ -57,8 +57,8 @@ class CellStyle(NamedTuple):
 def list_labelled_styles(context: RenderContext, term: int, labels: Sequence[Sequence[str]]) -> Iterator[CellStyle]:
     """Yield the styles that have room for `term` and for the lines of each of `labels`, largest type first."""
     line_count = max(map(len, labels))
-    margins = 2 * PADDING + _marker_width(context)
     for font in SIMPLE_FONTS:
+        margins = 2 * PADDING + _marker_width(context, font)
         term_width = context.measure(f"t{term}", font)
         line_width = max(context.measure(line, font) for label in labels for line in label)
         joined_width = max(context.measure(" ".join(label), font) for label in labels)
@@ -72,11 +72,16 @@ def list_term_styles(context: RenderContext, term: int) -> Iterator[CellStyle]:
     """Yield the styles that show only the term, as in Figure 7 of the paper, largest type first."""
     for font in SIMPLE_FONTS:
         term_width = context.measure(str(term), font)
-        yield CellStyle(font, "alone", 0, term_width, term_width + 2 * PADDING + _marker_width(context))
+        yield CellStyle(font, "alone", 0, term_width, term_width + 2 * PADDING + _marker_width(context, font))
 
 
-def _marker_width(context: RenderContext) -> float:
-    return MARKER_WIDTH if context.shows("progress") else 0.0
+def find_marker_scale(font: str) -> float:
+    """Return the factor by which the matchIndex and nextIndex markers grow next to large type."""
+    return max(1.0, FONTS[font].size / 16)
+
+
+def _marker_width(context: RenderContext, font: str) -> float:
+    return MARKER_WIDTH * find_marker_scale(font) if context.shows("progress") else 0.0
 
 
 def find_term_y(style: CellStyle, top: float, bottom: float) -> float:
@@ -90,7 +95,7 @@ def draw_simple_text(
     """Draw an entry's term and label. A word that is wider than usual gets smaller type."""
     left = box.x0 + PADDING
     right = box.x1 - PADDING
-    term_right = right - _marker_width(context)
+    term_right = right - _marker_width(context, style.font)
     term_y = find_term_y(style, box.y0, box.y1)
     middle = (box.y0 + box.y1) / 2
     if style.term_place == "alone":
@@ -100,9 +105,12 @@ def draw_simple_text(
         yield Text(f"{key} term", (left + term_right) / 2, term_y, f"t{term}", ink, style.font, "center")
         middle += style.line_height / 2
     else:
+        left += max(0.0, box.width - style.min_width) / 4
         yield Text(f"{key} term", left + 1, term_y, f"t{term}", ink, style.font)
         left += style.term_width + TERM_GAP
         right = term_right
+    if not label.action and label.short_subject == f"t{term}":  # A lesson has named the job after its term.
+        return
     fonts = [*SIMPLE_FONTS[SIMPLE_FONTS.index(style.font) :], "tiny"]
     lines = _list_wordings(label, has_two_lines=style.label_lines > 1)
     for i, (name, wordings) in enumerate(lines.items()):

@@ -22,6 +22,7 @@ from glassraft.gui.scene.log_cell_text import (
     abbreviate_term,
     draw_detailed_text,
     draw_simple_text,
+    find_marker_scale,
     find_term_y,
 )
 from glassraft.gui.scene.log_labels import count_copies, find_scripted_names, label_entry, word_cell
@@ -243,25 +244,28 @@ def _draw_progress_markers(context: RenderContext, logs: VisibleLogs) -> Iterato
     leader, theme, cells, columns = context.model.leader, context.theme, logs.cells, logs.columns
     if leader is None or not context.shows("progress") or leader.id in (context.peer_knowledge or ()):
         return
+    scale = 1.0 if logs.style is None else find_marker_scale(logs.style.font)
+    inset = 6 * scale
     for row, id in enumerate(context.model.node_ids):
         y = round(_find_marker_y(logs, row))
         if id in leader.match_index and (number := logs.find_column(leader.match_index[id])) < len(columns):
-            x = cells.left - 7 if number < 0 else columns[number].x1 - 6
-            yield Circle(f"match {id}", x, y, 4, theme.ink, theme.panel, 1, layer=ZOrder.TOP)
+            x = cells.left - 1 - inset if number < 0 else columns[number].x1 - inset
+            yield Circle(f"match {id}", x, y, 4 * scale, theme.ink, theme.panel, 1, layer=ZOrder.TOP)
         if not leader.next_index.get(id):
             continue
         number, figure = logs.find_column(leader.next_index[id]), glyphs.TRIANGLE_VERTICES
         if not 0 <= number < len(columns):  # Off the grid: point towards the index.
-            x, direction = (cells.left - 17, -1) if number < 0 else (columns[-1].x1 - 6, 1)
+            x, direction = (cells.left - 17, -1) if number < 0 else (columns[-1].x1 - inset, 1)
             figure = tuple((-direction * y, x) for x, y in figure)
         elif leader.next_index[id] > columns[number].indexes.start:  # Inside a run, it follows the dot.
-            x = columns[number].x1 - 6 + MARKER_WIDTH
+            x = columns[number].x1 - inset + MARKER_WIDTH * scale
         elif context.model.node(id).term_at(columns[number].indexes.start):
-            x = columns[number].x1 - 6
+            x = columns[number].x1 - inset
         else:
             x = (columns[number].x0 + columns[number].x1) / 2
         colour = theme.ink if context.view.hovered == ("next", id) else theme.muted
-        yield Polygon(f"next {id}", x, y, glyphs.scale_polygon(figure, 8), colour, theme.panel, 1, layer=ZOrder.TOP)
+        corners = glyphs.scale_polygon(figure, 8 * scale)
+        yield Polygon(f"next {id}", x, y, corners, colour, theme.panel, 1, layer=ZOrder.TOP)
 
 
 def _find_marker_y(logs: VisibleLogs, row: int) -> float:

@@ -32,6 +32,8 @@ SPARE_WIDTH: Final = 3 * (GAP_WIDTH + COLUMN_SPACING)
 MIN_ENTRIES_IN_VIEW: Final = 5
 MIN_ENTRIES_IN_NARROW_VIEW: Final = 4
 """Enough for a lost entry, and for the submission, the claim and the result of its retry."""
+MAX_ENTRIES_IN_VIEW: Final = 8
+"""The cells are widened beyond their text so that no more fit, unless whole logs need more."""
 
 ColumnKind = Literal["entries", "gap", "omitted"]
 Labels = Mapping[tuple[int, int], EntryLabel]
@@ -97,16 +99,21 @@ def _find_detailed_logs(context: RenderContext) -> VisibleLogs:
 def _find_simple_logs(context: RenderContext) -> VisibleLogs:
     focus = find_lesson_focus(context)
     discussed = find_discussed_indexes(context) if context.lesson_runner is None else focus.indexes
-    names: Collection[str] = ()
+    longest, _ = _find_highest_index_and_term(context)
+    samples = [["submit", f"job {'0' * len(str(longest))}"]]
+    shows_names_only = False
     if _shows_whole_logs(context):
         columns = log_columns.list_every_index(context)
-        names = _list_names_if_only_submits(context, columns)
+        newest = [range(index, index + 1) for index in columns.starts[-layout.MAX_LOG_COLUMNS :]]
+        labels = _label_cells(context, newest, columns.last_index)
+        if shows_names_only := _only_submits(labels):
+            samples = _list_names(labels)
     else:
         columns = log_columns.fold_bookkeeping(context, discussed)
-    cells, style = _layout_simple_cells(context, names)
+    cells, style = _layout_simple_cells(context, samples)
     placed = _place_simple_columns(context, columns, cells, discussed)
     labels = _label_cells(context, (each.indexes for each in placed if each.kind == "entries"), columns.last_index)
-    return VisibleLogs(cells, placed, labels, focus, bool(names), style, discussed)
+    return VisibleLogs(cells, placed, labels, focus, shows_names_only, style, discussed)
 
 
 def _shows_whole_logs(context: RenderContext) -> bool:
@@ -139,36 +146,37 @@ def _only_submits(labels: Labels) -> bool:
     return all(each.is_bookkeeping or each.operation == "Submit" for each in labels.values())
 
 
-def _list_names_if_only_submits(context: RenderContext, columns: LogColumns) -> Collection[str]:
-    """Return the words for cells that show only their job's name, or none if the commands are needed too."""
-    newest = (range(index, index + 1) for index in columns.starts[-layout.MAX_LOG_COLUMNS :])
-    labels = _label_cells(context, newest, columns.last_index)
-    if not _only_submits(labels) or any(each.subject and not each.job for each in labels.values()):
-        return ()
-    return {"no-op", *(each.job for each in labels.values())}
+def _list_names(labels: Labels) -> list[list[str]]:
+    """Return the word of each cell that shows only a name. A job that is named after its term needs none."""
+    if not labels:
+        return [["no-op"]]
+    return [[each.job or each.action] for each in labels.values() if each.job != f"t{each.term}"]
 
 
-def _layout_simple_cells(context: RenderContext, names: Collection[str]) -> tuple[LogGrid, CellStyle]:
-    """Choose the largest type in which enough cells fit. Whole logs fit even if that leaves room only for terms."""
+def _layout_simple_cells(context: RenderContext, samples: Sequence[Sequence[str]]) -> tuple[LogGrid, CellStyle]:
+    """Choose the largest type in which enough cells fit, if their lines of text are like those of `samples`.
+
+    Whole logs fit even if that leaves room only for their terms.
+    """
     rows = layout.layout_simple_log_rows(context.height, len(context.model.node_ids))
     longest, term = _find_highest_index_and_term(context)
-    samples = [[name] for name in names] or [["submit", f"job {'0' * len(str(longest))}"]]
-    styles = [each for each in list_labelled_styles(context, term, samples) if each.fits_height(rows.cell_size)]
+    term_styles = [each for each in list_term_styles(context, term) if each.fits_height(rows.cell_size)]
+    styles = term_styles
+    if samples:
+        styles = [each for each in list_labelled_styles(context, term, samples) if each.fits_height(rows.cell_size)]
     available = context.width - rows.left - RIGHT_MARGIN - SPARE_WIDTH
     wanted = MIN_ENTRIES_IN_NARROW_VIEW if context.width < layout.NARROW_PANEL_WIDTH else MIN_ENTRIES_IN_VIEW
     candidates = [(style, wanted) for style in styles]
     if _shows_whole_logs(context):
-        term_styles = [each for each in list_term_styles(context, term) if each.fits_height(rows.cell_size)]
-        needed = max(wanted, longest + 1)  # Add a column for nextIndex.
-        if available / needed >= layout.MIN_LOG_CELL_WIDTH + COLUMN_SPACING:
-            candidates = [(style, needed) for style in (*styles, *term_styles)] + candidates
+        whole = max(wanted, longest + 1)  # Add a column for nextIndex.
+        candidates = [(style, whole) for style in (*styles, *term_styles)] + candidates
 
     def count_cells(style: CellStyle) -> int:
         return int(available // (max(style.min_width + 1, layout.MIN_LOG_CELL_WIDTH) + COLUMN_SPACING))
 
     narrowest = max(styles, key=count_cells)
     style, needed = next(((style, n) for style, n in candidates if count_cells(style) >= n), (narrowest, 1))
-    cell_count = needed if style.term_place == "alone" else max(1, count_cells(style))
+    cell_count = max(needed, min(count_cells(style), MAX_ENTRIES_IN_VIEW))
     return replace(rows, columns=cell_count, cell_width=available // cell_count - COLUMN_SPACING), style
 
 
