@@ -325,7 +325,7 @@ def test_teaching_plan_shows_which_part_of_lesson_to_use():
     }
     context = PageRenderContext(LIGHT_THEME, lambda text, font: 7.0 * len(text), 1360, 800, None)
     display_list, _ = TeachingPlanPage(acts, None).draw_body(context)
-    assert [shape.text for shape in display_list.shapes if isinstance(shape, Text)].count("first part") == 2
+    assert [shape.text for shape in display_list.shapes if isinstance(shape, Text)].count("first part") == 3
 
 
 # Saved progress

@@ -85,20 +85,18 @@ def test_figure_8_e_current_term_entry_protects_earlier_entries() -> None:
 # All lessons
 
 EXPECTED_LINES: dict[int, list[list[str]]] = {
-    1: [["n1 becomes leader in term 1", "n1 commits 1", "n5 follower  term=1 commit=1   log 1"]],
+    1: [["n1 becomes leader in term 1", "n1 commits 1", "n2 becomes leader in term 2"]],
     2: [
         ["n4 -> n1 vote denied, already voted", "n2 becomes leader in term 2"],
         ["n2 candidate term=3 commit=0   log", "n1 leader    term=4 commit=1   log 4"],
-        ["n3 becomes leader in term 2", "n1 steps down from leader in term 2"],
-        ["n2 steps down from candidate in term 1", "n2 rejects a, not the leader"],
-        ["n3 -> n1 vote denied, stale term, term=2", "n1 steps down from candidate in term 2"],
-        ["n2 -> n1 vote granted, held", "n2 follower  term=1 commit=0   log 1"],
     ],
-    3: [["n1 commits 2", "n1 acknowledges pay", "n3 commits 2", "n3 holds pay ready, ship ready"]],
+    3: [
+        ["n1 commits 2", "n1 acknowledges pay", "n3 commits 2", "n3 holds pay ready, ship ready"],
+        ["n3 -> n2 rejected, log ends at 1", "n2 -> n3 AppendEntries prev=1@1 [2@1 a] commit=4", "n3 commits 2"],
+    ],
     4: [
         ["n2 -> n3 vote denied, candidate's log is behind", "n1 deletes entries 3 to 5", "n1 holds a ready"],
         ["n4 -> n3 vote denied, candidate's log is behind", "n4 becomes leader in term 4"],
-        ["n1 -> n3 AppendEntries prev=1@1 [2@1 a] commit=4", "n3 commits 2"],
     ],
     5: [["6 rejections: n2 1, n3 1, n6 2, n7 2"], ["19 rejections: n2 1, n3 6, n6 5, n7 7"]],
     6: [
@@ -147,6 +145,8 @@ EXPECTED_LINES: dict[int, list[list[str]]] = {
         ["n2 holds pay ready, pay ready"],
         ["n2 acknowledges pay", "n2 holds pay ready"],
         ["n2 holds pay ready, pay ready"],
+        ["n2 rejects a, not the leader"],
+        ["n2 -> n1 vote granted, held", "n2 follower  term=1 commit=0   log 1"],
     ],
     18: [["n1 rejects w1's Complete, stale token", "n1 holds paint succeeded"], ["n1 acknowledges w1's Complete"]],
     19: [["n1 holds poison dead, sweep succeeded"]],
@@ -173,6 +173,11 @@ EXPECTED_LINES: dict[int, list[list[str]]] = {
         ["n1 acknowledges w1's Take, token 3", "n1 holds pay running, ship ready", "n3 holds pay running, ship ready"],
         ["n1 holds pay ready, ship ready", "n3 holds pay running, ship ready", "n3 holds pay succeeded, ship ready"],
     ],
+    87: [
+        ["n2 steps down from candidate in term 1"],
+        ["n3 -> n1 vote denied, stale term, term=2", "n1 steps down from candidate in term 2"],
+        ["n3 becomes leader in term 2", "n1 steps down from leader in term 2"],
+    ],
 }
 """Lines that each part of a lesson must print, by lesson number."""
 
@@ -188,7 +193,7 @@ def test_lesson_prints_expected_lines(number: int, ends: list[list[str]]) -> Non
 @pytest.mark.thorough
 def test_every_lesson_has_one_file_and_ends_by_printing_logs() -> None:
     files = sorted((LESSONS / "classic").glob("*.txt"))
-    assert [int(file.name[:2]) for file in files] == [*range(1, 24), *range(81, 87)] == list(EXPECTED_LINES)
+    assert [int(file.name[:2]) for file in files] == [*range(1, 24), *range(81, 88)] == list(EXPECTED_LINES)
     for number in EXPECTED_LINES:
         for part in run_lesson(number):
             assert printed_logs(part[-1]), f"lesson {number}: its last line is to be: logs"
