@@ -52,7 +52,7 @@ from glassraft.replica.low_disk_handling import submit_rejection_reason
 from glassraft.replica.peer_status import PeerStatus
 from glassraft.replica.proposals import propose
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S, Replica
-from glassraft.replica.slow_replication import on_slow_submission_appended
+from glassraft.replica.slow_replication import HOLD_LAPSES_AFTER_S, on_slow_submission_appended
 from glassraft.replica.state_divergence_check import DIVERGENCE_ADVICE_MESSAGE, StateMachineDiverged
 from glassraft.util import host_port
 
@@ -250,14 +250,17 @@ def _handle_hold_request(replica: Replica, item: HoldRequest, now: float) -> Non
     fault = replica.slow_replication
     if fault is None or (fault.term, fault.index) != (item.term, item.index):
         return
-    if not item.is_held and not fault.is_held:
-        return
     if item.is_held:
         fault.hold(now)
-    else:
+        _restart_proposal_timeouts(replica, now + HOLD_LAPSES_AFTER_S)
+    elif fault.is_held:
         fault.release_hold(now)
-    # A hold does not count towards the timeout of the clients that wait behind it.
-    deadline = now + COMMIT_OR_READ_TIMEOUT_S
+        _restart_proposal_timeouts(replica, now)
+
+
+def _restart_proposal_timeouts(replica: Replica, hold_ends_at: float) -> None:
+    """Keep a hold from counting towards the timeout of the clients that wait behind it."""
+    deadline = hold_ends_at + COMMIT_OR_READ_TIMEOUT_S
     for index, pending in replica.pending_proposals.items():
         replica.pending_proposals[index] = pending._replace(deadline=deadline)
 

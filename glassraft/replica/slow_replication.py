@@ -28,8 +28,8 @@ OVERDUE_AFTER_S: Final = 4.7
 EXTRA_COPY_INTERVAL_S: Final = 2.0
 """Seconds between the copies that a majority does not need."""
 
-HOLD_LAPSES_AFTER_S: Final = 4.0
-"""Seconds without a renewal after which a hold ends the fault, in time to meet `COMMIT_OR_READ_TIMEOUT_S`."""
+HOLD_LAPSES_AFTER_S: Final = 8.0
+"""Seconds without a renewal after which a hold ends the fault. On an overloaded host, one frame can take several."""
 
 QUIET_PERIOD_MS: Final = 1_000
 MAX_ENTRIES_IN_QUIET_PERIOD: Final = 20

@@ -180,7 +180,7 @@ class AdminRpcHandlers:
         """Hold the entry that `SubmitSlowly` delays at its number of copies, or release it, as the window's Pause does.
 
         It needs `allow_faults`. Returns `{}`, and has no effect unless the entry at `index` is being delayed. The delay
-        ends if the hold is not repeated within 4 s, and after 3 minutes.
+        ends if the hold is not repeated within 8 s, and after 3 minutes.
 
         While an uncommitted entry is held, its client keeps waiting. Renewals and completions fail with `busy` and the
         detail `is_held`, upon which Glassraft's client restarts its timeout and retries. The delay then also ends when

@@ -134,7 +134,8 @@ def test_window_says_why_the_cluster_has_moved_on_and_forbids_actions(lecture, m
         monkeypatch.setattr(SimulatedCluster, "hold_submission", lambda *arguments, is_held: None)
     if ending == "not_held":
         lecture.pause_at(1)
-    lecture.wait(5)
+    lecture.wait_until(lambda: lecture.window.view.moved_on)
+    lecture.wait(3)
     view = lecture.window.view
     assert (view.moved_on.ending, view.shows_held_entry, lecture.shown_copies) == (ending, False, 1)
     lecture.window.press_key("s")
