@@ -509,3 +509,11 @@ def test_log_cells_have_three_lines_at_the_default_height(size, nodes):
 def test_cluster_grows_before_the_queue_on_half_a_screen():
     assert layout_running_view((960, 860), 5)["queue"].height == layout.PREFERRED_QUEUE_HEIGHT
     assert layout_running_view((960, 1200), 5)["queue"].height > layout.PREFERRED_QUEUE_HEIGHT
+
+
+@pytest.mark.parametrize(("lesson", "is_about_logs"), [(5, True), (18, False)], ids=["Log Matching", "leases"])
+def test_logs_have_the_larger_panel_only_in_a_lesson_about_them(open_lesson, lesson, is_about_logs):
+    driver = open_lesson(lesson, step=2)
+    driver.wait_for_frames(2)
+    logs, cluster = (driver.window.panels.boxes[name] for name in ("logs", "cluster"))
+    assert (logs.width * logs.height > cluster.width * cluster.height) == is_about_logs
