@@ -106,10 +106,6 @@ def _is_paused(truth: Truth) -> bool:
     return not truth.context.shows_latest_state and not truth.context.playback.is_playing
 
 
-def _can_kill_while_paused(truth: Truth, id: str) -> bool:
-    return _is_paused(truth) and truth.leader.id == int(id) and _can_replace_leader(truth)
-
-
 def _can_kill_while_held(truth: Truth) -> bool:
     present = truth.history.at(truth.context.latest_cluster_model.now)
     return _is_paused(truth) and truth.context.does_click_kill_node and bool(present.leader.paused_followers)
@@ -123,7 +119,6 @@ CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Click a message to deliver or drop it": _can_deliver,
     r"Click the ring of a node to fire its timer": _can_fire_timer,
     r"Paused. Click “Resume”, or the timeline to rewind": _is_paused,
-    r"Paused. Click n(\d+) to kill it at this moment, or “Resume”": _can_kill_while_paused,
     r"The entry is held. Click a node to kill it now, or “Resume”": _can_kill_while_held,
     r"Click the timeline to go to another moment": _shows_past,
     r"Watch the election": _is_election_due,

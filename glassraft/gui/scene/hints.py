@@ -33,7 +33,6 @@ class Action(Enum):
     DELIVER = "{click} a message to deliver or drop it."
     FIRE_TIMER = "{click} the ring of a node to fire its timer."
     RESUME_PLAYBACK = "Paused. {click} “Resume”, or the timeline to rewind."
-    KILL_WHILE_PAUSED = "Paused. {click} {node} to kill it at this moment, or “Resume”."
     KILL_OR_RESUME = "The entry is held. {click} a node to kill it now, or “Resume”."
     SEEK = "{click} the timeline to go to another moment."
     WATCH_ELECTION = "Watch the election."
@@ -84,18 +83,10 @@ def choose_hint(context: RenderContext, summary: Summary, submission: Submission
     if context.view.shows_held_entry and context.does_click_kill_node:
         return Hint(Action.KILL_OR_RESUME)
     if context.features.is_live and not playback_controls.is_playing(context):
-        return _choose_pause_hint(context)
+        return Hint(Action.RESUME_PLAYBACK)
     if not context.shows_latest_state or not (context.features.is_live or context.playground_step):
         return Hint(Action.SEEK)
     return _choose_live_hint(context, summary, submission) if context.invites_actions else None
-
-
-def _choose_pause_hint(context: RenderContext) -> Hint:
-    leader = context.model.leader
-    is_held = context.view.shows_held_entry and context.does_click_kill_node
-    if is_held and leader is not None and _can_replace_leader(context.model):
-        return Hint(Action.KILL_WHILE_PAUSED, leader.id)
-    return Hint(Action.RESUME_PLAYBACK)
 
 
 def _choose_manual_step(context: RenderContext) -> Hint | None:
