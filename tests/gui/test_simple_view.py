@@ -150,7 +150,7 @@ def test_lost_quorum_inverts_the_summary(simple_window):
     assert driver.window.theme.button in [shape.fill for shape in shapes if isinstance(shape, Rect)]
 
 
-def test_pause_shows_the_timeline_without_moving_the_nodes_and_resume_returns_to_the_present(simple_window):
+def test_pause_shows_the_timeline_without_moving_the_nodes_and_resume_catches_up(simple_window):
     driver, _ = simple_window
     window = driver.window
     cluster = window.panels.boxes["cluster"]
@@ -159,8 +159,7 @@ def test_pause_shows_the_timeline_without_moving_the_nodes_and_resume_returns_to
     assert window.panels.boxes["cluster"] == cluster
     assert "Resume" in panel_texts(driver, "header")
     driver.click("header", ("key", " "))
-    driver.wait_for_frames(3)
-    assert window.playback.model is window.model
+    driver.wait_until(lambda: window.playback.model is window.model)
     assert "time" not in window.panels.boxes
 
 
