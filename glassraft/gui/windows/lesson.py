@@ -7,6 +7,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from functools import partial
+from operator import methodcaller
 from typing import Final
 
 from glassraft.errors import GlassraftError
@@ -33,15 +34,16 @@ def add_lesson_key_bindings(keys: Sequence[KeyBinding]) -> Sequence[KeyBinding]:
     """
     lesson_keys, answer_labels = {" ", "Left", "Right"}, {*ANSWER_CHOICE_LETTERS.upper()}
     forward, back = (lambda window: window.next_step()), (lambda window: window.previous_step())
-    page_handlers = {"Prior": back, "Next": lambda window: window.next_step_unless_closing()}
-    kept = [_remove_handlers(key, page_handlers) for key in keys if not lesson_keys & set(key.handlers)]
+    forward_unless_closing = methodcaller("next_step_unless_closing")
+    kept = [_remove_handlers(key, ("Prior", "Next")) for key in keys if not lesson_keys & set(key.handlers)]
     return (
         KeyBinding("A … F", "choose an answer"),
         KeyBinding(
             "Space →", "continue the lesson, or skip the animation", {" ": forward, "Return": forward, "Right": forward}
         ),
         KeyBinding("←", "previous step of the lesson", {"Left": back}),
-        KeyBinding("PgUp PgDn", "previous or next step, for a presenter's remote", page_handlers),
+        KeyBinding("PgDn", "continue, on a presenter's remote", {"Next": forward_unless_closing}),
+        KeyBinding("PgUp", "go back, on a presenter's remote", {"Prior": back}),
         *[key._replace(needs_shift=key.label in answer_labels) for key in kept],
     )
 
