@@ -104,8 +104,8 @@ def check_log_panel(truth: Truth) -> None:
             label = logs.labels[indexes.start, term]
             subject = label.subject if len(indexes) == 1 else f"+{len(indexes) - 1:,} more"
             assert texts[f"row {id} {column} term"] in (str(term), f"t{term}")
-            assert texts[f"row {id} {column} command"] == label.action
-            assert texts.get(f"row {id} {column} job", "") in (subject, f"{subject} {label.task}")
+            lines = texts[f"row {id} {column} command"], texts.get(f"row {id} {column} job", "")
+            assert " ".join(lines).strip() == f"{label.action} {subject}".strip()
 
 
 def _check_gap(truth: Truth, id: int, indexes: range) -> None:
