@@ -31,6 +31,9 @@ EXTRA_COPY_INTERVAL_S: Final = 2.0
 HOLD_LAPSES_AFTER_S: Final = 8.0
 """Seconds without a renewal after which a hold ends the fault. On an overloaded host, one frame can take several."""
 
+EXTRA_SILENCE_DURING_HOLD_S: Final = 2.5
+"""Further seconds for which a silent follower counts as available during a hold, so that a stall does not end it."""
+
 QUIET_PERIOD_MS: Final = 1_000
 MAX_ENTRIES_IN_QUIET_PERIOD: Final = 20
 
@@ -145,7 +148,8 @@ class SlowReplication:
 
     def _release_due_followers(self, now: float) -> None:
         """Release followers in order of ID. If one that was released becomes unavailable, the next takes its place."""
-        available = _find_available_followers(self._replica, now)
+        extra_silence_s = EXTRA_SILENCE_DURING_HOLD_S if self.is_held else 0.0
+        available = _find_available_followers(self._replica, now, extra_silence_s)
         waiting = sorted(available & self.held_followers)
         copies = 1 + len(available - self.held_followers)
         for follower in waiting:
@@ -235,10 +239,10 @@ def _is_any_lease_short(replica: "Replica") -> bool:
     return expiry_ms is not None and expiry_ms < replica.now_ms() + MIN_REMAINING_LEASE_MS
 
 
-def _find_available_followers(replica: "Replica", now: float) -> set[int]:
+def _find_available_followers(replica: "Replica", now: float, extra_silence_s: float = 0.0) -> set[int]:
     """Return the voters that have replied recently, and that can store an entry."""
     server = replica.server
-    cutoff = now - server.settings.election_shortest_s
+    cutoff = now - server.settings.election_shortest_s - extra_silence_s
     responsive = {id for id, each in server.progress.items() if each.last_reply_at > cutoff and each.lost_entry is None}
     return responsive.intersection(server.voters).difference(low_disk_nodes(replica, now))
 

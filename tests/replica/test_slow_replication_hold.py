@@ -56,6 +56,16 @@ def test_hold_that_is_not_renewed_ends_the_delay_before_the_client_times_out():
     assert leader.endings() == ["hold_lapsed"]
 
 
+@pytest.mark.parametrize(("silence_s", "endings"), [(2, []), (4, ["unreachable"])])
+def test_only_a_long_silence_of_the_last_follower_ends_a_hold(silence_s, endings):
+    leader = HoldingLeader(3)
+    leader.click()
+    leader.run_for(5)
+    leader.down = {3}
+    leader.hold_for(silence_s)
+    assert leader.endings() == endings
+
+
 def test_hold_has_an_upper_limit(monkeypatch):
     monkeypatch.setattr("glassraft.replica.slow_replication.MAX_HOLD_S", 10.5)
     leader = HoldingLeader(3)
