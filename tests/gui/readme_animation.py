@@ -2,10 +2,10 @@
 
     python -m tests.gui.readme_animation
 
-This is a script, not a test. It needs no display, and takes its fonts from matplotlib, so the result depends only on
-the code and on the recording of five real nodes that `recordings.py` makes.
+This is a script, not a test. It records five real nodes, needs no display, and takes its fonts from matplotlib.
 """
 
+import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
@@ -17,7 +17,8 @@ from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export import typeface
 from glassraft.gui.state.view_state import LEGEND_PARTS
 from tests.gui.frame_renderer import measure_text, render_panel
-from tests.gui.simulated_viewing import SLOW_RECORDING, watch_submission
+from tests.gui.recordings import kill_at_one_copy_and_at_three, record
+from tests.gui.simulated_viewing import watch_submission
 from tests.support.scripts import ROOT
 
 OUTPUT = ROOT / "docs" / "job-survives.gif"
@@ -29,9 +30,9 @@ LAST_FRAME_S = 3.0
 PALETTE_SAMPLE_COUNT = 12
 
 
-def render_frames() -> Iterator[Image.Image]:
+def render_frames(recording: Path) -> Iterator[Image.Image]:
     """Yield the frames of the simple view from just before the first submission until the last election is over."""
-    viewing = watch_submission(BEFORE_SUBMISSION_S, SLOW_RECORDING)
+    viewing = watch_submission(BEFORE_SUBMISSION_S, recording)
     viewing.view.shows_details = False
     viewing.view.revealed = {*LEGEND_PARTS, "lost"}
     duration_s = viewing.events[-1]["ts"] - viewing.now - UNUSED_END_S
@@ -61,7 +62,9 @@ def save_gif(frames: Sequence[Image.Image], file: Path) -> None:
 
 def main() -> None:
     typeface.FONT_DIRECTORIES = (mpl.get_data_path(),)  # type: ignore[misc, assignment]
-    frames = list(render_frames())
+    with tempfile.TemporaryDirectory() as directory:
+        record(kill_at_one_copy_and_at_three, Path(directory))
+        frames = list(render_frames(Path(directory)))
     save_gif(frames, OUTPUT)
     print(f"{OUTPUT}: {len(frames)} frames, {OUTPUT.stat().st_size // 1000} kB")
 

@@ -1,4 +1,4 @@
-"""Record the runs of five real nodes that the tests of playback and the README's animation replay.
+"""Record the runs of five real nodes that the tests of playback replay.
 
     python -m tests.gui.recordings
 
