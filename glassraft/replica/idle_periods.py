@@ -7,6 +7,7 @@ no-op entry, and the state machine counts only the rest of the time between the 
 
 Reports are not stored on disk, so a restart of all nodes loses them, and leases then last longer. To prevent repeated
 restarts from extending a lease forever, a leader that was elected without a report appends regular Ticks for a while.
+It sends no reports during that time, so that its successor does the same.
 """
 
 from typing import NamedTuple
@@ -48,6 +49,8 @@ class IdlePeriodTracker:
             self._last_entry_sent_at = server.now
         if machine.applied_index < last.index or not machine.has_running_jobs or server.role != "leader":
             return None
+        if self.needs_regular_ticks(server, machine):
+            return None
         idle_s = min(server.now, last_majority_contact_time(server)) - self._last_entry_sent_at
         period = IdlePeriod(last.index, int(max(idle_s, 0.0) * 1000))
         self.record(period)
@@ -61,13 +64,14 @@ class IdlePeriodTracker:
             return 0
         return self.latest.duration_ms
 
-    def needs_regular_ticks(self, machine: StateMachine) -> bool:
+    def needs_regular_ticks(self, server: Server, machine: StateMachine) -> bool:
         """Return whether a leader that has applied its no-op must append regular Ticks while jobs run.
 
-        It must if older nodes would ignore its reports. If it was elected without a report, it must until the first
-        lease that it inherited is due.
+        It must if older nodes would ignore its reports, or if no other voter could remember them. If it was elected
+        without a report, it must until the first lease that it inherited is due.
         """
         if self._was_elected_without_report:
             self._was_elected_without_report = False
             self._tick_until_ms = machine.next_lease_expiry_ms() or 0
-        return machine.active_machine_version < STATE_MACHINE_V8 or machine.now_ms < self._tick_until_ms
+        can_report = machine.active_machine_version >= STATE_MACHINE_V8 and len(server.voters) > 1
+        return not can_report or machine.now_ms < self._tick_until_ms

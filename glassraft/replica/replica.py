@@ -165,7 +165,7 @@ class Replica:
         machine = self.queue.machine
         if self.last_tick_index > machine.applied_index:
             return None
-        regular_ticks = self.idle_periods.needs_regular_ticks(machine)
+        regular_ticks = self.idle_periods.needs_regular_ticks(self.server, machine)
         return machine.next_time_advance_due_ms(regular_ticks=regular_ticks)
 
     def _make_noop_command(self, now: float) -> str:

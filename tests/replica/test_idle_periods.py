@@ -80,7 +80,7 @@ def open_cluster(size=3, seed=1) -> Iterator[ClusterWithDeadWorker]:
             node.close()
 
 
-@pytest.mark.parametrize("size", [1, 3])
+@pytest.mark.parametrize("size", [2, 3])
 def test_stable_leader_appends_only_the_tick_that_expires_the_lease(size):
     with open_cluster(size) as cluster:
         cluster.run(2 * LEASE_S)
@@ -129,16 +129,28 @@ def test_lease_does_not_age_while_the_majority_is_down():
         assert not cluster.is_job_running
 
 
-@pytest.mark.parametrize("size", [1, 3])
-def test_lease_expires_despite_frequent_restarts_of_all_nodes(size):
-    """The first restart loses the time since the claim, and each later one the time since the last Tick."""
-    with open_cluster(size) as cluster:
+@pytest.mark.parametrize("also_fails_over", [False, True])
+def test_lease_expires_despite_frequent_restarts_of_all_nodes(also_fails_over):
+    """The first restart loses the time since the claim, and each later leader change the time since the last Tick."""
+    with open_cluster() as cluster:
         for _ in range(5):
             cluster.run(4.5)
             cluster.restart(list(cluster.world.nodes.values()), 60.0)
             cluster.wait_for_leader()
+            if also_fails_over:
+                cluster.run(0.2)
+                cluster.restart([cluster.world.newest_leader], 0.0)
+                cluster.wait_for_leader()
         assert not cluster.is_job_running
         assert LEASE_S < cluster.led_s < LEASE_S + 4.5 + 3 * 1.0
+
+
+def test_restart_of_a_single_node_delays_an_expiry_by_at_most_a_tick():
+    with open_cluster(1) as cluster:
+        cluster.run(8.5)
+        cluster.restart(list(cluster.world.nodes.values()), 60.0)
+        cluster.run(2 * LEASE_S)
+        assert LEASE_S < cluster.led_s < LEASE_S + 1.0
 
 
 def test_regular_ticks_after_a_restart_end_when_the_inherited_lease_is_due():

@@ -6,6 +6,7 @@ The reference model trusts the idle time in a new leader's no-op entry. These ch
 from typing import TYPE_CHECKING, Final
 
 from glassraft.jobqueue.commands.commands import parse_idle_ms
+from glassraft.jobqueue.machine import state_machine
 from glassraft.raft.extensions.check_quorum import last_majority_contact_time
 from glassraft.raft.messages import EMPTY_LOG_POSITION, AppendEntries, AppendEntriesReply, Entry, LogPosition, Message
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
@@ -53,7 +54,7 @@ class LeaseTimeChecks:
         self._led_until_s[last] = now_s
         seen = self._idle_by_process.get((leader.id, leader.incarnation), _NEVER_IDLE)
         self._idle_by_term.setdefault(request.term, seen)
-        if leader.machine.applied_index == last.index and leader.machine.has_running_jobs:
+        if _must_report_idle_time(leader):
             silence_s = max(0.0, server.now - last_majority_contact_time(server)) / MIN_CLOCK_RATE
             idle = (last, now_s - led_from_s - silence_s)
             self._idle_by_heartbeat[request.term, request.round, request.receiver] = idle
@@ -79,3 +80,12 @@ class LeaseTimeChecks:
                 "Leases age under a leader",
                 f"entry {entry.index} ages leases by {aged_s:.3f} s, but the old leader was idle for {seen_s:.3f} s",
             )
+
+
+def _must_report_idle_time(leader: "Node") -> bool:
+    """Return whether leases are ageing, and no entry or regular Tick is about to record that."""
+    machine = leader.machine
+    if machine.applied_index < leader.server.log.last_index or not machine.has_running_jobs:
+        return False
+    tick_ms = leader.running_replica.next_time_advance_due_ms()
+    return tick_ms is None or tick_ms > machine.now_ms + state_machine.TICK_INTERVAL_WHILE_JOBS_RUN_MS
