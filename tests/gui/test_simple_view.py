@@ -510,7 +510,7 @@ def test_cluster_grows_before_the_queue_on_half_a_screen():
     assert layout_running_view((960, 1200), 5)["queue"].height > layout.PREFERRED_QUEUE_HEIGHT
 
 
-@pytest.mark.parametrize(("lesson", "is_about_logs"), [(5, True), (18, False)], ids=["Log Matching", "leases"])
+@pytest.mark.parametrize(("lesson", "is_about_logs"), [(5, True), (7, False), (18, False)])
 def test_logs_have_the_larger_panel_only_in_a_lesson_about_them(open_lesson, lesson, is_about_logs):
     driver = open_lesson(lesson, step=2)
     driver.wait_for_frames(2)

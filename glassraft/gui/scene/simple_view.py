@@ -163,7 +163,7 @@ def _is_lesson_about_logs(context: RenderContext) -> bool:
         return False
     texts = [f"{record.step.text} {record.step.explanation}" for record in runner.records]
     mentions = [text for text in texts if PATTERNS_BY_PART["logs"].search(text)]
-    return len(mentions) >= len(texts) / 2
+    return len(mentions) >= 0.75 * len(texts)
 
 
 def draw(context: RenderContext) -> DisplayList:
