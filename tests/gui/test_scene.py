@@ -555,6 +555,13 @@ def test_log_viewport_follows_a_slow_log_at_once_and_a_fast_one_in_rate_limited_
     assert follow(400, 3.0) == 389
 
 
+def test_log_viewport_shows_earlier_entries_again_when_the_panel_grows() -> None:
+    viewport = LogViewport()
+    viewport.follow_log_end(range(1, 71), 2, 1.0)
+    viewport.follow_log_end(range(1, 71), 8, 1.1)
+    assert viewport.first_index == 63
+
+
 def test_scrolling_to_the_end_is_independent_of_previous_position() -> None:
     """With 16 columns, the last 13 to 16 of 22 entries are visible."""
     viewport = LogViewport()

@@ -65,6 +65,9 @@ class LogViewport:
         if hidden == 1 or (is_outside and now - self.scrolled_at >= LOG_SCROLL_INTERVAL_S):
             self.first_column = len(starts) - count + (0 if hidden == 1 else count // 4)
             self.first_index, self.scrolled_at = starts[self.first_column], now
+        elif -hidden > max(1, count // 4) and not is_outside:  # The panel has grown.
+            self.first_column = max(0, len(starts) - count)
+            self.first_index = starts[self.first_column]
 
 
 @dataclass(slots=True)
