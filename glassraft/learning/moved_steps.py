@@ -1,6 +1,6 @@
 """The steps that have moved since the first edition of the course, so that links and saved progress still find them.
 
-Both name a step by its lesson's ID and its number. Where that pair meant another step in the first edition, they also
+Both name a step by its lesson's ID and its number. If that pair meant another step in the first edition, they also
 name the current edition. Without an edition, they refer to the first.
 """
 

@@ -274,3 +274,11 @@ def test_committed_entry_is_called_safe_during_the_delay_and_invites_the_kill():
     context.model.leader.slow_index = 2
     assert simple_view.choose_statements(context).explanation.text.startswith("The entry is safe now. ")
     assert choose_action(context) == Action.KILL_LEADER_DURING_JOB
+
+
+def test_kill_is_not_invited_if_the_job_in_the_picture_has_already_finished(monkeypatch):
+    script = f"{FIVE_NODES}; propose n1 x; take w n1"
+    context = show(script)
+    assert choose_action(context) == Action.KILL_LEADER_DURING_JOB
+    monkeypatch.setattr(type(context), "latest_cluster_model", show(f"{script}; complete w n1").model)
+    assert choose_action(context) != Action.KILL_LEADER_DURING_JOB

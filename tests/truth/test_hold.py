@@ -17,7 +17,7 @@ pytestmark = pytest.mark.thorough
 
 
 class Lecture(Viewing):
-    """A viewing of five nodes that starts with a slow submission, and in which only the test acts."""
+    """A viewing of five nodes in which only the test acts."""
 
     def __init__(self, directory, patch, stack):
         make_settings = activity.scenario_settings
@@ -29,6 +29,8 @@ class Lecture(Viewing):
         self.world = recorder.world
         self._frames = self.watch(self.window, until_s=120)
         self.wait_until(lambda: self.window.model.commit_index and self.window.playback.model is self.window.model)
+
+    def submit(self):
         self.world.submit_slowly()
         self.wait_until(lambda: self.window.model.is_replicating_slowly)
         self.leader = self.world.newest_leader
@@ -67,9 +69,15 @@ class Lecture(Viewing):
 
 
 @pytest.fixture
-def lecture(tmp_path, monkeypatch):
+def idle_lecture(tmp_path, monkeypatch):
     with ExitStack() as stack:
         yield Lecture(tmp_path, monkeypatch, stack)
+
+
+@pytest.fixture
+def lecture(idle_lecture):
+    idle_lecture.submit()
+    return idle_lecture
 
 
 @pytest.mark.parametrize("copies", [1, 2])
@@ -98,6 +106,23 @@ def test_hold_continues_if_the_window_was_far_behind_at_the_pause(lecture):
     lecture.wait(4)
     assert lecture.shown_copies == lecture.real_copies == 2
     assert lecture.window.view.shows_held_entry
+
+
+def test_entry_is_held_if_a_stalled_window_is_paused_before_it_shows_the_submission(idle_lecture):
+    idle_lecture.world.submit_slowly()
+    idle_lecture.sleep_without_frames(2.5)
+    idle_lecture.window.press_key(" ")
+    idle_lecture.wait(4)
+    assert idle_lecture.window.view.shows_held_entry
+
+
+def test_paused_picture_is_redrawn_as_its_lag_grows(idle_lecture):
+    panels = idle_lecture.window.panels
+    idle_lecture.window.press_key(" ")
+    idle_lecture.wait(1)
+    panels.drawn_at["cluster"] = 0.0
+    idle_lecture.wait(1.25)
+    assert "cluster" not in panels.drawn_at
 
 
 def test_kill_while_paused_acts_on_the_held_entry_and_playback_continues(lecture):

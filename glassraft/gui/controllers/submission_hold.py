@@ -18,8 +18,8 @@ RENEWAL_INTERVAL_S: Final = 0.5
 CONFIRMATION_TIMEOUT_S: Final = 2.0
 """Seconds within which the leader's events must confirm a hold. Older nodes have no holds."""
 
-SUBMISSION_UNDER_WAY_S: Final = 1.0
-"""Seconds after a pause in which a submission that the picture has yet to show is also held."""
+SUBMISSION_UNDER_WAY_S: Final = 10.0
+"""Seconds after the paused frame in which a submission is also held. A busy window may not have shown it yet."""
 
 
 @runtime_checkable

@@ -183,6 +183,9 @@ def _choose_job_hint(context: RenderContext, leader: ReplayedNode) -> Hint | Non
         return None
     if _find_dead_nodes(context.model):
         return Hint(Action.WATCH_JOB, job=job.name)
+    latest = context.latest_cluster_model.metrics.latest_job
+    if latest is None or (latest.name, latest.state) != (job.name, job.state):
+        return None  # The picture is catching up, and a kill would come too late.
     if job.entry_term == leader.term and _can_replace_leader(context.model):
         return Hint(Action.KILL_LEADER_DURING_JOB, job=job.name)
     return None

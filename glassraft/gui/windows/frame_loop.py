@@ -215,7 +215,7 @@ class ClusterWindowBase(Window):
         """
         shown = self.playback.model
         is_busy = self._live and max(shown.metrics.submit_and_finish_rates(shown.now)) > BUSY_JOBS_PER_S
-        moment: list[object] = [shown]
+        moment: list[object] = [shown, round(self.playback.lag_s or 0)]  # A paused picture shows its lag too.
         for node in map(shown.node, shown.node_ids):
             log = () if is_busy else (node.first_log_index, node.last_index, node.last_term, node.commit_index)
             moment.append((shown.node_availability(node.id), node.role, node.term, log))

@@ -35,7 +35,7 @@ class LeaseTimeChecks:
         self._idle_by_process: dict[tuple[int, int], _Idle] = {}
         """The latest heartbeat to which a process has replied. The key is (node, incarnation)."""
         self._idle_by_term: dict[int, _Idle] = {}
-        """What the leader of each term had seen before its election."""
+        """The last idle period that the leader of each term had seen before its election."""
         self._last_applied = EMPTY_LOG_POSITION
 
     def on_message_sent(self, node: "Node", message: Message) -> None:
