@@ -27,9 +27,11 @@ from glassraft.node.terminal_log import print_on_terminal
 from glassraft.raft.configuration import Address
 from glassraft.storage.node_files import NodeFiles
 from glassraft.storage.snapshot_file import remove_database
+from glassraft.util.breakpoints import handle_breakpoints
 from glassraft.util.build_id import compute_build_id
 from glassraft.util.non_raising_logging import disable_info_logging, log_warning
 from glassraft.util.protected_output import protect_output
+from glassraft.util.suggested_commands import format_command
 
 THREAD_SWITCH_INTERVAL_S = 0.001
 """Python's thread switch interval. With the default of 5 ms, one switch can take as long as five commits."""
@@ -39,7 +41,7 @@ OUTPUT_WAIT_S = 0.1
 
 
 def configure_process(options: argparse.Namespace, shutdown: ShutdownRequest) -> None:
-    """Set up logging, signal handlers, thread switching and the memory allocator."""
+    """Set up logging, signal handlers, breakpoints, thread switching and the memory allocator."""
     protect_output(OUTPUT_WAIT_S)
     if options.quiet and not options.supervised:  # the supervisor waits for the startup message
         disable_info_logging()
@@ -48,6 +50,17 @@ def configure_process(options: argparse.Namespace, shutdown: ShutdownRequest) ->
     install_signal_handlers(shutdown)
     sys.setswitchinterval(THREAD_SWITCH_INTERVAL_S)
     configure_malloc()
+    handle_breakpoints(
+        _advise_on_breakpoint(options), lambda: shutdown.request_shutdown(0, "stopped from the debugger")
+    )
+
+
+def _advise_on_breakpoint(options: argparse.Namespace) -> str:
+    arguments = ["--id", options.id]
+    for flag, file in (("--config", options.config), ("--raft", options.raft)):
+        if file is not None:
+            arguments += [flag, file]
+    return f"stop n{options.id} and run this in a terminal: {format_command('node', *arguments)}"
 
 
 def check_options(config: Config, options: argparse.Namespace) -> None:
