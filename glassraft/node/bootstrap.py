@@ -158,7 +158,8 @@ class BootstrapHandshake:
         recover = format_command("node --id", contact.id, "--recover", "LOST_IDS")
         return (
             f"{rejoin_instructions(self._id, str(contact))}. That needs a majority. If most nodes have lost their "
-            f"files, stop {contact.name} and recover from it instead ({recover})"
+            f"files, stop {contact.name} and recover from it instead ({recover}). If the cluster's first start failed "
+            "and it has no jobs yet, stop all nodes, delete their data directories and start them again"
         )
 
     def peer_may_have_finished_handshake(self) -> bool:

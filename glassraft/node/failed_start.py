@@ -6,11 +6,11 @@ from contextlib import closing, suppress
 
 from glassraft import __version__
 from glassraft.config import Config
-from glassraft.errors import GlassraftError
 from glassraft.events.rotating_log_files import TextLogFile
 from glassraft.narration.node_log_line import Line, format_line
 from glassraft.narration.node_records import StartFailed
 from glassraft.storage.node_identity import FileInUse
+from glassraft.util.bug_reports import describe_error
 
 
 def log_failed_start(config: Config, id: int, error: Exception) -> None:
@@ -20,8 +20,7 @@ def log_failed_start(config: Config, id: int, error: Exception) -> None:
     """
     if not config.log_events or isinstance(error, FileInUse):
         return
-    reason = str(error) if isinstance(error, GlassraftError) else f"{type(error).__name__}: {error}"
-    failure = StartFailed(id, os.getpid(), __version__, reason)
+    failure = StartFailed(id, os.getpid(), __version__, describe_error(error))
     line = Line(time.time(), "none", 0, "node", failure, failure.level)
     path = config.log_file(id).with_suffix(".log")
     with suppress(OSError), closing(TextLogFile(path, keep=0)) as file:  # Standard error gets the reason too.

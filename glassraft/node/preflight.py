@@ -28,6 +28,7 @@ from glassraft.storage.node_identity import (
     read_identity_from_file,
 )
 from glassraft.storage.stored_membership import StoredMembership, read_stored_membership
+from glassraft.storage.unused_files import is_unused
 from glassraft.supervisor.console_status_output import print_status
 from glassraft.supervisor.supervisor import build_jobs_cli_argv
 from glassraft.util import host_port
@@ -77,6 +78,7 @@ def run_preflight_checks(arguments: argparse.Namespace, config: Config | None = 
         check_ports([node for node in changed.nodes if node not in config.nodes])
         return write_effective_config(changed)
     check_stored_member_lists(config)
+    check_first_start_finished(config)
     if node_count != arguments.nodes:
         print_status(f"Resuming the cluster that was created with --nodes {node_count}. Use --fresh for a new one.")
     return write_effective_config(config) if node_count is not None or config.student_raft else config
@@ -238,6 +240,19 @@ def check_stored_member_lists(config: Config) -> None:
             raise ConfigError(describe_member_mismatch(config, stored, members))
         identity.check_matches_stored(stored, file)
         cluster_id = stored.cluster_id
+
+
+def check_first_start_finished(config: Config) -> None:
+    """Raise `ConfigError` if only some nodes have files, and none of these has been used.
+
+    The other nodes cannot simply start as new: they look exactly like nodes that have voted and lost their files.
+    """
+    with_files = config.nodes_with_files()
+    if 0 < len(with_files) < len(config.nodes) and all(is_unused(config.raft_file(id)) for id in with_files):
+        raise ConfigError(
+            f"the cluster's first start did not finish: {config.folders.data} has only the files of "
+            f"{format_node_names(with_files)}, which contain no votes and no jobs. Repeat the command with --fresh"
+        )
 
 
 def describe_member_mismatch(config: Config, stored: Identity, members: dict[int, str]) -> str:

@@ -48,6 +48,7 @@ from glassraft.storage.repair import (
 )
 from glassraft.storage.salvage import read_copy_position
 from glassraft.util import host_port
+from glassraft.util.bug_reports import describe_error
 from glassraft.util.non_raising_logging import log_info, log_warning
 from glassraft.util.suggested_commands import format_command
 
@@ -117,15 +118,15 @@ class NodeRepair:
         `failure` is the error that has just stopped the node, if any. Return None if the process must exit instead.
         Raises `RepairRefused`, and the errors of `open_and_repair`.
         """
-        has_failed_in_shutdown = failure is not None and self._shutdown.requested.is_set()
+        was_shutting_down = self._shutdown.requested.is_set()
         try:
             files = self._open_or_rejoin(failure)
         except GlassraftError as error:
             if failure or isinstance(error, RepairRefused):
-                self._log_stop(str(error), has_failed=True)
+                self._log_stop(describe_error(error), has_failed=True)
             raise
-        if files is None and has_failed_in_shutdown:
-            self._log_stop(str(failure), has_failed=True)
+        if files is None and failure is not None and was_shutting_down:
+            self._log_stop(describe_error(failure), has_failed=True)
         elif files is None:
             self._log_stop(self._shutdown.reason, has_failed=self._shutdown.status != 0)
         return files

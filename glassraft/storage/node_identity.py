@@ -19,6 +19,7 @@ from glassraft.raft.configuration import Address, Configuration, encode_configur
 from glassraft.storage.address_overrides import load_address_overrides
 from glassraft.storage.sqlite_pages import wal_path
 from glassraft.util import host_port
+from glassraft.util.bug_reports import WrappedBug
 from glassraft.util.fsync import sync_file
 from glassraft.util.suggested_commands import format_command
 
@@ -58,6 +59,10 @@ class DamagedRaftFile(DamagedFile):
 
 class DamagedQueueFile(DamagedFile):
     """The queue file is damaged. The log or a snapshot can rebuild it."""
+
+
+class StatementFailed(StorageError, WrappedBug):
+    """SQLite rejected a statement. That is a bug, unless a verification of the file then finds damage."""
 
 
 class MissingOrMismatchedFile(StorageError):
@@ -284,10 +289,15 @@ DAMAGED_FILE_ADVICE_MESSAGE = (
 
 
 class translate_storage_errors:
-    """A context manager that converts SQLite and OS errors to a `StorageError` that names the file and gives advice."""
+    """A context manager that converts SQLite and OS errors to a `StorageError` that names the file and gives advice.
 
-    def __init__(self, path: Path) -> None:
+    A missing table or a violated constraint can result from damage or from a bug. It counts as damage only until the
+    file has passed the checks for opening it. After that, pass `is_checked` to get `StatementFailed`.
+    """
+
+    def __init__(self, path: Path, *, is_checked: bool = False) -> None:
         self.path = path
+        self._is_checked = is_checked
 
     def __enter__(self) -> None: ...
 
@@ -315,7 +325,10 @@ class translate_storage_errors:
             ) from error
         if code & SQLITE_PRIMARY_CODE_MASK in DISK_ERROR_CODES:
             raise self._make_disk_error(str(error)) from error
-        if code & SQLITE_PRIMARY_CODE_MASK in CORRUPTION_ERROR_CODES or str(error).startswith(CORRUPTION_MESSAGES):
+        may_be_damage = _may_show_damage(error, code)
+        if is_statement_error(error) and (self._is_checked or not may_be_damage):
+            raise StatementFailed(f"{self.path}: SQLite rejected a statement: {error}") from error
+        if may_be_damage:
             raise DamagedFile.at(self.path, str(error)) from error
         name = getattr(error, "sqlite_errorname", code)
         raise StorageError(
@@ -325,6 +338,18 @@ class translate_storage_errors:
 
     def _make_disk_error(self, text: str) -> DiskFailed:
         return DiskFailed(f"{self.path}: {text}: check the free disk space and the permissions, then restart the node")
+
+
+def is_statement_error(error: BaseException) -> bool:
+    """Return True for the errors that wrong SQL or wrong parameters cause in an intact file."""
+    code = getattr(error, "sqlite_errorcode", 0) & SQLITE_PRIMARY_CODE_MASK
+    if code in (sqlite3.SQLITE_ERROR, sqlite3.SQLITE_CONSTRAINT, sqlite3.SQLITE_MISMATCH):
+        return not str(error).startswith(DAMAGED_HEADER_MESSAGE)
+    return isinstance(error, sqlite3.ProgrammingError)
+
+
+def _may_show_damage(error: sqlite3.Error, code: int) -> bool:
+    return code & SQLITE_PRIMARY_CODE_MASK in CORRUPTION_ERROR_CODES or str(error).startswith(CORRUPTION_MESSAGES)
 
 
 def _is_undecodable_text(error: BaseException) -> bool:
@@ -350,5 +375,6 @@ CORRUPTION_ERROR_CODES = (
 )
 """SQLite error codes that indicate a corrupt or inconsistent file."""
 
-CORRUPTION_MESSAGES = ("no such ", "unsupported file format")
+DAMAGED_HEADER_MESSAGE = "unsupported file format"
+CORRUPTION_MESSAGES = ("no such ", DAMAGED_HEADER_MESSAGE)
 """Beginnings of the messages with which SQLite reports damage under its generic error code."""

@@ -10,6 +10,13 @@ from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.payload_checksums import add_and_verify_checksums, verify_checksums
 from glassraft.storage.checksum_file import ChecksumFile, checksum_file_path, delete_checksum_file, read_queue_version
 from glassraft.storage.content_checksum import was_only_maintained
+from glassraft.storage.expected_tables import (
+    TablesDiffer,
+    describe_missing_columns,
+    describe_missing_tables,
+    expected_queue_tables,
+    read_tables,
+)
 from glassraft.storage.node_identity import (
     DamagedFile,
     DamagedQueueFile,
@@ -97,6 +104,7 @@ class QueueFile:
         if not is_new and (thorough or self._raw.size() <= MAX_BYTES_VERIFIED_AT_STARTUP):
             for _ in self._pages.verify(from_disk=False):
                 pass
+        self._check_tables(has_checksums=not is_new)
         if not is_new and thorough:
             check_integrity(self.connection, self.path)
             verify_checksums(self.connection)
@@ -118,6 +126,16 @@ class QueueFile:
                 f"{self.path} belongs to n{node_id} of the cluster {cluster_id}, but the Raft file next to it "
                 f"belongs to n{identity.node_id} of {identity.cluster_id}: restore the matching file"
             )
+
+    def _check_tables(self, *, has_checksums: bool) -> None:
+        """Raise an error if a table or column is missing. `close_after` then verifies a file of any size."""
+        found, expected = read_tables(self.connection), expected_queue_tables()
+        missing = describe_missing_tables(found, expected) + describe_missing_columns(found, expected)
+        if missing and has_checksums:
+            raise TablesDiffer(self.path, missing)
+        if missing:
+            problem = f"it lacks {' and '.join(missing)}, and has no checksums that could show it to be intact"
+            raise DamagedQueueFile.at(self.path, problem)
 
     def _was_replaced(self, recorded: ChecksumFile, accepts_older_copy: bool) -> bool:
         """Return True if another program has changed the file, so that the checksums no longer apply.

@@ -27,6 +27,7 @@ from glassraft.storage.node_identity import (
     DamagedRaftFile,
     DiskFailed,
     Identity,
+    StatementFailed,
     check_database_header,
     fetch_required_row,
     open_read_only,
@@ -143,7 +144,7 @@ class QueueStore:
 
     def _use_file(self, file: QueueFile) -> None:
         try:
-            with translate_storage_errors(file.path):
+            with translate_storage_errors(file.path, is_checked=True):
                 self.machine = StateMachine(file.connection)
         except BaseException as error:
             file.close_after(error)
@@ -161,7 +162,7 @@ class QueueStore:
         """Yield the current file, translate errors, and report any damage to it."""
         file = self._file
         try:
-            with translate_storage_errors(file.path):
+            with translate_storage_errors(file.path, is_checked=True):
                 yield file
         except DamagedFile as error:
             if file is self._file:  # Otherwise a snapshot has replaced the damaged file.
@@ -253,7 +254,7 @@ class QueueStore:
 
     def rollback(self) -> None:
         """Restore the file and the in-memory state to the last SQLite commit, even if `apply` was interrupted."""
-        with translate_storage_errors(self.database_path):
+        with translate_storage_errors(self.database_path, is_checked=True):
             self.connection.rollback()
             self.machine.reload()
             self._has_uncommitted_changes = False
@@ -381,7 +382,7 @@ class QueueStore:
         if self._is_closed:
             return
         self._is_closed, is_checkpointed = True, False
-        with suppress(DiskFailed, DamagedFile, sqlite3.ProgrammingError):
+        with suppress(DiskFailed, DamagedFile, StatementFailed, sqlite3.ProgrammingError):
             self.commit_transaction()
         with suppress(DiskFailed, DamagedFile, sqlite3.ProgrammingError), translate_storage_errors(self.database_path):
             is_checkpointed = self._file.pages.checkpoint()  # This also saves the contents of a deleted WAL.

@@ -20,6 +20,7 @@ from glassraft.raft.messages import EMPTY_LOG_POSITION, Entry, LogPosition
 from glassraft.raft.ready import HardState, SnapshotInstallation
 from glassraft.storage import forced_recovery
 from glassraft.storage.address_overrides import load_address_overrides
+from glassraft.storage.expected_tables import describe_missing_columns, list_created_tables, read_tables
 from glassraft.storage.node_identity import (
     FORMAT_VERSION,
     SQLITE_APPLICATION_ID,
@@ -163,9 +164,15 @@ class RaftStore:
         if needs_migration:
             self._write_atomically(self._migrate)
             self._check_seal(counted)
+        self._check_columns()
         self.joined_after = LogPosition(*connection.execute("SELECT term, idx FROM joined").fetchone() or (0, 0))
         self._last_term = 0
         """The term of the last log entry, or 0 if it has to be looked up."""
+
+    def _check_columns(self) -> None:
+        """Detect damage to the names of columns, which no checksum covers."""
+        if missing := describe_missing_columns(read_tables(self.connection), list_created_tables(SCHEMA, __file__)):
+            raise DamagedRaftFile.at(self.path, f"it lacks {' and '.join(missing)}")
 
     def _migrate(self) -> None:
         self.connection.execute(JOINED_SCHEMA)
@@ -284,7 +291,7 @@ class RaftStore:
 
     def load_log(self) -> Log:
         """Return a `Log` that holds the term boundaries and newest entries in memory and reads the rest on demand."""
-        with _translate_errors(self.path):
+        with _translate_errors(self.path, is_checked=True):
             base = self.last_compacted_position
             last_index = self._seal.last_index
             terms = self.connection.execute("SELECT term, first_idx FROM terms ORDER BY term").fetchall()
@@ -309,12 +316,12 @@ class RaftStore:
         return addresses
 
     def _read_membership_rows(self) -> list[tuple[int, str]]:
-        with _translate_errors(self.path):
+        with _translate_errors(self.path, is_checked=True):
             return self.connection.execute("SELECT idx, configuration FROM membership ORDER BY idx").fetchall()
 
     def _read_log_tail(self, last_index: int) -> list[Entry]:
         size, first = 0, last_index + 1
-        with _translate_errors(self.path):
+        with _translate_errors(self.path, is_checked=True):
             rows = self.connection.execute("SELECT idx, length(command) FROM log ORDER BY idx DESC")
             for index, length in rows:
                 size += length or 0
@@ -326,7 +333,7 @@ class RaftStore:
 
     def read_entries(self, first: int, last: int) -> list[Entry]:
         """Return the stored log entries from index `first` to `last`, inclusive. Raises `DamagedLogEntry`."""
-        with _translate_errors(self.path):
+        with _translate_errors(self.path, is_checked=True):
             first = max(first, self.last_compacted_position.index + 1)
         return self._read_verified(first, min(last, self._seal.last_index), math.inf)
 
@@ -342,7 +349,10 @@ class RaftStore:
             "SELECT idx, term, CAST(kind AS BLOB), CAST(command AS BLOB), checksum FROM log"
             " WHERE idx BETWEEN ? AND ? ORDER BY idx"
         )
-        with _translate_errors(self.path), closing(self.connection.execute(query, (first, last))) as rows:
+        with (
+            _translate_errors(self.path, is_checked=True),
+            closing(self.connection.execute(query, (first, last))) as rows,
+        ):
             for expected in range(first, last + 1):
                 index, term, kind, command, checksum = rows.fetchone() or (None, 0, b"", b"", 0)
                 entry = Entry(index, term, _decode(kind), _decode(command))  # type: ignore[arg-type]
@@ -357,7 +367,7 @@ class RaftStore:
     def has_position(self, position: LogPosition) -> bool:
         """Return True if the log has an entry with this term and index, without reading that entry."""
         query = "SELECT max(term) FROM terms WHERE first_idx <= ?"
-        with _translate_errors(self.path):
+        with _translate_errors(self.path, is_checked=True):
             term = self.connection.execute(query, (position.index,)).fetchone()[0]
         return position.index <= self._seal.last_index and term == position.term
 
@@ -367,7 +377,7 @@ class RaftStore:
         """Verify the log from index `first` on, and yield the bytes of each slice. It may change between slices."""
         last = self._seal.last_index
         while True:
-            with _translate_errors(self.path):
+            with _translate_errors(self.path, is_checked=True):
                 first = max(first, self.last_compacted_position.index + 1)
             end = min(last, self._seal.last_index, first + SCRUB_SLICE_ENTRIES - 1)
             if first > end:
@@ -378,7 +388,7 @@ class RaftStore:
 
     def scrub(self) -> Iterator[int]:
         """Read the whole file back from the disk and verify it, a slice per step. Raises `DamagedRaftFile`."""
-        with _translate_errors(self.path):
+        with _translate_errors(self.path, is_checked=True):
             self._check_files_are_in_place()
             for offset in range(0, self._raw.size(), CACHE_BLOCK_BYTES):
                 self._raw.drop_from_cache(offset, CACHE_BLOCK_BYTES)
@@ -481,7 +491,7 @@ class RaftStore:
         if not self._is_marked:
             self._mark_as_open()
         self._commit(write, appended_up_to)
-        with _translate_errors(self.path):
+        with _translate_errors(self.path, is_checked=True):
             self._check_files_are_in_place()
 
     def _mark_as_open(self) -> None:
@@ -491,14 +501,14 @@ class RaftStore:
             self.connection.execute("INSERT INTO opened VALUES (?)", (self._seal.transactions,))
 
         self._commit(lambda: None)  # The mark must ask for a count that no earlier run has written.
-        with _translate_errors(self.path):
+        with _translate_errors(self.path, is_checked=True):
             self._count.sync()
         self._commit(write)
         self._checkpoint()
         self._is_marked = True
 
     def _checkpoint(self) -> None:
-        with _translate_errors(self.path):
+        with _translate_errors(self.path, is_checked=True):
             self.connection.execute("PRAGMA wal_checkpoint(RESTART)").fetchall()
 
     def _commit(self, write: Callable[[], object], appended_up_to: int = 0) -> None:
@@ -521,7 +531,7 @@ class RaftStore:
             seal.write(self.connection)
             return seal
 
-        with _translate_errors(self.path):
+        with _translate_errors(self.path, is_checked=True):
             self._seal = self._write_atomically(write_and_seal)
             finish_synced_commit(self.connection, self.path)
             self._count.write(TransactionCount(FORMAT_VERSION, transactions))
@@ -574,7 +584,7 @@ class RaftStore:
 
     def free_bytes(self) -> int:
         """Return the size of the Raft file's free pages. Call only from the thread that calls `save`."""
-        with _translate_errors(self.path):
+        with _translate_errors(self.path, is_checked=True):
             return measure_used_and_free_bytes(self.connection).free
 
     def make_write_completed_event(self, last_log: LogPosition) -> Persisted:
@@ -587,7 +597,7 @@ class RaftStore:
             if self._is_marked:
                 self._checkpoint()  # first, so that the main file is complete before it can lose its mark
                 self._commit(lambda: self.connection.execute("DELETE FROM opened"))
-        with _translate_errors(self.path):
+        with _translate_errors(self.path, is_checked=True):
             self._wal.close()
             self.connection.close()
             self._count.close()

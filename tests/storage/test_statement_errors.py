@@ -1,0 +1,124 @@
+"""Tests that a mistake in SQL or a changed schema is told apart from damage."""
+
+from contextlib import closing
+
+import pytest
+
+from glassraft.jobqueue.machine import schema, state_machine
+from glassraft.storage import queue_file
+from glassraft.storage.checksum_file import checksum_file_path
+from glassraft.storage.expected_tables import InvalidSchema, TablesDiffer
+from glassraft.storage.node_identity import DamagedRaftFile, StatementFailed
+from glassraft.storage.repair import list_damaged_copies, open_and_repair
+from tests.storage.samples import IDENTITY, flip_bit_in_text, read_files, restore_files, save_entries, submit_entries
+
+MISTAKES = [
+    "SELEKT 1",
+    "SELECT * FROM kv",
+    "SELECT colour FROM jobs",
+    "INSERT INTO tags VALUES (NULL, NULL)",
+    "INSERT INTO results (job, result) VALUES ('text', '')",
+]
+
+
+@pytest.fixture
+def used_node(new_node):
+    with closing(new_node.open()) as files:
+        save_entries(files.raft, submit_entries(1, 3))
+        files.queue.apply_entries(submit_entries(1, 3))
+    return new_node
+
+
+@pytest.fixture(params=["small", "large"])
+def any_size(request, monkeypatch):
+    if request.param == "large":
+        monkeypatch.setattr(queue_file, "MAX_BYTES_VERIFIED_AT_STARTUP", 0)
+
+
+def add_table(monkeypatch, statement="CREATE TABLE kv (key TEXT, value TEXT)"):
+    monkeypatch.setattr(schema, "CREATE_TABLES_SQL", f"{schema.CREATE_TABLES_SQL}\n{statement};\n")
+
+
+def list_repairs(node):
+    with closing(open_and_repair(node.raft, IDENTITY)) as files:
+        return [repair.kind for repair in files.repairs]
+
+
+@pytest.mark.parametrize("statement", MISTAKES)
+def test_mistake_in_a_command_is_not_damage(used_node, monkeypatch, statement):
+    queue, damage = used_node.open().queue, []
+    queue.on_damage = damage.append
+    monkeypatch.setattr(queue.machine, "apply_all", lambda entries: queue.connection.execute(statement))
+    with pytest.raises(StatementFailed):
+        queue.apply_entries(submit_entries(4, 4))
+    assert damage == []
+
+
+def test_mistake_in_a_read_is_not_damage(used_node):
+    with pytest.raises(StatementFailed, match="no such table"), used_node.open().queue.open_reader() as reader:
+        reader._connection.execute("SELECT * FROM kv")
+
+
+def test_mistake_in_loading_the_state_starts_no_repair(used_node, monkeypatch):
+    with monkeypatch.context() as patched:
+        patched.setattr(state_machine.StateMachine, "reload", lambda self: self._open_store().read("SELECT * FROM kv"))
+        with pytest.raises(StatementFailed):
+            list_repairs(used_node)
+    assert list_repairs(used_node) == []
+
+
+def test_entry_that_is_saved_twice_is_not_damage(used_node):
+    with pytest.raises(StatementFailed):
+        save_entries(used_node.open_raft(), submit_entries(3, 3))
+
+
+@pytest.mark.parametrize(
+    ("statement", "missing"),
+    [("CREATE TABLE kv (key)", "the table kv"), ("ALTER TABLE jobs ADD colour", "the column jobs.colour")],
+)
+def test_intact_file_with_other_tables_is_not_repaired(used_node, any_size, monkeypatch, statement, missing):
+    with monkeypatch.context() as patched:
+        add_table(patched, statement)
+        with pytest.raises(TablesDiffer, match=f"is intact, but lacks {missing}, .* disposable.*--fresh"):
+            list_repairs(used_node)
+    assert list_repairs(used_node) == []
+    assert list_damaged_copies(used_node.raft) == []
+
+
+def test_file_of_a_killed_node_with_other_tables_is_not_repaired(used_node, monkeypatch):
+    with closing(used_node.open()) as files:
+        save_entries(files.raft, submit_entries(4, 5))
+        files.queue.apply_entries(submit_entries(4, 5))
+        files.queue.commit_transaction()
+        killed = read_files(used_node.raft.parent)
+    restore_files(used_node.raft.parent, killed)
+    add_table(monkeypatch)
+    with pytest.raises(TablesDiffer):
+        list_repairs(used_node)
+
+
+def test_table_that_the_code_no_longer_creates_is_accepted(node_dir, monkeypatch):
+    with monkeypatch.context() as patched:
+        add_table(patched)
+        node_dir.create()
+    assert list_repairs(node_dir) == []
+
+
+@pytest.mark.parametrize("has_checksums", [True, False])
+def test_damaged_schema_page_is_repaired(used_node, any_size, has_checksums):
+    flip_bit_in_text(used_node.queue, b"backoff_cap_ms")
+    if not has_checksums:
+        checksum_file_path(used_node.queue).unlink()
+    assert list_repairs(used_node) == ["replay"]
+
+
+def test_damaged_column_name_in_the_raft_file_is_found_when_it_is_opened(used_node):
+    flip_bit_in_text(used_node.raft, b"NOT NULL, command")
+    with pytest.raises(DamagedRaftFile):
+        used_node.open_raft()
+
+
+def test_mistake_in_the_schema_names_its_statement(used_node, monkeypatch):
+    add_table(monkeypatch, "CREATE INDEX by_colour ON jobs (colour)")
+    with pytest.raises(InvalidSchema, match=r'schema\.py.*"CREATE INDEX by_colour.*no such column: colour'):
+        list_repairs(used_node)
