@@ -25,6 +25,7 @@ from glassraft.node.repair import NodeRepair
 from glassraft.node.shutdown import EXIT_REJECTED, ShutdownRequest, exit_status_for
 from glassraft.raft.server import Server
 from glassraft.replica import network_fault_injection, raft_loop_threads, snapshots
+from glassraft.replica.loop_inputs import Input
 from glassraft.rpc.server import RpcServer, ServerLimits
 from glassraft.service.leader_failure_detector import LeaderFailureDetector
 from glassraft.service.node_warnings import Watchdog
@@ -121,7 +122,7 @@ class Node:
         self.cluster_id = files.raft.identity.cluster_id
         access, self.access_policy = load_peer_credentials(config), load_access_policy(config)
         links = network_fault_injection.InjectedNetworkFaults(allow_faults=config.allow_faults)
-        self.network = components.create_network(files, links, access, lambda item: self.driver.enqueue(item))
+        self.network = components.create_network(files, links, access, self._on_peer_input)
         self.service = NodeService(
             self.id, self.cluster_id, links, self.bootstrap_info, self.access_policy, self._retire, status, access
         )
@@ -135,13 +136,18 @@ class Node:
         )
         self.driver = raft_loop_threads.RaftLoopDriver(self.replica, self._on_failure)
         self.watchdog = Watchdog(self.service.warnings, self.driver.stalled_for_s)
-        self.leader_watch = LeaderFailureDetector(self.replica, self.driver.enqueue, links, access)
+        self.leader_watch = LeaderFailureDetector(self.replica, self._on_peer_input, links, access)
         self.service.attach_replica_and_storage(self.replica, self.driver, files.queue, self.event_writer)
         self.scrubber = scrubber.Scrubber(
             files, self.driver, status.scrub, config.disk.scrub_interval_s, self._on_failure
         )
         files.queue.on_damage = self.service.serving.on_failure = self._on_failure
         self.replica.on_state_mismatch = self.service.serving.verify_queue = self._verify_queue_file
+
+    def _on_peer_input(self, item: Input) -> None:
+        """Pass a peer's reply or failure to the Raft loop, unless the peers are being stopped too."""
+        if not self.shutdown.whole_cluster_stops.is_set():
+            self.driver.enqueue(item)
 
     def _verify_queue_file(self) -> None:
         for _ in self.files.queue.scrub():
@@ -187,7 +193,8 @@ class Node:
         self.scrubber.stop()
         self.repair.stop()
         self.leader_watch.stop()
-        self.driver.transfer_leadership(TRANSFER_TIMEOUT_S)
+        if not self.shutdown.whole_cluster_stops.is_set():
+            self.driver.transfer_leadership(TRANSFER_TIMEOUT_S)
         self.driver.stop_serving_clients()
         self.service.close()
         self.rpc_server.stop(STOP_GRACE_S if self.failure is None else 0.1 * STOP_GRACE_S)

@@ -33,6 +33,8 @@ class ShutdownRequest:
 
     def __post_init__(self) -> None:
         self.requested = threading.Event()
+        self.whole_cluster_stops = threading.Event()
+        """Set when the launcher is about to stop every node."""
         self._wake = threading.Event()
 
     def request_shutdown(self, status: int, reason: str) -> None:
@@ -62,7 +64,9 @@ def shut_down_with_parent(shutdown: ShutdownRequest) -> None:
         with contextlib.suppress(OSError, AttributeError):
             set_parent_death_signal = 1
             ctypes.CDLL(None, use_errno=True).prctl(set_parent_death_signal, signal.SIGKILL, 0, 0, 0)
-    stop_with_parent(lambda: shutdown.request_shutdown(0, "the program that started it has ended"))
+    stop_with_parent(
+        lambda: shutdown.request_shutdown(0, "the program that started it has ended"), shutdown.whole_cluster_stops.set
+    )
 
 
 def install_signal_handlers(shutdown: ShutdownRequest) -> None:

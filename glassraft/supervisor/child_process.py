@@ -20,6 +20,8 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import IO
 
+from glassraft.util.stop_with_parent import GROUP_STOP_NOTICE
+
 CAN_PAUSE_PROCESSES = hasattr(signal, "SIGSTOP")
 
 MAX_STDERR_LINES = 40
@@ -94,6 +96,13 @@ class ChildProcess:
             self._popen.kill()
         else:
             self._send_signal(signal.SIGKILL, os.killpg)
+
+    def announce_group_stop(self) -> None:
+        """Notify the process that it is about to be stopped together with the others."""
+        if self._popen.stdin is not None:
+            with contextlib.suppress(OSError, ValueError):  # it has already exited
+                self._popen.stdin.write(GROUP_STOP_NOTICE)
+                self._popen.stdin.flush()
 
     def request_stop(self) -> None:
         """Ask the process to exit cleanly. A paused process must be resumed before it can do so."""

@@ -154,6 +154,12 @@ class ManagedProcess:
         """
         self._request_exit("killed", ChildProcess.kill).wait()
 
+    def announce_group_stop(self) -> None:
+        """Notify the process, if it is alive, that it is about to be stopped together with the others."""
+        child = self._child
+        if child is not None:
+            child.announce_group_stop()
+
     def ask_to_stop(self) -> None:
         """Ask the process to exit cleanly, resuming it if it is paused, and return without waiting.
 

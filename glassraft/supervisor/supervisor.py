@@ -243,6 +243,8 @@ class Supervisor:
         self.worker.stop(grace_s)
         deadline = time.monotonic() + grace_s
         for process in self._nodes.values():
+            process.announce_group_stop()  # Otherwise, the first node to exit would look like a failure to the rest.
+        for process in self._nodes.values():
             with contextlib.suppress(SupervisorError):  # it has already exited
                 process.ask_to_stop()
         for process in self._nodes.values():

@@ -11,6 +11,9 @@ from functools import cache
 
 from glassraft.util.console import ensure_standard_streams, redirect_to_devnull
 
+GROUP_STOP_NOTICE = b"all processes will stop\n"
+"""The line that a parent writes to the standard input of its children before it stops all of them."""
+
 
 def ignore_hangup_without_terminal() -> None:
     """Ignore SIGHUP if this process has no controlling terminal. Call this at startup.
@@ -61,8 +64,10 @@ def unblock_terminal_signals() -> None:
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT, signal.SIGHUP})
 
 
-def stop_with_parent(stop_now: Callable[[], None]) -> None:
+def stop_with_parent(stop_now: Callable[[], None], on_group_stop: Callable[[], None] = lambda: None) -> None:
     """Call `stop_now` on a background thread when standard input, a pipe from the parent process, is closed.
+
+    The thread calls `on_group_stop` if it reads `GROUP_STOP_NOTICE`.
 
     Standard input becomes the null device, so that child processes do not inherit the pipe. On Windows, a Python that
     inherits a pipe with a pending read hangs during startup (https://github.com/python/cpython/issues/78961).
@@ -73,8 +78,9 @@ def stop_with_parent(stop_now: Callable[[], None]) -> None:
 
     def wait_for_eof() -> None:
         with suppress(OSError):
-            while os.read(pipe, 4_096):
-                pass
+            while received := os.read(pipe, 4_096):
+                if GROUP_STOP_NOTICE in received:
+                    on_group_stop()
         os.close(pipe)
         stop_now()
 

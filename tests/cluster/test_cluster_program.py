@@ -52,6 +52,25 @@ def test_signal_stops_every_node_cleanly(make_config: MakeConfig, run_cluster: R
         assert list(events.read_node(config.folders.logs, node_id))[-1]["event"] == "stop"
 
 
+def test_stopping_the_cluster_logs_no_election_and_no_warning(make_config, run_cluster):
+    """The timeouts are so long that a busy host causes neither."""
+    config = make_config(3, heartbeat_ms=20, election_timeout_ms=(2000, 3000))
+    process = run_cluster(config, "--no-worker")
+    process.wait_for_leader()
+    files = sorted(config.folders.logs.glob("node-?.log"))
+    with JobQueue(config.path) as queue:
+        queue.submit("marker")
+    eventually(lambda: all("marker" in file.read_text("utf-8") for file in files))
+    process.signal(signal.SIGTERM)
+    assert process.wait_for_exit() == 0
+    assert len(files) == 3
+    for file in files:
+        last_lines = file.read_text("utf-8").rpartition("marker")[2]
+        assert "shuts down cleanly" in last_lines
+        assert "level=warning" not in last_lines
+        assert "kind=election" not in last_lines
+
+
 def test_signal_during_startup_exits_with_0(make_config: MakeConfig, run_cluster: RunCluster) -> None:
     process = run_cluster(make_config(3), "--no-worker")
     eventually(process.descendants)
