@@ -26,6 +26,7 @@ from glassraft.tasks.invocation import may_retry_after_timeout
 from glassraft.tasks.registry import Task
 from glassraft.util import dask_cluster
 from glassraft.util.available_cpus import count_available_cpus
+from glassraft.util.breakpoints import temporarily_handled_breakpoints
 from glassraft.util.console import enable_line_buffering, ensure_standard_streams
 from glassraft.util.keyword_aliases import alias_of, resolve_aliases
 from glassraft.util.protected_output import temporarily_protected_output
@@ -34,6 +35,7 @@ from glassraft.worker.core.events import Ended, NotStarted
 from glassraft.worker.core.prefetch_policy import MAX_PREFETCH
 from glassraft.worker.core.settings import LEASE_S, SHUTDOWN_GRACE_PERIOD_S, PoolKind, PoolSettings, WorkerSettings
 from glassraft.worker.core.worker_core import JOB_RELEASE_TIMEOUT_S, WorkerCore
+from glassraft.worker.debugging import ADVICE_FOR_APPLICATIONS, quit_debugged_task
 from glassraft.worker.driver import WorkerDriver
 from glassraft.worker.executors.base import JobProcessSetup, JobRunner
 from glassraft.worker.executors.execution import Execution
@@ -318,7 +320,11 @@ class Worker:
         atexit.register(exit_handler)
         try:
             is_main = thread is threading.main_thread()
-            with temporarily_protected_output(), stop_on_signals(self.on_signal) if is_main else nullcontext():
+            with (
+                temporarily_protected_output(),
+                temporarily_handled_breakpoints(ADVICE_FOR_APPLICATIONS, partial(quit_debugged_task, self.stop_now)),
+                stop_on_signals(self.on_signal) if is_main else nullcontext(),
+            ):
                 self._run_until_stopped(grace_s)
         finally:
             atexit.unregister(exit_handler)

@@ -21,10 +21,12 @@ from glassraft.jobqueue.validators import normalise_name
 from glassraft.tasks.default_queue import configured_queue
 from glassraft.tasks.registry import TASKS
 from glassraft.util import dask_cluster
+from glassraft.util.breakpoints import handle_breakpoints
 from glassraft.util.plurals import format_count
 from glassraft.util.protected_output import protect_output
 from glassraft.util.stop_with_parent import ignore_hangup_without_terminal
 from glassraft.worker import SHUTDOWN_GRACE_PERIOD_S, Worker, stop_with_parent
+from glassraft.worker.debugging import advise_on_worker_command
 from glassraft.worker.orphans import fork_init_if_pid_1
 from glassraft.worker.worker import PROCESS_EXECUTOR, THREAD_EXECUTOR
 
@@ -180,6 +182,7 @@ def _supervise_if_needed(options: argparse.Namespace) -> bool:
     ignore_hangup_without_terminal()
     fork_init_if_pid_1()
     protect_output()
+    handle_breakpoints(advise_on_worker_command())
     if not options.reload or is_reloaded_worker():
         return False
     reloader = WorkerReloader(getattr(options, "tasks", None) or os.environ.get(TASKS_ENV_VAR, "").split(","))

@@ -23,9 +23,11 @@ from glassraft.tasks.default_queue import set_fallback_queue_factory
 from glassraft.tasks.django_setup import DjangoSetup, is_django_set_up
 from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks, describe_hooks, warn_of_missing_hooks
 from glassraft.tasks.job_handle import Progress
+from glassraft.util.breakpoints import get_breakpoint_advice, handle_breakpoints
 from glassraft.util.protected_output import protect_output
 from glassraft.worker.core.events import Event
 from glassraft.worker.core.settings import ProcessId
+from glassraft.worker.debugging import ADVICE_FOR_APPLICATIONS
 from glassraft.worker.executors.execution import Execution
 from glassraft.worker.executors.process_recycling import NO_RECYCLING, ProcessRecyclePolicy
 from glassraft.worker.startup_checks import mark_as_job_process
@@ -62,12 +64,15 @@ class JobProcessSetup:
     """Descriptions of the hooks that importing the modules is expected to register."""
     worker_pid: int = field(default_factory=os.getpid)
     """The worker's process ID, used to detect an executor whose threads run in the worker's own process."""
+    breakpoint_advice: str = field(default_factory=lambda: get_breakpoint_advice() or ADVICE_FOR_APPLICATIONS)
+    """How to get a debugger's prompt. Only the worker's process knows the command that started it."""
 
     def initialise_process(self) -> None:
         """Prepare the current process for jobs: set up Django and import the tasks. The caller runs the start hooks."""
         if os.getpid() != self.worker_pid:
             mark_as_job_process()
             protect_output()
+            handle_breakpoints(self.breakpoint_advice)
             if self.django is not None:
                 self.django.set_up_and_import(self.modules)
         if self.cluster is not None:
