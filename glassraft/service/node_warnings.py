@@ -11,6 +11,7 @@ from typing import Final
 from glassraft.jobqueue.machine.store import Rejection
 from glassraft.jobqueue.wording import reword_stored_message
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S
+from glassraft.util.breakpoints import has_shown_debugger_prompt
 from glassraft.util.non_raising_logging import WARNING_REPEAT_INTERVAL_S, log_warning
 
 WARNING_LIFETIME_S: Final = 60.0
@@ -73,7 +74,7 @@ class NodeWarnings:
 
     def check(self, stalled_s: float) -> None:
         """Report a Raft loop that has been stalled for too long, and end the warnings that have expired."""
-        if stalled_s > COMMIT_OR_READ_TIMEOUT_S:
+        if stalled_s > COMMIT_OR_READ_TIMEOUT_S and not has_shown_debugger_prompt():
             self.report("Raft loop", f"has made no progress for {stalled_s:,.0f} s: {STALLED_LOOP_REMEDY}")
         with self._lock:
             for subject, (message, expires_at) in list(self._active.items()):

@@ -26,6 +26,13 @@ def test_recurring_warning_is_active_each_time_but_logged_once_in_ten_minutes() 
     assert logged == [False, True, False, True]
 
 
+def test_disk_is_not_suspected_in_a_node_that_is_being_debugged(monkeypatch) -> None:
+    monkeypatch.setattr("glassraft.service.node_warnings.has_shown_debugger_prompt", lambda: True)
+    warnings = NodeWarnings(1, lambda subject, message, is_over: None)
+    warnings.check(stalled_s=60)
+    assert not warnings.active()
+
+
 @pytest.mark.parametrize(
     ("check_times", "expected"),
     [
