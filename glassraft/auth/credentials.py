@@ -13,7 +13,7 @@ from typing import Final
 from glassraft.auth.accounts import SECRETS_ENV_VAR, AccountsFile
 from glassraft.config import Config
 from glassraft.errors import ConfigError
-from glassraft.rpc.authorization import AccessPolicy, AccessRight, Account
+from glassraft.rpc.authorization import ANY_ACCOUNT, AccessPolicy, AccessRight, Account
 from glassraft.rpc.client_credentials import ClientCredentials, NodeAddressesAndCredentials, encode_basic_auth_token
 from glassraft.rpc.tls import CA_FILE_NAME, make_server_context
 from glassraft.util.file_ownership import explain_os_error
@@ -121,6 +121,7 @@ _READ_RIGHTS: Final[tuple[AccessRight, ...]] = ("client", "worker", "watch", "ad
 _ADMIN_RIGHTS: Final[tuple[AccessRight, ...]] = ("admin",)
 
 _RPC_METHODS_BY_ACCESS_RIGHTS: Final[Mapping[tuple[AccessRight, ...], str]] = {
+    ANY_ACCOUNT: "Ping system.listMethods system.methodHelp system.methodSignature",
     ("peer",): "RequestVote AppendEntries InstallSnapshot TimeoutNow Founders Retire Rejoin ConfirmRepair",
     _RIGHTS_ACCEPTED_FOR_CLIENT_RPCS: "Submit SubmitMany Cancel Retry Purge Update SetQueue DropQueue SetSchedule "
     "DropSchedule "
@@ -142,4 +143,4 @@ UNAUTHENTICATED_HTTP_PATHS: Final = frozenset({"/healthz", "/readyz"})
 ACCESS_RIGHTS_BY_ENDPOINT: Final[Mapping[str, tuple[AccessRight, ...]]] = {
     what: rights for rights, methods in _RPC_METHODS_BY_ACCESS_RIGHTS.items() for what in methods.split()
 }
-"""For each RPC method or HTTP path, the rights that each suffice to call it. Unlisted ones are open to any account."""
+"""For each RPC method or HTTP path, the rights that each suffice to call it. Unlisted ones require `admin`."""

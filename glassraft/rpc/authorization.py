@@ -15,6 +15,12 @@ from glassraft.util.non_raising_logging import log_warning
 AccessRight = Literal["peer", "client", "worker", "watch", "admin", "faults"]
 ACCESS_RIGHTS: Final[tuple[AccessRight, ...]] = get_args(AccessRight)
 
+DEFAULT_RIGHTS: Final[tuple[AccessRight, ...]] = ("admin",)
+"""The rights for a method or page that nobody has listed, so that a new one is not opened by accident."""
+
+ANY_ACCOUNT: Final[tuple[AccessRight, ...]] = ()
+"""The rights for a method that requires only a valid name and secret."""
+
 MAX_UNAUTHORISED_CALLERS_LOGGED: Final = 100
 """Maximum number of distinct callers to log a warning about while access control is not enforced."""
 
@@ -80,7 +86,7 @@ class AccessPolicy:
 
         Args:
             accounts: Returns the current accounts, or None if no secret is required.
-            rights: The rights for each method or page; any one suffices. Unlisted ones are open to all accounts.
+            rights: The rights for each method or page; any one suffices. Unlisted ones require `DEFAULT_RIGHTS`.
             included_methods: For a method that also does the work of another, that method. The rights of both apply.
             open_pages: Pages that need no authentication.
             is_strict: If False, count and log violations but allow the request.
@@ -92,22 +98,31 @@ class AccessPolicy:
         """Number of unauthorised requests that were served only because access control is not enforced yet."""
         self._warned_callers: set[tuple[str, frozenset[str]]] = set()
 
-    def denial_reason(self, resource: str, token: bytes | None, *, uses_tls: bool, host: str) -> str:
-        """Return the reason to deny `host` access to a method or page, or "" if access is allowed."""
-        reason = self._find_access_violation(resource, token, uses_tls)
+    def denial_reason(
+        self, resource: str, token: bytes | None, *, uses_tls: bool, host: str, is_served: bool = True
+    ) -> str:
+        """Return the reason to deny `host` access to a method or page, or "" if access is allowed.
+
+        Any account may call an unlisted method that is not served. A newer client relies on `unknown_method`.
+        """
+        required = self._rights.get(resource, DEFAULT_RIGHTS if is_served else ANY_ACCOUNT)
+        reason = self._find_access_violation(resource, required, token, uses_tls)
         if not reason and resource in self._included_methods:
-            reason = self._find_access_violation(self._included_methods[resource], token, uses_tls)
+            included = self._included_methods[resource]
+            reason = self._find_access_violation(included, self._rights[included], token, uses_tls)
         if self._is_strict or not reason:
             return reason
         self.tolerated_violations += 1
         # Warn separately about a node and a worker on the same host.
-        caller = host, frozenset(self._rights.get(resource, ()))
+        caller = host, frozenset(required)
         if caller not in self._warned_callers and len(self._warned_callers) < MAX_UNAUTHORISED_CALLERS_LOGGED:
             self._warned_callers.add(caller)
             log_warning(f'{host} called {resource}, which will be rejected once access is "required": {reason}')
         return ""
 
-    def _find_access_violation(self, resource: str, token: bytes | None, uses_tls: bool) -> str:
+    def _find_access_violation(
+        self, resource: str, required: Collection[AccessRight], token: bytes | None, uses_tls: bool
+    ) -> str:
         if resource in self._open_pages:
             return ""
         if self._needs_tls and not uses_tls:
@@ -123,7 +138,6 @@ class AccessPolicy:
         account = accounts.authenticate(token)
         if account is None:
             return BAD_CREDENTIALS_MESSAGE
-        required = self._rights.get(resource)
-        if required is None or account.rights & set(required):
+        if required == ANY_ACCOUNT or account.rights & set(required):
             return ""
         return f"{account.name} is not allowed to call {resource}: it requires the permission {' or '.join(required)}"

@@ -1,13 +1,14 @@
 """RPC methods: plain functions whose arguments are checked against their type annotations.
 
 Client languages differ in their types, so some values are converted. Any other mismatch is rejected with a fault
-that names the parameter.
+that names the parameter. A parameter accepts any value if it has no annotation, or one without an XML-RPC type.
 """
 
 import inspect
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from inspect import Parameter
 from typing import Any, Generic, NamedTuple, TypeVar, get_args, get_origin
 
 from glassraft.errors import BadArgument
@@ -16,6 +17,9 @@ from glassraft.rpc.xmlrpc_faults import Fault
 
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Any])
+
+_POSITIONAL_KINDS = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD, Parameter.VAR_POSITIONAL)
+"""The kinds of parameter that a call can fill. XML-RPC has no keyword arguments."""
 
 
 class DeferredResponse(NamedTuple, Generic[T]):
@@ -68,6 +72,7 @@ _XMLRPC_TYPES: Mapping[type, _XmlRpcType] = {
     bytes: _XmlRpcType("base64", _no_coercion, "base64"),
     list: _XmlRpcType("array", _no_coercion, "an array"),
     dict: _XmlRpcType("struct", _no_coercion, "a struct"),
+    object: _XmlRpcType("any", _no_coercion, "any value"),
 }
 
 
@@ -85,9 +90,8 @@ class RpcMethod:
     """A function registered under an RPC name, with argument checks derived from its annotations."""
 
     def __init__(self, name: str, function: Callable[..., Any]) -> None:
-        """Inspect the function's signature. Raises `KeyError` if an annotation has no XML-RPC type."""
-        signature = inspect.signature(function, eval_str=True)
-        parameters = signature.parameters.values()
+        signature = _read_signature(function)
+        parameters = [each for each in signature.parameters.values() if each.kind in _POSITIONAL_KINDS]
         self.name = name
         self.__doc__ = inspect.getdoc(function)
         self._function = function
@@ -95,7 +99,9 @@ class RpcMethod:
         self._param_names = [parameter.name for parameter in parameters]
         self._python_types = [_annotation_to_runtime_type(parameter.annotation) for parameter in parameters]
         self._xmlrpc_types = [_XMLRPC_TYPES[each] for each in self._python_types]
-        self._required_count = sum(parameter.default is parameter.empty for parameter in parameters)
+        self._is_variadic = any(parameter.kind is parameter.VAR_POSITIONAL for parameter in parameters)
+        """Whether the last parameter is `*args`, which takes any number of arguments."""
+        self._required_count = sum(map(_is_required, parameters))
         self._exact_signatures = {
             tuple(self._python_types[:count]) for count in range(self._required_count, len(self._python_types) + 1)
         }
@@ -118,17 +124,23 @@ class RpcMethod:
     def format_signature(self) -> str:
         """Return a readable signature such as `Name(string a, [int b])`, with optional parameters in brackets."""
         params = [f"{kind.name} {name}" for kind, name in zip(self._xmlrpc_types, self._param_names, strict=True)]
+        if self._is_variadic:
+            params[-1] += "..."
         optional = [f"[{param}]" for param in params[self._required_count :]]
         return f"{self.name}({', '.join(params[: self._required_count] + optional)})"
 
     def _coerce_params(self, params: Sequence[Any]) -> tuple[Any, ...]:
-        if not self._required_count <= len(params) <= len(self._python_types):
+        has_too_many = len(params) > len(self._python_types) and not self._is_variadic
+        if len(params) < self._required_count or has_too_many:
             raise self._make_fault(f"{self.format_signature()} was called with {len(params)} parameters")
-        return tuple(self._coerce_param(position, value) for position, value in enumerate(params))
+        last_position = len(self._python_types) - 1
+        return tuple(self._coerce_param(min(position, last_position), value) for position, value in enumerate(params))
 
     def _coerce_param(self, position: int, value: Any) -> Any:
+        if self._python_types[position] in (object, type(value)):
+            return value
         kind = self._xmlrpc_types[position]
-        coerced = value if type(value) is self._python_types[position] else kind.convert(value)
+        coerced = kind.convert(value)
         if coerced is None:
             given = _XMLRPC_TYPES[type(value)].name if type(value) in _XMLRPC_TYPES else type(value).__name__
             raise self._make_fault(
@@ -141,11 +153,28 @@ class RpcMethod:
         return Fault.named("bad_argument", f"{problem}; {self._argument_hint}" if self._argument_hint else problem)
 
 
+def _read_signature(function: Callable[..., Any]) -> inspect.Signature:
+    try:
+        return inspect.signature(function, eval_str=True)
+    except NameError:  # An annotation's name is imported only for type checkers.
+        return inspect.signature(function)
+    except ValueError:  # Some built-in functions, such as `max`, have no signature.
+        return inspect.Signature([Parameter("args", Parameter.VAR_POSITIONAL)])
+
+
+def _is_required(parameter: Parameter) -> bool:
+    return parameter.default is parameter.empty and parameter.kind is not parameter.VAR_POSITIONAL
+
+
 def _annotation_to_runtime_type(annotation: Any) -> Any:
-    """Reduce an annotation to its runtime type: `dict[str, Any]` to `dict`. `DeferredResponse[T]` counts as `T`."""
+    """Reduce an annotation to a key of `_XMLRPC_TYPES`, such as `dict[str, Any]` to `dict`, or else to `object`.
+
+    `DeferredResponse[T]` counts as `T`.
+    """
     if get_origin(annotation) is DeferredResponse:
         [annotation] = get_args(annotation)
-    return get_origin(annotation) or annotation
+    runtime_type = get_origin(annotation) or annotation
+    return runtime_type if isinstance(runtime_type, type) and runtime_type in _XMLRPC_TYPES else object
 
 
 def find_method(methods: Mapping[str, Any], name: str) -> "RpcMethod":

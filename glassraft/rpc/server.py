@@ -42,6 +42,7 @@ from glassraft.rpc.response_future import ResponseFuture
 from glassraft.rpc.selector_loop import SelectorLoop
 from glassraft.rpc.tls import TlsSocket, is_tls_handshake
 from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.util.bug_reports import describe_error, is_bug, unwrap
 from glassraft.util.non_raising_logging import log_exception, log_warning
 
 __all__ = ["RpcServer", "ServerLimits"]
@@ -97,7 +98,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         """Bind and listen, or raise `ConfigError` if the address is unavailable. Port 0 selects a free port.
 
         `pages` serves GET requests. With `tls`, the same port also accepts clients that start a TLS handshake.
-        `on_warning` is called each time that the server reaches a limit.
+        `on_warning` is called when the server reaches a limit, or a method raises an unexpected exception.
         """
         self._on_warning = on_warning
         self._access_policy, self._tls = access_policy, tls
@@ -180,9 +181,15 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         )
 
     def register_function(self, function: Any = None, name: str | None = None) -> Any:
-        """Register a function as an RPC method whose arguments are checked against its annotations."""
+        """Register a function as an RPC method whose arguments are checked against its annotations, if any.
+
+        Like the standard library's method, this also works as a decorator.
+        """
+        if function is None:
+            return partial(self.register_function, name=name)
         name = name or function.__name__
-        return super().register_function(RpcMethod(name, function), name)
+        super().register_function(RpcMethod(name, function), name)
+        return function
 
     def _marshaled_dispatch(  # type: ignore[override]  # typeshed declares str instead of bytes
         self, data: bytes, dispatch_method: Any = None, path: Any = None
@@ -206,7 +213,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
                 del params
             if isinstance(value, DeferredResponse):
                 if not synchronous:
-                    connection.respond_when_future_done(value.future, partial(_encode_future_as_response, method))
+                    connection.respond_when_future_done(value.future, partial(self._encode_future, method))
                     value.start()
                     return b""
                 value.start()
@@ -215,9 +222,26 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         except MalformedMessage as error:
             response = encode_fault(Fault.named("malformed", str(error)))
         except Exception as error:  # the caller gets a response whatever the method raises
-            response = _encode_error(method, error)
+            response = self._encode_error(method, error)
         connection.set_data_transfer_deadline(len(response))
         return response
+
+    def _encode_future(self, method: str, future: ResponseFuture[Any]) -> bytes:
+        failure = future.exception()
+        if isinstance(failure, Exception):  # raising it here would create a reference cycle with this frame
+            return self._encode_error(method, failure)
+        try:
+            return _encode_result(future.result())
+        except Exception as error:
+            return self._encode_error(method, error)
+
+    def _encode_error(self, method: str, error: Exception) -> bytes:
+        if not isinstance(error, Fault | BadArgument):
+            log_warning(f"{method} failed:")
+            log_exception(unwrap(error))
+            if is_bug(error):
+                self._on_warning(f"{method} method", f"failed to serve {method}: {describe_error(error)}")
+        return encode_fault(exception_to_fault(method, error))
 
     def _dispatch(self, method: str, params: Any) -> Any:
         """Check access and call the method. Failures raise the faults that docs/wire.md specifies."""
@@ -244,7 +268,10 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         if self._access_policy is None:
             return ""
         caller = _current_connection()
-        return self._access_policy.denial_reason(resource, caller.token, uses_tls=caller.uses_tls, host=caller.host)
+        is_served = resource in self.funcs or resource in self.pages
+        return self._access_policy.denial_reason(
+            resource, caller.token, uses_tls=caller.uses_tls, host=caller.host, is_served=is_served
+        )
 
     def system_listMethods(self) -> list[str]:
         """Return the names of all RPC methods."""
@@ -393,28 +420,11 @@ def _current_connection() -> ServerConnection:
     return caller
 
 
-def _encode_future_as_response(method: str, future: ResponseFuture[Any]) -> bytes:
-    failure = future.exception()
-    if isinstance(failure, Exception):  # raising it here would create a reference cycle with this frame
-        return _encode_error(method, failure)
-    try:
-        return _encode_result(future.result())
-    except Exception as error:
-        return _encode_error(method, error)
-
-
 def _encode_result(value: Any) -> bytes:
     try:
         return encode_reply(value)
     except BadArgument as error:
         raise Fault.named("internal", f"the response cannot be encoded: {error}") from None
-
-
-def _encode_error(method: str, error: Exception) -> bytes:
-    if not isinstance(error, Fault | BadArgument):
-        log_warning(f"{method} failed:")
-        log_exception(error)
-    return encode_fault(exception_to_fault(method, error))
 
 
 @contextlib.contextmanager

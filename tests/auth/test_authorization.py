@@ -92,6 +92,27 @@ def test_call_requires_valid_name_secret_and_right(serve: Serve) -> None:
     )
 
 
+def test_unlisted_method_requires_admin(serve: Serve, tmp_path: Path) -> None:
+    operator = {"secret": "a-secret-of-operators", "may": ["admin"]}
+    (tmp_path / "secrets.json").write_text(json.dumps(ACCOUNTS | {"operator": operator}))
+    server = serve()
+    server.register_function(lambda: "hello", "Hello")
+    assert call_as(server, "Hello").startswith("unauthorised: this cluster requires authentication")
+    assert call_as(server, "Hello", "operator", APPS_SECRET) == "unauthorised: the name or the secret is wrong"
+    assert call_as(server, "Hello", "apps", APPS_SECRET) == (
+        "unauthorised: apps is not allowed to call Hello: it requires the permission admin"
+    )
+    assert call_as(server, "Hello", "operator", "a-secret-of-operators") == "hello"
+
+
+def test_any_account_may_discover_which_methods_exist(serve: Serve) -> None:
+    server = serve()
+    assert "Submit" in call_as(server, "system.listMethods", "apps", APPS_SECRET)
+    assert call_as(server, "OfALaterRelease", "apps", APPS_SECRET).startswith("unknown_method")
+    assert call_as(server, "system.listMethods").startswith("unauthorised")
+    assert call_as(server, "OfALaterRelease").startswith("unauthorised")
+
+
 def test_stdlib_client_authenticates_with_url_credentials(serve: Serve) -> None:
     port = serve().port
     with xmlrpc.client.ServerProxy(f"http://apps:{APPS_SECRET}@127.0.0.1:{port}") as proxy:
@@ -233,10 +254,14 @@ def test_slow_submission_requires_both_rights(tmp_path: Path, rights: list[str])
     assert (reason == "") == (len(rights) == 2)
 
 
-def test_every_method_except_ping_requires_a_right() -> None:
+def test_every_method_is_listed_and_only_ping_requires_no_right() -> None:
     served = {*NodeService(1, "c").rpc_handlers(), "RequestVote", "AppendEntries", "InstallSnapshot", "TimeoutNow"}
-    assert served - credentials.ACCESS_RIGHTS_BY_ENDPOINT.keys() == {"Ping"}
-    assert {what for what in credentials.ACCESS_RIGHTS_BY_ENDPOINT if not what.startswith("/")} <= served
+    rights = credentials.ACCESS_RIGHTS_BY_ENDPOINT
+    assert served == {what for what in rights if not what.startswith(("/", "system."))}, (
+        "If you added a method, this failure is harmless: only admin may call it until you list it in "
+        "glassraft/auth/credentials.py."
+    )
+    assert {method for method in served if not rights[method]} == {"Ping"}
 
 
 @pytest.mark.parametrize(

@@ -613,11 +613,3 @@ def test_nonlocal_or_unresolvable_host_raises_address_not_available() -> None:
     for host in ("192.0.2.1", "no-such-host.invalid"):
         with pytest.raises(AddressNotAvailable):
             RpcServer(host, 0)
-
-
-def test_unsupported_parameter_type_fails_at_registration(served: Any) -> None:
-    def method(a: complex) -> str:
-        return str(a)
-
-    with pytest.raises(KeyError):
-        served.server.register_function(method)
