@@ -5,7 +5,7 @@ import json
 import sys
 import time
 
-from minimal_node import HEARTBEAT_S, PORTS, connect
+from minimal_node import HEARTBEAT_S, PORTS, UNKNOWN_COMMAND, connect
 
 PATIENCE_S = 10
 
@@ -30,11 +30,10 @@ def main() -> None:
     parser.add_argument("words", nargs="+", metavar="WORD", help="the command and its argument")
     parser.add_argument("--ports", type=int, nargs="+", default=PORTS, help="the ports of the nodes")
     args = parser.parse_args()
-    match args.words:  # A syntax error here means that Python is too old. Use 3.11 or newer.
-        case ["submit", _] | ["take"] | ["finish", _] | ["list"]:
-            print(execute(args.words, args.ports))
-        case _:
-            parser.error('the commands are submit "TEXT", take, finish ID and list')
+    result = execute(args.words, args.ports)
+    if result == UNKNOWN_COMMAND:
+        parser.error(f"no case in the leader's JobQueue.apply matches {args.words}; see --help")
+    print(result)
 
 
 if __name__ == "__main__":

@@ -35,6 +35,7 @@ HEARTBEAT_S = 0.1
 ELECTION_TIMEOUT_S = (0.6, 1.2)
 COMMIT_TIMEOUT_S = 2.0
 RPC_TIMEOUT_S = 3.0
+UNKNOWN_COMMAND = "unknown command"
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -52,7 +53,9 @@ class JobQueue:
             case ["submit", text]:
                 self.jobs[str(index)] = text
                 return index
-            case ["take"] if self.jobs:
+            case ["take"] if not self.jobs:
+                return None
+            case ["take"]:
                 job_id = next(iter(self.jobs))
                 self.jobs[job_id] = self.jobs.pop(job_id)  # It moves to the back, and is taken again until finished.
                 return {job_id: self.jobs[job_id]}
@@ -60,7 +63,7 @@ class JobQueue:
                 return self.jobs.pop(job_id, None) is not None
             case ["list"]:  # Even a read goes through the log, or a deposed leader could return stale jobs (§8).
                 return self.jobs
-        return None  # Any other command is a no-op.
+        return UNKNOWN_COMMAND  # Any other command is a no-op.
 
 
 class Server:

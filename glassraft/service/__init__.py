@@ -1,6 +1,6 @@
 """The XML-RPC methods and HTTP pages that a node serves to its peers, clients, workers and tools.
 
 Start with raft_rpcs.py (RequestVote, AppendEntries), then read service.py and queue_rpc_method_table.py (the method
-tables), queue_write_rpcs.py, queue_read_rpcs.py, name_resolver.py and replica_access.py. `system.methodHelp` serves
-the methods' docstrings, and docs/wire.md is generated from them.
+tables), rpc_names.py, queue_write_rpcs.py, queue_read_rpcs.py, name_resolver.py and replica_access.py.
+`system.methodHelp` serves the methods' docstrings, and docs/wire.md is generated from them.
 """

@@ -37,6 +37,7 @@ from glassraft.service.replica_access import (
     parse_json_param,
     require_leader,
 )
+from glassraft.service.rpc_names import rpc_name
 
 JOB_LIST_FILTER_KEYS: Final = (*FILTER_VALIDATORS, "limit", "after", "whole", "count")
 DEAD_JOBS_IN_STATS: Final = 3
@@ -109,6 +110,7 @@ class QueueReadRpcHandlers:
         self._backend = backend
         self._names = NameResolver(backend)
 
+    @rpc_name("Get")
     def get_job(self, job: str, stale: bool = False) -> dict[str, Any]:
         """Return a job as `{"job": JSON object}`, or the fault `not_found`.
 
@@ -127,6 +129,7 @@ class QueueReadRpcHandlers:
         not_found_message = f"there is no job {ids.format_job_id(ids.parse_job_id(job))}"
         return self._read_one_record("job", lambda reader: reader.get_job(job), stale, not_found_message)
 
+    @rpc_name("List")
     def list_jobs(self, filter: str = "{}", stale: bool = False) -> dict[str, Any]:
         """List the jobs that match a filter.
 
@@ -160,6 +163,7 @@ class QueueReadRpcHandlers:
             page = _read_page_of_jobs(reader, criteria, full)
         return {**page, **self._staleness_field(stale)}
 
+    @rpc_name("Stats")
     def stats(self, stale: bool = False) -> dict[str, Any]:
         """Return job counts, rates and health warnings as `{"stats": JSON object}`, with these fields:
 
@@ -182,6 +186,7 @@ class QueueReadRpcHandlers:
         stats["troubles"] = self._backend.health_report()["troubles"]
         return {"stats": encode_json_without_validation(stats), **self._staleness_field(stale)}
 
+    @rpc_name("TaskStats")
     def task_stats(self, task: str = "", stale: bool = False) -> dict[str, Any]:
         """Return the job counts and failures of up to 1,000 tasks, or of one `task` with its timings and errors.
 
@@ -193,6 +198,7 @@ class QueueReadRpcHandlers:
             stats = reader.task_stats(task, self._backend.now_ms(), get_busy_slots(self._backend))
         return {"stats": encode_json_without_validation(stats), **self._staleness_field(stale)}
 
+    @rpc_name("GetCluster")
     def get_cluster_info(self, stale: bool = False) -> dict[str, Any]:
         """Return the cluster's settings, the status of its nodes and its health warnings.
 
@@ -215,6 +221,7 @@ class QueueReadRpcHandlers:
         }
         return {"cluster": encode_json_without_validation(info), **self._staleness_field(stale)}
 
+    @rpc_name("GetQueue")
     def get_queue(self, queue: str, start: str = "", stale: bool = False) -> dict[str, Any]:
         """Return a queue's job counts, settings and partitions.
 
@@ -234,6 +241,7 @@ class QueueReadRpcHandlers:
             not_found_message,
         )
 
+    @rpc_name("Wait")
     def wait_for_jobs(self, jobs: str, timeout_ms: int) -> dict[str, Any]:
         """Wait until one of `jobs` has finished, or for `timeout_ms` (at most 60,000).
 
@@ -254,6 +262,7 @@ class QueueReadRpcHandlers:
             finished = finished or self._read_finished_jobs(job_ids)
             return {"jobs": "[" + ",".join(finished) + "]"}
 
+    @rpc_name("ListSchedules")
     def list_schedules(self, after: str = "", stale: bool = False) -> dict[str, Any]:
         """List the schedules.
 
@@ -269,6 +278,7 @@ class QueueReadRpcHandlers:
             self._flag_missing_time_zone(schedule)
         return {"schedules": encode_record(page["schedules"]), "next": page["next"], **self._staleness_field(stale)}
 
+    @rpc_name("GetBatch")
     def get_job_batch(self, name: str, stale: bool = False) -> dict[str, Any]:
         """Find a batch by name or ID.
 
@@ -284,6 +294,7 @@ class QueueReadRpcHandlers:
             f"there is no batch {name!r}",
         )
 
+    @rpc_name("ListBatches")
     def list_job_batches(self, after: str = "", stale: bool = False) -> dict[str, Any]:
         """List the batches.
 
@@ -299,6 +310,7 @@ class QueueReadRpcHandlers:
             **self._staleness_field(stale),
         }
 
+    @rpc_name("GetBulk")
     def get_bulk_operation(self, bulk: str, stale: bool = False) -> dict[str, Any]:
         """Return the progress of a bulk operation.
 
@@ -314,6 +326,7 @@ class QueueReadRpcHandlers:
         not_found_message = f"there is no bulk operation {bulk!r}"
         return self._read_one_record("bulk", lambda reader: reader.get_bulk_progress(bulk), stale, not_found_message)
 
+    @rpc_name("GetSchedule")
     def get_schedule(self, name: str, stale: bool = False) -> dict[str, Any]:
         """Return a schedule with its job and recent history.
 
@@ -414,6 +427,7 @@ class WaitingJobExplainer:
     def __init__(self, backend: QueueBackend) -> None:
         self._backend = backend
 
+    @rpc_name("Why")
     def explain_waiting_job(self, job: str) -> dict[str, Any]:
         """Explain why a job waits (docs/reference/options.md#why-a-job-waits).
 

@@ -1,4 +1,4 @@
-"""The table of the queue's RPC methods, and the methods that manage workers.
+"""The table of the queue's RPC methods, collected from their `@rpc_name`, and the methods that manage workers.
 
 A node serves the table over XML-RPC (docs/wire.md), and an embedded queue calls it directly.
 """
@@ -15,6 +15,7 @@ from glassraft.service.name_resolver import NameResolver
 from glassraft.service.queue_read_rpcs import QueueReadRpcHandlers, WaitingJobExplainer
 from glassraft.service.queue_write_rpcs import QueueWriteRpcHandlers
 from glassraft.service.replica_access import QueueBackend, parse_json_param, require_leader
+from glassraft.service.rpc_names import collect_rpc_handlers, rpc_name
 from glassraft.service.worker_registry import check_task_names, check_worker_info
 
 WORKER_METHODS: Final = frozenset(
@@ -37,53 +38,12 @@ WORKER_METHODS: Final = frozenset(
 
 def queue_rpc_handlers(backend: QueueBackend) -> dict[str, Callable[..., Any]]:
     """Return the handlers of the job queue's RPCs, by RPC name."""
-    commands, reads, workers = (
+    return collect_rpc_handlers(
         QueueWriteRpcHandlers(backend),
         QueueReadRpcHandlers(backend),
+        WaitingJobExplainer(backend),
         WorkerRegistryRpcHandlers(backend),
     )
-    return {
-        "Submit": commands.submit_job,
-        "SubmitMany": commands.submit_jobs,
-        "Take": commands.claim_jobs,
-        "Extend": commands.extend_job_leases,
-        "Complete": commands.complete_job,
-        "CompleteMany": commands.complete_jobs,
-        "Fail": commands.fail_attempt,
-        "FailMany": commands.fail_attempts,
-        "Release": commands.release_job,
-        "ReleaseMany": commands.release_jobs,
-        "Cancel": commands.cancel_jobs,
-        "Retry": commands.retry_jobs,
-        "Purge": commands.purge_jobs,
-        "Update": commands.update_jobs,
-        "SetQueue": commands.set_queue_settings,
-        "DropQueue": commands.drop_queue,
-        "SetSchedule": commands.set_schedule,
-        "DropSchedule": commands.drop_schedule,
-        "RunSchedule": commands.run_schedule_now,
-        "OpenBatch": commands.open_job_batch,
-        "CloseBatch": commands.close_job_batch,
-        "SetCluster": commands.set_cluster_settings,
-        "Get": reads.get_job,
-        "List": reads.list_jobs,
-        "Stats": reads.stats,
-        "TaskStats": reads.task_stats,
-        "Wait": reads.wait_for_jobs,
-        "GetQueue": reads.get_queue,
-        "GetSchedule": reads.get_schedule,
-        "ListSchedules": reads.list_schedules,
-        "GetBatch": reads.get_job_batch,
-        "ListBatches": reads.list_job_batches,
-        "GetBulk": reads.get_bulk_operation,
-        "GetCluster": reads.get_cluster_info,
-        "Why": WaitingJobExplainer(backend).explain_waiting_job,
-        "ListWorkers": workers.list_workers,
-        "QuietWorker": workers.set_worker_paused,
-        "TellTasks": workers.register_tasks,
-        "TellProblem": workers.register_problem,
-        "TellEnd": workers.unregister_worker,
-    }
 
 
 class WorkerRegistryRpcHandlers:
@@ -93,6 +53,7 @@ class WorkerRegistryRpcHandlers:
         self._backend = backend
         self._names = NameResolver(backend)
 
+    @rpc_name("ListWorkers")
     def list_workers(self) -> dict[str, Any]:
         """List the workers.
 
@@ -107,6 +68,7 @@ class WorkerRegistryRpcHandlers:
             )
         }
 
+    @rpc_name("QuietWorker")
     def set_worker_paused(self, worker: str, quiet: bool) -> dict[str, Any]:
         """Stop or resume giving jobs to a worker.
 
@@ -118,6 +80,7 @@ class WorkerRegistryRpcHandlers:
             raise Fault.named("not_found", f"no worker {worker!r} has been seen in the last five minutes")
         return {"worker": worker, "quiet": quiet}
 
+    @rpc_name("TellEnd")
     def unregister_worker(self, worker: str, life: str) -> dict[str, Any]:
         """Report that the worker with this `life` is exiting.
 
@@ -127,6 +90,7 @@ class WorkerRegistryRpcHandlers:
         self._backend.workers.remove(require_leader(self._backend), worker, life)
         return {"worker": worker}
 
+    @rpc_name("TellProblem")
     def register_problem(self, worker: str, queues: str, problem: str, about: str) -> dict[str, Any]:
         """Report why a worker cannot start jobs.
 
@@ -145,6 +109,7 @@ class WorkerRegistryRpcHandlers:
         self._backend.workers.set_problem(worker, problem, now)
         return {"worker": worker}
 
+    @rpc_name("TellTasks")
     def register_tasks(self, worker: str, tasks: str, queue: str, task: str) -> dict[str, Any]:
         """Report which tasks a worker knows.
 

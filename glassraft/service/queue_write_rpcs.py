@@ -41,6 +41,7 @@ from glassraft.rpc.call_context import CURRENT_CALLER
 from glassraft.rpc.method_argument_checking import DeferredResponse
 from glassraft.service.name_resolver import NameResolver
 from glassraft.service.replica_access import MAX_LONG_POLL_S, QueueBackend, parse_json_param
+from glassraft.service.rpc_names import rpc_name
 from glassraft.service.rpc_response_builders import (
     ClaimedJobsFuture,
     CommandFuture,
@@ -75,6 +76,8 @@ class QueueWriteRpcHandlers:
         slow_in_term: int = 0,
     ) -> DeferredResponse[dict[str, Any]]:
         """Return a pending RPC response that, once started, proposes a command. `build_response` creates its value."""
+        if op not in self._backend.queue.machine.capabilities.operations:  # Once committed, it would stop every node.
+            raise LookupError(f"{op!r} is not in COMMAND_HANDLERS_BY_VERSION (jobqueue/machine/state_machine.py)")
         session = commands.validate_session_fields(session, number, low)
         if session and op in ("Submit", "Update"):
             version = self._backend.queue.machine.active_machine_version
@@ -120,6 +123,7 @@ class QueueWriteRpcHandlers:
 
     # The lifecycle of a job
 
+    @rpc_name("Submit")
     def submit_job(
         self, session: str, number: int, low: int, job: str, by_job: str = "", by_token: int = 0
     ) -> DeferredResponse[dict[str, Any]]:
@@ -141,6 +145,7 @@ class QueueWriteRpcHandlers:
         arguments = self._validate_submission([parse_json_param(job, "job")], by_job="", by_token=0)
         return self._propose_command("Submit", arguments, build_submit_response, session, number, low, term)
 
+    @rpc_name("SubmitMany")
     def submit_jobs(
         self, session: str, number: int, low: int, jobs: str, by_job: str = "", by_token: int = 0
     ) -> DeferredResponse[dict[str, Any]]:
@@ -153,6 +158,7 @@ class QueueWriteRpcHandlers:
         arguments = self._validate_submission(parse_json_param(jobs, "jobs"), by_job, by_token)
         return self._propose_command("Submit", arguments, build_submit_many_response, session, number, low)
 
+    @rpc_name("Take")
     def claim_jobs(
         self,
         session: str,
@@ -265,6 +271,7 @@ class QueueWriteRpcHandlers:
             response |= {feature: True for feature, since in CLAIM_FEATURES.items() if version >= since}
         return response
 
+    @rpc_name("Extend")
     def extend_job_leases(
         self, worker: str, lease_ms: int, items: str, about: str = "{}"
     ) -> DeferredResponse[dict[str, Any]]:
@@ -292,6 +299,7 @@ class QueueWriteRpcHandlers:
         if term is not None:
             self._backend.workers.record_contact(term, worker, time.monotonic(), info, queues)
 
+    @rpc_name("Complete")
     def complete_job(self, job: str, token: int, result: str, submit: str = "[]") -> DeferredResponse[dict[str, Any]]:
         """Report that the attempt succeeded.
 
@@ -307,6 +315,7 @@ class QueueWriteRpcHandlers:
         arguments = self._validate_completions([item])
         return self._propose_command("Complete", arguments, build_single_job_response)
 
+    @rpc_name("CompleteMany")
     def complete_jobs(
         self, items: str, run_ms: str = "null", progress: str = "null"
     ) -> DeferredResponse[dict[str, Any]]:
@@ -321,6 +330,7 @@ class QueueWriteRpcHandlers:
         arguments = self._validate_completions(parse_json_param(items, "items"), run_ms, progress)
         return self._propose_command("Complete", arguments, build_default_response)
 
+    @rpc_name("Fail")
     def fail_attempt(
         self, job: str, token: int, error: str, traceback: str, retry: bool
     ) -> DeferredResponse[dict[str, Any]]:
@@ -333,6 +343,7 @@ class QueueWriteRpcHandlers:
         arguments = commands.check_fail_jobs_command([[job, token, error, traceback, retry]])
         return self._propose_command("Fail", arguments, build_single_job_response)
 
+    @rpc_name("FailMany")
     def fail_attempts(
         self, items: str, run_ms: str = "null", progress: str = "null"
     ) -> DeferredResponse[dict[str, Any]]:
@@ -345,6 +356,7 @@ class QueueWriteRpcHandlers:
         )
         return self._propose_command("Fail", arguments, build_default_response)
 
+    @rpc_name("Release")
     def release_job(
         self,
         job: str,
@@ -368,6 +380,7 @@ class QueueWriteRpcHandlers:
         )
         return self._propose_command("Release", arguments, build_single_job_response)
 
+    @rpc_name("ReleaseMany")
     def release_jobs(
         self, items: str, run_ms: str = "null", progress: str = "null"
     ) -> DeferredResponse[dict[str, Any]]:
@@ -390,6 +403,7 @@ class QueueWriteRpcHandlers:
 
     # Manual operations on jobs
 
+    @rpc_name("Cancel")
     def cancel_jobs(self, session: str, number: int, low: int, jobs: str) -> DeferredResponse[dict[str, Any]]:
         """Cancel `jobs`, a JSON list of up to 1,000 IDs or a filter (see `GetBulk`).
 
@@ -403,6 +417,7 @@ class QueueWriteRpcHandlers:
         arguments = commands.check_cancel_jobs_command(self._parse_job_selection(jobs))
         return self._propose_command("Cancel", arguments, build_default_response, session, number, low)
 
+    @rpc_name("Retry")
     def retry_jobs(
         self, session: str, number: int, low: int, jobs: str, attempts: int = 0, dependents: bool = True
     ) -> DeferredResponse[dict[str, Any]]:
@@ -415,6 +430,7 @@ class QueueWriteRpcHandlers:
         arguments = commands.check_retry_jobs_command(self._parse_job_selection(jobs), attempts or None, dependents)
         return self._propose_command("Retry", arguments, build_default_response, session, number, low)
 
+    @rpc_name("Purge")
     def purge_jobs(self, session: str, number: int, low: int, jobs: str) -> DeferredResponse[dict[str, Any]]:
         """Delete finished jobs with their results and histories, and free the keys of those that did not succeed.
 
@@ -446,6 +462,7 @@ class QueueWriteRpcHandlers:
         has_rules = isinstance(pattern, str) and find_rules(pattern) is not None
         self._require_state_machine_version(STATE_MACHINE_V7 if has_rules else STATE_MACHINE_V6)
 
+    @rpc_name("Update")
     def update_jobs(self, session: str, number: int, low: int, changes: str) -> DeferredResponse[dict[str, Any]]:
         """Change jobs that are waiting, scheduled or ready.
 
@@ -460,6 +477,7 @@ class QueueWriteRpcHandlers:
 
     # Queues, schedules, batches and cluster settings
 
+    @rpc_name("SetQueue")
     def set_queue_settings(
         self, session: str, number: int, low: int, queue: str, settings: str
     ) -> DeferredResponse[dict[str, Any]]:
@@ -484,6 +502,7 @@ class QueueWriteRpcHandlers:
             low,
         )
 
+    @rpc_name("DropQueue")
     def drop_queue(self, session: str, number: int, low: int, queue: str) -> DeferredResponse[dict[str, Any]]:
         """Remove an empty queue with its settings and counters.
 
@@ -492,6 +511,7 @@ class QueueWriteRpcHandlers:
         arguments = commands.check_drop_queue_command(self._names.resolve("queue", queue))
         return self._propose_command("DropQueue", arguments, build_default_response, session, number, low)
 
+    @rpc_name("SetSchedule")
     def set_schedule(
         self, session: str, number: int, low: int, name: str, schedule: str
     ) -> DeferredResponse[dict[str, Any]]:
@@ -520,6 +540,7 @@ class QueueWriteRpcHandlers:
             low,
         )
 
+    @rpc_name("DropSchedule")
     def drop_schedule(self, session: str, number: int, low: int, name: str) -> DeferredResponse[dict[str, Any]]:
         """Remove a schedule and its history, but not the jobs that it submitted.
 
@@ -528,6 +549,7 @@ class QueueWriteRpcHandlers:
         arguments = schedule_options.check_schedule_name(self._names.resolve("schedule", name))
         return self._propose_command("DropSchedule", arguments, build_default_response, session, number, low)
 
+    @rpc_name("RunSchedule")
     def run_schedule_now(self, session: str, number: int, low: int, name: str) -> DeferredResponse[dict[str, Any]]:
         """Fire a schedule now, without changing its next due time.
 
@@ -537,6 +559,7 @@ class QueueWriteRpcHandlers:
         arguments = schedule_options.check_schedule_name(self._names.resolve("schedule", name))
         return self._propose_command("RunSchedule", arguments, build_default_response, session, number, low)
 
+    @rpc_name("OpenBatch")
     def open_job_batch(self, session: str, number: int, low: int, name: str) -> DeferredResponse[dict[str, Any]]:
         """Open a batch, or return the open batch of that name.
 
@@ -546,6 +569,7 @@ class QueueWriteRpcHandlers:
         arguments = commands.check_open_job_batch_command(self._names.resolve("batch", name))
         return self._propose_command("OpenBatch", arguments, build_default_response, session, number, low)
 
+    @rpc_name("CloseBatch")
     def close_job_batch(self, session: str, number: int, low: int, name: str) -> DeferredResponse[dict[str, Any]]:
         """Close a batch to new jobs.
 
@@ -554,6 +578,7 @@ class QueueWriteRpcHandlers:
         arguments = commands.check_close_job_batch_command(self._names.resolve("batch", name))
         return self._propose_command("CloseBatch", arguments, build_default_response, session, number, low)
 
+    @rpc_name("SetCluster")
     def set_cluster_settings(
         self, session: str, number: int, low: int, settings: str
     ) -> DeferredResponse[dict[str, Any]]:

@@ -2,6 +2,9 @@
 
 Each method decodes its parameters into a message and returns a `DeferredResponse`, which enqueues the message for
 the Raft loop. The loop replies once the necessary state is on disk. replica/peer_connections.py is the client side.
+
+`on_request_vote` in glassraft/raft/election.py decides the vote, and
+`on_append_entries` in glassraft/raft/replication.py decides the append.
 """
 
 from collections.abc import Sequence

@@ -187,4 +187,7 @@ def test_generated_sections_are_up_to_date(page: str, request: pytest.FixtureReq
     if request.config.getoption("--update-transcripts"):
         path.write_text(regenerated, encoding="utf-8", newline="\n")
         return
-    assert recorded.splitlines() == regenerated.splitlines(), "if this is intended, run pytest --update-transcripts"
+    assert recorded.splitlines() == regenerated.splitlines(), (
+        f"{path.name} no longer describes the code. After an intended change, this failure is harmless. Update the "
+        "page: python -m tests tests/docs/test_generated_sections.py --update-transcripts"
+    )

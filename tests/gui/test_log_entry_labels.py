@@ -149,7 +149,13 @@ def test_partly_parsed_apply_event_names_no_jobs():
 def test_every_operation_has_a_plain_name_in_the_glossary(operation):
     entries = read_glossary(Path(__file__).parents[2] / GLOSSARY_PATH)
     names = {name for entry in entries if "Logs panel" in entry.heading for name in entry.term.split(", ")}
-    assert read_cells(load(start_cluster("Submit", operation)))[2].split()[0] in names
+    assert read_cells(load(start_cluster("Submit", operation)))[2].split()[0] in names, (
+        "If you added an operation, this failure is harmless. Add its name under Logs panel in docs/glossary.md."
+    )
+
+
+def test_operation_without_a_plain_name_keeps_its_own():
+    assert read_cells(load(start_cluster("Put"))) == ["no-op", "Put"]
 
 
 def test_bookkeeping_is_paler_than_a_job_but_still_filled_when_committed():

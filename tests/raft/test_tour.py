@@ -37,7 +37,10 @@ def test_excerpts_match_the_source(request):
     if request.config.getoption("--update-transcripts"):
         TOUR.write_text(current, "utf-8")
     else:
-        assert page == current
+        assert page == current, (
+            "You edited a function that TOUR.md quotes. This failure is harmless. Undo the edit, or update the page: "
+            "python -m tests tests/raft/test_tour.py --update-transcripts"
+        )
 
 
 def test_example_elects_and_commits_without_loading_an_extension():

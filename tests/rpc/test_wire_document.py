@@ -15,7 +15,10 @@ DOCUMENT = (Path(__file__).parents[2] / "docs" / "wire.md").read_text("utf-8")
 
 
 def test_every_method_is_documented_once_with_a_help_text() -> None:
-    assert sorted(re.findall(r"^#### `(\w+)\(.*\n\n\w", DOCUMENT, re.MULTILINE)) == sorted(METHODS)
+    assert sorted(re.findall(r"^#### `(\w+)\(.*\n\n\w", DOCUMENT, re.MULTILINE)) == sorted(METHODS), (
+        "If you added a method, this failure is harmless. Give it a docstring, list it in "
+        "tests/docs/wire_reference.py, and run: python -m tests tests/docs --update-transcripts"
+    )
 
 
 @pytest.mark.thorough

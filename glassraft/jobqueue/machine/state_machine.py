@@ -5,7 +5,7 @@ reads a clock, an option, the environment, `hash()` or a time zone. A command is
 
 1. Cluster time advances, and a bounded number of timers, expired sessions and old jobs are processed.
 2. The client's session is checked for a stored response, in case the command is a retry.
-3. The function in `COMMAND_HANDLERS` runs. It writes through `Store`, which maintains the digest.
+3. The function in `COMMAND_HANDLERS_BY_VERSION` runs. It writes through `Store`, which maintains the digest.
 """
 
 import json
@@ -107,30 +107,36 @@ def _apply_time_tick(_store: Store, _arguments: dict[str, Any]) -> dict[str, Any
 
 _CommandHandler = Callable[[Store, dict[str, Any]], "dict[str, Any] | Rejection"]
 
-# Add each new operation to `SUPPORTED_COMMANDS.since` too. Otherwise, nodes of an older version would stop at it.
-COMMAND_HANDLERS: Final[Mapping[str, _CommandHandler]] = {
-    "Submit": submit.submit,
-    "Take": attempts.claim_jobs,
-    "Extend": attempts.extend_job_leases,
-    "Complete": attempts.complete_jobs,
-    "Fail": attempts.fail_jobs,
-    "Release": releases.release_jobs,
-    "Cancel": bulk_operations.cancel,
-    "Retry": bulk_operations.retry,
-    "Purge": bulk_operations.purge,
-    "Update": admin_commands.update_jobs,
-    "OpenBatch": job_batches.get_or_create_batch,
-    "CloseBatch": job_batches.close_batch,
-    "SetQueue": change_queue_settings,
-    "DropQueue": drop_queue,
-    "SetCluster": cluster_settings.apply_cluster_settings,
-    "SetMachineVersion": cluster_settings.upgrade_state_machine_version,
-    "SetSchedule": schedules.create_or_replace_schedule,
-    "DropSchedule": schedules.drop_schedule,
-    "RunSchedule": schedules.run_schedule_now,
-    "FireSchedule": schedules.fire_due_schedule,
-    "Tick": _apply_time_tick,
+COMMAND_HANDLERS_BY_VERSION: Final[Mapping[int, Mapping[str, _CommandHandler]]] = {
+    1: {
+        "Submit": submit.submit,
+        "Take": attempts.claim_jobs,
+        "Extend": attempts.extend_job_leases,
+        "Complete": attempts.complete_jobs,
+        "Fail": attempts.fail_jobs,
+        "Release": releases.release_jobs,
+        "Cancel": bulk_operations.cancel,
+        "Retry": bulk_operations.retry,
+        "Purge": bulk_operations.purge,
+        "Update": admin_commands.update_jobs,
+        "OpenBatch": job_batches.get_or_create_batch,
+        "CloseBatch": job_batches.close_batch,
+        "SetQueue": change_queue_settings,
+        "DropQueue": drop_queue,
+        "SetCluster": cluster_settings.apply_cluster_settings,
+        "SetMachineVersion": cluster_settings.upgrade_state_machine_version,
+        "SetSchedule": schedules.create_or_replace_schedule,
+        "DropSchedule": schedules.drop_schedule,
+        "RunSchedule": schedules.run_schedule_now,
+        "FireSchedule": schedules.fire_due_schedule,
+        "Tick": _apply_time_tick,
+    }
 }
+"""The operations that each state machine version introduced.
+
+Add an operation under a new version. The leader proposes it only once all members support that version, because an
+older node would have to stop at the entry.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,13 +149,28 @@ class VersionedCommandHandlers:
     version: int
     operations: Mapping[str, _CommandHandler]
     since: Mapping[str, int]
-    """The state machine version that introduced each operation added after version 1."""
+    """The state machine version that introduced each operation. The default is 1."""
+
+    def __post_init__(self) -> None:
+        for op, version in self.since.items():
+            if version > self.version:
+                raise ValueError(
+                    f"{op} needs state machine version {version}, but the latest is {self.version}: "
+                    "raise LATEST_STATE_MACHINE_VERSION in glassraft/jobqueue/machine/state_machine_versions.py"
+                )
 
     def required_version(self, op: str) -> int:
         return self.since.get(op, 1)
 
 
-SUPPORTED_COMMANDS: Final = VersionedCommandHandlers(LATEST_STATE_MACHINE_VERSION, COMMAND_HANDLERS, since={})
+COMMAND_HANDLERS: Final[Mapping[str, _CommandHandler]] = {
+    op: handler for handlers in COMMAND_HANDLERS_BY_VERSION.values() for op, handler in handlers.items()
+}
+SUPPORTED_COMMANDS: Final = VersionedCommandHandlers(
+    LATEST_STATE_MACHINE_VERSION,
+    COMMAND_HANDLERS,
+    since={op: version for version, handlers in COMMAND_HANDLERS_BY_VERSION.items() for op in handlers},
+)
 
 
 class StateMachine:

@@ -110,6 +110,11 @@ FIRST_RELEASE_OPERATIONS = [
 ]
 
 
+def test_operation_of_a_version_beyond_the_latest_is_rejected() -> None:
+    with pytest.raises(ValueError, match="raise LATEST_STATE_MACHINE_VERSION"):
+        VersionedCommandHandlers(LATEST_STATE_MACHINE_VERSION, NEXT_CAPABILITIES.operations, NEXT_CAPABILITIES.since)
+
+
 def test_operations_added_after_first_release_declare_required_version() -> None:
     """Otherwise, nodes that do not support the operation would stop when they reach it."""
     assert {op for op in SUPPORTED_COMMANDS.operations if SUPPORTED_COMMANDS.required_version(op) == 1} == set(
