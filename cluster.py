@@ -53,6 +53,9 @@ from glassraft.util.entry_script_paths import SCRIPTS_DIR
 START_TIMEOUT_S = 60.0
 """Seconds to wait for the nodes to start serving. This allows for loading a million jobs on a busy host."""
 
+FAILED_BOOTSTRAP_TIMEOUT_S = 3.0
+"""Seconds to wait for the other nodes of a new cluster once one has exited. Some may have finished the handshake."""
+
 MEMBERSHIP_TIMEOUT_S = 120.0
 """Seconds that the `add` and `remove` commands wait for the membership change."""
 
@@ -265,6 +268,8 @@ def start_nodes(supervisor: Supervisor, reporter: ClusterStatusPrinter, signals:
     while "starting" in supervisor.statuses().values() and time.monotonic() < deadline:
         if signals.wait():
             return False
+        if not with_files and "exited" in supervisor.statuses().values():  # The others would wait for it forever.
+            deadline = min(deadline, time.monotonic() + FAILED_BOOTSTRAP_TIMEOUT_S + supervisor.copying_s)
     serving = [node_id for node_id, status in supervisor.statuses().items() if status == "running"]
     reporter.report_started(serving)
     if len(serving) >= config.majority:

@@ -22,7 +22,8 @@ from glassraft.config import Config, NodeAddress
 from glassraft.errors import GlassraftError, StorageError
 from glassraft.node import arguments, components, post_recovery_fencing, scrubber, startup, student_raft, terminal_log
 from glassraft.node.repair import NodeRepair
-from glassraft.node.shutdown import EXIT_REJECTED, ShutdownRequest, exit_status_for
+from glassraft.node.shutdown import EXIT_REJECTED, ShutdownRequest, report_fatal_error
+from glassraft.node.thread_errors import report_thread_errors
 from glassraft.raft.server import Server
 from glassraft.replica import network_fault_injection, raft_loop_threads, snapshots
 from glassraft.replica.loop_inputs import Input
@@ -228,28 +229,35 @@ def run(options: argparse.Namespace, shutdown: ShutdownRequest) -> int:
     config = start.config
     server_class, repair_class = choose_raft(config)
 
-    def create_node(files: node_files.NodeFiles) -> Node:
+    def start_node(files: node_files.NodeFiles) -> Node:
         info, repair = start.bootstrap_info, start.repair
-        return Node(config, options.id, shutdown, None, info, repair=repair, files=files, server_class=server_class)
+        node = Node(config, options.id, shutdown, None, info, repair=repair, files=files, server_class=server_class)
+        report_thread_errors(node.service.warnings)
+        try:
+            node.start()
+        except Exception as error:
+            node.failure = error
+            with suppress(Exception):  # A component that has not started may fail to stop.
+                node.stop("it failed to start")
+            raise
+        return node
 
-    with start.log_failure(), start.undo_bootstrap_on_error():
-        files = start.open_files(repair_class)
-        if files is None:
-            return shutdown.status
-        node = create_node(files)
-    node.start()
-    post_recovery_fencing.start_fencing_old_nodes(
-        node.nodes_to_retire, str(node.address), load_peer_credentials(config)
-    )
-    start.request_membership_if_joining(node.cluster_id)
-    while True:
-        failure = node.wait_and_stop()
-        files = node.repair.open_files(failure) if failure else None
-        if files is None:
-            return shutdown.status
-        with start.log_failure():
-            node = create_node(files)
-        node.start()
+    with start.log_failure():
+        with start.undo_bootstrap_on_error():
+            files = start.open_files(repair_class)
+            if files is None:
+                return shutdown.status
+            node = start_node(files)
+        post_recovery_fencing.start_fencing_old_nodes(
+            node.nodes_to_retire, str(node.address), load_peer_credentials(config)
+        )
+        start.request_membership_if_joining(node.cluster_id)
+        while True:
+            failure = node.wait_and_stop()
+            files = node.repair.open_files(failure) if failure else None
+            if files is None:
+                return shutdown.status
+            node = start_node(files)
 
 
 def main() -> int:
@@ -261,9 +269,8 @@ def main() -> int:
     try:
         with terminal_log.show_log_on_terminal(options):
             status = run(options, shutdown)
-    except GlassraftError as error:
-        log_warning(f"{name}: {error}")
-        return exit_status_for(error)
+    except Exception as error:
+        return report_fatal_error(name, error)
     if status:
         log_warning(f"{name}: {shutdown.reason}")
     return status

@@ -13,7 +13,9 @@ from dataclasses import dataclass
 from glassraft.errors import GlassraftError, StorageError
 from glassraft.replica.disk_damage import CommittedEntriesLost
 from glassraft.rpc.sockets import AddressInUse, AddressNotAvailable
-from glassraft.storage.node_identity import DiskFailed, FileInUse
+from glassraft.storage.node_identity import DiskFailed, FileInUse, is_statement_error
+from glassraft.util.bug_reports import describe_error, describe_exception, is_bug, unwrap
+from glassraft.util.non_raising_logging import log_exception, log_warning
 from glassraft.util.stop_with_parent import hangup_signals_to_handle, ignore_hangup_without_terminal, stop_with_parent
 
 EXIT_REJECTED = 2
@@ -97,12 +99,20 @@ def exit_status_for(error: GlassraftError) -> int:
 
 def shut_down_after_failure(shutdown: ShutdownRequest, error: BaseException) -> None:
     """Request shutdown after an error in a running node that no repair can correct."""
-    if isinstance(error, StorageError | sqlite3.Error):
-        return shutdown.request_shutdown(EXIT_DISK_FAILED, str(error))
-    if isinstance(error, CommittedEntriesLost):
-        return shutdown.request_shutdown(EXIT_BUG, str(error))
-    shutdown.request_shutdown(
-        EXIT_BUG, f"stopped to protect the data after an unexpected error: {type(error).__name__}: {error}"
-    )
-    if not isinstance(error, GlassraftError):
-        sys.excepthook(type(error), error, error.__traceback__)
+    if isinstance(error, StorageError | sqlite3.Error) and not is_statement_error(unwrap(error)):
+        shutdown.request_shutdown(EXIT_DISK_FAILED, str(error))
+    elif isinstance(error, CommittedEntriesLost):
+        shutdown.request_shutdown(EXIT_BUG, str(error))
+    elif is_bug(error):
+        log_exception(unwrap(error))
+        shutdown.request_shutdown(EXIT_BUG, describe_error(error))
+    else:
+        shutdown.request_shutdown(EXIT_BUG, f"stopped after an unexpected error: {describe_exception(error)}")
+
+
+def report_fatal_error(name: str, error: Exception) -> int:
+    """Print the error that ends the process of the node `name`, and return the exit status."""
+    if is_bug(error):
+        log_exception(unwrap(error))
+    log_warning(f"{name}: {describe_error(error)}")
+    return exit_status_for(error) if isinstance(error, GlassraftError) and not is_bug(error) else EXIT_BUG

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from glassraft.auth.credentials import load_user_credentials
 from glassraft.config import Config, NodeAddress
 from glassraft.config.reader import load_with_student_raft
-from glassraft.errors import ConfigError, GlassraftError
+from glassraft.errors import ConfigError
 from glassraft.node.accept_damage import accept_damage
 from glassraft.node.address_change import apply_new_addresses_option, warn_if_addresses_are_ignored
 from glassraft.node.bootstrap import BootstrapHandshake, bootstrap_node
@@ -25,8 +25,10 @@ from glassraft.node.shutdown import ShutdownRequest, install_signal_handlers, sh
 from glassraft.node.student_raft import describe_raft, reject_options
 from glassraft.node.terminal_log import print_on_terminal
 from glassraft.raft.configuration import Address
+from glassraft.storage.expected_tables import expected_queue_tables
 from glassraft.storage.node_files import NodeFiles
 from glassraft.storage.snapshot_file import remove_database
+from glassraft.storage.unused_files import is_unchanged_since_creation
 from glassraft.util.breakpoints import handle_breakpoints
 from glassraft.util.build_id import compute_build_id
 from glassraft.util.non_raising_logging import disable_info_logging, log_warning
@@ -120,6 +122,7 @@ class Startup:
     def open_files(self, repair_class: type[NodeRepair]) -> NodeFiles | None:
         """Prepare the data files as the start mode requires, and open them. Return None if shutdown comes first."""
         config, options = self.config, self._options
+        expected_queue_tables()  # A mistake in the schema must not leave half of a new node's files behind.
         apply_new_addresses_option(config, options)
         if options.join:
             self._join_cluster()
@@ -153,11 +156,19 @@ class Startup:
         """Delete a new node's files if the block fails, so that it can start as new again. The others wait for it."""
         try:
             yield
-        except GlassraftError:
-            if self._handshake is not None and not self._handshake.peer_may_have_finished_handshake():
+        except Exception:
+            if self._may_start_as_new_again():
                 remove_database(self.config.queue_file(self._options.id))
                 remove_database(self.config.raft_file(self._options.id))
             raise
+
+    def _may_start_as_new_again(self) -> bool:
+        """Return True if this process created the node's files, never voted, and no peer relies on it."""
+        return (
+            self._handshake is not None
+            and is_unchanged_since_creation(self.config.raft_file(self._options.id))
+            and not self._handshake.peer_may_have_finished_handshake()
+        )
 
     # --join
 

@@ -50,7 +50,7 @@ class DamageGuard:
 
     def make_fault(self, name: str) -> Fault:
         """Return the fault `not_leader` for a request that had no effect, or `shutting_down` for one in progress."""
-        return Fault.named(name, f"{self._name} has stopped serving to check its files; use another node")
+        return Fault.named(name, f"{self._name} has stopped serving after an error; use another node")
 
     def call(self, function: Callable[..., Any], params: tuple[Any, ...]) -> Any:
         """Call an RPC method and return its result, unless the node fails before the call ends."""

@@ -6,7 +6,7 @@ import pytest
 
 import node
 from glassraft.errors import ConfigError, GlassraftError
-from glassraft.node.shutdown import shut_down_after_failure
+from glassraft.node.shutdown import exit_status_for, shut_down_after_failure
 from glassraft.raft.assertions import InvariantViolation
 from glassraft.replica.disk_damage import CommittedEntriesLost
 from glassraft.replica.state_divergence_check import StateMachineDiverged
@@ -27,7 +27,7 @@ from glassraft.storage.node_identity import DamagedFile, DiskFailed, FileInUse, 
     ],
 )
 def test_startup_error_maps_to_exit_status(error: GlassraftError, status: int) -> None:
-    assert node.exit_status_for(error) == status
+    assert exit_status_for(error) == status
 
 
 @pytest.mark.parametrize(
