@@ -45,6 +45,7 @@ from glassraft.gui.state.view_state import DEFAULT_TABS
 from glassraft.gui.window_launchers import make_launchers, spawn_window
 from glassraft.playground.challenge_goals import script_up_to_goal_command
 from glassraft.util import console
+from glassraft.util.breakpoints import handle_breakpoints
 from glassraft.util.console import quote_command
 
 ROOT = Path(__file__).parent
@@ -362,6 +363,7 @@ def main() -> int:
     _add_export_options(parser)
     arguments = parser.parse_args()
     export, theme, config = (_make_exporter(arguments, parser), theme_from_arguments(arguments), arguments.config)
+    handle_breakpoints()  # The playground and the lessons run the Raft code in this process.
     try:
         if arguments.learn:
             run_course(theme, config)

@@ -36,6 +36,7 @@ from glassraft.simulation.shrink import SimulationCase, format_shrunk_case, form
 from glassraft.simulation.single_run import draw_run_inputs
 from glassraft.util import console, text_file_decoding
 from glassraft.util.argparse_types import int_at_least
+from glassraft.util.breakpoints import handle_breakpoints
 from glassraft.util.console import quote_command
 from glassraft.util.dask_cluster import DaskUnavailable
 from glassraft.util.progress_bar import Progress
@@ -238,6 +239,7 @@ def main(arguments: list[str] | None = None) -> int:
     options = parse_arguments(arguments)
     run_kind = {"force_disk_faults": options.disk_faults, "real_workers": options.real_workers}
     if options.play is not None:
+        handle_breakpoints()
         return run_scenario_file(options.play, options.record)
     if options.exhaustive:
         return exhaustive.run_exhaustive_search(options)

@@ -1,17 +1,18 @@
-"""`breakpoint()` in nodes, workers and job processes.
+"""`breakpoint()` in nodes, workers, job processes and simulated clusters.
 
 Without a terminal, pdb reads the end of its input and raises `BdbQuit`, which would stop a node or fail a job. The hook
 in this module skips the breakpoint instead, and reports how to get a prompt. It gives way to any other debugger.
 """
 
+import atexit
 import os
 import sys
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from types import FrameType
-from typing import Final, TextIO
+from typing import Any, Final, TextIO
 
 from glassraft.util.non_raising_logging import log_warning
 
@@ -31,6 +32,8 @@ class _Hook:
     def __init__(self) -> None:
         self.users: list[_User] = []
         self.has_prompted = False
+        self.terminal_settings: list[Any] | None = None
+        """The terminal's settings before the first prompt."""
         self._reported: dict[str, object] = {}
 
     @property
@@ -48,9 +51,17 @@ class _Hook:
             return
         if _has_usable_terminal():
             self.has_prompted = True
+            self._save_terminal_settings()
             _open_prompt(frame, header, users)
         else:
             self._report_once(f"{frame.f_code.co_filename}:{frame.f_lineno}", users[0].advice)
+
+    def _save_terminal_settings(self) -> None:
+        if sys.platform != "win32" and self.terminal_settings is None:
+            import termios
+
+            self.terminal_settings = termios.tcgetattr(sys.stdin)
+            atexit.register(restore_terminal)
 
     def _report_once(self, location: str, advice: str) -> None:
         token = object()
@@ -62,7 +73,9 @@ _hook: Final = _Hook()
 _users_lock: Final = threading.Lock()
 
 
-def handle_breakpoints(advice: str, on_quit: Callable[[], None] = sys.exit) -> None:
+def handle_breakpoints(
+    advice: str = "run this program in a terminal, without redirection", on_quit: Callable[[], None] = sys.exit
+) -> None:
     """Handle `breakpoint()` until this process exits, unless `sys.breakpointhook` has been replaced.
 
     Args:
@@ -94,6 +107,18 @@ def get_breakpoint_advice() -> str | None:
 
 def has_shown_debugger_prompt() -> bool:
     return _hook.has_prompted
+
+
+def restore_terminal() -> None:
+    """Turn the terminal's echo back on, which is off while a prompt waits in another thread.
+
+    A normal exit does this automatically, but `os._exit` does not.
+    """
+    if sys.platform != "win32" and _hook.terminal_settings is not None and _has_usable_terminal():
+        import termios
+
+        with suppress(termios.error):
+            termios.tcsetattr(sys.stdin, termios.TCSANOW, _hook.terminal_settings)
 
 
 def _add_user(user: _User) -> None:

@@ -73,6 +73,14 @@ def test_transcript_stops_at_each_voter(checkout):
         assert program.wait() == 0
 
 
+def test_quitting_ends_a_transcript_without_a_traceback(checkout):
+    with run_on_terminal(*documented("-m glassraft.simulation"), directory=checkout) as program:
+        program.read_until(PROMPT)
+        program.type("q")
+        assert program.wait() == 0
+    assert "Traceback" not in program.text
+
+
 def test_documented_timings_are_valid(tmp_path):
     timings = json.loads(find_examples(PAGE, "json")[0])["timings"]
     assert write_config(tmp_path, [1], **timings).timings.election_timeout_s[0] == 30
@@ -117,7 +125,7 @@ def test_task_is_skipped_under_the_launcher_and_the_advised_worker_stops_in_it(c
         advised = read_advised_arguments(launcher)
         launcher.process.send_signal(signal.SIGINT)
         assert launcher.wait() == 0
-    with run_on_terminal(*documented("cluster.py"), "--headless", directory=checkout) as launcher:
+    with run_on_terminal(*documented("cluster.py --no-worker"), "--headless", directory=checkout) as launcher:
         launcher.read_until("leader")
         with run_on_terminal(*submit, directory=checkout) as client:
             with run_on_terminal(*advised, directory=checkout) as worker:

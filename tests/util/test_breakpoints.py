@@ -106,3 +106,22 @@ def test_breakpoint_is_skipped_in_the_background_or_with_a_redirected_stream(opt
     with run_on_terminal("-c", source, IMPORTS + INSTALL + "breakpoint()", directory=ROOT) as program:
         assert program.wait() == 0
     assert "do this" in program.text
+
+
+@needs_terminal
+def test_terminal_echoes_again_if_the_process_exits_during_a_prompt():
+    source = """
+import termios, threading, time, atexit
+def echoes(): return bool(termios.tcgetattr(0)[3] & termios.ECHO)
+atexit.register(lambda: print('echo:', echoes()))
+def debugged():
+    breakpoint()
+    pass
+threading.Thread(target=debugged, daemon=True).start()
+while echoes():
+    time.sleep(0.01)
+"""
+    pytest.importorskip("readline")
+    with run_on_terminal("-c", IMPORTS + INSTALL + source, directory=ROOT) as program:
+        program.wait()
+    assert "echo: True" in program.text
