@@ -24,7 +24,7 @@ from glassraft.lab.class_grading.gradescope import format_gradescope
 from glassraft.lab.class_grading.marks import BASIC_CHECKS_BY_STAGE, MarkingScheme
 from glassraft.lab.class_grading.partial_credit import run_remaining_checks
 from glassraft.lab.class_grading.result_files import StudentResult
-from glassraft.lab.class_grading.unsafe_failures import PROGRESS_TESTS
+from glassraft.lab.class_grading.unsafe_failures import ELECTION_SAFETY_CHECKS, MINORITY_SCENARIO, PROGRESS_TESTS
 from glassraft.lab.errors import StudentError
 from glassraft.lab.grader import WATCHDOG_S, follow_plan, make_plan
 from glassraft.lab.loading import SKELETON_PATH, SNAPSHOT_REFERENCE_PATH, load_source
@@ -48,6 +48,14 @@ EDITS = {
     "misses a timer reset": ("self.reset_election_timer()  # Only", "# Only"),
     "always truncates": ("for index, entry in", "del self.log[prev + 1 :]\n        for index, entry in"),
     "misses a persist": ("self.persist()  # Otherwise", "# Otherwise"),
+    "votes twice": ("may_vote = self.voted_for in (None, request.candidate_id)", "may_vote = True"),
+    "takes half for a majority": ("if len(self.votes) >= self.majority", "if 2 * len(self.votes) > len(self.peers)"),
+    "counts refusals": ("if reply.vote_granted:", "if True:"),
+    "resets its timer after a refusal": (
+        "is_up_to_date):\n",
+        "is_up_to_date):\n            self.reset_election_timer()\n",
+    ),
+    "never wins alone": ("self.count_votes()  # In a", "# In a"),
     "never persists": ("self.persist()", "pass"),
     "never elects": ("if len(self.votes) >= self.majority", "if False"),
     "never commits": ("if index > self.commit_index", "if False"),
@@ -217,7 +225,7 @@ def test_unsafe_stage_earns_less_with_each_failure_but_more_than_an_unwritten_on
 
 def test_checks_that_the_scheme_names_exist():
     basic = [f"{stage}/{name}" for stage, names in BASIC_CHECKS_BY_STAGE.items() for name in names]
-    assert all(map(find_check, [*basic, *PROGRESS_TESTS]))
+    assert all(map(find_check, [*basic, *PROGRESS_TESTS, *ELECTION_SAFETY_CHECKS, MINORITY_SCENARIO]))
 
 
 def mark_submission(submission):
@@ -243,15 +251,28 @@ def test_unfinished_solution_gets_the_mark_that_the_manual_states(name, mark):
     ("name", "mark"),
     [
         ("backtracks slowly", 96),
+        ("resets its timer after a refusal", 87),
         ("lacks Figure 8", 85),
         ("always truncates", 82),
-        ("never persists", 66),
+        ("votes twice", 69),
+        ("never persists", 58),
         ("never commits", 43),
         ("never elects", 23),
     ],
 )
 def test_mistake_gets_the_mark_that_the_manual_states(name, mark):
     assert round(mark_variant(name)) == mark
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", ["votes twice", "takes half for a majority", "counts refusals", "misses a persist"])
+def test_solution_that_can_elect_two_leaders_scores_clearly_below_a_safe_one(name):
+    assert mark_variant("never persists") < mark_variant(name) < mark_variant("misses a timer reset") - 5
+
+
+@pytest.mark.thorough
+def test_candidate_that_fails_to_win_is_not_charged_for_two_leaders():
+    assert mark_variant("never wins alone") > 80
 
 
 @pytest.mark.lengthy

@@ -13,7 +13,7 @@ from typing import Final
 from glassraft.errors import BadArgument
 from glassraft.lab.checks import AGREEMENT_CHECK, HANDLER_RULE, LENIENT_CHECKS
 from glassraft.lab.class_grading.partial_credit import Outcomes, has_passed, has_passed_leniently, marked_name
-from glassraft.lab.class_grading.unsafe_failures import is_unsafe
+from glassraft.lab.class_grading.unsafe_failures import can_elect_two_leaders, is_unsafe
 from glassraft.lab.grader import Plan, make_plan
 from glassraft.lab.verdict import ALL_STAGES, Failure
 from glassraft.util.suggested_commands import format_command
@@ -29,6 +29,9 @@ OWN_MISTAKE_FACTOR: Final = 0.5
 
 UNSAFE_THRESHOLD: Final = 0.8
 """The share of the maximum mark above which an unsafe solution's points count half. Unlike a cap, this keeps order."""
+
+TWO_LEADERS_THRESHOLD: Final = 0.5
+"""The same share for a solution that can elect two leaders in a term. All other safety properties depend on that."""
 
 MAX_UNSAFE_STAGE_LOSS: Final = 0.75
 """The largest share of the unsafe stages' points that is deducted, so that attempting a stage beats omitting it."""
@@ -102,6 +105,8 @@ class MarkingScheme:
     def unsafe_deduction(self, outcomes: Outcomes) -> float:
         """Return the points that broken safety rules cost in addition to their checks."""
         marks = dict(zip(self.points, self.stage_marks(outcomes), strict=True))
+        if any(can_elect_two_leaders(failure) for stage in marks for failure in self._list_failures(outcomes, stage)):
+            return round(max(0.0, sum(marks.values()) - TWO_LEADERS_THRESHOLD * self.max_mark) / 2, 2)
         excess = max(0.0, sum(marks.values()) - UNSAFE_THRESHOLD * self.max_mark)
         unsafe_points = sum(mark for stage, mark in marks.items() if self._is_unsafe(outcomes, stage))
         return round(min(excess / 2, MAX_UNSAFE_STAGE_LOSS * unsafe_points), 2)
@@ -127,9 +132,12 @@ class MarkingScheme:
         return not any(has_passed(outcomes, f"{stage}/{name}") for name in BASIC_CHECKS_BY_STAGE[stage])
 
     def _is_unsafe(self, outcomes: Outcomes, stage: str) -> bool:
-        """Return whether a stage breaks a safety rule. A check that is worth nothing does not count."""
+        return any(map(is_unsafe, self._list_failures(outcomes, stage)))
+
+    def _list_failures(self, outcomes: Outcomes, stage: str) -> list[Failure]:
+        """Return the failures in a stage. A check that is worth nothing does not count."""
         failures = (outcomes.get(name) for name, points in self.points[stage].items() if points)
-        return any(failure and is_unsafe(failure) for failure in failures)
+        return [failure for failure in failures if failure]
 
 
 def _identify_mistake(failure: Failure) -> Mistake:

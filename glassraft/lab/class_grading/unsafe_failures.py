@@ -50,6 +50,22 @@ PROGRESS_TESTS: Final = (
 )
 """The handler tests of such rules, besides those of the election timer."""
 
+ELECTION_SAFETY_CHECKS: Final = (
+    "elections/vote-once",
+    "elections/candidate-refuses-rival",
+    "elections/vote-outlasts-heartbeat",
+    "elections/majority-of-four",
+    "elections/vote-counted-once",
+    "elections/vote-from-earlier-term",
+    "elections/new-election-forgets-votes",
+    "elections/votes-after-stepping-down",
+    "persistence/save-candidacy",
+    "persistence/save-vote",
+)
+"""The handler tests whose failure shows that a solution can elect two leaders in a term."""
+
+MINORITY_SCENARIO: Final = "elections/no-majority"
+
 _PROGRESS_RULE_TEXTS: Final = {
     HANDLER_RULE,  # An exception is a crash, which Raft tolerates.
     SNAPSHOT_NODE_RULE,
@@ -60,3 +76,10 @@ _PROGRESS_RULE_TEXTS: Final = {
 
 def is_unsafe(failure: Failure) -> bool:
     return failure.rule not in _PROGRESS_RULE_TEXTS
+
+
+def can_elect_two_leaders(failure: Failure) -> bool:
+    """Return whether a failure shows a second vote in a term, or a leader without a majority."""
+    if failure.check == MINORITY_SCENARIO:
+        return failure.rule == Rule.MAJORITY_VOTES.text
+    return failure.check in ELECTION_SAFETY_CHECKS and is_unsafe(failure)
