@@ -40,6 +40,12 @@ def test_both_scenarios_include_run_with_leader_kill():
         assert len(found) == len(set(found))
 
 
+def test_each_quick_plot_compares_two_cases_without_a_kill():
+    runs = load_and_payload.plan_load_and_payload_runs(True) + load_and_payload.plan_scaling_loss_and_delay_runs(True)
+    for scenario in {run.scenario for run in runs}:
+        assert len({run for run in runs if run.scenario == scenario and not run.kill}) == 2, scenario
+
+
 @pytest.mark.parametrize("count", [0, 1, 16, 1000])
 def test_payload_has_exact_size_and_is_deterministic(count):
     text = load_and_payload.make_payload(random.Random(1), count)

@@ -46,8 +46,8 @@ MESSAGE_DRAIN_DELAY_S = 0.2
 
 def plan_load_and_payload_runs(quick: bool) -> list[LoadRunSpec]:
     """Return the benchmark runs that vary the number of jobs and the payload size. `quick` selects a few small ones."""
-    counts = (300,) if quick else (10, 100, 1000, 5000)
-    sizes = () if quick else (16, 1024, 10 * 1024, 100 * 1024)
+    counts = (30, 300) if quick else (10, 100, 1000, 5000)
+    sizes = (16, 10 * 1024) if quick else (16, 1024, 10 * 1024, 100 * 1024)
     payload_submissions = 50 if quick else 200
     middle = 150 if quick else 1000
     return [
@@ -62,10 +62,10 @@ def plan_scaling_loss_and_delay_runs(quick: bool) -> list[LoadRunSpec]:
     """Return the benchmark runs that vary the numbers of nodes and clients, message loss and message delay."""
     count = 30 if quick else 400
     faulty_count = 20 if quick else 100
-    sizes = (5,) if quick else (1, 3, 5, 7, 9)
-    clients = (16,) if quick else (1, 4, 16, 64)
-    losses = (20,) if quick else (0, 5, 10, 20, 30)
-    delays = (20,) if quick else (0, 5, 10, 20, 50)
+    sizes = (3, 5) if quick else (1, 3, 5, 7, 9)
+    clients = (1, 16) if quick else (1, 4, 16, 64)
+    losses = (0, 20) if quick else (0, 5, 10, 20, 30)
+    delays = (0, 20) if quick else (0, 5, 10, 20, 50)
     return [
         *(LoadRunSpec("nodes", count, SMALL_PAYLOAD_BYTES, nodes=each) for each in sizes),
         *(LoadRunSpec("clients", 4 * count, SMALL_PAYLOAD_BYTES, clients=each) for each in clients),
