@@ -14,6 +14,7 @@ from glassraft.errors import GlassraftError, StorageError
 from glassraft.replica.disk_damage import CommittedEntriesLost
 from glassraft.rpc.sockets import AddressInUse, AddressNotAvailable
 from glassraft.storage.node_identity import DiskFailed, FileInUse, is_statement_error
+from glassraft.util.breakpoints import restore_terminal
 from glassraft.util.bug_reports import describe_error, describe_exception, is_bug, unwrap
 from glassraft.util.non_raising_logging import log_exception, log_warning
 from glassraft.util.stop_with_parent import hangup_signals_to_handle, ignore_hangup_without_terminal, stop_with_parent
@@ -79,6 +80,7 @@ def install_signal_handlers(shutdown: ShutdownRequest) -> None:
 
     def on_signal(number: int, frame: object) -> None:
         if shutdown.requested.is_set() and number in (signal.SIGTERM, signal.SIGINT):
+            restore_terminal()
             os._exit(128 + number)
         # Use a new thread: this handler interrupts the main thread, which may hold the event's lock.
         reason = f"stopped by {signal.Signals(number).name}"
