@@ -35,7 +35,7 @@ from glassraft.replica.loop_inputs import (
 from glassraft.replica.periodic_job_scheduler import PeriodicJobScheduler
 from glassraft.replica.proposals import encode_command
 from glassraft.replica.worker_long_polls import JobLongPolls
-from glassraft.storage.node_identity import DamagedFile, finish_synced_commit, translate_storage_errors
+from glassraft.storage.node_identity import DamagedFile, StatementFailed, finish_synced_commit, translate_storage_errors
 from glassraft.storage.queue_store import QueueStore
 
 MAX_TIMER_SLEEP_S: Final = 60.0
@@ -90,6 +90,13 @@ class EmbeddedQueueEngine:
                 self._storage_error = make_damage_error(self._queue.database_path, error) if is_damage else error
             self.long_polls.reject_all("shutting_down")
             self._job_waiters.wake_all()
+
+    def look_for_damage_after(self, error: BaseException) -> None:
+        """Verify the file after an SQL error, which only the checksums can attribute to damage or to a bug."""
+        if isinstance(error, StatementFailed) and self._storage_error is None:
+            with suppress(StorageError):  # The store reports damage to `_stop_after`.
+                for _ in self._queue.scrub():
+                    pass
 
     def raise_if_damaged(self) -> None:
         """Raise `DamagedQueue` if any thread has found damage in the file."""
@@ -209,6 +216,7 @@ class EmbeddedQueueEngine:
             if completion is not None:
                 completion.deliver_result(CommandApplied(index, outcomes[0]))  # For a claim, this reads the jobs.
         except StorageError as error:
+            self.look_for_damage_after(error)
             self._stop_after(error)
             raise
         for waiting in self._job_waiters.waiters_for_finished_jobs(outcomes):

@@ -24,6 +24,7 @@ from glassraft.storage.checksum_file import (
     delete_checksum_file,
     read_queue_version,
 )
+from glassraft.storage.expected_tables import TablesDiffer
 from glassraft.storage.node_identity import (
     DamagedFile,
     DamagedQueueFile,
@@ -87,6 +88,8 @@ def open_queue_file(file: Path) -> QueueStore:
                 cluster_id = new_cluster_id(EMBEDDED_CLUSTER_NAME)
                 QueueStore.create(file, replace(EMBEDDED_NODE_IDENTITY, cluster_id=cluster_id))
         return QueueStore(file, _read_identity(file), accepts_older_copy=True)
+    except TablesDiffer as error:
+        raise TablesDiffer(file, error.missing, "use a new file") from None
     except DamagedFile as error:
         raise make_damage_error(file, error) from error
 

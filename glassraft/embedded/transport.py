@@ -100,6 +100,7 @@ class EmbeddedTransport(Caller):
             if self._lifetime.is_closed and isinstance(error, StorageError):  # The queue was closed during a read.
                 raise _make_queue_closed_fault() from None
             if isinstance(error, StorageError) or error.name == "shutting_down":
+                self._driver.look_for_damage_after(error)
                 self._driver.raise_if_damaged()
             raise
         finally:

@@ -48,7 +48,7 @@ from glassraft.storage.repair import (
 )
 from glassraft.storage.salvage import read_copy_position
 from glassraft.util import host_port
-from glassraft.util.bug_reports import describe_error
+from glassraft.util.bug_reports import describe_error, is_bug
 from glassraft.util.non_raising_logging import log_info, log_warning
 from glassraft.util.suggested_commands import format_command
 
@@ -125,7 +125,7 @@ class NodeRepair:
             if failure or isinstance(error, RepairRefused):
                 self._log_stop(describe_error(error), has_failed=True)
             raise
-        if files is None and failure is not None and was_shutting_down:
+        if files is None and failure is not None and (was_shutting_down or is_bug(failure)):
             self._log_stop(describe_error(failure), has_failed=True)
         elif files is None:
             self._log_stop(self._shutdown.reason, has_failed=self._shutdown.status != 0)

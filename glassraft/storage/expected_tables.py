@@ -33,11 +33,13 @@ class InvalidSchema(StorageError):
 class TablesDiffer(MissingOrMismatchedFile):
     """An intact queue file was created by code with other tables."""
 
-    def __init__(self, path: Path, missing: Sequence[str]) -> None:
+    def __init__(self, path: Path, missing: Sequence[str], how_to_start_afresh: str = "") -> None:
+        self.missing = missing
+        afresh = how_to_start_afresh or f"delete them and start a new cluster ({format_command('cluster run --fresh')})"
         super().__init__(
             f"{path} is intact, but lacks {' and '.join(missing)}, which {format_source_path(schema.__file__)} "
             "creates only in new files. To keep the jobs, undo that change to the code. Only if they are disposable, "
-            f"delete them and start a new cluster ({format_command('cluster run --fresh')})"
+            + afresh
         )
 
 
@@ -73,10 +75,6 @@ def read_tables(connection: sqlite3.Connection) -> ColumnsByTable:
     return tables
 
 
-def describe_missing_tables(found: ColumnsByTable, expected: ColumnsByTable) -> list[str]:
-    return [f"the table {table}" for table in expected if table not in found]
-
-
 def describe_missing_columns(found: ColumnsByTable, expected: ColumnsByTable) -> list[str]:
     """Describe the expected columns that are missing from the tables that exist."""
     return [
@@ -85,3 +83,10 @@ def describe_missing_columns(found: ColumnsByTable, expected: ColumnsByTable) ->
         for column in expected.get(table, ())
         if column not in columns
     ]
+
+
+def describe_missing_in_queue(connection: sqlite3.Connection) -> list[str]:
+    """Describe the tables and columns that a queue's database lacks."""
+    found, expected = read_tables(connection), expected_queue_tables()
+    tables = [f"the table {table}" for table in expected if table not in found]
+    return tables + describe_missing_columns(found, expected)

@@ -10,13 +10,7 @@ from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.payload_checksums import add_and_verify_checksums, verify_checksums
 from glassraft.storage.checksum_file import ChecksumFile, checksum_file_path, delete_checksum_file, read_queue_version
 from glassraft.storage.content_checksum import was_only_maintained
-from glassraft.storage.expected_tables import (
-    TablesDiffer,
-    describe_missing_columns,
-    describe_missing_tables,
-    expected_queue_tables,
-    read_tables,
-)
+from glassraft.storage.expected_tables import TablesDiffer, describe_missing_in_queue
 from glassraft.storage.node_identity import (
     DamagedFile,
     DamagedQueueFile,
@@ -129,8 +123,7 @@ class QueueFile:
 
     def _check_tables(self, *, has_checksums: bool) -> None:
         """Raise an error if a table or column is missing. `close_after` then verifies a file of any size."""
-        found, expected = read_tables(self.connection), expected_queue_tables()
-        missing = describe_missing_tables(found, expected) + describe_missing_columns(found, expected)
+        missing = describe_missing_in_queue(self.connection)
         if missing and has_checksums:
             raise TablesDiffer(self.path, missing)
         if missing:

@@ -17,6 +17,8 @@ import pytest
 from glassraft import JobQueue, StorageError, Worker, task
 from glassraft.embedded import queue_file
 from glassraft.errors import DamagedQueue
+from glassraft.jobqueue.machine import schema
+from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.storage import queue_file as storage_queue_file
 from tests.support.scripts import ROOT
 
@@ -296,3 +298,21 @@ def test_inode_number_that_changes_with_the_first_write_is_no_damage(
         monkeypatch.setattr(os, name, partial(stat_with_provisional_number, getattr(os, name)))
     submit(tmp_path / "queue.db")
     assert list_accounts(tmp_path / "queue.db") == ["account-1000"]
+
+
+def test_intact_file_with_other_tables_is_not_reported_as_damaged(file, monkeypatch):
+    with monkeypatch.context() as patched:
+        patched.setattr(schema, "CREATE_TABLES_SQL", f"{schema.CREATE_TABLES_SQL}CREATE TABLE kv (key);\n")
+        with pytest.raises(StorageError, match=r"is intact, but lacks the table kv, .* use a new file"):
+            JobQueue.embedded(file)
+    assert list_accounts(file) == ["account-1000"]
+
+
+def test_sql_error_counts_as_damage_only_if_the_checksums_agree(file, monkeypatch):
+    monkeypatch.setattr(QueueReader, "list_schedules", lambda self, *_: self._connection.execute("SELECT * FROM kv"))
+    with JobQueue.embedded(file) as queue:
+        with pytest.raises(StorageError, match="SQLite rejected a statement: no such table"):
+            queue.schedules.list()
+        flip_bit(file)
+        with pytest.raises(DamagedQueue, match=REMEDY):
+            queue.schedules.list()

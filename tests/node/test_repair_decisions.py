@@ -59,6 +59,16 @@ def test_shutdown_is_clean_only_without_a_failure(stopped_node: node.Node) -> No
     assert "stops after an error (full)" in last_log_line(stopped_node.config)
 
 
+def test_bug_is_logged_although_shutdown_is_requested_during_the_check(stopped_node, monkeypatch):
+    def open_and_stop(*arguments, thorough):
+        stopped_node.shutdown.request_shutdown(0, "stopped by SIGINT")
+        return node_files.open_files(*arguments)
+
+    monkeypatch.setattr("glassraft.node.repair.open_and_repair", open_and_stop)
+    stopped_node.repair.open_files(KeyError("key"))
+    assert "a bug in the code raised KeyError: 'key'" in last_log_line(stopped_node.config)
+
+
 def test_restart_in_the_same_process_is_not_a_crash(stopped_node: node.Node) -> None:
     assert stopped_node.repair.begin_run() == {"last_run": "repair"}
 

@@ -1,16 +1,21 @@
 """Tests that a mistake in SQL or a changed schema is told apart from damage."""
 
+import hashlib
+import sqlite3
 from contextlib import closing
 
 import pytest
 
+from glassraft.jobqueue import backup_file
 from glassraft.jobqueue.machine import schema, state_machine
 from glassraft.storage import queue_file
+from glassraft.storage.backup_restore import PendingBackupRestore
 from glassraft.storage.checksum_file import checksum_file_path
 from glassraft.storage.expected_tables import InvalidSchema, TablesDiffer
-from glassraft.storage.node_identity import DamagedRaftFile, StatementFailed
+from glassraft.storage.node_identity import DamagedRaftFile, StatementFailed, write_database_header
 from glassraft.storage.repair import list_damaged_copies, open_and_repair
 from tests.storage.samples import IDENTITY, flip_bit_in_text, read_files, restore_files, save_entries, submit_entries
+from tests.support.queue_driver import remove_checksum_columns
 
 MISTAKES = [
     "SELEKT 1",
@@ -122,3 +127,16 @@ def test_mistake_in_the_schema_names_its_statement(used_node, monkeypatch):
     add_table(monkeypatch, "CREATE INDEX by_colour ON jobs (colour)")
     with pytest.raises(InvalidSchema, match=r'schema\.py.*"CREATE INDEX by_colour.*no such column: colour'):
         list_repairs(used_node)
+
+
+def test_backup_with_other_tables_is_rejected_but_one_without_checksums_is_not(node_dir, tmp_path, monkeypatch):
+    with closing(sqlite3.connect(tmp_path / "old.db", isolation_level=None)) as connection:
+        schema.create(connection)
+        remove_checksum_columns(connection)
+        write_database_header(connection)
+    content = (tmp_path / "old.db").read_bytes()
+    backup = backup_file.write(tmp_path / "backup", [content], hashlib.sha256(content).hexdigest(), 0, "0.1.0")
+    PendingBackupRestore(backup.path, node_dir.raft, node_dir.queue)
+    add_table(monkeypatch)
+    with pytest.raises(TablesDiffer, match=r"lacks the table kv, .* without this backup"):
+        PendingBackupRestore(backup.path, node_dir.raft, node_dir.queue)
