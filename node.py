@@ -54,7 +54,11 @@ def create_rpc_server(node: "Node") -> RpcServer:
         tls=load_server_tls_context(node.config, node.id),
         on_warning=node.service.warnings.report,
     )
-    raft = node.service.raft_methods  # glassraft/service/raft_rpcs.py
+    # These handlers (glassraft/service/raft_rpcs.py) only pass each request to the Raft loop, where
+    # `on_request_vote` in glassraft/raft/election.py decides the vote, and
+    # `on_append_entries` in glassraft/raft/replication.py decides the append.
+    # docs/tutorials/extending.md shows how to add a method.
+    raft = node.service.raft_methods
     server.register_function(raft.request_vote, "RequestVote")
     server.register_function(raft.append_entries, "AppendEntries")
     server.register_function(raft.install_snapshot, "InstallSnapshot")
