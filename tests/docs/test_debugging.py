@@ -9,7 +9,6 @@ import sys
 
 import pytest
 
-from glassraft import JobQueue
 from tests.support.examples import find_examples
 from tests.support.live_cluster import write_config
 from tests.support.scripts import ROOT
@@ -46,7 +45,7 @@ def edited_checkout(tmp_path_factory):
     copy = tmp_path_factory.mktemp("checkout")
     for directory in ("glassraft", "lessons"):
         shutil.copytree(ROOT / directory, copy / directory)
-    for script in ("cluster.py", "jobs.py", "node.py", "pyproject.toml"):
+    for script in ("cluster.py", "jobs.py", "node.py", "visualizer.py", "pyproject.toml"):
         shutil.copy(ROOT / script, copy)
     add_breakpoint(copy / "glassraft" / "raft" / "election.py", "on_request_vote")
     add_breakpoint(copy / "jobs.py", "primes")
@@ -81,6 +80,15 @@ def test_quitting_ends_a_transcript_without_a_traceback(checkout):
     assert "Traceback" not in program.text
 
 
+def test_playground_stops_in_the_vote_and_quitting_closes_it(checkout, display, monkeypatch):
+    monkeypatch.setenv("DISPLAY", display)
+    with run_on_terminal(*documented("visualizer.py"), directory=checkout) as program:
+        assert "on_request_vote" in program.read_until(PROMPT)
+        program.type("q")
+        assert program.wait() == 0
+    assert "Traceback" not in program.text
+
+
 def test_documented_timings_are_valid(tmp_path):
     timings = json.loads(find_examples(PAGE, "json")[0])["timings"]
     assert write_config(tmp_path, [1], **timings).timings.election_timeout_s[0] == 30
@@ -92,8 +100,8 @@ def test_node_skips_the_vote_under_the_launcher_and_stops_in_it_on_a_terminal(ch
         launcher.read_until("skipped breakpoint() at ")
         assert "election.py" in launcher.read_until("no terminal")
         advised = read_advised_arguments(launcher)
-        with JobQueue(checkout / "config.json") as queue:
-            queue.submit("primes", 1, 10)
+        with run_on_terminal(*documented("cluster.py lead"), directory=checkout) as transfer:
+            assert transfer.wait() == 0, transfer.text
         launcher.process.send_signal(signal.SIGINT)
         assert launcher.wait() == 0
     assert advised[:2] == documented("node.py")[:2]
