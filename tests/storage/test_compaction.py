@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from glassraft.raft.configuration import Configuration
 from glassraft.raft.messages import EMPTY_LOG_POSITION, Entry, LogPosition, SnapshotMeta
 from glassraft.raft.ready import HardState, SnapshotInstallation
-from glassraft.storage.node_identity import DamagedFile, DamagedQueueFile
+from glassraft.storage.node_identity import DamagedFile, DamagedQueueFile, StatementFailed
 from glassraft.storage.raft_store import RaftStore
 from glassraft.storage.snapshot_file import SnapshotPaths
 from tests.storage.conftest import NodeDirectory
@@ -132,7 +132,7 @@ def test_failed_installation_changes_nothing(new_node: NodeDirectory) -> None:
     store = new_node.open_raft()
     save_entries(store, submit_entries(1, 10))
     duplicate_entry = submit_entries(10, 10)
-    with pytest.raises(DamagedFile, match="UNIQUE"):
+    with pytest.raises(StatementFailed, match="UNIQUE"):
         store.install_snapshot(
             HardState(5, 2), None, duplicate_entry, make_installation(5, 1, keeps_log=True), "new.db", CONFIGURATION
         )

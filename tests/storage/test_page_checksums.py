@@ -14,7 +14,7 @@ from glassraft.jobqueue.machine.state_machine import OutOfOrderEntry
 from glassraft.raft.messages import Entry
 from glassraft.storage import page_checksums, queue_file, queue_store, sqlite_pages
 from glassraft.storage.checksum_file import checksum_file_path
-from glassraft.storage.node_identity import DamagedFile, DamagedQueueFile
+from glassraft.storage.node_identity import DamagedQueueFile, StatementFailed
 from glassraft.storage.page_checksums import PageChecksums
 from glassraft.storage.queue_store import QueueStore
 from glassraft.storage.sqlite_pages import RawFile, checksum_pages, wal_path
@@ -264,7 +264,7 @@ def test_commit_that_is_interrupted_before_its_pages_are_noted_is_not_damage(sto
 
 
 def test_faulty_query_does_not_mark_file_as_damaged(store, path):
-    with pytest.raises(DamagedFile), store.open_reader() as reader:
+    with pytest.raises(StatementFailed), store.open_reader() as reader:
         reader._connection.execute("SELECT mistyped FROM jobs")
     store.close()
     QueueStore(path, IDENTITY, thorough=True).close()
