@@ -18,6 +18,7 @@ HOW_TO = ROOT / "docs" / "how-to"
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs" / "tutorials").glob("*.md")), *sorted(HOW_TO.glob("*.md"))]
 PAGES.remove(HOW_TO / "django.md")  # Its examples are the files of a project, which tests/django/test_manual.py runs.
 PAGES.remove(ROOT / "docs" / "tutorials" / "nodes-by-hand.md")  # test_nodes_by_hand.py runs it against real nodes.
+PAGES.remove(ROOT / "docs" / "tutorials" / "extending.md")  # test_extending.py applies its blocks to a copy.
 RECIPES = ("sentry.md", "web-frameworks.md")
 """Pages whose examples test_recipes.py runs, with their servers."""
 PAGES = [page for page in PAGES if page.name not in RECIPES]
