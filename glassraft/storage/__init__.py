@@ -2,7 +2,8 @@
 
 Reading order: raft_store.py (term, vote, log and membership), queue_store.py (the state machine), node_identity.py
 (ownership and format checks), node_files.py (opening both files), snapshot_file.py, then backup_restore.py and
-forced_recovery.py (loss of a majority). sqlite_files.py has shared helpers.
+forced_recovery.py (loss of a majority). sqlite_files.py has shared helpers. expected_tables.py compares a file's
+tables with the code's, and unused_files.py recognises what a failed first start leaves behind.
 
 For damaged disks, read raft_checksums.py and transaction_count.py (the Raft file), page_checksums.py (the queue file,
 with queue_file.py, checksum_file.py, content_checksum.py and sqlite_pages.py), and then repair.py. scrub_schedule.py

@@ -183,9 +183,9 @@ def test_programming_error_is_not_reported_as_damage(new_node: NodeDirectory) ->
         store.load_log()
 
 
-def test_unknown_sqlite_error_is_not_reported_as_damage(new_node: NodeDirectory) -> None:
+def test_syntax_error_is_not_reported_as_damage(new_node: NodeDirectory) -> None:
     with (
-        pytest.raises(StorageError, match=r"SQLITE_ERROR.*does not mean that the file is damaged") as raised,
+        pytest.raises(StorageError, match=r"SQLite rejected a statement.*syntax error") as raised,
         closing(sqlite3.connect(new_node.raft)) as connection,
         translate_storage_errors(new_node.raft),
     ):
