@@ -32,6 +32,8 @@ class IdlePeriodTracker:
     """The latest idle period that a node knows of. On a leader, the tracker also measures the current one."""
 
     def __init__(self) -> None:
+        self.is_enabled = True
+        """False in scripted scenarios, whose transcripts and answers contain the indexes of regular Ticks."""
         self.latest: IdlePeriod | None = None
         self._last_entry = (0, 0)
         self._last_entry_sent_at = 0.0
@@ -74,4 +76,4 @@ class IdlePeriodTracker:
             self._was_elected_without_report = False
             self._tick_until_ms = machine.next_lease_expiry_ms() or 0
         can_report = machine.active_machine_version >= STATE_MACHINE_V8 and len(server.voters) > 1
-        return not can_report or machine.now_ms < self._tick_until_ms
+        return not (self.is_enabled and can_report) or machine.now_ms < self._tick_until_ms

@@ -175,7 +175,8 @@ class Replica:
             [newest] = self.server.log.slice(last, max_entries=1, max_bytes=1)
             self.cluster_clock.resume_from_timestamp(commands.parse_timestamp_ms(newest.command), now)
         self.cluster_clock.resume_from_timestamp(self.queue.machine.now_ms, now)
-        self.last_tick_index = last + 1
+        if self.idle_periods.is_enabled:
+            self.last_tick_index = last + 1
         timestamp_ms = self.cluster_clock.next_timestamp(now, self.clock.wall_ms())
         return commands.encode_noop(timestamp_ms, self.idle_periods.begin_term(last))
 

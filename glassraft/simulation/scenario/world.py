@@ -255,6 +255,7 @@ class ScenarioWorld(World):
         self.kill_node(node, power=self._last_crash_point.is_power_failure)
 
     def on_node_started(self, node: Node) -> None:
+        node.running_replica.idle_periods.is_enabled = False
         with self.catch_and_report_violations():
             super().on_node_started(node)
         self.record_cut_network_links()
