@@ -12,6 +12,7 @@ from dataclasses import dataclass
 
 from glassraft.errors import GlassraftError, StorageError
 from glassraft.replica.disk_damage import CommittedEntriesLost
+from glassraft.replica.state_divergence_check import StateMachineDiverged
 from glassraft.rpc.sockets import AddressInUse, AddressNotAvailable
 from glassraft.storage.node_identity import DiskFailed, FileInUse, is_statement_error
 from glassraft.util.breakpoints import restore_terminal
@@ -103,7 +104,7 @@ def shut_down_after_failure(shutdown: ShutdownRequest, error: BaseException) -> 
     """Request shutdown after an error in a running node that no repair can correct."""
     if isinstance(error, StorageError | sqlite3.Error) and not is_statement_error(unwrap(error)):
         shutdown.request_shutdown(EXIT_DISK_FAILED, str(error))
-    elif isinstance(error, CommittedEntriesLost):
+    elif isinstance(error, CommittedEntriesLost | StateMachineDiverged):
         shutdown.request_shutdown(EXIT_BUG, str(error))
     elif is_bug(error):
         log_exception(unwrap(error))
@@ -115,6 +116,7 @@ def shut_down_after_failure(shutdown: ShutdownRequest, error: BaseException) -> 
 def report_fatal_error(name: str, error: Exception) -> int:
     """Print the error that ends the process of the node `name`, and return the exit status."""
     if is_bug(error):
-        log_exception(unwrap(error))
+        bug = unwrap(error)
+        sys.excepthook(type(bug), bug, bug.__traceback__)  # On Python 3.11, only this suggests a correction of a typo.
     log_warning(f"{name}: {describe_error(error)}")
     return exit_status_for(error) if isinstance(error, GlassraftError) and not is_bug(error) else EXIT_BUG

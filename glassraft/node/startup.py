@@ -25,7 +25,7 @@ from glassraft.node.shutdown import ShutdownRequest, install_signal_handlers, sh
 from glassraft.node.student_raft import describe_raft, reject_options
 from glassraft.node.terminal_log import print_on_terminal
 from glassraft.raft.configuration import Address
-from glassraft.storage.expected_tables import expected_queue_tables
+from glassraft.storage.expected_tables import check_write_statements
 from glassraft.storage.node_files import NodeFiles
 from glassraft.storage.snapshot_file import remove_database
 from glassraft.storage.unused_files import is_unchanged_since_creation
@@ -122,7 +122,7 @@ class Startup:
     def open_files(self, repair_class: type[NodeRepair]) -> NodeFiles | None:
         """Prepare the data files as the start mode requires, and open them. Return None if shutdown comes first."""
         config, options = self.config, self._options
-        expected_queue_tables()  # A mistake in the schema must not leave half of a new node's files behind.
+        check_write_statements()  # A mistake in the schema must not leave half of a new node's files behind.
         apply_new_addresses_option(config, options)
         if options.join:
             self._join_cluster()

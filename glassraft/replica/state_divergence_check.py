@@ -24,7 +24,10 @@ DIGEST_LENGTH: Final = 64
 MISMATCH_GRACE_S: Final = 1.0
 """Seconds that a follower whose state differs from the leader's keeps running, so that all such reports arrive."""
 
-DIVERGENCE_ADVICE_MESSAGE: Final = "keep this node's files, and replace it with a new node"
+DIVERGENCE_ADVICE_MESSAGE: Final = (
+    "keep this node's files, and replace it with a new node. If you have changed a command, it may not be "
+    "deterministic: correct it, and start the cluster with --fresh if its jobs are disposable"
+)
 
 
 class StateMachineDiverged(GlassraftError):

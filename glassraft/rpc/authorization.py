@@ -16,7 +16,7 @@ AccessRight = Literal["peer", "client", "worker", "watch", "admin", "faults"]
 ACCESS_RIGHTS: Final[tuple[AccessRight, ...]] = get_args(AccessRight)
 
 DEFAULT_RIGHTS: Final[tuple[AccessRight, ...]] = ("admin",)
-"""The rights for a method or page that nobody has listed, so that a new one is not opened by accident."""
+"""The rights for a method or page that is not listed, so that a new one is not opened by accident."""
 
 ANY_ACCOUNT: Final[tuple[AccessRight, ...]] = ()
 """The rights for a method that requires only a valid name and secret."""

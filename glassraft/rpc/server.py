@@ -424,7 +424,8 @@ def _encode_result(value: Any) -> bytes:
     try:
         return encode_reply(value)
     except BadArgument as error:
-        raise Fault.named("internal", f"the response cannot be encoded: {error}") from None
+        hint = "; the method may lack a return statement" if value is None else ""
+        raise Fault.named("internal", f"the response cannot be encoded: {error}{hint}") from None
 
 
 @contextlib.contextmanager

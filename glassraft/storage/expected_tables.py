@@ -8,7 +8,7 @@ import functools
 import linecache
 import sqlite3
 from collections.abc import Mapping, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import Final
 
@@ -20,6 +20,9 @@ from glassraft.util.suggested_commands import format_command
 
 ColumnsByTable = Mapping[str, Sequence[str]]
 
+_MATCHED_CHARACTERS: Final = 50
+"""The length of the text by which a statement is found in the source, where it may span several string literals."""
+
 _COLUMNS_SQL: Final = (
     "SELECT tables.name, columns.name FROM main.sqlite_master AS tables, pragma_table_info(tables.name) AS columns"
     " WHERE tables.type = 'table'"
@@ -27,7 +30,7 @@ _COLUMNS_SQL: Final = (
 
 
 class InvalidSchema(StorageError):
-    """SQLite rejects one of the statements with which the code creates its tables."""
+    """SQLite rejects one of the statements with which the code creates or writes its tables."""
 
 
 class TablesDiffer(MissingOrMismatchedFile):
@@ -48,6 +51,19 @@ def expected_queue_tables() -> ColumnsByTable:
     return list_created_tables(tuple(schema.CREATE_TABLES_SQL.split(";\n")), schema.__file__)
 
 
+def check_write_statements() -> None:
+    """Compile the state machine's writes against its tables, so that a mistake raises `InvalidSchema` at the start."""
+    expected_queue_tables()
+    with closing(sqlite3.connect(":memory:", isolation_level=None)) as connection:
+        schema.create(connection)
+        for statement in schema.WRITE_STATEMENTS.values():
+            try:
+                with suppress(sqlite3.ProgrammingError):  # It has compiled, but lacks its parameters.
+                    connection.execute(f"EXPLAIN {statement}")
+            except sqlite3.Error as error:
+                raise InvalidSchema(f"{_locate(statement, schema.__file__)} fails: {error}") from error
+
+
 @functools.cache
 def list_created_tables(statements: tuple[str, ...], source_file: str) -> ColumnsByTable:
     """Return the tables that the statements from `source_file` create. Raises `InvalidSchema`."""
@@ -63,7 +79,8 @@ def list_created_tables(statements: tuple[str, ...], source_file: str) -> Column
 def _locate(statement: str, source_file: str) -> str:
     """Return the file, line number and first line of a statement. A traceback shows only the code that runs it."""
     first_line = statement.strip().partition("\n")[0]
-    numbers = [number for number, line in enumerate(linecache.getlines(source_file), 1) if first_line in line]
+    start = first_line[:_MATCHED_CHARACTERS]
+    numbers = [number for number, line in enumerate(linecache.getlines(source_file), 1) if start in line]
     suffix = f":{numbers[-1]}" if numbers else ""
     return f'{format_source_path(source_file)}{suffix}: the statement "{first_line}"'
 

@@ -58,3 +58,9 @@ def test_first_shutdown_request_wins() -> None:
     shutdown.request_shutdown(4, "the disk failed")
     shutdown.request_shutdown(0, "stopped by SIGTERM")
     assert (shutdown.status, shutdown.reason) == (4, "the disk failed")
+
+
+def test_divergence_is_reported_with_its_advice_and_no_source_line():
+    shutdown = node.ShutdownRequest()
+    shut_down_after_failure(shutdown, StateMachineDiverged("advice"))
+    assert (shutdown.status, shutdown.reason) == (70, "advice")

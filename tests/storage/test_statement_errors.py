@@ -11,7 +11,7 @@ from glassraft.jobqueue.machine import schema, state_machine
 from glassraft.storage import queue_file
 from glassraft.storage.backup_restore import PendingBackupRestore
 from glassraft.storage.checksum_file import checksum_file_path
-from glassraft.storage.expected_tables import InvalidSchema, TablesDiffer
+from glassraft.storage.expected_tables import InvalidSchema, TablesDiffer, check_write_statements
 from glassraft.storage.node_identity import DamagedRaftFile, StatementFailed, write_database_header
 from glassraft.storage.repair import list_damaged_copies, open_and_repair
 from tests.storage.samples import IDENTITY, flip_bit_in_text, read_files, restore_files, save_entries, submit_entries
@@ -140,3 +140,9 @@ def test_backup_with_other_tables_is_rejected_but_one_without_checksums_is_not(n
     add_table(monkeypatch)
     with pytest.raises(TablesDiffer, match=r"lacks the table kv, .* without this backup"):
         PendingBackupRestore(backup.path, node_dir.raft, node_dir.queue)
+
+
+def test_write_statement_with_a_wrong_column_is_reported_with_its_line(monkeypatch):
+    monkeypatch.setattr(schema, "CREATE_TABLES_SQL", schema.CREATE_TABLES_SQL.replace("free_ms", "freed_ms"))
+    with pytest.raises(InvalidSchema, match=r"schema\.py:\d+: the statement .* fails: .*free_ms"):
+        check_write_statements()

@@ -61,6 +61,8 @@ class SqlWriteBuffer:
                 self._session_updates[row[2]] = row
         elif name == "answers below":
             self._lowest_awaited.update(rows)  # a session's lowest awaited number never decreases
+        elif name not in WRITE_STATEMENTS:
+            raise LookupError(f"{name!r} is not in WRITE_STATEMENTS (jobqueue/machine/schema.py)")
         else:
             self.flush_to_tables()
             self._execute(name, rows)

@@ -413,7 +413,7 @@ class StateMachine:
         sessions.expire_sessions(store)
         pruning.prune(store, ids_needed if op == "Submit" else 0, is_tick=op == "Tick")
         if not session:
-            return self.capabilities.operations[op](store, command["a"])
+            return self._run_handler(op, command["a"])
         if "sorted_checksum" in command["a"] and store.is_version_at_least(STATE_MACHINE_V4):
             checksum = command["a"]["sorted_checksum"]
         else:
@@ -421,8 +421,16 @@ class StateMachine:
         stored = sessions.look_up_response(store, op, session, command["n"], command["low"], checksum)
         if stored is not None:
             return stored
-        response = self.capabilities.operations[op](store, command["a"])
+        response = self._run_handler(op, command["a"])
         sessions.store_response(store, op, session, command["n"], response, checksum)
+        return response
+
+    def _run_handler(self, op: str, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
+        handler = self.capabilities.operations[op]
+        response = handler(self._store, arguments)
+        if not isinstance(response, dict | Rejection):
+            place = f"{handler.__code__.co_filename}:{handler.__code__.co_firstlineno}"
+            raise TypeError(f"the handler at {place} must return a dict or a Rejection, not {type(response).__name__}")
         return response
 
     def _parse_command(self, index: int, command_json: str) -> dict[str, Any]:

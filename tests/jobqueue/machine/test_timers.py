@@ -288,3 +288,16 @@ def test_unknown_entry_kind_raises_unknown_command(queue: QueueDriver) -> None:
     arguments: Any = (1, 1, "rumour", "{}")
     with pytest.raises(UnknownCommand, match="unknown kind 'rumour'"):
         queue.machine.apply(*arguments)
+
+
+@pytest.mark.parametrize(
+    ("handler", "error", "message"),
+    [
+        (lambda store, arguments: "text", TypeError, r"test_timers\.py:\d+ must return a dict or a Rejection, not str"),
+        (lambda store, arguments: store.write_rows("put", [(1,)]), LookupError, "'put' is not in WRITE_STATEMENTS"),
+    ],
+)
+def test_mistake_in_a_command_handler_names_the_place_to_correct(queue, monkeypatch, handler, error, message):
+    monkeypatch.setitem(queue.machine.capabilities.operations, "Tick", handler)
+    with pytest.raises(error, match=message):
+        queue.tick()
