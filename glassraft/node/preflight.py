@@ -250,8 +250,9 @@ def check_first_start_finished(config: Config) -> None:
     with_files = config.nodes_with_files()
     if 0 < len(with_files) < len(config.nodes) and all(is_unused(config.raft_file(id)) for id in with_files):
         raise ConfigError(
-            f"the cluster's first start did not finish: {config.folders.data} has only the files of "
-            f"{format_node_names(with_files)}, which contain no votes and no jobs. Repeat the command with --fresh"
+            f"the cluster's first start did not finish on every node: {config.folders.data} has only the files of "
+            f"{format_node_names(with_files)}, which contain no votes and no jobs. If you have moved or lost the "
+            "other nodes' files, restore them. Otherwise, repeat the command with --fresh"
         )
 
 

@@ -98,7 +98,8 @@ class QueueFile:
         if not is_new and (thorough or self._raw.size() <= MAX_BYTES_VERIFIED_AT_STARTUP):
             for _ in self._pages.verify(from_disk=False):
                 pass
-        self._check_tables(has_checksums=not is_new)
+        if missing := describe_missing_in_queue(self.connection):
+            raise TablesDiffer(self.path, missing)  # `close_after` first verifies a file of any size.
         if not is_new and thorough:
             check_integrity(self.connection, self.path)
             verify_checksums(self.connection)
@@ -120,15 +121,6 @@ class QueueFile:
                 f"{self.path} belongs to n{node_id} of the cluster {cluster_id}, but the Raft file next to it "
                 f"belongs to n{identity.node_id} of {identity.cluster_id}: restore the matching file"
             )
-
-    def _check_tables(self, *, has_checksums: bool) -> None:
-        """Raise an error if a table or column is missing. `close_after` then verifies a file of any size."""
-        missing = describe_missing_in_queue(self.connection)
-        if missing and has_checksums:
-            raise TablesDiffer(self.path, missing)
-        if missing:
-            problem = f"it lacks {' and '.join(missing)}, and has no checksums that could show it to be intact"
-            raise DamagedQueueFile.at(self.path, problem)
 
     def _was_replaced(self, recorded: ChecksumFile, accepts_older_copy: bool) -> bool:
         """Return True if another program has changed the file, so that the checksums no longer apply.
@@ -170,6 +162,9 @@ class QueueFile:
         check_integrity(self.connection, self.path)
         self.connection.execute("PRAGMA wal_autocheckpoint = 4000")  # The next step may rewrite most of the file.
         add_and_verify_checksums(self.connection)
+        if missing := describe_missing_in_queue(self.connection):  # New checksums would make the file look intact.
+            problem = f"it lacks {' and '.join(missing)}, and has no checksums that could show it to be intact"
+            raise DamagedQueueFile.at(self.path, problem)
         self.connection.execute("DROP TABLE IF EXISTS sqlite_stat1")  # The queries are written for the default plans.
         self.connection.execute("PRAGMA wal_autocheckpoint = 0")
         self._recorded = _compute_checksums(self.path, self.connection, self._raw)

@@ -12,7 +12,7 @@ from glassraft.storage import queue_file
 from glassraft.storage.backup_restore import PendingBackupRestore
 from glassraft.storage.checksum_file import checksum_file_path
 from glassraft.storage.expected_tables import InvalidSchema, TablesDiffer, check_write_statements
-from glassraft.storage.node_identity import DamagedRaftFile, StatementFailed, write_database_header
+from glassraft.storage.node_identity import DamagedQueueFile, DamagedRaftFile, StatementFailed, write_database_header
 from glassraft.storage.repair import list_damaged_copies, open_and_repair
 from tests.storage.samples import IDENTITY, flip_bit_in_text, read_files, restore_files, save_entries, submit_entries
 from tests.support.queue_driver import remove_checksum_columns
@@ -115,6 +115,15 @@ def test_damaged_schema_page_is_repaired(used_node, any_size, has_checksums):
     if not has_checksums:
         checksum_file_path(used_node.queue).unlink()
     assert list_repairs(used_node) == ["replay"]
+
+
+def test_damaged_schema_without_checksums_is_not_called_intact_at_the_next_start(used_node):
+    flip_bit_in_text(used_node.queue, b"backoff_cap_ms")
+    checksum_file_path(used_node.queue).unlink()
+    used_node.queue.with_name(f"{used_node.queue.name}-count").unlink(missing_ok=True)
+    for _ in range(2):
+        with pytest.raises(DamagedQueueFile):
+            used_node.open()
 
 
 def test_damaged_column_name_in_the_raft_file_is_found_when_it_is_opened(used_node):
