@@ -611,6 +611,7 @@ NEVER_OVERRIDDEN_CONSTANTS: Final[Mapping[str, str]] = {
         jobqueue.payload_checksums storage.page_checksums storage.queue_file storage.repair
         storage.content_checksum storage.node_files_copy
         storage.raft_store.SCRUB_SLICE_BYTES storage.raft_store.SCRUB_SLICE_ENTRIES""",
+    "the search for a statement's line, for an error message": "storage.expected_tables",
     "the choice between equivalent SQL statements: runs reach both": """
         jobqueue.machine.sql_write_buffer.MIN_ROWS_PER_GROUPED_UPDATE""",
     "durations that the workload both exceeds and stays below": """
