@@ -17,7 +17,6 @@ from glassraft.errors import DamagedQueue, StorageError
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import cluster_settings
 from glassraft.jobqueue.payload_checksums import DamagedPayload
-from glassraft.jobqueue.states import RUNNING
 from glassraft.raft.messages import Entry, EntryKind
 from glassraft.replica.disk_space_monitor import DiskSpace, DiskSpaceMonitor
 from glassraft.replica.input_handlers import COMMANDS_THAT_ADD_JOBS
@@ -164,7 +163,7 @@ class EmbeddedQueueEngine:
         machine, now_ms = self._queue.machine, self._now_ms()
         if now_ms - machine.now_ms <= PROCESS_STALL_THRESHOLD_MS or self._is_closed or not self._clock.runs:
             return now_ms
-        tick_ms = machine.next_time_advance_due_ms() if machine.job_counts_by_state().get(RUNNING) else None
+        tick_ms = machine.next_time_advance_due_ms() if machine.has_running_jobs else None
         if tick_ms is not None and now_ms - tick_ms > PROCESS_STALL_THRESHOLD_MS:
             self._skip_time(now_ms)
         return now_ms
