@@ -53,7 +53,7 @@ def test_signal_stops_every_node_cleanly(make_config: MakeConfig, run_cluster: R
 
 
 def test_stopping_the_cluster_logs_no_election_and_no_warning(make_config, run_cluster):
-    """The timeouts are so long that a busy host causes neither."""
+    """An election timeout of 2 to 3 s keeps a busy host from causing an election or a warning."""
     config = make_config(3, heartbeat_ms=20, election_timeout_ms=(2000, 3000))
     process = run_cluster(config, "--no-worker")
     process.wait_for_leader()

@@ -1,4 +1,4 @@
-"""What the window learns from an action that has succeeded."""
+"""Tests of how the window records and reports an action that has succeeded."""
 
 from unittest.mock import Mock
 

@@ -127,7 +127,7 @@ def test_page_down_does_not_close_a_finished_lesson(lesson_driver: WindowDriver)
     ("step", "label"),
     [
         ("# Why?\nquiet\nlogs n1\n# = Because.", "Show the answer"),
-        ("# Who leads?\n# ? Nobody\nlogs", "Show the answer"),
+        ("# Who leads?\n# ? No node\nlogs", "Show the answer"),
         ("# Look at the logs.\nlogs", "Continue"),
         ("# Why?\ntimeout n1\nlogs\n# = Because.", "Run this step"),
     ],

@@ -1,4 +1,4 @@
-"""Tests that a mistake in SQL or a changed schema is told apart from damage."""
+"""Tests that a mistake in SQL or a changed schema is distinguished from damage."""
 
 import hashlib
 import sqlite3
