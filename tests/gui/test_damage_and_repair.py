@@ -8,8 +8,10 @@ from glassraft.gui.controllers.playground import PlaygroundControls
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.narration.explanation_popup_text import build_cluster_state
-from glassraft.gui.scene import RenderContext, cluster_panel, node_details
-from glassraft.gui.scene.undelivered_messages import choose_timer_command
+from glassraft.gui.scene import RenderContext
+from glassraft.gui.scene.cluster_diagram import cluster_panel
+from glassraft.gui.scene.cluster_diagram.undelivered_messages import choose_timer_command
+from glassraft.gui.scene.side_tabs import node_details
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.gui.state.summary import compute_quorum_status, describe_missing_voters

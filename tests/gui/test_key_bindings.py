@@ -2,7 +2,7 @@
 
 from glassraft.gui.controllers.key_bindings import KEY_BINDINGS
 from glassraft.gui.drawing.layout import MIN_WINDOW_SIZE, WINDOW_MARGIN
-from glassraft.gui.scene import popups
+from glassraft.gui.scene.overlays import popups
 from glassraft.gui.windows.lesson import SimulatedLessonWindow
 from glassraft.gui.windows.playground import PlaygroundWindow
 from tests.gui.text_fit import measure_widest_font

@@ -24,7 +24,7 @@ from glassraft.gui.event_sources.adaptive_poll_rate import (
 from glassraft.gui.event_sources.base import EventBatch
 from glassraft.gui.event_sources.live_cluster import LiveClusterEventSource
 from glassraft.gui.event_sources.routine_batches import RoutineBatch, are_routine, make_routine_batch
-from glassraft.gui.scene.playback_controls import SLOW_POLLING_NOTICE
+from glassraft.gui.scene.history.playback_controls import SLOW_POLLING_NOTICE
 from glassraft.gui.state import event_history
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.event_history import EventHistory

@@ -4,7 +4,8 @@ import pytest
 
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.theme import LIGHT_THEME
-from glassraft.gui.scene import RenderContext, queue_panel
+from glassraft.gui.scene import RenderContext
+from glassraft.gui.scene.simple import queue_panel
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.view_state import ViewState
 from tests.gui.drawn_state import shapes_by_key

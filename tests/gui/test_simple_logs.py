@@ -5,8 +5,9 @@ import pytest
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import Rect, Text
 from glassraft.gui.drawing.theme import FONTS, LIGHT_THEME
-from glassraft.gui.scene import RenderContext, draw_panel, simple_view
-from glassraft.gui.scene.visible_logs import GAP_WIDTH
+from glassraft.gui.scene import RenderContext, draw_panel
+from glassraft.gui.scene.log_grid.visible_logs import GAP_WIDTH
+from glassraft.gui.scene.simple import simple_view
 from glassraft.gui.state.view_state import ViewState
 from tests.gui.event_streams import MEMBERS, EventScript
 from tests.gui.simulated_viewing import SLOW_RECORDING, watch_submission
@@ -75,7 +76,7 @@ def test_membership_change_and_unknown_entries_are_not_folded():
 
 
 def test_discussed_entry_stays_in_view_next_to_the_newest_unless_the_user_scrolls(monkeypatch):
-    monkeypatch.setattr("glassraft.gui.scene.visible_logs.find_discussed_indexes", lambda context: {2})
+    monkeypatch.setattr("glassraft.gui.scene.log_grid.visible_logs.find_discussed_indexes", lambda context: {2})
     panel = start_job().append("Submit", 80)
     assert panel.read_row(1)[0] == "submit job 2"
     assert panel.shapes["index 1"].text == "…"

@@ -8,9 +8,10 @@ import pytest
 from glassraft.events import ReplayedNode
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.event_sources.base import NodeConnectionStatus
-from glassraft.gui.scene import cluster_panel, simple_view
-from glassraft.gui.scene.hints import LINK_FAULT_WATCH_S, Action
+from glassraft.gui.scene.cluster_diagram import cluster_panel
 from glassraft.gui.scene.render_context import RenderContext, WindowCapabilities
+from glassraft.gui.scene.simple import simple_view
+from glassraft.gui.scene.simple.hints import LINK_FAULT_WATCH_S, Action
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.gui.state.submission_steps import RETRY_EXPECTED_S
 from glassraft.gui.state.submissions import Submission, SubmissionLog

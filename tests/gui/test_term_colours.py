@@ -7,7 +7,7 @@ import pytest
 from glassraft.gui.drawing.theme import LIGHT_THEME, TERM_COLOURS, TERM_HUES
 from glassraft.gui.export.svg import measure_text
 from glassraft.gui.scene import RenderContext, draw_panel
-from glassraft.gui.scene.cluster_panel import CANDIDATE_FILL_OPACITY
+from glassraft.gui.scene.cluster_diagram.cluster_panel import CANDIDATE_FILL_OPACITY
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.gui.state.view_state import ViewState
 from glassraft.playground.playground import Playground

@@ -15,7 +15,8 @@ from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.event_sources.base import RecordedEventSource
 from glassraft.gui.export.svg import measure_text
 from glassraft.gui.narration import explanation_popup_text as cards
-from glassraft.gui.scene import RenderContext, draw_panel, verdict_banner
+from glassraft.gui.scene import RenderContext, draw_panel
+from glassraft.gui.scene.overlays import verdict_banner
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.playback import Playback

@@ -7,7 +7,8 @@ import pytest
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export import svg
-from glassraft.gui.scene import RenderContext, lesson
+from glassraft.gui.scene import RenderContext
+from glassraft.gui.scene.lessons import lesson
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.lesson_text import describe_lesson
 from glassraft.gui.state.view_state import ViewState

@@ -33,7 +33,7 @@ from glassraft.events.merge import read_all
 from glassraft.events.replay import Fold
 from glassraft.gui.event_sources.base import RecordedEventSource
 from glassraft.gui.pages.home import ANIMATION_PREFERENCE_KEY, SEEN_RAFT_RULES_STORAGE_KEY
-from glassraft.gui.scene.raft_rules_tab import FIGURE_2_RULES
+from glassraft.gui.scene.side_tabs.raft_rules_tab import FIGURE_2_RULES
 from glassraft.lab.loading import load_file
 from glassraft.lab.verdict import ALL_STAGES, STAGES
 from glassraft.learning.course import CHALLENGE_LESSON_FILE_STEM, QUIZ_SUBDIR, read_course, read_lesson

@@ -12,7 +12,7 @@ import pytest
 
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.drawing.theme import FONTS
-from glassraft.gui.scene import lesson
+from glassraft.gui.scene.lessons import lesson
 from glassraft.gui.state.lesson_text import describe_lesson
 from glassraft.learning.course import read_lessons_by_id
 from glassraft.site.app import surface

@@ -10,7 +10,8 @@ from operator import attrgetter
 from random import Random
 
 from glassraft.gui.drawing.shapes import DisplayList, Text
-from glassraft.gui.scene import jobs_tab, queue_panel
+from glassraft.gui.scene.side_tabs import jobs_tab
+from glassraft.gui.scene.simple import queue_panel
 from glassraft.gui.state.job_cards import JobCard, JobCount
 from glassraft.gui.state.metrics import format_duration
 from glassraft.gui.state.playback import Playback

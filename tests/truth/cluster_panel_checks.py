@@ -6,7 +6,7 @@ from dataclasses import replace
 from glassraft.events import Fold
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.narration.message_text import describe_message
-from glassraft.gui.scene import cluster_panel
+from glassraft.gui.scene.cluster_diagram import cluster_panel
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.raft import messages
 from tests.truth.registry import Run, each_frame, each_run

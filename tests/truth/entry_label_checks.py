@@ -3,9 +3,9 @@
 from dataclasses import replace
 from random import Random
 
-from glassraft.gui.scene import log_panel
-from glassraft.gui.scene.log_labels import EntryCopies, EntryLabel, count_copies
-from glassraft.gui.scene.visible_logs import find_visible_logs
+from glassraft.gui.scene.log_grid import log_panel
+from glassraft.gui.scene.log_grid.log_labels import EntryCopies, EntryLabel, count_copies
+from glassraft.gui.scene.log_grid.visible_logs import find_visible_logs
 from tests.truth.card_checks import find_name, read_texts
 from tests.truth.registry import check, checks, each_frame
 from tests.truth.state import TrueChange, TrueEntry, Truth

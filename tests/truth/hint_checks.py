@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable
 
-from glassraft.gui.scene.hints import Hint
+from glassraft.gui.scene.simple.hints import Hint
 from glassraft.replica.loop_inputs import CommandApplied
 from tests.truth.leadership_checks import list_leaders
 from tests.truth.registry import checks

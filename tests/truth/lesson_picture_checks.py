@@ -1,8 +1,8 @@
 """Checks of a lesson's picture of queues. Any playground could be a lesson's, so all of them are checked."""
 
 from glassraft.gui.scene.client_requests import find_client_requests
-from glassraft.gui.scene.lesson_logs import LoggedChange, list_changes
-from glassraft.gui.scene.lesson_queue_facts import (
+from glassraft.gui.scene.lessons.lesson_logs import LoggedChange, list_changes
+from glassraft.gui.scene.lessons.lesson_queue_facts import (
     Caller,
     QueueCopy,
     RunCount,

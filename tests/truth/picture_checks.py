@@ -1,6 +1,7 @@
 """Checks that a window shows a moment that the cluster was in, and draws the text of the statements that it chose."""
 
-from glassraft.gui.scene import partition_sides, simple_view
+from glassraft.gui.scene.cluster_diagram import partition_sides
+from glassraft.gui.scene.simple import simple_view
 from tests.truth.registry import check_drawn, each_frame
 from tests.truth.state import Truth
 

@@ -3,9 +3,10 @@
 from dataclasses import replace
 from random import Random
 
-from glassraft.gui.scene import cluster_panel, jobs_tab, request_cards
 from glassraft.gui.scene.client_requests import ClientRequest
-from glassraft.gui.scene.request_cards import ReplayedRequest
+from glassraft.gui.scene.cluster_diagram import cluster_panel, request_cards
+from glassraft.gui.scene.cluster_diagram.request_cards import ReplayedRequest
+from glassraft.gui.scene.side_tabs import jobs_tab
 from glassraft.replica.loop_inputs import CommandApplied, NoJobsReady
 from glassraft.simulation.transcript_format import OUTCOME_UNKNOWN_REASONS
 from tests.truth.entry_label_checks import find_own_changes

@@ -1,6 +1,6 @@
 """Checks of the simple view's panel as a whole, and of its sentence about the latest job."""
 
-from glassraft.gui.scene.simple_view import choose_statements
+from glassraft.gui.scene.simple.simple_view import choose_statements
 from glassraft.gui.state import leadership_statements as leadership
 from glassraft.gui.state import replication_statements as replication
 from glassraft.gui.state.job_summary import JobProgress, describe_job

@@ -14,7 +14,8 @@ from glassraft.gui.drawing.shapes import DisplayList, TextWidthFunction
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
 from glassraft.gui.event_sources.base import INCOMPLETE_RUN_LABEL_SUFFIX, RecordedEventSource
 from glassraft.gui.export import png, svg
-from glassraft.gui.scene import RenderContext, draw_panel, verdict_banner
+from glassraft.gui.scene import RenderContext, draw_panel
+from glassraft.gui.scene.overlays import verdict_banner
 from glassraft.gui.scene.render_context import WindowCapabilities
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.event_history import EventHistory

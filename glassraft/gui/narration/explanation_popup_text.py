@@ -1,6 +1,6 @@
 """The content of the popups that explain a clicked log entry, node, job or message at the displayed time.
 
-The answers come from `glassraft.explain`, and scene/explanation_card.py draws the popups.
+The answers come from `glassraft.explain`, and scene/overlays/explanation_card.py draws the popups.
 """
 
 from collections.abc import Callable, Sequence

@@ -22,7 +22,7 @@ from glassraft.gui.pages.shared_page_drawing import (
     paragraph_height,
 )
 from glassraft.gui.scene import RenderContext, draw_panel
-from glassraft.gui.scene.lesson import PADDING, draw_lesson_text
+from glassraft.gui.scene.lessons.lesson import PADDING, draw_lesson_text
 from glassraft.gui.scene.render_context import WindowCapabilities
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.lesson_text import LessonText

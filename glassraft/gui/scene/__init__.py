@@ -1,29 +1,31 @@
 """The panels of the main window. Each has a `draw` function that turns the cluster's state into shapes.
 
-Nothing here uses tkinter, so panels can be tested and exported without a display. Start with render_context.py, then
-read the five panels: header.py, cluster_panel.py, log_panel.py, tabs.py and timeline.py (history_tree.py in a
-playground, the interactive simulator). simple_view.py decides what the simple view leaves out, and draws the summary
-that replaces the tabs there, with a hint from hints.py and above queue_panel.py. The other modules draw tabs, popups
-and details of those panels; glyphs.py and buttons.py are shared, and client_requests.py and lesson_focus.py find what a
-simulation's script adds to them. Before Raft is introduced, a lesson draws lesson_queues.py and lesson_logs.py.
+Nothing here uses tkinter, so panels can be tested and exported without a display. Start with render_context.py, the
+input of every panel, and header.py, which draws the top bar. The other panels are grouped by subject:
+
+    cluster_diagram/   the nodes, their links, their messages and their clients
+    log_grid/          the nodes' logs
+    side_tabs/         the tabs of the detailed view
+    simple/            the summary, the hint and the queue of the simple view
+    lessons/           a lesson's text and pictures
+    history/           the timeline, and a playground's history tree
+    overlays/          popups, and the lab's verdict
+
+Several panels share glyphs.py, buttons.py and client_requests.py.
 """
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 from glassraft.gui.drawing.shapes import DisplayList, Rect, ZOrder
-from glassraft.gui.scene import (
-    cluster_panel,
-    header,
-    history_tree,
-    lesson_logs,
-    lesson_queues,
-    log_panel,
-    queue_panel,
-    tabs,
-    timeline,
-)
+from glassraft.gui.scene import header
+from glassraft.gui.scene.cluster_diagram import cluster_panel
+from glassraft.gui.scene.history import history_tree, timeline
+from glassraft.gui.scene.lessons import lesson_logs, lesson_queues
+from glassraft.gui.scene.log_grid import log_panel
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.scene.side_tabs import tabs
+from glassraft.gui.scene.simple import queue_panel
 
 
 def _draw_timeline_or_history_tree(context: RenderContext) -> DisplayList:

@@ -9,10 +9,12 @@ from glassraft.events import INVARIANTS
 from glassraft.gui.drawing.layout import COLUMN_MARGIN, NARROW_PANEL_WIDTH, Box
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Polygon, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import blend_colours
-from glassraft.gui.scene import glyphs, playback_controls, verdict_banner
+from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.buttons import draw_button
-from glassraft.gui.scene.jobs_tab import format_rate
+from glassraft.gui.scene.history import playback_controls
+from glassraft.gui.scene.overlays import verdict_banner
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.scene.side_tabs.jobs_tab import format_rate
 from glassraft.gui.state.summary import compute_quorum_status, describe_missing_voters
 from glassraft.gui.state.view_state import ClickTarget
 

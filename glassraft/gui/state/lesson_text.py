@@ -1,6 +1,6 @@
 """The current content of a lesson: its text, answers and buttons, in the learner's language.
 
-`scene/lesson.py` draws this in the Lesson tab, and the website shows it as HTML.
+`scene/lessons/lesson.py` draws this in the Lesson tab, and the website shows it as HTML.
 """
 
 import math

@@ -1,6 +1,6 @@
 """Tracking of when each Raft rule was last applied, for the Rules tab.
 
-The rules are recognised in the nodes' events. Their names are those of `scene/figure_2_rules.py`, and are also
+The rules are recognised in the nodes' events. Their names are those of figure_2_rules.py, and are also
 stored in the learner's saved progress, so they must not change.
 """
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from glassraft.errors import BadArgument
 from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.pages.home import ANIMATION_PREFERENCE_KEY, SEEN_RAFT_RULES_STORAGE_KEY
-from glassraft.gui.scene.figure_2_rules import FIGURE_2_RULES
+from glassraft.gui.scene.side_tabs.figure_2_rules import FIGURE_2_RULES
 from glassraft.gui.surface import Surface, WindowRequest
 from glassraft.gui.windows.lesson import SimulatedLessonWindow
 from glassraft.learning import ui_strings

@@ -16,8 +16,9 @@ from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
 from glassraft.gui.lesson_catalog import EMPTY_WINDOW_LAUNCHERS, WindowLaunchers
-from glassraft.gui.scene import RenderContext, lesson_logs
-from glassraft.gui.scene.lesson_queue_facts import find_queue_picture
+from glassraft.gui.scene import RenderContext
+from glassraft.gui.scene.lessons import lesson_logs
+from glassraft.gui.scene.lessons.lesson_queue_facts import find_queue_picture
 from glassraft.gui.surface import KeyPressed, PointerEvent, PointerPressed, Surface, WindowRequest
 from glassraft.gui.windows.main import MainWindow
 from glassraft.gui.windows.playground import PlaygroundWindow

@@ -22,19 +22,13 @@ from glassraft.gui.narration import explanation_popup_text
 from glassraft.gui.narration.explanation_popup_text import ButtonLabelAndCallback
 from glassraft.gui.narration.message_text import make_message_card
 from glassraft.gui.narration.raft_rule_source_lookup import find_function_source
-from glassraft.gui.scene import (
-    draw_panel,
-    event_list,
-    jobs_tab,
-    log_panel,
-    network_links,
-    popups,
-    raft_rules_tab,
-    scenario_script_tab,
-    simple_view,
-    spacetime_diagram,
-    timeline,
-)
+from glassraft.gui.scene import draw_panel
+from glassraft.gui.scene.cluster_diagram import network_links
+from glassraft.gui.scene.history import timeline
+from glassraft.gui.scene.log_grid import log_panel
+from glassraft.gui.scene.overlays import popups
+from glassraft.gui.scene.side_tabs import event_list, jobs_tab, raft_rules_tab, scenario_script_tab, spacetime_diagram
+from glassraft.gui.scene.simple import simple_view
 from glassraft.gui.state.event_history import position_after_time
 from glassraft.gui.state.playback import PLAYBACK_SPEEDS
 from glassraft.gui.state.view_state import ClickTarget

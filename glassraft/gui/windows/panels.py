@@ -10,7 +10,8 @@ from glassraft.gui.drawing.popups import POPUP_GAP_PX, expand_box, untruncated_t
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList
 from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.narration.explanation_popup_text import ExplanationCard
-from glassraft.gui.scene import RenderContext, draw_panel, explanation_card, verdict_banner
+from glassraft.gui.scene import RenderContext, draw_panel
+from glassraft.gui.scene.overlays import explanation_card, verdict_banner
 from glassraft.gui.state.view_state import ClickTarget
 from glassraft.gui.surface import MenuItem, PointerEvent, PointerPressed, Surface
 

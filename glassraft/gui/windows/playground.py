@@ -21,8 +21,9 @@ from glassraft.gui.event_sources.base import EventBatchOrStatusUpdate
 from glassraft.gui.lesson_catalog import EMPTY_WINDOW_LAUNCHERS, WindowLaunchers
 from glassraft.gui.narration import explanation_popup_text
 from glassraft.gui.narration.explanation_popup_text import ButtonLabelAndCallback
-from glassraft.gui.scene import RenderContext, undelivered_messages
+from glassraft.gui.scene import RenderContext
 from glassraft.gui.scene.client_requests import is_request
+from glassraft.gui.scene.cluster_diagram import undelivered_messages
 from glassraft.gui.state.message_animation import MESSAGE_TRAVEL_TIME_S
 from glassraft.gui.state.playground_state import PlaygroundDisplayState, SimulationClock
 from glassraft.gui.state.slow_motion import REPLY_INTERVAL_S

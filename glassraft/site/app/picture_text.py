@@ -5,7 +5,7 @@ from itertools import groupby
 
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.pages.broken_rule_comparison import BrokenRuleComparisonPage
-from glassraft.gui.scene.tabs import TAB_BAR_BOTTOM_Y
+from glassraft.gui.scene.side_tabs.tabs import TAB_BAR_BOTTOM_Y
 from glassraft.gui.state.summary import describe_cluster
 from glassraft.gui.windows.course import CourseWindow
 from glassraft.gui.windows.lesson import LessonWindowBase

@@ -3,7 +3,8 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from glassraft.gui.scene import RenderContext, simple_view
+from glassraft.gui.scene import RenderContext
+from glassraft.gui.scene.simple import simple_view
 from glassraft.gui.state.job_cards import make_job_card
 
 DESCRIBED_JOBS = 3

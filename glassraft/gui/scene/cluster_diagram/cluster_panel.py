@@ -20,9 +20,9 @@ from glassraft.gui.drawing.layout import (
 )
 from glassraft.gui.drawing.shapes import Arc, Circle, ClickableArea, DisplayList, Point, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import Theme, blend_colours
-from glassraft.gui.scene import (
+from glassraft.gui.scene import glyphs
+from glassraft.gui.scene.cluster_diagram import (
     cluster_banner,
-    glyphs,
     moving_messages,
     network_links,
     node_perspective,
@@ -30,8 +30,8 @@ from glassraft.gui.scene import (
     request_cards,
     undelivered_messages,
 )
-from glassraft.gui.scene.lesson_focus import find_lesson_focus
-from glassraft.gui.scene.playback_controls import DISPLAY_LAG_WARNING_S
+from glassraft.gui.scene.history.playback_controls import DISPLAY_LAG_WARNING_S
+from glassraft.gui.scene.lessons.lesson_focus import find_lesson_focus
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.replication_progress import (
     find_confirmed_copies,

@@ -4,8 +4,9 @@ from collections.abc import Iterator
 
 from glassraft.events import ReplayedNode
 from glassraft.gui.drawing.shapes import DisplayList, Shape, Text, wrap_text
-from glassraft.gui.scene import glyphs, state_table
+from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.scene.side_tabs import state_table
 from glassraft.narration.node_and_job_wording import NODE_STATE_LABELS, REPAIR_STAGE_LABELS
 
 CONTENT_TOP_Y = 41.0

@@ -17,7 +17,7 @@ from glassraft.gui.drawing.popups import expand_box
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Polygon, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import FONTS, blend_colours
 from glassraft.gui.scene import glyphs
-from glassraft.gui.scene.log_cell_text import (
+from glassraft.gui.scene.log_grid.log_cell_text import (
     MARKER_WIDTH,
     abbreviate_term,
     draw_detailed_text,
@@ -25,9 +25,9 @@ from glassraft.gui.scene.log_cell_text import (
     find_marker_scale,
     find_term_y,
 )
-from glassraft.gui.scene.log_labels import count_copies, find_scripted_names, label_entry, word_cell
+from glassraft.gui.scene.log_grid.log_labels import count_copies, find_scripted_names, label_entry, word_cell
+from glassraft.gui.scene.log_grid.visible_logs import COLUMN_SPACING, VisibleLogs, find_visible_logs
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.scene.visible_logs import COLUMN_SPACING, VisibleLogs, find_visible_logs
 
 HOVER_HINTS = ("point at an entry for details, or click it for an explanation", "point at an entry, or click it")
 

@@ -12,7 +12,7 @@ from bisect import bisect_right
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from glassraft.gui.scene.log_labels import UNKNOWN_OPERATION, OperationFinder, is_collapsible, is_foldable
+from glassraft.gui.scene.log_grid.log_labels import UNKNOWN_OPERATION, OperationFinder, is_collapsible, is_foldable
 from glassraft.gui.scene.render_context import RenderContext
 
 MAX_ENTRIES_IN_FLIGHT: Final = 3

@@ -7,8 +7,8 @@ from typing import Final
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import DisplayList, Rect, Shape, Text, wrap_text
 from glassraft.gui.scene.client_requests import find_job_names
-from glassraft.gui.scene.lesson_queue_facts import TranslatableStatement, Translate
-from glassraft.gui.scene.log_labels import count_copies, label_entry
+from glassraft.gui.scene.lessons.lesson_queue_facts import TranslatableStatement, Translate
+from glassraft.gui.scene.log_grid.log_labels import count_copies, label_entry
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.learning import ui_strings
 

@@ -13,13 +13,13 @@ from typing import Final, Literal, NamedTuple
 from glassraft.events import ReplayedNode
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.layout import LogGrid
-from glassraft.gui.scene import log_columns
-from glassraft.gui.scene.lesson_focus import LessonFocus, find_lesson_focus
-from glassraft.gui.scene.log_cell_text import CellStyle, list_labelled_styles, list_term_styles
-from glassraft.gui.scene.log_columns import MAX_EXAMINED_ENTRIES, LogColumns
-from glassraft.gui.scene.log_labels import EntryLabel, find_scripted_names, is_scripted, label_entry
+from glassraft.gui.scene.lessons.lesson_focus import LessonFocus, find_lesson_focus
+from glassraft.gui.scene.log_grid import log_columns
+from glassraft.gui.scene.log_grid.log_cell_text import CellStyle, list_labelled_styles, list_term_styles
+from glassraft.gui.scene.log_grid.log_columns import MAX_EXAMINED_ENTRIES, LogColumns
+from glassraft.gui.scene.log_grid.log_labels import EntryLabel, find_scripted_names, is_scripted, label_entry
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.scene.simple_view import find_discussed_indexes
+from glassraft.gui.scene.simple.simple_view import find_discussed_indexes
 
 COLUMN_SPACING: Final = 2.0
 GAP_WIDTH: Final = 6.0

@@ -10,7 +10,7 @@ from typing import Final, Literal, NamedTuple
 from glassraft.gui.drawing.layout import Box, LogGrid
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.drawing.theme import FONTS
-from glassraft.gui.scene.log_labels import CellText
+from glassraft.gui.scene.log_grid.log_labels import CellText
 from glassraft.gui.scene.render_context import RenderContext
 
 MIN_CELL_WIDTH_FOR_COMMAND = 38.0

@@ -9,7 +9,7 @@ from glassraft.gui.drawing.layout import Box, NodeRingLayout, layout_node_ring, 
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, Line, Polygon, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import blend_colours
 from glassraft.gui.scene import glyphs
-from glassraft.gui.scene.partition_sides import find_sides
+from glassraft.gui.scene.cluster_diagram.partition_sides import find_sides
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.narration import node_and_job_wording
 from glassraft.narration.network_fault_text import format_fault_label, summarise_faults

@@ -7,7 +7,8 @@ from glassraft.gui.drawing.layout import Box, NodeRingLayout
 from glassraft.gui.drawing.popups import expand_box
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Line, Polygon, Shape, ZOrder
 from glassraft.gui.drawing.theme import Theme, blend_colours
-from glassraft.gui.scene import glyphs, network_links, partition_sides
+from glassraft.gui.scene import glyphs
+from glassraft.gui.scene.cluster_diagram import network_links, partition_sides
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.message_animation import TRAVEL_FRACTION_ON_ARRIVAL, MessageAnimation
 

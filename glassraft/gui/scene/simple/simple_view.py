@@ -14,9 +14,9 @@ from glassraft.events import MessageRecord
 from glassraft.gui.drawing.layout import PANEL_NAMES
 from glassraft.gui.drawing.shapes import Circle, DisplayList, Polygon, Rect, Shape, Text, ZOrder, wrap_text
 from glassraft.gui.scene.glyphs import CHECK_MARK_VERTICES, CROSS_VERTICES, scale_polygon
-from glassraft.gui.scene.hints import Hint, choose_hint
-from glassraft.gui.scene.log_labels import UNKNOWN_OPERATION, find_scripted_names, label_entry
+from glassraft.gui.scene.log_grid.log_labels import UNKNOWN_OPERATION, find_scripted_names, label_entry
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.scene.simple.hints import Hint, choose_hint
 from glassraft.gui.state.job_summary import JobProgress
 from glassraft.gui.state.replication_statements import (
     CopiesConfirmed,

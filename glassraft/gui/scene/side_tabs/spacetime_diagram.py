@@ -23,8 +23,8 @@ from glassraft.gui.drawing.shapes import (
     ZOrder,
 )
 from glassraft.gui.scene import glyphs
+from glassraft.gui.scene.history.timeline import axis_ticks
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.scene.timeline import axis_ticks
 from glassraft.gui.state import event_history
 from glassraft.gui.state.causality import MessageArrow, build_message_arrows, causal_past
 from glassraft.gui.state.event_history import TimestampedHistoryRecord

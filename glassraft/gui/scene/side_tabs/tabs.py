@@ -4,17 +4,17 @@ from collections.abc import Callable, Mapping, Sequence
 
 from glassraft.gui.drawing.layout import NARROW_PANEL_WIDTH, Box
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Line, Rect, Shape, Text, ZOrder
-from glassraft.gui.scene import (
+from glassraft.gui.scene.lessons import lesson
+from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.scene.side_tabs import (
     event_list,
     jobs_tab,
-    lesson,
     node_details,
     raft_rules_tab,
     scenario_script_tab,
-    simple_view,
     spacetime_diagram,
 )
-from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.scene.simple import simple_view
 
 DRAW_FUNCTIONS_BY_TAB: Mapping[str, Callable[[RenderContext], DisplayList]] = {
     "lesson": lesson.draw,

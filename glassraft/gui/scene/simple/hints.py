@@ -5,7 +5,7 @@ from enum import Enum
 from typing import Final
 
 from glassraft.events import ReplayedNode
-from glassraft.gui.scene import playback_controls
+from glassraft.gui.scene.history import playback_controls
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.leadership_statements import (

@@ -10,7 +10,7 @@ from glassraft.events import ReplayedNode
 from glassraft.gui.drawing.layout import Box, NodeRingLayout
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Shape, ZOrder
 from glassraft.gui.narration.message_text import describe_message
-from glassraft.gui.scene import moving_messages
+from glassraft.gui.scene.cluster_diagram import moving_messages
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.message_animation import MESSAGE_TRAVEL_TIME_S, MessageAnimation, find_place_of_loss

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple, assert_never
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Line, Rect, Shape, Text, wrap_text
 from glassraft.gui.drawing.theme import Theme, blend_colours
-from glassraft.gui.scene import playback_controls
+from glassraft.gui.scene.history import playback_controls
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.job_cards import CardStyle, JobCard, JobCount, make_job_card
 from glassraft.gui.state.recent_jobs import RecentJob

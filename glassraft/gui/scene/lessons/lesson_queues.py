@@ -23,8 +23,9 @@ from glassraft.gui.drawing.shapes import (
     ZOrder,
 )
 from glassraft.gui.drawing.theme import blend_colours
-from glassraft.gui.scene import glyphs, partition_sides
-from glassraft.gui.scene.lesson_queue_facts import Caller, QueueCopy, QueuedJob, RunCount, find_queue_picture
+from glassraft.gui.scene import glyphs
+from glassraft.gui.scene.cluster_diagram import partition_sides
+from glassraft.gui.scene.lessons.lesson_queue_facts import Caller, QueueCopy, QueuedJob, RunCount, find_queue_picture
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.learning import ui_strings
 

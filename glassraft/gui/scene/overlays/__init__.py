@@ -1,0 +1,1 @@
+"""The popups, and the banner with the lab's verdict."""

@@ -1,0 +1,1 @@
+"""The tabbed panel of the detailed view. Start with tabs.py, which selects the module that draws each tab."""
