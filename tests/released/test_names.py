@@ -94,7 +94,9 @@ def test_old_path_is_the_same_module_object(old):
 
 def test_every_line_after_the_header_is_a_section_or_one_alias():
     """The file is read without checks, to keep imports fast."""
-    lines = (ROOT / "glassraft" / "_aliases.txt").read_text("utf-8").partition("\n[modules]\n")[2].splitlines()
+    lines = (
+        (ROOT / "glassraft" / "_compat" / "aliases.txt").read_text("utf-8").partition("\n[modules]\n")[2].splitlines()
+    )
     assert lines
     assert [line for line in lines if not re.fullmatch(r"|\[[\w.]+\]|\S+ (=|->) [\w.:]+|\w+ := .+", line)] == []
 

@@ -1,6 +1,6 @@
-"""Keeps programs written against earlier releases working, by applying the aliases in _aliases.txt.
+"""Keeps programs written against earlier releases working, by applying the aliases in aliases.txt.
 
-An old path imports the same module object as the current path, and `python -m` accepts either. _compat_members.py
+An old path imports the same module object as the current path, and `python -m` accepts either. members.py
 restores members and parameters. `glassraft/__init__.py` imports this file, so Python 3.6 must be able to run it.
 """
 
@@ -34,7 +34,7 @@ def _read_aliases() -> "tuple[dict[str, str], dict[str, str]]":
 
     A section is parsed only when it is needed, which keeps imports fast.
     """
-    file = os.path.join(os.path.dirname(__file__), "_aliases.txt")
+    file = os.path.join(os.path.dirname(__file__), "aliases.txt")
     text = __spec__.loader.get_data(file).decode("utf-8")  # type: ignore[union-attr]  # It also reads from a ZIP file.
     moved, *others = (section.partition("]") for section in text.split("\n[")[1:])
     words = moved[2].split()
@@ -136,7 +136,7 @@ class _OldNamesLoader:
         _add_old_names(module)
         path = module.__name__[len(PREFIX) :]
         if any(not old.isidentifier() for old in _aliases_in(path, "=", "->")):
-            import_module(PREFIX + "_compat_members").restore(module, _aliases_in(path, "="), _aliases_in(path, "->"))
+            import_module(PREFIX + "_compat.members").restore(module, _aliases_in(path, "="), _aliases_in(path, "->"))
 
 
 def _add_old_names(module: ModuleType) -> None:

@@ -1,6 +1,6 @@
-"""Restores the old members of classes, and the old names of parameters, that _aliases.txt lists.
+"""Restores the old members of classes, and the old names of parameters, that aliases.txt lists.
 
-_compat.py calls `restore` after it has loaded a module with such aliases. The functions at the end of this file
+The import hook calls `restore` after it has loaded a module with such aliases. The functions at the end of this file
 replace released code that has no direct successor.
 """
 
