@@ -17,6 +17,7 @@ from collections.abc import Mapping
 from contextlib import nullcontext, suppress
 from typing import Any
 
+from glassraft._compat import add_script_aliases
 from glassraft.auth.credentials import load_access_policy, load_peer_credentials, load_server_tls_context
 from glassraft.config import Config, NodeAddress
 from glassraft.errors import GlassraftError, StorageError
@@ -280,15 +281,7 @@ def main() -> int:
     return status
 
 
-# Names that earlier releases defined in this file.
-parse_arguments = arguments.parse_arguments
-raft_settings = components.raft_settings
-SystemClock = components.SystemClock
-CLOCK_SAMPLE_TTL_HEARTBEATS = components.CLOCK_SAMPLE_TTL_HEARTBEATS
-DEFERRED_REPLICATION_INTERVAL_S = components.DEFERRED_REPLICATION_INTERVAL_S
-EVENTS_IN_MEMORY = components.EVENTS_IN_MEMORY
-MAX_PIPELINED_BATCHES = components.MAX_PIPELINED_BATCHES
-THREAD_SWITCH_INTERVAL_S = startup.THREAD_SWITCH_INTERVAL_S
+add_script_aliases("node", globals())  # for programs that import this file
 
 if __name__ == "__main__":
     sys.exit(main())

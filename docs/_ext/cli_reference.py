@@ -7,10 +7,10 @@ from unittest import mock
 from sphinx.application import Sphinx
 
 import cluster
-import node
 import visualizer
 from glassraft.cli.app import build_parser
 from glassraft.evaluation import __main__ as evaluation
+from glassraft.node.arguments import parse_arguments as parse_node_arguments
 from glassraft.simulation import __main__ as simulation
 
 PLACEHOLDER = "<!-- The site inserts the help of every command here. -->"
@@ -18,7 +18,7 @@ HELP_COLUMNS = 88
 
 SCRIPTS: dict[str, Callable[[], object]] = {
     "python cluster.py": cluster.parse_arguments,
-    "python node.py": node.parse_arguments,
+    "python node.py": parse_node_arguments,
     "python visualizer.py": visualizer.main,
     "python -m glassraft.simulation": simulation.parse_arguments,
     "python -m glassraft.evaluation": lambda: evaluation.main([]),

@@ -60,6 +60,16 @@ def current_path(path: str) -> str:
     return f"{MODULES.get(other_module, other_module) or module}.{name}"
 
 
+def add_script_aliases(script: str, namespace: "dict[str, object]") -> None:
+    """Add the old names of a top-level script, which starts to load before the import hook exists.
+
+    The script's section is named after its path in the wheel, such as `programs.node`.
+    """
+    for old, new in _aliases_in(f"programs.{script}", "=").items():
+        module, _, name = new.partition(":")
+        namespace[old] = getattr(import_module(PREFIX + module), name)
+
+
 def _evaluation_command(module: str) -> "str | None":
     """Return the NAME in `python -m glassraft.evaluation NAME` if a current module implements such a command."""
     package, _, name = module.rpartition(".")

@@ -12,8 +12,7 @@ package, and README.md maps each rule of Figure 2 to a function. Basic Raft is c
 
 They use the data types in inputs.py, ready.py, log.py, progress.py and settings.py, and check the invariants in
 assertions.py. server.py adds configuration.py and the modules in extensions/ to make the `Server` that a node runs.
-Its `INPUT_HANDLERS` table lists the function that handles each input. released_names.py explains the decorator
-`@has_released_names`, which has no effect on the algorithm.
+Its `INPUT_HANDLERS` table lists the function that handles each input.
 
 "§" refers to Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)", and
 "diss. §" to Ongaro's dissertation, "Consensus: Bridging Theory and Practice".

@@ -26,7 +26,6 @@ from glassraft.raft.ready import (
     RejectedClientRequest,
     TraceEvent,
 )
-from glassraft.raft.released_names import has_released_names
 from glassraft.raft.rules import Rules
 from glassraft.raft.settings import DEFAULT_SETTINGS, Settings
 
@@ -37,7 +36,6 @@ APPLY_BATCH_BYTES = 4 * 1024 * 1024
 Role = Literal["follower", "candidate", "leader"]
 
 
-@has_released_names
 class CoreServer:
     """One member of a fixed cluster, running Raft without any extension.
 

@@ -10,7 +10,6 @@ from typing import Any, Literal, NamedTuple
 
 from glassraft.raft.messages import LogPosition, Message, SnapshotMeta
 from glassraft.raft.ready import HardState
-from glassraft.raft.released_names import has_released_names
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,7 +17,6 @@ class TimerTick:
     """A notice that time has passed, so that expired timers fire."""
 
 
-@has_released_names
 class Propose(NamedTuple):
     """A client's command for the log. Its completion is returned in `Ready.appended` or `Ready.rejected`."""
 
@@ -26,7 +24,6 @@ class Propose(NamedTuple):
     command: str
 
 
-@has_released_names
 class Read(NamedTuple):
     """A request for a linearizable read. Its completion is returned in `Ready.reads` or `Ready.rejected`."""
 
@@ -35,7 +32,6 @@ class Read(NamedTuple):
     """The monotonic time at which the leader rejects the read if it is still pending."""
 
 
-@has_released_names
 @dataclass(frozen=True, slots=True)
 class ChangeMembership:
     """An operator's request to add or remove a server (diss. §4).
@@ -49,7 +45,6 @@ class ChangeMembership:
     server: int
 
 
-@has_released_names
 @dataclass(frozen=True, slots=True)
 class TransferLeadership:
     """A request to transfer leadership to `target`, or to any voter if `target` is None (diss. §3.10).

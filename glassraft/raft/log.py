@@ -9,7 +9,6 @@ from bisect import bisect_right
 from collections.abc import Callable, Iterable, Sequence
 
 from glassraft.raft.messages import EMPTY_LOG_POSITION, Entry, LogPosition
-from glassraft.raft.released_names import has_released_names
 
 MAX_ENTRIES_IN_MEMORY = 200
 """The number of entries held in memory, which covers those usually in flight. A longer tail would fragment the
@@ -37,7 +36,6 @@ def _raise_entries_not_in_memory(first: int, last: int) -> Sequence[Entry]:
     raise LookupError(f"entries {first} to {last} are not in memory, and this log has no reader for older ones")
 
 
-@has_released_names
 class Log:
     """A Raft log, with indexes that start at 1.
 

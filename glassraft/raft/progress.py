@@ -6,7 +6,6 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from glassraft.raft.messages import LogPosition, SnapshotMeta
-from glassraft.raft.released_names import has_released_names
 
 
 @dataclass(slots=True)
@@ -70,7 +69,6 @@ class Pipeline:
     """The sequence number and send time of the heartbeat whose round trip is being measured."""
 
 
-@has_released_names
 @dataclass(slots=True)
 class Progress:
     """A leader's record of one follower, including its `nextIndex` and `matchIndex` (Figure 2)."""

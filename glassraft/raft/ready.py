@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from glassraft.raft.messages import Entry, LogPosition, Message, SnapshotMeta
-from glassraft.raft.released_names import has_released_names
 
 
 class HardState(NamedTuple):
@@ -29,7 +28,6 @@ class TraceEvent(NamedTuple):
     term: int
 
 
-@has_released_names
 class ProposalAppended(NamedTuple):
     """The position at which a proposal was appended. The proposal takes effect only if this entry commits."""
 
@@ -38,7 +36,6 @@ class ProposalAppended(NamedTuple):
     term: int
 
 
-@has_released_names
 class RejectedClientRequest(NamedTuple):
     """A request that the server cannot serve. `why` is one of:
 
@@ -84,7 +81,6 @@ class SnapshotInstallation(NamedTuple):
     keeps_log: bool
 
 
-@has_released_names
 @dataclass(frozen=True, slots=True)
 class LeadershipTransferred:
     """The result of a successful leadership transfer: the new leader and its term."""
@@ -94,7 +90,6 @@ class LeadershipTransferred:
     term: int
 
 
-@has_released_names
 @dataclass(slots=True)
 class Ready:
     """The work that a server's caller must do next, in this order.

@@ -19,7 +19,6 @@ from glassraft.raft.messages import (
     RequestVote,
     SnapshotMeta,
 )
-from glassraft.raft.released_names import has_released_names
 
 MAX_CLOCK_DRIFT_FACTOR = 1.1
 """The factor by which one server's clock may run faster than another's without making lease reads unsafe. Healthy
@@ -27,7 +26,6 @@ clocks drift far less, and this margin still leaves nine tenths of the lease.
 """
 
 
-@has_released_names
 class Rules:
     """The rules of Raft: first those of Figure 2, then those of the extensions."""
 

@@ -27,7 +27,6 @@ from glassraft.raft.extensions.handlers import wrap_with_peer_and_term_checks
 from glassraft.raft.messages import EMPTY_LOG_POSITION, Entry, LogPosition, SnapshotMeta
 from glassraft.raft.progress import Progress
 from glassraft.raft.ready import Ready, SnapshotInstallation
-from glassraft.raft.released_names import has_released_names
 
 INPUT_HANDLERS: dict[type, dispatch.Handler] = {
     inputs.TimerTick: handlers.on_tick,
@@ -69,7 +68,6 @@ def _encode_without_addresses(configuration: Configuration, now: float) -> str:
     return encode_configuration(configuration, {}, 0)
 
 
-@has_released_names
 class Server(CoreServer):
     """One member of a cluster, running Raft with all extensions.
 

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 import cluster
-import node
 from glassraft.cli.app import build_parser
 from glassraft.lab.cli import build_parser as build_lab_parser
+from glassraft.node.arguments import parse_arguments as parse_node_arguments
 from glassraft.simulation.__main__ import parse_arguments as parse_simulation
 from tests.support.scripts import ROOT
 
@@ -64,7 +64,7 @@ def parse_glassraft_command(arguments: list[str]) -> object:
     """Parse the arguments of `glassraft`, which passes some commands on to node.py and cluster.py."""
     match arguments:
         case ["node", *rest] if rest:
-            return node.parse_arguments(rest)
+            return parse_node_arguments(rest)
         case ["lab", *rest]:
             return build_lab_parser().parse_args(rest)
         case ["cluster", "run", *rest]:
@@ -80,7 +80,7 @@ PARSERS: dict[str, Callable[[list[str]], object]] = {
     "python jobs.py ": parse_glassraft_command,
     "glassraft ": parse_glassraft_command,
     "python cluster.py": lambda arguments: cluster.parse_arguments(),
-    "python node.py ": node.parse_arguments,
+    "python node.py ": parse_node_arguments,
     "python -m glassraft.lab ": build_lab_parser().parse_args,
     "python -m glassraft.simulation ": parse_simulation,
 }

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-import node
 from glassraft.auth.secret_generation import make_certificates
 from glassraft.config import Config, load
 from glassraft.errors import ConfigError, StorageError
 from glassraft.node.address_change import apply_new_addresses_option, warn_if_addresses_are_ignored
+from glassraft.node.arguments import parse_arguments
 from glassraft.node.bootstrap import node_identity_from_config
 from glassraft.node.forced_recovery import recover_as_single_node
 from glassraft.node.preflight import run_preflight_checks
@@ -54,7 +54,7 @@ def open_node(config: Config, id: int = 1) -> closing[node_files.NodeFiles]:
 
 
 def move(config: Config, *options: str) -> None:
-    apply_new_addresses_option(config, node.parse_arguments(["--id", "1", "--new-addresses", *options]))
+    apply_new_addresses_option(config, parse_arguments(["--id", "1", "--new-addresses", *options]))
 
 
 def append_configuration(config: Config, addresses: dict[int, Address], at_ms: int, id: int = 1) -> None:

@@ -8,6 +8,7 @@ import pytest
 
 import node
 from glassraft.errors import GlassraftError
+from glassraft.node.arguments import parse_arguments
 from glassraft.node.bootstrap import node_identity_from_config
 from glassraft.node.failed_start import log_failed_start
 from glassraft.node.shutdown import ShutdownRequest
@@ -23,7 +24,7 @@ def fail_to_start(config, monkeypatch):
 
     def start() -> dict[str, str]:
         with pytest.raises(GlassraftError):
-            node.run(node.parse_arguments(), ShutdownRequest())
+            node.run(parse_arguments(), ShutdownRequest())
         return {path.name: path.read_text("utf-8") for path in config.folders.logs.iterdir()}
 
     return start

@@ -9,11 +9,11 @@ import pytest
 from glassraft.config import Config, NodeAddress, load
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.node import join
+from glassraft.node.arguments import parse_arguments
 from glassraft.rpc.client_credentials import NO_CREDENTIALS
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.storage import node_files
 from glassraft.storage.node_identity import Identity
-from node import parse_arguments
 from tests.support.live_cluster import PortAllocator
 
 CONTACT = ("127.0.0.1", 17901)

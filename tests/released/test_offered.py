@@ -21,7 +21,6 @@ from glassraft.raft.inputs import Propose, Read, TransferLeadership
 from glassraft.raft.progress import Progress
 from glassraft.raft.ready import ProposalAppended, Ready
 from glassraft.simulation.mutants.base import MutantRunSettings
-from tests.support.scripts import ROOT
 
 MOVED_PROGRESS_FIELDS = (
     "sent_index took_s rests_until rests_up_to must_send waits_for_heartbeat heard_at transfer needs_after unanswered "
@@ -108,22 +107,6 @@ def test_every_alias_of_a_member_names_an_existing_one():
     ]
     assert targets
     assert [path for path in targets if not exists(path)] == []
-
-
-def test_raft_class_is_decorated_exactly_if_it_has_aliases():
-    with_aliases = {
-        (module, cls)
-        for module, lines in SECTIONS.items()
-        for cls in re.findall(r"^([A-Z]\w*)[.(]", lines, re.M)
-        if module.startswith("raft.")
-    }
-    package = ROOT / "glassraft"
-    decorated = {
-        (".".join(file.relative_to(package).with_suffix("").parts), cls)
-        for file in package.glob("raft/**/*.py")
-        for cls in re.findall(r"^@has_released_names\n(?:@.+\n)*class (\w+)", file.read_text("utf-8"), re.M)
-    }
-    assert decorated == with_aliases != set()
 
 
 def test_learner_progress_accepts_its_file_by_name(tmp_path):

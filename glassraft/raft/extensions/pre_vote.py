@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from glassraft.raft import election
 from glassraft.raft.messages import RequestVote, RequestVoteReply
-from glassraft.raft.released_names import has_released_names
 
 if TYPE_CHECKING:
     from glassraft.raft.server import Server
@@ -24,7 +23,6 @@ class PreVote:
     votes: dict[int, bool] = field(default_factory=dict)
 
 
-@has_released_names
 @dataclass(slots=True)
 class PreVoteState:
     """The pre-vote in progress, if any, and the number of rounds that this server has started."""
