@@ -167,7 +167,7 @@ def _add_old_names(module: ModuleType) -> None:
             return old_main
         renamed, retired = _aliases_in(path, "="), _aliases_in(path, ":=")
         if name in retired:
-            return import_module("ast").literal_eval(retired[name])
+            return namespace.setdefault(name, eval(retired[name], namespace))
         if name in renamed:
             other_module, _, current = renamed[name].rpartition(":")
             return getattr(import_module(PREFIX + (other_module or path)), current)

@@ -154,13 +154,6 @@ def _add_constructor_keywords(cls: Any, keywords: Keywords) -> None:
 
 # Released code without a direct successor
 
-PERCENTILE_PLOT_LINES = (
-    ("p50", "#0072B2", attrgetter("p50")),
-    ("p95", "#E69F00", attrgetter("p95")),
-    ("p99", "#CC79A7", attrgetter("p99")),
-)
-"""The label, colour and value of each latency line that the evaluation used to plot."""
-
 
 def campaign(server: Any, why: str, *, transfer: bool = False) -> None:
     """Start an election. With `transfer`, tell the voters that the leader has asked for it."""

@@ -43,10 +43,6 @@ class Configuration:
         )
 
 
-EMPTY_CONFIGURATION = Configuration(voters=())
-"""The configuration of a joining server that has not received one from the leader yet."""
-
-
 class ConfigurationHistory:
     """The configurations in a log, oldest first, each with the index of its entry.
 

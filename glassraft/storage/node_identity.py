@@ -282,12 +282,6 @@ def check_integrity(connection: sqlite3.Connection, path: Path) -> None:
         raise DamagedFile.at(path, " ".join(result.split()))
 
 
-DAMAGED_FILE_ADVICE_MESSAGE = (
-    f"keep a copy, then replace this node: {format_command('cluster remove')}, then {format_command('node --join')}. "
-    "Do not restore an older copy of its files, which would lack the node's later votes and log entries"
-)
-
-
 class translate_storage_errors:
     """A context manager that converts SQLite and OS errors to a `StorageError` that names the file and gives advice.
 

@@ -13,8 +13,6 @@ from glassraft.supervisor.restartable_process import ProcessExit, describe_exit
 from glassraft.util import console, non_raising_logging
 from glassraft.util.suggested_commands import format_command
 
-MAX_ERROR_LINES_SHOWN = 12  # Unused, and remains because earlier releases offered it.
-
 REMEMBERED_LINES = 100
 """Number of the processes' latest lines that a warning is compared with, so that it is not printed twice."""
 

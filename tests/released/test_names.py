@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 import glassraft
-from glassraft._compat import MODULES, current_path
+from glassraft._compat import MODULES, SECTIONS, current_path
 from glassraft.simulation.scenario import regenerate_transcript
 from glassraft.simulation.world.production_limit_catalog import OVERRIDABLE_CONSTANTS
 from tests.support.scripts import ROOT
@@ -99,6 +99,13 @@ def test_every_line_after_the_header_is_a_section_or_one_alias():
     )
     assert lines
     assert [line for line in lines if not re.fullmatch(r"|\[[\w.]+\]|\S+ (=|->) [\w.:]+|\w+ := .+", line)] == []
+
+
+@pytest.mark.parametrize("module", [module for module, lines in SECTIONS.items() if " := " in lines])
+def test_retired_constant_is_evaluated_once(module):
+    imported = import_or_skip(f"glassraft.{module}")
+    for name in re.findall(r"^(\w+) := ", SECTIONS[module], re.M):
+        assert getattr(imported, name) is getattr(imported, name)
 
 
 def test_no_alias_hides_a_current_module():

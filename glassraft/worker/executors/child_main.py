@@ -40,10 +40,6 @@ from glassraft.worker.executors.request_pipe import RequestPipe
 from glassraft.worker.queue_client_interface import LOGGER
 from glassraft.worker.signals import install_handler
 
-# These two are unused, and remain because earlier releases offered them.
-PROGRESS_INTERVAL_S: Final = 0.5
-STATUS_BEFORE_FIRST_PROGRESS_REPORT: Final = (None, False)
-
 PYTHONSAFEPATH_ENV_VAR: Final = "PYTHONSAFEPATH"
 PYTHONSAFEPATH_VALUE_SET_BY_WORKER: Final = "glassraft"
 """The value that the worker gives PYTHONSAFEPATH, so that a child process can tell that the user did not set it.
