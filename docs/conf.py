@@ -21,7 +21,7 @@ release = glassraft.__version__
 extensions = ["myst_parser", "cli_reference", "source_links"]
 
 root_doc = "docs/index"
-include_patterns = ["README.md", "CONTRIBUTING.md", "docs/**.md", "glassraft/raft/*.md", "logs/README.md"]
+include_patterns = ["README.md", "CONTRIBUTING.md", "docs/**.md", "glassraft/**.md", "logs/README.md"]
 exclude_patterns = [".*", "build", "data"]
 
 myst_heading_anchors = 4

@@ -19,7 +19,7 @@ PAGES = [
     ROOT / "README.md",
     ROOT / "CONTRIBUTING.md",
     *sorted((ROOT / "docs").rglob("*.md")),
-    *sorted((ROOT / "glassraft" / "raft").glob("*.md")),
+    *sorted((ROOT / "glassraft").rglob("*.md")),
     ROOT / "logs" / "README.md",
 ]
 
@@ -45,6 +45,12 @@ def test_relative_links_and_anchors_resolve(page: Path) -> None:
         linked_file = (page.parent / file).resolve() if file else page
         assert linked_file.exists(), target
         assert not anchor or anchor in anchors(linked_file), target
+
+
+def test_map_of_the_source_lists_every_package_once() -> None:
+    source = ROOT / "glassraft"
+    listed = re.findall(r"^\| `(\w+)` \|", read_prose(source / "README.md"), re.MULTILINE)
+    assert sorted(listed) == sorted(file.parent.name for file in source.glob("*/__init__.py"))
 
 
 @pytest.mark.thorough
