@@ -25,7 +25,8 @@ NODE_PACKAGES = tuple(f"glassraft.{package}." for package in ("raft", "replica",
 
 def node_modules() -> list[tuple[ModuleType, ast.Module]]:
     """Return each loaded module of the packages that a simulated node runs, with its syntax tree."""
-    found = [module for name, module in sorted(sys.modules.items()) if name.startswith(NODE_PACKAGES)]
+    loaded = [module for name, module in sorted(sys.modules.items()) if name.startswith(NODE_PACKAGES)]
+    found = [module for module in loaded if module.__name__.startswith(NODE_PACKAGES)]  # An alias may lead elsewhere.
     return [(module, ast.parse(inspect.getsource(module))) for module in found if module.__file__]
 
 
