@@ -1,22 +1,54 @@
 """Passes every line of the three logs to its check, with the truth at the line's time."""
 
+import re
+
+from glassraft.gui.state.fault_statements import ConnectionChanged
+from glassraft.narration.log_narrator import LogLine
+from glassraft.narration.narrator import EventSentence
+from glassraft.narration.node_log_line import Line, format_line
 from tests.truth.registry import Run, check, each_run
+from tests.truth.state import History, TrueNode, Truth
+
+
+def _list_writing_states(truth: Truth) -> list[TrueNode]:
+    """Return the states in which the subject wrote events at this time, or else the state in which it remained."""
+    before, *simultaneous = truth.steps(truth.subject)
+    return simultaneous or [before]
+
+
+def _check_role_and_term(line: Line, truth: Truth) -> None:
+    written = re.search(r"node=\S+ role=\S+ term=\S+", format_line(line, truth.subject))[0]
+    states = _list_writing_states(truth)
+    assert written in [f"node=n{each.id} role={each.role} term={each.term}" for each in states], line
+
+
+def check_line(line: LogLine | EventSentence, history: History) -> None:
+    """Check the statement and the term of a line of the `logs` command, or of the window's list of events."""
+    truth = history.at(line.ts, line.node)
+    check(line.statement, truth)
+    may_lack_term = history.setting == "late" and isinstance(line.statement, ConnectionChanged)
+    if may_lack_term and not line.term:  # The node was paused when the window opened, and has not sent an event yet.
+        return
+    if line.node:
+        assert line.term in [state.term for state in _list_writing_states(truth)], f"the term of {line} is false"
 
 
 @each_run
 def check_node_logs(run: Run) -> None:
     for (id, _), lines in run.node_logs.items():
         for line in lines:
-            check(line.statement, run.history.at(line.ts, id))
+            truth = run.history.at(line.ts, id)
+            check(line.statement, truth)
+            _check_role_and_term(line, truth)
 
 
 @each_run
 def check_printed_log(run: Run) -> None:
     for line in run.printed_lines:
-        check(line.statement, run.history.at(line.ts, line.node))
+        check_line(line, run.history)
 
 
 @each_run
 def check_event_list(run: Run) -> None:
     for sentence in run.sentences:
-        check(sentence.statement, run.history.at(sentence.ts, sentence.node))
+        check_line(sentence, run.history)

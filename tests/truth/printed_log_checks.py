@@ -7,7 +7,8 @@ from glassraft.narration.job_statements import JobChanged
 from glassraft.narration.log_filter import LogFilter
 from glassraft.narration.log_narrator import LogNarrator
 from glassraft.narration.printed_log_statements import FaultOccurred, FirstKnownState, LeadershipBegan
-from tests.truth.registry import Run, check, checks, each_run
+from tests.truth.log_line_checks import check_line
+from tests.truth.registry import Run, checks, each_run
 from tests.truth.state import Truth
 
 
@@ -19,7 +20,7 @@ def check_life_of_the_most_eventful_job(run: Run):
     narrator = JobNarrator(LogFilter(), parse_job_id(job))
     lines = [line for event in run.events for line in narrator.narrate(event)] + narrator.finish_summaries()
     for line in lines:
-        check(line.statement, run.history.at(line.ts, line.node))
+        check_line(line, run.history)
     told = [line.statement.change for line in lines if isinstance(line.statement, JobChanged)]
     assert [(each.log_index, each.after) for each in told] == [(each.log_index, each.after) for each in changes]
 
@@ -29,7 +30,7 @@ def check_logs_that_begin_at_a_later_state(run: Run):
     for event in run.events:
         if event["event"] == "state":
             for line in LogNarrator(LogFilter()).narrate(event):
-                check(line.statement, run.history.at(line.ts, line.node))
+                check_line(line, run.history)
 
 
 @checks(LeaderAppended)
