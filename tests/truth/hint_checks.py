@@ -18,8 +18,24 @@ def _can_commit(truth: Truth) -> bool:
     return len(followers) >= truth.majority
 
 
+def _is_run_by_hand(truth: Truth) -> bool:
+    return truth.history.setting == "by hand"
+
+
+def _does_click_kill(truth: Truth) -> bool:
+    return truth.context.does_click_kill_node and not _is_run_by_hand(truth)
+
+
 def _can_replace_leader(truth: Truth) -> bool:
-    if truth.leader is None or not truth.context.does_click_kill_node:
+    return _does_click_kill(truth) and _is_leader_dispensable(truth)
+
+
+def _can_stop_by_hand(truth: Truth, id: str) -> bool:
+    return _is_run_by_hand(truth) and _is_leader_dispensable(truth) and truth.leader.id == int(id)
+
+
+def _is_leader_dispensable(truth: Truth) -> bool:
+    if truth.leader is None:
         return False
     others = {node.id for node in truth.running} - {truth.leader.id}
     return any(len(truth.reachable_from(id) & others) >= truth.majority for id in others)
@@ -41,7 +57,7 @@ def _can_kill_before_commit(truth: Truth, id: str) -> bool:
 
 
 def _can_isolate_leader(truth: Truth, id: str) -> bool:
-    if any(node.process == "killed" for node in truth.nodes.values()):
+    if _is_run_by_hand(truth) or _is_killed(truth, None):
         return False
     return truth.history.setting != "landing" and truth.leader.id == int(id) and len(truth.reachable_from(int(id))) > 1
 
@@ -52,8 +68,20 @@ def _can_finish_despite_failure(truth: Truth, name: str) -> bool:
 
 
 def _can_restart(truth: Truth, id: str | None, offers_kill: str | None) -> bool:
-    if not truth.context.does_click_kill_node or (offers_kill and not truth.running):
+    if not _does_click_kill(truth) or (offers_kill and not truth.running):
         return False
+    return _is_killed(truth, id)
+
+
+def _can_restart_by_hand(truth: Truth, id: str | None) -> bool:
+    return _is_run_by_hand(truth) and _is_killed(truth, id)
+
+
+def _can_resume(truth: Truth, id: str) -> bool:
+    return _does_click_kill(truth) and truth.nodes[int(id)].process == "paused"
+
+
+def _is_killed(truth: Truth, id: str | None) -> bool:
     return any(node.process == "killed" and id in (None, str(node.id)) for node in truth.nodes.values())
 
 
@@ -108,7 +136,7 @@ def _is_paused(truth: Truth) -> bool:
 
 def _can_kill_while_held(truth: Truth) -> bool:
     present = truth.history.at(truth.context.latest_cluster_model.now)
-    return _is_paused(truth) and truth.context.does_click_kill_node and bool(present.leader.paused_followers)
+    return _is_paused(truth) and _does_click_kill(truth) and bool(present.leader.paused_followers)
 
 
 def _shows_past(truth: Truth) -> bool:
@@ -141,8 +169,10 @@ CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Click the leader to kill it and see an election, or submit a job": _can_replace_leader,
     r"Click the leader to kill it while job (\S+) runs": _can_kill_during_job,
     r"Click (?:n(\d+)|a grey node) to restart it(, or another node to kill it)?": _can_restart,
-    r"Click n(\d+) to resume it": lambda truth, id: truth.nodes[int(id)].process == "paused",
-    r"Click “Heal all” to repair the network": lambda truth: bool(truth.cut_links),
+    r"Click n(\d+) to resume it": _can_resume,
+    r"Stop n(\d+) in its terminal to see an election, or submit a job": _can_stop_by_hand,
+    r"Start (?:n(\d+)|a grey node) again in its terminal": _can_restart_by_hand,
+    r"Click “Heal all” to repair the network": lambda truth: bool(truth.cut_links) and not _is_run_by_hand(truth),
 }
 """The condition under which each hint can be followed. It receives the truth and the groups of the pattern."""
 

@@ -23,9 +23,9 @@ def choose_setting(seed: int) -> Setting:
     return SETTINGS[seed % len(SETTINGS)]
 
 
-def check_seed(seed: int) -> None:
+def check_seed(seed: int, setting: Setting | None = None) -> None:
     """Run a seed, and raise `AssertionError` at its first false statement."""
-    history = History(choose_setting(seed))
+    history = History(setting or choose_setting(seed))
     with pytest.MonkeyPatch.context() as patch, TemporaryDirectory() as directory, ExitStack() as stack:
         recorder = Recorder(history, patch)
         viewing = Viewing(Random(seed), recorder, Path(directory), patch)

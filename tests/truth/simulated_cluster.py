@@ -24,6 +24,16 @@ from tests.truth.activity import START_TIME, BusyWorld
 from tests.truth.recording import RING_SIZE, Recorder, describe_links
 
 
+class ControlsWithoutLauncher(ReadOnlyClusterControls):
+    """What a window is offered if the nodes were started by hand: it can submit jobs, but cause no fault."""
+
+    def __init__(self) -> None:
+        super().__init__("the nodes were started by hand")
+
+    def can_perform_operation(self, action: ClusterOperation, id: int) -> tuple[bool, str]:
+        return action == "submit", ""
+
+
 class SimulatedCluster(ReadOnlyClusterControls):
     """Polls simulated nodes as a window polls real ones, except that it notices a kill or a pause at once."""
 

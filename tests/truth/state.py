@@ -12,7 +12,9 @@ from glassraft.gui.scene import RenderContext
 from glassraft.raft.messages import Message
 from glassraft.replica.loop_inputs import RequestResult
 
-Setting = Literal["live", "late", "playground", "landing"]
+Setting = Literal["live", "late", "playground", "landing", "by hand"]
+"""The kind of window. A "late" one opens during the run, and one whose nodes run "by hand" cannot control them."""
+
 Link = tuple[int, int]
 
 

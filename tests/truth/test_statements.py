@@ -28,6 +28,11 @@ def test_every_statement_is_true(seed: int) -> None:
     check_seed(seed)
 
 
+@pytest.mark.parametrize("seed", mostly_thorough(range(SEEDS // 8)))
+def test_every_statement_is_true_if_the_window_cannot_control_nodes(seed: int) -> None:
+    check_seed(seed, "by hand")
+
+
 def list_kinds(base: type[Statement] = Statement) -> Iterator[type[Statement]]:
     """Yield the product's concrete statements. `dataclass(slots=True)` leaves behind a class that no module has."""
     for kind in base.__subclasses__():

@@ -20,7 +20,7 @@ from glassraft.site.app.landing_window import LandingWindow
 from tests.support.recording_surface import ManualClock, RecordingSurface
 from tests.truth.activity import START_TIME, BusyWorld, act_at_random, interrupt_slow_replication
 from tests.truth.recording import Recorder
-from tests.truth.simulated_cluster import SimulatedCluster
+from tests.truth.simulated_cluster import ControlsWithoutLauncher, SimulatedCluster
 from tests.truth.state import Setting
 
 FRAME_S = 0.25
@@ -66,8 +66,11 @@ class Viewing:
 
     def _open_main_window(self, world: BusyWorld) -> MainWindow:
         cluster = SimulatedCluster(world, self._recorder)
-        window = MainWindow("", world.initial_members, cluster, cluster, surface=self._surface)
-        window.runner = SynchronousActionRunner(cluster, window.model, window._skip_to_present)
+        is_by_hand = self._recorder.history.setting == "by hand"
+        controls = ControlsWithoutLauncher() if is_by_hand else cluster
+        window = MainWindow("", world.initial_members, controls, cluster, surface=self._surface)
+        on_action = (lambda: None) if is_by_hand else window._skip_to_present  # It cannot see the user's terminal.
+        window.runner = SynchronousActionRunner(cluster, window.model, on_action)
         return window
 
     def watch(self, window: ClusterWindowBase, until_s: float = DURATION_S) -> Iterator[RenderContext]:
