@@ -1,5 +1,6 @@
 """Checks of the simple view's statements about nodes and leaders. Each ends with the words that the truth supports."""
 
+from collections.abc import Iterable
 from itertools import pairwise
 
 from glassraft.gui.state import leadership_statements as leadership
@@ -22,7 +23,7 @@ def _list_candidates(truth: Truth) -> list[TrueNode]:
     return [node for node in nodes if node.role == "candidate" and node.term == term]
 
 
-def _list_groups(truth: Truth) -> list[set[int]]:
+def list_groups(truth: Truth) -> list[set[int]]:
     return [truth.reachable_from(node.id) for node in truth.running] or [set()]
 
 
@@ -34,6 +35,13 @@ def _name_fault(truth: Truth, id: int) -> str:
     return "cut off" if process == "running" else process
 
 
+def word_faults(truth: Truth, missing: Iterable[int]) -> str:
+    ids_by_fault: dict[str, list[int]] = {}
+    for id in missing:
+        ids_by_fault.setdefault(_name_fault(truth, id), []).append(id)
+    return ", ".join(f"{format_nodes(ids)} {fault}" for fault, ids in ids_by_fault.items())
+
+
 @checks(leadership.NodesAwaited)
 def check_nodes_awaited(statement: leadership.NodesAwaited, truth: Truth) -> None:
     assert not all(truth.context.model.node(id).alive for id in truth.nodes)
@@ -43,18 +51,15 @@ def check_nodes_awaited(statement: leadership.NodesAwaited, truth: Truth) -> Non
 @checks(leadership.NoQuorum)
 def check_no_quorum(statement: leadership.NoQuorum, truth: Truth) -> None:
     assert not truth.has_quorum
-    largest = max(map(len, _list_groups(truth)))
+    largest = max(map(len, list_groups(truth)))
     assert statement.text == f"No quorum: {largest} of {format_count(len(truth.nodes), 'node')}"
 
 
 @checks(leadership.VotersMissing)
 def check_voters_missing(statement: leadership.VotersMissing, truth: Truth) -> None:
     assert not truth.has_quorum
-    assert truth.nodes.keys() - statement.states.keys() in _list_groups(truth)
-    ids_by_fault: dict[str, list[int]] = {}
-    for id in statement.states:
-        ids_by_fault.setdefault(_name_fault(truth, id), []).append(id)
-    causes = ", ".join(f"{format_nodes(ids)} {fault}" for fault, ids in ids_by_fault.items())
+    assert truth.nodes.keys() - statement.states.keys() in list_groups(truth)
+    causes = word_faults(truth, statement.states)
     effect = f"no {truth.majority} nodes can reach each other. Without such a majority, no election can be won and "
     assert statement.text == f"With {causes}, {effect if len(truth.nodes) > 1 else ''}no entry can be committed."
 

@@ -99,6 +99,8 @@ class Recorder:
         self._traced_states: dict[int, TrueNode] = {}
         """The server's state after each trace event that has not been written yet, by the event's `id`."""
         self._state_being_written: TrueNode | None = None
+        self._append_times: dict[tuple[int, int], float] = {}
+        """The leader's monotonic time at which it appended each uncommitted entry, by index and term."""
         for name in ("trace", "append", "truncate"):
             self._call_after(CoreServer, name, self._on_server_changed)
         self._call_after(CoreServer, "append", self._on_appended)
@@ -179,6 +181,7 @@ class Recorder:
         state = self._state_being_written or _read_server(node.server)
         if state.role == "leader":
             history.leaders[state.term] = node.id
+            self._record_commit_latencies(node, state, previous.commit_index + 1)
         states.append(
             state._replace(
                 applied_index=node.machine.applied_index,
@@ -198,11 +201,17 @@ class Recorder:
             return
         now = _read_time(self.world.nodes[server.id])
         for entry in entries:
+            self._append_times[entry.index, entry.term] = server.now
             command = json.loads(entry.command)
             request = command.get("s", ""), command.get("n", 0)
             self.history.entries[entry.index, entry.term] = TrueEntry(
                 entry.index, entry.term, command["op"], command.get("a", {}), now, request
             )
+
+    def _record_commit_latencies(self, node: Node, state: TrueNode, first: int) -> None:
+        for index in range(first, state.commit_index + 1):
+            if (appended_at := self._append_times.pop((index, state.term), None)) is not None:
+                self.history.commit_latencies_s[index] = node.clock.monotonic() - appended_at
 
     def _on_applied(self, world: World, node: Node, entry: Entry, outcome: EntryApplyResult) -> None:
         history = self.history

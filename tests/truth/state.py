@@ -112,6 +112,8 @@ class History:
     changes_by_job: dict[str, list[TrueChange]] = field(default_factory=lambda: defaultdict(list))
     applied_at: dict[tuple[int, int], dict[int, float]] = field(default_factory=lambda: defaultdict(dict))
     """The time at which a process applied each log index, by node ID and incarnation."""
+    commit_latencies_s: dict[int, float] = field(default_factory=dict)
+    """The time from append to commit on the leader's clock, by index, if the entry's own leader committed it."""
     requests: list[TrueRequest] = field(default_factory=list)
     messages: dict[str, Message] = field(default_factory=dict)
     """Every message that a node has sent, by ID."""

@@ -38,7 +38,7 @@ def check_panel(truth: Truth) -> None:
         assert len(truth.reachable_from(truth.leader.id)) >= truth.majority
         assert find_latest_job(explanation.name, truth)
     is_submitting = isinstance(headline, replication.CopiesConfirmed) or any(step.mark == "pending" for step in steps)
-    if not is_submitting and _has_window_seen(latest := _find_latest_submission(truth), truth):
+    if not is_submitting and has_window_seen(latest := _find_latest_submission(truth), truth):
         _check_submission_is_not_hidden(latest, explanation, truth)
 
 
@@ -83,7 +83,7 @@ def _find_latest_submission(truth: Truth) -> int:
     return next((index for index in range(truth.applied_index, 0, -1) if _list_submitted_jobs(index, truth)), 0)
 
 
-def _has_window_seen(index: int, truth: Truth) -> bool:
+def has_window_seen(index: int, truth: Truth) -> bool:
     """Return whether an entry was appended after the window had opened."""
     opened_at = truth.context.latest_cluster_model.watched_since if truth.history.setting == "late" else 0
     return index > 0 and truth.history.committed[index].appended_at > opened_at
@@ -103,7 +103,7 @@ def find_latest_job(name: str, truth: Truth) -> list[TrueChange]:
     """Assert that a job belongs to the latest submission that the window can know, and return its changes."""
     changes = _find_changes(name, truth)
     latest = _find_latest_submission(truth)
-    assert changes[0].log_index == latest or not _has_window_seen(latest, truth)
+    assert changes[0].log_index == latest or not has_window_seen(latest, truth)
     return changes
 
 
@@ -116,7 +116,7 @@ def check_job(job: JobProgress, truth: Truth) -> None:
     attempt = latest.failures + (latest.after in ("running", "succeeded"))
     later_jobs = {change.job for change in truth.changes_in(reason.log_index, latest.log_index)}
     may_be_forgotten = reason is not latest and len(later_jobs) > MAX_RECENT_JOBS
-    is_cause_known = _has_window_seen(reason.log_index, truth) and not may_be_forgotten
+    is_cause_known = has_window_seen(reason.log_index, truth) and not may_be_forgotten
     cause = reason.cause if is_cause_known or job.cause not in (None, "came_due") else None
     if not is_cause_known or cause not in (*FAILURES, "taken"):  # No other event records the attempt.
         attempt = job.attempt and attempt
