@@ -15,7 +15,8 @@ from glassraft.gui.scene.history import playback_controls
 from glassraft.gui.scene.overlays import verdict_banner
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.scene.side_tabs.jobs_tab import format_rate
-from glassraft.gui.state.summary import compute_quorum_status, describe_missing_voters
+from glassraft.gui.state.leadership_statements import NodesAwaited
+from glassraft.gui.state.summary import compute_quorum_status, describe_missing_voters, summarise
 from glassraft.gui.state.view_state import ClickTarget
 
 HEADER_CENTRE_Y = 29.0
@@ -161,8 +162,10 @@ def header_statistics(context: RenderContext) -> Iterator[tuple[str, str]]:
     leader, quorum_status = model.leader, compute_quorum_status(model)
     if quorum_status.is_lost:
         yield NO_QUORUM_LABEL, f"{len(quorum_status.reachable)} of {len(quorum_status.voters)} voters"
+    elif leader:
+        yield "leader", f"n{leader.id}"
     else:
-        yield "leader", f"n{leader.id}" if leader else "none"
+        yield "leader", "…" if isinstance(summarise(model, ()).headline, NodesAwaited) else "none"
     highest = max((node.term for node in model.fold.nodes.values()), default=0)
     yield "term", str(leader.term if leader else highest)
     yield "commit", f"{model.commit_index:,}"
