@@ -209,7 +209,8 @@ class Node:
     def record_event(self, event: str, **fields: object) -> None:
         """Write an event to the node's event file, even while the node takes no part in Raft."""
         writer = self._open_event_file() if self.replica is None else self.event_writer
-        writer.write(event, self.disk.hard_state.term, str(fields.pop("why", "")), **fields)
+        term = self.disk.hard_state.term if self.replica is None else self.server.current_term
+        writer.write(event, term, str(fields.pop("why", "")), **fields)
         if self.replica is None:
             writer.close()
 
