@@ -58,7 +58,7 @@ class BusyWorld(RandomWorld):
         for call in list(self.open_calls):
             call.reset_connection(node)
 
-    def _send(self, operation: str, arguments: str, done: Callable[[CallOutcome], None] = lambda outcome: None) -> None:
+    def send(self, operation: str, arguments: str, done: Callable[[CallOutcome], None] = lambda outcome: None) -> None:
         _, make_request = Session(self._job_random).make_numbered_request_factory(operation, arguments)
         ClientCall(self, self._known_nodes, make_request, done)
 
@@ -66,7 +66,7 @@ class BusyWorld(RandomWorld):
 
     def submit_jobs(self, count: int) -> None:
         jobs = [self._make_job() for _ in range(count)]
-        self._send("Submit", commands.check_submit_jobs_command(jobs), self._on_submitted)
+        self.send("Submit", commands.check_submit_jobs_command(jobs), self._on_submitted)
 
     def submit_one_job(self) -> None:
         """Submit a job like the window's button, which asks for slow replication, or else like any other client."""
@@ -74,10 +74,10 @@ class BusyWorld(RandomWorld):
             return self.submit_jobs(1)
         self.submit_slowly()
 
-    def submit_slowly(self) -> None:
+    def submit_slowly(self, job: dict[str, Any] | None = None) -> None:
         leader = self.newest_leader
         term = 0 if leader is None else leader.server.current_term
-        arguments = commands.check_submit_jobs_command([self._make_job()])
+        arguments = commands.check_submit_jobs_command([job or self._make_job()])
         _, make_command = Session(self._job_random).make_numbered_request_factory("Submit", arguments)
 
         def make_request(node: Node, completion: RequestResultCallback) -> CommandRequest:
@@ -112,10 +112,10 @@ class BusyWorld(RandomWorld):
         jobs = outcome.value["jobs"]
         self._jobs += jobs
         if random.random() < 0.25:
-            cancel = partial(self._send, "Cancel", commands.check_cancel_jobs_command(jobs[::2]))
+            cancel = partial(self.send, "Cancel", commands.check_cancel_jobs_command(jobs[::2]))
             self.call_later(random.uniform(0.0, 6.0), cancel)
         if random.random() < 0.2:
-            retry = partial(self._send, "Retry", commands.check_retry_jobs_command(jobs[::3]))
+            retry = partial(self.send, "Retry", commands.check_retry_jobs_command(jobs[::3]))
             self.call_later(random.uniform(4.0, 12.0), retry)
 
     # The worker
@@ -142,15 +142,15 @@ class BusyWorld(RandomWorld):
     def _end_attempts(self, claims: Sequence[Sequence[Any]]) -> None:
         match self._job_random.choices(("complete", "fail", "release", "let the lease expire"), (4, 5, 1, 1))[0]:
             case "complete":
-                self._send(
+                self.send(
                     "Complete",
                     commands.check_complete_jobs_command([[job, token, f"sent {token}"] for job, token in claims]),
                 )
             case "fail":
                 failures = [[job, token, _choose_error(token), "", True] for job, token in claims]
-                self._send("Fail", commands.check_fail_jobs_command(failures))
+                self.send("Fail", commands.check_fail_jobs_command(failures))
             case "release":
-                self._send("Release", commands.check_release_jobs_command([[*each, 1_000] for each in claims]))
+                self.send("Release", commands.check_release_jobs_command([[*each, 1_000] for each in claims]))
 
 
 def interrupt_slow_replication(window: MainWindow, random: Random) -> None:

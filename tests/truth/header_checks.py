@@ -9,7 +9,7 @@ from glassraft.gui.scene import header
 from glassraft.gui.state.metrics import JOB_RATE_WINDOW_S, MAX_LATENCY_SAMPLES
 from glassraft.jobqueue.states import FINISHED_STATES
 from tests.truth.card_checks import read_texts
-from tests.truth.leadership_checks import list_groups, word_faults
+from tests.truth.leadership_checks import is_any_node_unknown, list_groups, word_faults
 from tests.truth.registry import each_frame
 from tests.truth.state import TrueNode, Truth
 from tests.truth.summary_checks import has_window_seen
@@ -40,6 +40,9 @@ def _list_reporting_nodes(truth: Truth) -> list[TrueNode]:
 
 
 def _check_leader(value: str, truth: Truth) -> None:
+    if value == "…":
+        assert is_any_node_unknown(truth)
+        return
     assert truth.has_quorum
     assert value == (f"n{truth.leader.id}" if truth.leader else "none")
 
@@ -100,7 +103,8 @@ def _check_commit_latency(value: str, truth: Truth) -> None:
 
 
 def _check_safety_status(text: str, truth: Truth) -> None:
-    assert text == f"{len(INVARIANTS)} invariants hold"
+    violations = truth.history.violations
+    assert text == (f"{violations[0]} violated" if violations else f"{len(INVARIANTS)} invariants hold")
 
 
 CHECKS_BY_LABEL = {

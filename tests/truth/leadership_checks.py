@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from itertools import pairwise
 
 from glassraft.gui.state import leadership_statements as leadership
-from glassraft.gui.state.fault_statements import ConnectionChanged, DamageInjected
+from glassraft.gui.state.fault_statements import ConnectionChanged
 from glassraft.gui.state.leader_changes import LeaderDisrupted
 from glassraft.narration.node_and_job_wording import format_nodes
 from glassraft.util.plurals import format_count, format_list
@@ -29,6 +29,8 @@ def list_groups(truth: Truth) -> list[set[int]]:
 
 def _name_fault(truth: Truth, id: int) -> str:
     """Return why a node is missing. A window that has never seen a dead node cannot know how it ended."""
+    if truth.nodes[id].disk.repair_stage == "refused":
+        return "stopped"
     process = truth.nodes[id].process
     if process == "killed" and not truth.context.model.node(id).last_seq:
         return "not running"
@@ -42,9 +44,13 @@ def word_faults(truth: Truth, missing: Iterable[int]) -> str:
     return ", ".join(f"{format_nodes(ids)} {fault}" for fault, ids in ids_by_fault.items())
 
 
+def is_any_node_unknown(truth: Truth) -> bool:
+    return not all(truth.context.model.node(id).alive for id in truth.nodes)
+
+
 @checks(leadership.NodesAwaited)
 def check_nodes_awaited(statement: leadership.NodesAwaited, truth: Truth) -> None:
-    assert not all(truth.context.model.node(id).alive for id in truth.nodes)
+    assert is_any_node_unknown(truth)
     assert statement.text == "Waiting for the nodes"
 
 
@@ -193,8 +199,3 @@ def check_connection(statement: ConnectionChanged, truth: Truth) -> None:
         "running": "responds again",
     }
     assert statement.text in [texts[new.process] for old, new in pairwise(states) if new.process != old.process]
-
-
-@checks(DamageInjected)
-def check_damage(statement: DamageInjected, truth: Truth) -> None:
-    raise AssertionError("these runs damage no files")

@@ -3,10 +3,11 @@
 from dataclasses import replace
 from itertools import pairwise
 
+from glassraft.events.network_fault_types import MAX_HOLD_S
 from glassraft.narration import election_records, node_records, replication_records
 from glassraft.narration.network_fault_text import LinksChanged, SlowReplicationEnded, SlowReplicationStarted
 from glassraft.narration.node_records import NodeRecord
-from glassraft.replica.slow_replication import HOLD_LAPSES_AFTER_S, MAJORITY_AFTER_S
+from glassraft.replica.slow_replication import HOLD_LAPSES_AFTER_S, MAJORITY_AFTER_S, MIN_REMAINING_LEASE_MS
 from tests.truth.registry import checks
 from tests.truth.state import TrueNode, Truth
 
@@ -54,21 +55,18 @@ def _check_start(record: node_records.NodeStarted, truth: Truth) -> None:
     assert record.last_run in ((None, "abrupt") if record.is_restart else (None,))
 
 
-@checks(
-    node_records.StartFailed,
-    node_records.NodeStopped,
-    node_records.DamageFound,
-    node_records.RepairProgressed,
-    node_records.WarningChanged,
-    node_records.InvariantViolated,
-    node_records.Verbatim,
-    election_records.TransferChanged,
-    replication_records.PeerLostEntries,
-    replication_records.SnapshotDiscarded,
-    replication_records.MembershipChanged,
-)
-def _check_impossible(record: NodeRecord, truth: Truth) -> None:
-    raise AssertionError("these runs have a correct Raft, healthy hosts and fixed members that end only by a kill")
+@checks(node_records.Verbatim)
+def _check_comment(record: node_records.Verbatim, truth: Truth) -> None:
+    assert f"# {record.text}" in truth.history.script
+
+
+@checks(node_records.InvariantViolated)
+def _check_violation(record: node_records.InvariantViolated, truth: Truth) -> None:
+    assert record.invariant in truth.history.violations
+    node = _steps(record, truth)[-1]
+    votes = [each.voted_for for each in _states_so_far(node.id, truth) if each.term == node.term and each.voted_for]
+    assert record.invariant == "One vote per term", "no scenario violates another"
+    assert record.action == f"votes for n{votes[-1]} in term {node.term} after voting for n{votes[0]}"
 
 
 # Elections
@@ -121,7 +119,7 @@ def _check_leader_exit(record: election_records.LeaderExitDetected, truth: Truth
 
 @checks(election_records.VotesRequested)
 def _check_vote_request(record: election_records.VotesRequested, truth: Truth) -> None:
-    assert set(record.peers) == truth.nodes.keys() - {record.node}
+    assert set(record.peers) == set(truth.nodes[record.node].voters) - {record.node}
     assert any(state.pre_votes if record.is_pre_vote else state.role == "candidate" for state in _steps(record, truth))
 
 
@@ -156,6 +154,13 @@ def _check_missing_majority(record: election_records.MajorityMissing, truth: Tru
     now = truth.nodes[record.node].monotonic_s  # The playground's timestamps count events, not seconds.
     since = now - record.duration_s
     assert not any(state.leader_id for state in _states_so_far(record.node, truth) if since < state.monotonic_s < now)
+
+
+@checks(election_records.TransferChanged)
+def _check_transfer(record: election_records.TransferChanged, truth: Truth) -> None:
+    targets = [state.transfer_target for state in _steps(record, truth)]
+    assert ((record.target, None) if record.is_abandoned else (None, record.target)) in pairwise(targets)
+    assert truth.leader.id == record.node
 
 
 # The log
@@ -216,6 +221,25 @@ def _check_installation(record: replication_records.SnapshotInstalled, truth: Tr
     assert any(state.snapshot_index == record.index and record.leader in (None, state.leader_id) for state in steps)
 
 
+@checks(replication_records.SnapshotDiscarded)
+def _check_discarded_snapshot(record: replication_records.SnapshotDiscarded, truth: Truth) -> None:
+    assert (False, True) in pairwise(state.has_suspect_snapshot for state in _steps(record, truth))
+
+
+@checks(replication_records.MembershipChanged)
+def _check_membership(record: replication_records.MembershipChanged, truth: Truth) -> None:
+    after = _steps(record, truth)[-1]
+    before = next(each for each in reversed(_states_so_far(record.node, truth)) if each.last_index < after.last_index)
+    members_by_change = {
+        "add": set(after.members) - set(before.members) - set(after.voters),
+        "promote": set(after.voters) - set(before.voters),
+        "remove": set(before.members) - set(after.members),
+    }
+    assert after.role == "leader"
+    assert record.members == members_by_change[record.change]
+    assert record.voter_count == len(after.voters)
+
+
 # Peers
 
 MAX_NOTICE_DELAY_S = 6.0
@@ -245,9 +269,12 @@ def _check_reached_peer(record: replication_records.PeerReached, truth: Truth) -
     assert any(False in _recent_reachability(record.node, record.peer, each) for each in moments), "the line is late"
 
 
-@checks(replication_records.NoQuorumReturned)
-def _check_no_quorum(record: replication_records.NoQuorumReturned, truth: Truth) -> None:
-    assert sum(_recent_reachability(record.node, id, truth) == {True} for id in truth.nodes) < truth.majority
+@checks(replication_records.PeerLostEntries)
+def _check_lost_entries(record: replication_records.PeerLostEntries, truth: Truth) -> None:
+    leader = _steps(record, truth)[-1]
+    acknowledged = max(state.match_index.get(record.peer, 0) for state in _states_so_far(record.node, truth))
+    assert truth.nodes[record.peer].last_index < acknowledged
+    assert record.is_voter == (record.peer in leader.uncounted_followers)
 
 
 @checks(SlowReplicationStarted)
@@ -272,11 +299,15 @@ def _check_end_of_delay(record: SlowReplicationEnded, truth: Truth) -> None:
     assert entries[0].operation == "Submit"
     later_operations = {entry.operation for entry in entries[1:]}
     available = [id for id in before.paused_followers if _recent_reachability(record.node, id, truth) == {True}]
+    held_since = truth.history.held_since.get(record.index)
+    blocks_commit = held_since is not None and after.commit_index < record.index
     is_true_by_ending = {
         "finished": len(available) <= 1 or len(truth.reachable_from(record.node)) < len(truth.nodes),
         "unreachable": not available,
         "other_request": bool(later_operations - {"Tick", "Extend", "Complete"}),
-        "lease": "Extend" in later_operations,
+        "lease": after.lease_left_ms < MIN_REMAINING_LEASE_MS and (blocks_commit or "Extend" in later_operations),
+        "timer": blocks_commit and after.timer_left_ms <= 0,
+        "hold_limit": held_since is not None and truth.ts - held_since >= MAX_HOLD_S,
         "overdue": after.commit_index < record.index and truth.ts - entries[0].appended_at > MAJORITY_AFTER_S,
         "deposed": steps[-1].role != "leader",
         "hold_lapsed": truth.ts - entries[0].appended_at > HOLD_LAPSES_AFTER_S,

@@ -55,16 +55,19 @@ def check_follower_catches_up(statement: FollowerCatchesUp, truth: Truth):
 
 @checks(FaultOccurred)
 def check_fault(statement: FaultOccurred, truth: Truth):
+    assert statement.exit_reason is None, "no launcher watches a simulated node"
+    if statement.participle == "damaged":
+        assert truth.nodes[truth.subject].disk.is_damaged
+        return
     process = "running" if statement.participle == "resumed" else statement.participle
     assert process in [step.process for step in truth.steps(truth.subject)]
-    assert statement.exit_reason is None, "no simulated node exits by itself"
 
 
 @checks(FirstKnownState)
 def check_first_known_state(statement: FirstKnownState, truth: Truth):
     steps = truth.steps(truth.subject)
     assert (statement.role, statement.commit_index) in [(step.role, step.commit_index) for step in steps]
-    assert statement.repair is None, "no simulated disk is damaged"
+    assert statement.repair is None or truth.nodes[truth.subject].disk.repair_stage
 
 
 @checks(LeadershipBegan)

@@ -5,6 +5,7 @@ read as each change is traced, and is dated when the event of that change is wri
 """
 
 import json
+import math
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import Any
@@ -23,12 +24,13 @@ from glassraft.raft.ready import TraceEvent
 from glassraft.raft.server import Server
 from glassraft.replica.event_recorder import EventRecorder
 from glassraft.replica.loop_inputs import CommandRequest, JobClaimRequest, RequestResult
+from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.scenario.world import ScenarioWorld
 from glassraft.simulation.world.event_recording import EVENT_RING_SIZE, MAX_EVENT_FILE_BYTES
 from glassraft.simulation.world.membership_admin import RequestResultForwarder
 from glassraft.simulation.world.node import Node
 from glassraft.simulation.world.world import World
-from tests.truth.state import History, TrueChange, TrueEntry, TrueNode, TrueRequest
+from tests.truth.state import History, TrueChange, TrueDisk, TrueEntry, TrueNode, TrueRequest
 
 RING_SIZE = 600
 """The number of events that a node keeps for windows. It is small, so that a window that opens late misses some."""
@@ -45,6 +47,10 @@ def _read_server(server: Server) -> TrueNode:
         votes=frozenset(filter(server.votes.get, server.votes)),
         pre_votes=frozenset(filter(poll.votes.get, poll.votes) if poll else ()),
         voters=server.voters,
+        members=server.members,
+        uncounted_followers=frozenset(id for id, each in server.progress.items() if each.lost_entry is not None),
+        transfer_target=server.transfer.target if server.transfer else None,
+        has_suspect_snapshot=server.snapshots.suspect is not None,
         election_deadline=server.election_deadline,
         election_timeout_s=server.election_timeout_s,
         monotonic_s=server.now,
@@ -55,6 +61,25 @@ def _read_server(server: Server) -> TrueNode:
         commit_index=server.commit_index,
         paused_followers=server.flow_control.paused_followers if server.role == "leader" else frozenset(),
         match_index={id: progress.match_index for id, progress in server.progress.items()},
+    )
+
+
+def _read_disk(node: Node) -> TrueDisk:
+    return TrueDisk(
+        is_full=node.is_full,
+        damaged_indexes=frozenset(node.disk.damaged_indexes),
+        queue_damage=node.queue.damage.text if node.queue.damage else "",
+        raft_damage=node.disk.unreadable_because,
+        is_rolled_back=node in node.world.disk_damage._rollbacks,
+        repair_stage=node.world.disk_damage.repair_stage(node),
+    )
+
+
+def _add_queue_deadlines(state: TrueNode, node: Node) -> TrueNode:
+    now_ms = node.clock.wall_ms()
+    return state._replace(
+        lease_left_ms=(node.machine.next_lease_expiry_ms() or math.inf) - now_ms,
+        timer_left_ms=(node.machine.next_timer_due_ms() or math.inf) - now_ms,
     )
 
 
@@ -107,6 +132,7 @@ class Recorder:
         self._call_after(World, "on_entry_applied", self._on_applied)
         self._call_after(Node, "stop", self._on_stopped)
         self._call_after(EventRecorder, "record_sent_message", self._on_sent)
+        self._call_after(PropertyViolation, "__init__", lambda error, *_: history.violations.append(error.property))
         self._wrap(EventRecorder, "record_trace_events", self._write_trace_events)
         self._wrap(Node, "run_raft_loop", self._run_raft_loop)
         patch.setattr(Node, "_open_event_file", lambda node: self._open_event_file(node))
@@ -177,13 +203,16 @@ class Recorder:
         if node.world.network.cut_links.keys() != history.cuts[-1][1]:
             history.cuts.append((ts, frozenset(node.world.network.cut_links)))
         if node.replica is None:
-            return states.append(previous._replace(process="killed", ts=ts, seq=seq))
+            return states.append(previous._replace(process="killed", disk=_read_disk(node), ts=ts, seq=seq))
         state = self._state_being_written or _read_server(node.server)
         if state.role == "leader":
             history.leaders[state.term] = node.id
             self._record_commit_latencies(node, state, previous.commit_index + 1)
+        if previous.paused_followers:
+            state = _add_queue_deadlines(state, node)
         states.append(
             state._replace(
+                disk=_read_disk(node),
                 applied_index=node.machine.applied_index,
                 highest_commit_index=max(previous.highest_commit_index, state.commit_index),
                 highest_applied_index=max(previous.highest_applied_index, node.machine.applied_index),
@@ -203,9 +232,10 @@ class Recorder:
         for entry in entries:
             self._append_times[entry.index, entry.term] = server.now
             command = json.loads(entry.command)
+            operation = command.get("op", "Configuration")
             request = command.get("s", ""), command.get("n", 0)
             self.history.entries[entry.index, entry.term] = TrueEntry(
-                entry.index, entry.term, command["op"], command.get("a", {}), now, request
+                entry.index, entry.term, operation, command.get("a", {}), now, request
             )
 
     def _record_commit_latencies(self, node: Node, state: TrueNode, first: int) -> None:
@@ -237,6 +267,15 @@ class Recorder:
             )
             history.changes_by_index[entry.index].append(change)
             history.changes_by_job[change.job].append(change)
+        for _, numbers in outcome.removed:
+            for number in numbers:
+                self._record_removal(format_job_id(number), entry.index)
+
+    def _record_removal(self, job: str, index: int) -> None:
+        latest = self.history.changes_by_job[job][-1]
+        change = latest._replace(log_index=index, before=latest.after, after="", cause="deleted")
+        self.history.changes_by_index[index].append(change)
+        self.history.changes_by_job[job].append(change)
 
     # Requests
 

@@ -35,7 +35,7 @@ FRAME_COLLECTORS: list[Callable[[Truth], None]] = []
 RUN_COLLECTORS: list[Callable[[Run], None]] = []
 
 check_counts: Counter[type[Statement]] = Counter()
-"""How often each kind of statement has been checked in this process."""
+"""How often each kind of statement has passed its check in this process."""
 
 checked_statements: dict[tuple[type[Statement], str], Statement] = {}
 """The first statement that was checked of each kind and text."""
@@ -68,7 +68,6 @@ def check(statement: Statement, truth: Truth) -> None:
     """Assert that a statement is true."""
     kind = type(statement)
     assert kind in CHECKS, f"{kind.__name__} has no check"
-    check_counts[kind] += 1
     try:
         CHECKS[kind](statement, truth)
         if (kind, statement.text) not in checked_statements:
@@ -77,6 +76,7 @@ def check(statement: Statement, truth: Truth) -> None:
     except AssertionError as error:
         nodes = "\n".join(map(str, truth.nodes.values()))
         raise AssertionError(f"{statement!r} is false: {statement.text!r}\n{truth}\n{nodes}") from error
+    check_counts[kind] += 1
 
 
 def check_drawn(shapes: Iterable[Shape], key: str, text: str) -> None:

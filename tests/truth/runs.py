@@ -8,7 +8,8 @@ from tempfile import TemporaryDirectory
 import pytest
 
 from glassraft.gui.event_sources.base import RecordedEventSource
-from glassraft.gui.windows.frame_loop import ClusterWindowBase
+from glassraft.gui.scene import RenderContext
+from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.narration.log_filter import LogFilter
 from glassraft.narration.log_narrator import LogNarrator
 from tests.truth.recording import Recorder
@@ -31,16 +32,25 @@ def check_seed(seed: int, setting: Setting | None = None) -> None:
         viewing = Viewing(Random(seed), recorder, Path(directory), patch)
         window = viewing.open_window(history.setting, stack)
         for context in viewing.watch(window):
-            if context.model.now:  # A live window shows no moment until it has buffered the first events.
-                truth = history.shown_in(context)
-                for collect_from_frame in FRAME_COLLECTORS:
-                    collect_from_frame(truth)
-        run = _finish_run(recorder, window)
-        for collect_from_run in RUN_COLLECTORS:
-            collect_from_run(run)
+            check_frame(context, history)
+        check_logs(recorder, window.model)
 
 
-def _finish_run(recorder: Recorder, window: ClusterWindowBase) -> Run:
+def check_frame(context: RenderContext, history: History) -> None:
+    if context.model.now:  # A live window shows no moment until it has buffered the first events.
+        truth = history.shown_in(context)
+        for collect in FRAME_COLLECTORS:
+            collect(truth)
+
+
+def check_logs(recorder: Recorder, model: ClusterModel) -> None:
+    """End a run, and check its logs and the window's list of events."""
+    run = _finish_run(recorder, model)
+    for collect in RUN_COLLECTORS:
+        collect(run)
+
+
+def _finish_run(recorder: Recorder, model: ClusterModel) -> Run:
     for node in recorder.world.running_nodes:
         node.event_writer.close()
     assert recorder.world.record_dir is not None
@@ -48,4 +58,4 @@ def _finish_run(recorder: Recorder, window: ClusterWindowBase) -> Run:
     narrator = LogNarrator(LogFilter())
     printed_lines = [line for event in events for line in narrator.narrate(event)]
     printed_lines += narrator.finish_summaries()
-    return Run(recorder.history, recorder.node_logs, printed_lines, list(window.model.sentences), events)
+    return Run(recorder.history, recorder.node_logs, printed_lines, list(model.sentences), events)

@@ -45,6 +45,8 @@ class SimulatedCluster(ReadOnlyClusterControls):
         self._recorder = recorder
         self._read_positions = dict.fromkeys(world.nodes, 0)
         self._is_polling = False
+        self.unpolled_nodes: set[int] = set()
+        """The nodes whose events do not reach the window for now."""
         self._updates: list[EventBatchOrStatusUpdate] = []
         self._overview_due = 0.0
         self._overview = JobQueueOverview({})
@@ -71,7 +73,7 @@ class SimulatedCluster(ReadOnlyClusterControls):
 
     def _poll_events(self, now: float) -> Iterator[EventBatch]:
         for node in self._world.running_nodes:
-            if not node.paused:
+            if not node.paused and node.id not in self.unpolled_nodes:
                 yield self._read_events(node, now)
 
     def _read_events(self, node: Node, now: float) -> EventBatch:
@@ -148,6 +150,7 @@ class SimulatedCluster(ReadOnlyClusterControls):
 
     def hold_submission(self, term: int, index: int, *, is_held: bool) -> None:
         if (leader := self._world.newest_leader) is not None:
+            self._recorder.history.held_since.setdefault(index, wall_clock())
             leader.deliver_input(HoldRequest(term, index, is_held))
 
     def submit_many_jobs(self) -> None:

@@ -3,7 +3,7 @@
 import math
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any, Literal, NamedTuple
@@ -18,6 +18,21 @@ Setting = Literal["live", "late", "playground", "landing", "by hand"]
 Link = tuple[int, int]
 
 
+class TrueDisk(NamedTuple):
+    """The faults of a node's storage, whether or not it has noticed them."""
+
+    is_full: bool = False
+    damaged_indexes: frozenset[int] = frozenset()
+    queue_damage: str = ""
+    raft_damage: str = ""
+    is_rolled_back: bool = False
+    repair_stage: str = ""
+
+    @property
+    def is_damaged(self) -> bool:
+        return bool(self.damaged_indexes or self.queue_damage or self.raft_damage or self.is_rolled_back)
+
+
 class TrueNode(NamedTuple):
     """The variables of a node's Raft server and state machine. A killed node keeps its last values."""
 
@@ -29,6 +44,7 @@ class TrueNode(NamedTuple):
     votes: frozenset[int] = frozenset()
     pre_votes: frozenset[int] = frozenset()
     voters: tuple[int, ...] = ()
+    members: tuple[int, ...] = ()
     log: tuple[tuple[int, int, int], ...] = ()
     """The entries after the snapshot, as runs of (first index, last index, term)."""
     snapshot_index: int = 0
@@ -37,6 +53,13 @@ class TrueNode(NamedTuple):
     commit_index: int = 0
     match_index: Mapping[int, int] = {}
     paused_followers: frozenset[int] = frozenset()
+    uncounted_followers: frozenset[int] = frozenset()
+    transfer_target: int | None = None
+    has_suspect_snapshot: bool = False
+    disk: TrueDisk = TrueDisk()
+    lease_left_ms: float = math.inf
+    timer_left_ms: float = math.inf
+    """The time until the queue's next timer. Like `lease_left_ms`, it is read only during slow replication."""
     applied_index: int = 0
     highest_commit_index: int = 0
     highest_applied_index: int = 0
@@ -117,6 +140,11 @@ class History:
     requests: list[TrueRequest] = field(default_factory=list)
     messages: dict[str, Message] = field(default_factory=dict)
     """Every message that a node has sent, by ID."""
+    held_since: dict[int, float] = field(default_factory=dict)
+    """The time at which a window first asked the leader to hold an entry, by index."""
+    violations: list[str] = field(default_factory=list)
+    """The properties that the simulator's own checks have found violated."""
+    script: Sequence[str] = ()
 
     def span_at(self, id: int, ts: float) -> range:
         """Return the positions in `states[id]` of the state just before `ts` and of all states at exactly `ts`."""

@@ -1,77 +1,17 @@
 """A user pauses the main window during slow replication in a simulated cluster. Every frame is checked."""
 
-from contextlib import ExitStack
-from random import Random
-
 import pytest
 
-from glassraft.gui.state.replication_progress import find_confirmed_copies
-from tests.truth import activity
-from tests.truth.recording import Recorder
-from tests.truth.registry import FRAME_COLLECTORS
+from tests.truth.lecture import open_lecture
 from tests.truth.simulated_cluster import SimulatedCluster
-from tests.truth.state import History
-from tests.truth.viewings import FRAME_S, Viewing
 
 pytestmark = pytest.mark.thorough
 
 
-class Lecture(Viewing):
-    """A viewing of five nodes in which only the test acts."""
-
-    def __init__(self, directory, patch, stack):
-        make_settings = activity.scenario_settings
-        patch.setattr(activity, "scenario_settings", lambda size, *others: make_settings(5, *others))
-        self._history = History("live")
-        recorder = Recorder(self._history, patch)
-        super().__init__(Random(1), recorder, directory, patch)
-        self.window = self.open_window("live", stack)
-        self.world = recorder.world
-        self._frames = self.watch(self.window, until_s=120)
-        self.wait_until(lambda: self.window.model.commit_index and self.window.playback.model is self.window.model)
-
-    def submit(self):
-        self.world.submit_slowly()
-        self.wait_until(lambda: self.window.model.is_replicating_slowly)
-        self.leader = self.world.newest_leader
-        self.index = self.leader.server.log.last_index
-
-    def _act(self, window):
-        """Do nothing at random."""
-
-    def wait(self, duration_s):
-        for _ in range(round(duration_s / FRAME_S)):
-            context = next(self._frames)
-            if context.model.now:
-                truth = self._history.shown_in(context)
-                for collect in FRAME_COLLECTORS:
-                    collect(truth)
-
-    def sleep_without_frames(self, duration_s):
-        self._clock.sleep(duration_s)
-        self.world.run(duration_s)
-
-    def wait_until(self, condition):
-        while not condition():
-            self.wait(FRAME_S)
-
-    def pause_at(self, copies):
-        self.wait_until(lambda: self.shown_copies == copies)
-        self.window.press_key(" ")
-
-    @property
-    def shown_copies(self):
-        return len(find_confirmed_copies(self.window.playback.model.node(self.leader.id), self.index))
-
-    @property
-    def real_copies(self):
-        return sum(node.server.log.last_index >= self.index for node in self.world.running_nodes)
-
-
 @pytest.fixture
-def idle_lecture(tmp_path, monkeypatch):
-    with ExitStack() as stack:
-        yield Lecture(tmp_path, monkeypatch, stack)
+def idle_lecture():
+    with open_lecture() as lecture:
+        yield lecture
 
 
 @pytest.fixture

@@ -3,20 +3,39 @@
 import inspect
 import os
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache
 
 import pytest
 
 from glassraft.events import Event
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
+from glassraft.narration.node_records import StartFailed
+from glassraft.narration.replication_records import NoQuorumReturned
 from glassraft.narration.statement import Statement
 from tests.support.sampling import mostly_thorough
 from tests.truth import wording
-from tests.truth.registry import CHECKS, checked_statements
+from tests.truth.registry import CHECKS, check_counts, checked_statements
 from tests.truth.runs import SETTINGS, check_seed, choose_setting
+from tests.truth.scenarios import SCENARIOS, SCRIPTS, SCRIPTS_WITHOUT_FRAME_CHECKS
 
 SEEDS = int(os.environ.get("GLASSRAFT_SEEDS", "24"))
 QUICK_SEEDS = 4
+QUICK_SCENARIOS = (*SCRIPTS, *SCRIPTS_WITHOUT_FRAME_CHECKS, "by hand", "awaited leader")
+
+NOT_COMPARED = {
+    StartFailed: "only the entry point of a real process writes it",
+    NoQuorumReturned: "only the RPC service logs this response, and the simulator does not run that service",
+}
+"""The kinds of statement that the simulator cannot produce. docs/correctness.md names them too."""
+
+
+@cache
+def run_once(run: Callable[..., None], *arguments: int) -> set[type[Statement]]:
+    """Return the kinds of statement that pass their check in a run. A run that has passed is not repeated."""
+    before = check_counts.copy()
+    run(*arguments)
+    return set(check_counts - before)
 
 
 @pytest.mark.parametrize(
@@ -25,7 +44,12 @@ QUICK_SEEDS = 4
     ids=lambda seed: f"{choose_setting(seed)}-{seed}",
 )
 def test_every_statement_is_true(seed: int) -> None:
-    check_seed(seed)
+    run_once(check_seed, seed)
+
+
+@pytest.mark.parametrize("name", mostly_thorough(SCENARIOS, *QUICK_SCENARIOS))
+def test_every_statement_of_a_scenario_is_true(name: str) -> None:
+    run_once(SCENARIOS[name])
 
 
 @pytest.mark.parametrize("seed", mostly_thorough(range(SEEDS // 8)))
@@ -42,8 +66,18 @@ def list_kinds(base: type[Statement] = Statement) -> Iterator[type[Statement]]:
         yield from list_kinds(kind)
 
 
-def test_every_kind_of_statement_has_a_check() -> None:
-    assert [kind.__name__ for kind in list_kinds() if kind not in CHECKS] == []
+def test_every_kind_of_statement_has_a_check_or_a_reason_for_none() -> None:
+    assert set(list_kinds()) - CHECKS.keys() == NOT_COMPARED.keys()
+
+
+@pytest.mark.thorough
+def test_every_kind_of_statement_with_a_check_is_compared_in_a_quick_seed_or_a_scenario() -> None:
+    compared: set[type[Statement]] = set()
+    for seed in range(QUICK_SEEDS):
+        compared |= run_once(check_seed, seed)
+    for scenario in SCENARIOS.values():
+        compared |= run_once(scenario)
+    assert [kind.__name__ for kind in CHECKS if kind not in compared] == []
 
 
 def test_statements_are_worded_as_in_the_reviewed_examples(request: pytest.FixtureRequest) -> None:

@@ -65,7 +65,7 @@ class Viewing:
         return stack.enter_context(closing(self._open_main_window(world)))
 
     def _open_main_window(self, world: BusyWorld) -> MainWindow:
-        cluster = SimulatedCluster(world, self._recorder)
+        self.cluster = cluster = SimulatedCluster(world, self._recorder)
         is_by_hand = self._recorder.history.setting == "by hand"
         controls = ControlsWithoutLauncher() if is_by_hand else cluster
         window = MainWindow("", world.initial_members, controls, cluster, surface=self._surface)

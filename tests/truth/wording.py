@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from pathlib import Path
 
+from glassraft.narration.replication_records import MembershipChanged
 from glassraft.narration.statement import Statement
 from glassraft.simulation.client_outcome import ClientOutcome
 
@@ -51,7 +52,10 @@ def _list_known_numbers(value: object) -> Iterator[int]:
 def check_text(statement: Statement) -> None:
     """Assert that a statement's text invents no number, and prints no unknown fact."""
     text = statement.text
-    assert _find_numbers(text) <= set(_list_known_numbers(statement)), "the text has a number that no field has"
+    known = set(_list_known_numbers(statement))
+    if isinstance(statement, MembershipChanged):
+        known.add(statement.voter_count // 2 + 1)
+    assert _find_numbers(text) <= known, "the text has a number that no field has"
     assert not re.search(r"\bn?None\b", text)
 
 

@@ -1,0 +1,153 @@
+"""Scenarios for the statements that random activity seldom or never produces. Each returns after checking them."""
+
+from collections.abc import Callable
+from contextlib import closing
+from dataclasses import replace
+from functools import partial
+
+import pytest
+
+from glassraft.events.network_fault_types import MAX_HOLD_S
+from glassraft.gui.drawing.theme import LIGHT_THEME
+from glassraft.gui.export.svg import measure_text
+from glassraft.gui.scene.render_context import RenderContext, WindowCapabilities
+from glassraft.gui.scene.simple.hints import Action
+from glassraft.gui.state.playground_state import PlaygroundDisplayState
+from glassraft.gui.state.view_state import ViewState
+from glassraft.jobqueue.commands import commands
+from glassraft.playground.playground import Playground
+from tests.truth.header_checks import check_header
+from tests.truth.lecture import open_lecture
+from tests.truth.recording import Recorder
+from tests.truth.runs import check_frame, check_logs
+from tests.truth.state import History
+
+UNSERVED_JOB = {"task": "resize", "queue": "unserved"}
+
+SCRIPTS = {
+    "split vote": "cluster 5; hold * -> *; timeout n1 n2",
+    "disruption": "cluster 3 leader=n1; cut n3; run 1.5; heal; heartbeat n1",
+    "worker": "cluster 3 leader=n1; propose n1 a; take worker n1; complete worker n1",
+    "entry of an old term": "cluster 3 leader=n1 batch=1; cut n1; propose n1 a; crash n1; restart n1; heal; timeout n1",
+    "transfer": "cluster 3 leader=n1; transfer n1 n2; cut n3; transfer n2 n3; wait 1.3; heartbeat n2",
+    "comment": "cluster 3; # The first election begins.; timeout n1",
+    "snapshot requested again": (
+        "cluster 3 leader=n1 kept=1 compact=1; crash n3; propose n1 a b c d; run 0.5; restart n3; "
+        "crash n3 before place; heartbeat n1; run 0.3; restart n3; run 2"
+    ),
+}
+
+SCRIPTS_WITHOUT_FRAME_CHECKS = {
+    "membership": "cluster 3 leader=n1 spare=1; add n1 n4; run 0.3; remove n1 n2",
+    "replayed queue": "cluster 3 leader=n1; damage n2 queue lost_file; scrub n2; heartbeat n1",
+    "replaced queue": (
+        "cluster 3 leader=n1 kept=1 compact=1; propose n1 a b c; run 0.5; damage n2 queue lost_file; scrub n2; run 1"
+    ),
+    "damaged entry": "cluster 3 leader=n1; propose n1 a b; run 0.5; damage n2 raft bit_flip 2; scrub n2",
+    "rejoin": "cluster 3 leader=n1; damage n2 raft lost_file; scrub n2; run 2",
+    "refused repair": "cluster 1 leader=n1; damage n1 raft lost_file; scrub n1",
+    "lost entries": "cluster 3 leader=n1; copy n2; propose n1 a; crash n2; restore n2; restart n2; heartbeat n1",
+    "two votes": "cluster 3 broken=votes-twice; hold * -> *; timeout n1 n3; release n1 -> n2; release n3 -> n2",
+}
+"""The checks of frames assume fixed members, intact disks and a correct Raft. These get only the header's check."""
+
+
+def check_script(script: str, *, checks_frames: bool) -> None:
+    """Run commands, which semicolons separate, in a playground. Check the window after each, and then the logs."""
+    setup, *lines = script.split("; ")
+    history = History("playground", script=lines)
+    with pytest.MonkeyPatch.context() as patch:
+        recorder = Recorder(history, patch)
+        with closing(Playground([setup])) as playground:
+            display = PlaygroundDisplayState(playground)
+            for line in lines:
+                playground.run_step(line)
+                display.refresh()
+                context = _make_context(display)
+                if checks_frames:
+                    check_frame(context, history)
+                else:
+                    check_header(history.shown_in(context))
+            check_logs(recorder, display.model)
+
+
+def _make_context(display: PlaygroundDisplayState) -> RenderContext:
+    view = ViewState(shows_details=False)
+    features = WindowCapabilities(is_live=False)
+    return RenderContext(
+        display.model, view, LIGHT_THEME, measure_text, 700, 650, features=features, playground_step=display.step
+    )
+
+
+def control_nodes_by_hand() -> None:
+    with open_lecture("by hand", size=3) as lecture:
+        lecture.world.send("Submit", commands.check_submit_jobs_command([UNSERVED_JOB]))
+        lecture.wait_for_hint(Action.STOP_BY_HAND)
+        lecture.cluster.perform_node_operation("kill", lecture.world.newest_leader.id)
+        lecture.wait_for_hint(Action.RESTART_BY_HAND)
+
+
+def open_window_before_the_leader_responds() -> None:
+    with open_lecture(size=3) as lecture:
+        lecture.reopen_window()
+        lecture.cluster.unpolled_nodes.add(lecture.world.newest_leader.id)
+        lecture.wait(1)
+
+
+def detect_exit_of_leader() -> None:
+    with open_lecture(size=3) as lecture:
+        lecture.world.settings = replace(lecture.world.settings, detects_leader_exit=True)
+        lecture.cluster.perform_node_operation("kill", lecture.world.newest_leader.id)
+        lecture.wait(1)
+
+
+def fill_disk_of_follower() -> None:
+    with open_lecture(size=3) as lecture:
+        follower = next(node for node in lecture.world.running_nodes if node.server.role == "follower")
+        follower.is_full = True
+        lecture.wait(3)
+        follower.is_full = False
+        lecture.wait(3)
+
+
+def purge_jobs() -> None:
+    with open_lecture(size=1) as lecture:
+        lecture.world.send("Submit", commands.check_submit_jobs_command([UNSERVED_JOB] * 6))
+        lecture.wait(0.5)
+        lecture.world.send("Cancel", commands.check_cancel_jobs_command({"queue": "unserved"}))
+        lecture.wait(0.5)
+        lecture.world.send("Purge", commands.check_purge_jobs_command({"queue": "unserved"}))
+        lecture.wait_without_checks(0.5)  # The checks of the cards assume that a job is never removed.
+
+
+def hold_entry_until(ending: str) -> None:
+    with open_lecture(size=3) as lecture:
+        earlier_job = UNSERVED_JOB | {"delay_ms": 5_000} if ending == "timer" else UNSERVED_JOB
+        lecture.world.send("Submit", commands.check_submit_jobs_command([earlier_job]))
+        lecture.wait(0.5)
+        if ending == "lease":
+            lecture.world.send("Take", commands.check_claim_jobs_command("w2", ["unserved"], 1, 15_000))
+        lecture.wait(1)
+        lecture.submit(UNSERVED_JOB)
+        lecture.pause_at(1)
+        if ending == "hold_limit":
+            lecture.wait_without_checks(MAX_HOLD_S - 1)
+        lecture.wait_until(lambda: lecture.window.view.moved_on)
+        assert lecture.window.view.moved_on.ending == ending
+
+
+SCENARIOS: dict[str, Callable[[], None]] = {
+    **{name: partial(check_script, script, checks_frames=True) for name, script in SCRIPTS.items()},
+    **{
+        name: partial(check_script, script, checks_frames=False)
+        for name, script in SCRIPTS_WITHOUT_FRAME_CHECKS.items()
+    },
+    "by hand": control_nodes_by_hand,
+    "awaited leader": open_window_before_the_leader_responds,
+    "exit of the leader": detect_exit_of_leader,
+    "full disk": fill_disk_of_follower,
+    "purge": purge_jobs,
+    "timer ends a hold": partial(hold_entry_until, "timer"),
+    "lease ends a hold": partial(hold_entry_until, "lease"),
+    "time limit ends a hold": partial(hold_entry_until, "hold_limit"),
+}
