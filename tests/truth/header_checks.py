@@ -30,6 +30,8 @@ def check_header(truth: Truth) -> None:
         CHECKS_BY_LABEL[label](value, truth)
     if "no quorum:" in values:
         _check_missing_voters(texts["why"], truth)
+    elif "commit p50" not in values:
+        _check_commit_latency("-", truth)
     if context.model.fold.nodes:
         _check_safety_status(texts["invariants text"], truth)
 

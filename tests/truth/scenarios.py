@@ -29,6 +29,9 @@ SCRIPTS = {
     "disruption": "cluster 3 leader=n1; cut n3; run 1.5; heal; heartbeat n1",
     "worker": "cluster 3 leader=n1; propose n1 a; take worker n1; complete worker n1",
     "entry of an old term": "cluster 3 leader=n1 batch=1; cut n1; propose n1 a; crash n1; restart n1; heal; timeout n1",
+    "two leaders append": (
+        "cluster 3 leader=n1; cut n1; hold n2 -> n3 AppendEntries; timeout n2; propose n1 a; wait 0.2; release"
+    ),
     "transfer": "cluster 3 leader=n1; transfer n1 n2; cut n3; transfer n2 n3; wait 1.3; heartbeat n2",
     "comment": "cluster 3; # The first election begins.; timeout n1",
     "snapshot requested again": (

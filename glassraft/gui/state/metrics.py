@@ -40,8 +40,8 @@ class ClusterMetrics:
     _unreached_overview: JobQueueOverview | None = None
     """The latest overview, while it may list jobs in states that the events have not reached yet."""
     _throughput_samples: deque[tuple[float, int, int]] = field(default_factory=deque)
-    _append_times: dict[int, float] = field(default_factory=dict)
-    _leader_and_term: tuple[int, int] = (0, 0)
+    _append_times: dict[tuple[int, int, int], float] = field(default_factory=dict)
+    """The time at which each uncommitted entry was appended, by leader, term and index."""
     _commit_latencies: deque[float] = field(default_factory=lambda: deque(maxlen=MAX_LATENCY_SAMPLES))
 
     @property
@@ -67,7 +67,7 @@ class ClusterMetrics:
             case "append":
                 self._record_append_event(event, fold)
             case "commit":
-                self._record_commit_event(event)
+                self._record_commit_event(event, fold)
             case "state":
                 self._skip_to(event.get("last_applied", 0))
             case "apply" if "jobs" in event:
@@ -115,20 +115,18 @@ class ClusterMetrics:
         node = fold.nodes.get(event["node"])
         if node is None or node.role != "leader":
             return
-        if self._leader_and_term != (event["node"], event["term"]):
-            self._leader_and_term = (event["node"], event["term"])
-            self._append_times.clear()
         for entry in decode_append(event):
-            self._append_times[entry.log_index] = event["mono"]
+            self._append_times[node.id, event["term"], entry.log_index] = event["mono"]
         while len(self._append_times) > 20_000:
             del self._append_times[next(iter(self._append_times))]
 
-    def _record_commit_event(self, event: Event) -> None:
-        if self._leader_and_term != (event["node"], event["term"]):
+    def _record_commit_event(self, event: Event, fold: Fold) -> None:
+        node = fold.nodes.get(event["node"])
+        if node is None or node.role != "leader":
             return
         committed = decode_commit(event)
         for index in range(committed.first, committed.last + 1):
-            appended = self._append_times.pop(index, None)
+            appended = self._append_times.pop((node.id, event["term"], index), None)
             if appended is not None:
                 self._commit_latencies.append(event["mono"] - appended)
 
