@@ -55,6 +55,8 @@ def find_name(change: TrueChange, truth: Truth) -> str:
 
 def _has_seen_everything(truth: Truth) -> bool:
     """Return whether the window has no excuse for an unknown fact."""
+    if truth.complete_since:
+        return False
     return (
         truth.context.model.metrics.submitted == len(truth.jobs) < MAX_RECENT_JOBS and truth.history.setting != "late"
     )
@@ -66,7 +68,8 @@ def check_job_card(card: JobCard, truth: Truth) -> None:
     assert changes, "the job does not exist"
     latest = changes[-1]
     attempt = latest.failures + (latest.after in ("running", "succeeded"))
-    assert card.title == f"job {find_name(latest, truth)}"
+    is_unshortened = truth.complete_since and card.title == f"job {latest.job}"  # A gap can hide the job's entry.
+    assert is_unshortened or card.title == f"job {find_name(latest, truth)}"
     assert card.state == latest.after
     assert card.task in ("", latest.task)
     assert card.attempt in (None, attempt)
@@ -229,5 +232,7 @@ def check_rewound_jobs(truth: Truth) -> None:
     rewound = Playback(playback.present, playback._history, live=True)
     rewound.seek(random.uniform(playback.present.watched_since, playback.present.now))
     past = truth.history.shown_in(replace(truth.context, model=rewound.model, playback=rewound))
+    if past.silent_nodes:
+        return
     check_queue_panel(past)
     check_jobs_tab(past)

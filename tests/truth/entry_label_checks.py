@@ -104,8 +104,11 @@ def check_log_panel(truth: Truth) -> None:
             label = logs.labels[indexes.start, term]
             subject = label.subject if len(indexes) == 1 else f"+{len(indexes) - 1:,} more"
             assert texts[f"row {id} {column} term"] in (str(term), f"t{term}")
-            lines = texts[f"row {id} {column} command"], texts.get(f"row {id} {column} job", "")
-            assert " ".join(lines).strip() == f"{label.action} {subject}".strip()
+            lines = [texts.get(f"row {id} {column} {part}", "") for part in ("command", "job")]
+            wordings = [f"{label.action} {subject}".strip()]
+            if truth.history.setting == "recorded":  # Whole logs leave room only for a short name, or only the term.
+                wordings += [label.job, ""]
+            assert " ".join(lines).strip() in wordings
 
 
 def _check_gap(truth: Truth, id: int, indexes: range) -> None:

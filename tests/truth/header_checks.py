@@ -27,7 +27,10 @@ def check_header(truth: Truth) -> None:
     assert {"term", "commit"} <= values.keys()
     assert ("leader" in values) != ("no quorum:" in values)
     for label, value in values.items():
-        CHECKS_BY_LABEL[label](value, truth)
+        if value == "…":
+            assert is_any_node_unknown(truth)
+        else:
+            CHECKS_BY_LABEL[label](value, truth)
     if "no quorum:" in values:
         _check_missing_voters(texts["why"], truth)
     elif "commit p50" not in values:
@@ -42,9 +45,6 @@ def _list_reporting_nodes(truth: Truth) -> list[TrueNode]:
 
 
 def _check_leader(value: str, truth: Truth) -> None:
-    if value == "…":
-        assert is_any_node_unknown(truth)
-        return
     assert truth.has_quorum
     assert value == (f"n{truth.leader.id}" if truth.leader else "none")
 
@@ -67,7 +67,11 @@ def _check_term(value: str, truth: Truth) -> None:
 
 def _check_commit_index(value: str, truth: Truth) -> None:
     highest = max((node.commit_index for node in _list_reporting_nodes(truth)), default=0)
-    assert value == f"{highest:,}"
+    if truth.unknown_nodes:  # Only one of those may know of the latest commit.
+        known = [node.commit_index for node in _list_reporting_nodes(truth) if node.id not in truth.unknown_nodes]
+        assert max(known, default=0) <= int(value.replace(",", "")) <= truth.commit_index
+    else:
+        assert value == f"{highest:,}"
 
 
 def _check_job_rate(value: str, truth: Truth) -> None:

@@ -45,7 +45,7 @@ def word_faults(truth: Truth, missing: Iterable[int]) -> str:
 
 
 def is_any_node_unknown(truth: Truth) -> bool:
-    return not all(truth.context.model.node(id).alive for id in truth.nodes)
+    return bool(truth.unknown_nodes) or not all(truth.context.model.node(id).alive for id in truth.nodes)
 
 
 @checks(leadership.NodesAwaited)
@@ -192,6 +192,9 @@ def check_connection(statement: ConnectionChanged, truth: Truth) -> None:
     """The window dates a kill to the node's last action, so the kill may be the node's next state."""
     assert statement.node == truth.subject
     span = truth.history.span_at(statement.node, truth.ts)
+    if gap := truth.gap_of_subject:
+        first = truth.history.span_at(gap.node, gap.last_heard_at).start
+        span = range(first, truth.history.span_at(gap.node, gap.revealed_at).stop)
     states = truth.history.states[statement.node][span.start : span.stop + 1]
     texts = {
         "killed": "was killed; its log stays on disk",

@@ -6,6 +6,8 @@ from glassraft.gui.state.fault_statements import ConnectionChanged
 from glassraft.narration.log_narrator import LogLine
 from glassraft.narration.narrator import EventSentence
 from glassraft.narration.node_log_line import Line, format_line
+from glassraft.narration.printed_log_statements import FaultOccurred
+from glassraft.narration.statement import Statement
 from tests.truth.registry import Run, check, each_run
 from tests.truth.state import History, TrueNode, Truth
 
@@ -26,11 +28,18 @@ def check_line(line: LogLine | EventSentence, history: History) -> None:
     """Check the statement and the term of a line of the `logs` command, or of the window's list of events."""
     truth = history.at(line.ts, line.node)
     check(line.statement, truth)
-    may_lack_term = history.setting == "late" and isinstance(line.statement, ConnectionChanged)
-    if may_lack_term and not line.term:  # The node was paused when the window opened, and has not sent an event yet.
-        return
     if line.node:
-        assert line.term in [state.term for state in _list_writing_states(truth)], f"the term of {line} is false"
+        assert line.term in _list_possible_terms(line.statement, truth), f"the term of {line} is false"
+
+
+def _list_possible_terms(statement: Statement, truth: Truth) -> list[int]:
+    """A fault is observed from outside, so its line has only the node's last known term, or 0 for none."""
+    states = _list_writing_states(truth)
+    if isinstance(statement, ConnectionChanged | FaultOccurred) and (gap := truth.gap_of_subject):
+        states += truth.history.at(gap.last_heard_at).steps(gap.node)
+    if isinstance(statement, ConnectionChanged) and truth.history.setting == "late":
+        states.append(TrueNode(truth.subject))
+    return [state.term for state in states]
 
 
 @each_run

@@ -10,6 +10,8 @@ from tests.truth.state import Truth
 def check_nodes(truth: Truth) -> None:
     model = truth.context.model
     for id in filter(model.is_node_running, model.node_ids):
+        if id in truth.silent_nodes:
+            continue
         shown = model.node(id)
         node = truth.nodes[id]
         assert node.process == "running"

@@ -55,7 +55,7 @@ def check_follower_catches_up(statement: FollowerCatchesUp, truth: Truth):
 
 @checks(FaultOccurred)
 def check_fault(statement: FaultOccurred, truth: Truth):
-    assert statement.exit_reason is None, "no launcher watches a simulated node"
+    assert not statement.exit_reason, "no simulated process exits by itself"
     if statement.participle == "damaged":
         assert truth.nodes[truth.subject].disk.is_damaged
         return

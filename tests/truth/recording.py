@@ -166,7 +166,7 @@ class Recorder:
             directory / f"node-{node.id}.jsonl",
             max_bytes=MAX_EVENT_FILE_BYTES,
             keep=0,
-            ring=RING_SIZE if self.history.setting in ("live", "late") else EVENT_RING_SIZE,
+            ring=RING_SIZE if self.history.setting in ("live", "late", "recorded") else EVENT_RING_SIZE,
             whole_state=lambda: node._state_for_event_file() | describe_links(node),
             now=date_event,
             mono=node.clock.monotonic,

@@ -29,13 +29,14 @@ def check_skipped_events(skipped: EventsSkipped, truth: Truth) -> None:
         before = seen.nodes[skipped.new_leader]
         after = present.nodes[skipped.new_leader]
         assert after.role == "leader"
-        assert (before.role, before.term) != (after.role, after.term)
+        assert (before.role, before.term) != (after.role, after.term) or before.id in seen.silent_nodes
     if skipped.entry is None:
         return
     entry = truth.history.entries[skipped.entry.log_index, skipped.entry.term]
     assert skipped.entry.operation == entry.operation
     if skipped.entry.copy_count is None:
         assert truth.history.committed[entry.log_index] is entry
-        assert max(node.commit_index for node in seen.nodes.values()) < entry.log_index <= present.commit_index
+        seen_commits = [node.commit_index for node in seen.nodes.values() if node.id not in seen.silent_nodes]
+        assert max(seen_commits, default=0) < entry.log_index <= present.commit_index
     else:
         assert skipped.entry.copy_count == len(present.holders(entry))

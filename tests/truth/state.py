@@ -12,7 +12,7 @@ from glassraft.gui.scene import RenderContext
 from glassraft.raft.messages import Message
 from glassraft.replica.loop_inputs import RequestResult
 
-Setting = Literal["live", "late", "playground", "landing", "by hand"]
+Setting = Literal["live", "late", "playground", "landing", "by hand", "recorded"]
 """The kind of window. A "late" one opens during the run, and one whose nodes run "by hand" cannot control them."""
 
 Link = tuple[int, int]
@@ -120,6 +120,23 @@ class TrueRequest:
 
 
 @dataclass
+class Gap:
+    """A stretch of one node's events that the reader does not get. A time that has not come yet is infinite."""
+
+    node: int
+    last_heard_at: float
+    """The time of the last event before the gap."""
+    began_at: float
+    """The time of the first dropped event."""
+    misleads_from: float = math.inf
+    """The time of the first dropped event that is more than a message or a timer."""
+    revealed_at: float = math.inf
+    """The time of the first event after the gap, whose sequence number reveals it."""
+    restored_at: float = math.inf
+    """The time of the first `state` event after the gap."""
+
+
+@dataclass
 class History:
     """Everything that has happened in a run, including what a window has not shown yet."""
 
@@ -144,6 +161,7 @@ class History:
     """The time at which a window first asked the leader to hold an entry, by index."""
     violations: list[str] = field(default_factory=list)
     """The properties that the simulator's own checks have found violated."""
+    gaps: list[Gap] = field(default_factory=list)
     script: Sequence[str] = ()
 
     def span_at(self, id: int, ts: float) -> range:
@@ -204,6 +222,29 @@ class Truth:
     def steps(self, id: int) -> list[TrueNode]:
         """Return a node's state just before this time, followed by each state that it passed through at this time."""
         return [self.history.states[id][each] for each in self.history.span_at(id, self.ts)]
+
+    # Missing events
+
+    @property
+    def silent_nodes(self) -> set[int]:
+        """The nodes that have changed in a gap that no reader can have detected yet."""
+        return {gap.node for gap in self.history.gaps if gap.misleads_from <= self.ts < gap.revealed_at}
+
+    @property
+    def unknown_nodes(self) -> set[int]:
+        """The nodes whose gap is detectable, and has not been followed by a `state` event yet."""
+        return {gap.node for gap in self.history.gaps if gap.revealed_at <= self.ts < gap.restored_at}
+
+    @property
+    def gap_of_subject(self) -> Gap | None:
+        """The gap between whose neighbouring events this moment lies, if any."""
+        gaps = (gap for gap in self.history.gaps if gap.node == self.subject)
+        return next((gap for gap in gaps if gap.last_heard_at <= self.ts <= gap.revealed_at), None)
+
+    @cached_property
+    def complete_since(self) -> float:
+        """The time from which the reader has every node's state and events again, or 0 if it has missed none."""
+        return max((gap.restored_at for gap in self.history.gaps if gap.began_at <= self.ts), default=0.0)
 
     # Nodes and network
 

@@ -84,13 +84,14 @@ def _find_latest_submission(truth: Truth) -> int:
 
 
 def has_window_seen(index: int, truth: Truth) -> bool:
-    """Return whether an entry was appended after the window had opened."""
+    """Return whether an entry was appended after the window had opened, and after its gaps."""
     opened_at = truth.context.latest_cluster_model.watched_since if truth.history.setting == "late" else 0
-    return index > 0 and truth.history.committed[index].appended_at > opened_at
+    return index > 0 and truth.history.committed[index].appended_at > max(opened_at, truth.complete_since)
 
 
 def _find_changes(name: str, truth: Truth) -> list[TrueChange]:
-    if truth.history.setting == "playground":
+    is_unshortened = truth.complete_since and name in truth.history.changes_by_job
+    if truth.history.setting == "playground" or is_unshortened:
         changes = truth.changes_of(name)
     else:
         index, _, position = name.partition(".")

@@ -1,15 +1,17 @@
 """The windows in which a random user watches a simulation. Each viewing yields whenever its window would draw."""
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
 from pathlib import Path
 from random import Random
 
 import pytest
 
+from glassraft.gui.controllers.base import ReadOnlyClusterControls
 from glassraft.gui.controllers.playground import SynchronousActionRunner
 from glassraft.gui.drawing.theme import LIGHT_THEME
+from glassraft.gui.event_sources.base import RecordedEventSource
 from glassraft.gui.scene import RenderContext
 from glassraft.gui.windows.frame_loop import ClusterWindowBase
 from glassraft.gui.windows.main import MainWindow
@@ -33,9 +35,17 @@ DURATION_S = 32.0
 class Viewing:
     """A user in front of a window, whose clock is that of the simulation."""
 
-    def __init__(self, random: Random, recorder: Recorder, directory: Path, patch: pytest.MonkeyPatch) -> None:
+    def __init__(
+        self,
+        random: Random,
+        recorder: Recorder,
+        directory: Path,
+        patch: pytest.MonkeyPatch,
+        make_cluster: Callable[[BusyWorld, Recorder], SimulatedCluster] = SimulatedCluster,
+    ) -> None:
         self._random = random
         self._recorder = recorder
+        self._make_cluster = make_cluster
         self._directory = directory
         self._mean_pause_s = random.choice((1.5, 3.0, 5.0))
         self._clock = ManualClock()
@@ -65,7 +75,7 @@ class Viewing:
         return stack.enter_context(closing(self._open_main_window(world)))
 
     def _open_main_window(self, world: BusyWorld) -> MainWindow:
-        self.cluster = cluster = SimulatedCluster(world, self._recorder)
+        self.cluster = cluster = self._make_cluster(world, self._recorder)
         is_by_hand = self._recorder.history.setting == "by hand"
         controls = ControlsWithoutLauncher() if is_by_hand else cluster
         window = MainWindow("", world.initial_members, controls, cluster, surface=self._surface)
@@ -78,12 +88,31 @@ class Viewing:
         window.view.shows_details = False
         window.start()
         while self._clock.monotonic() < until_s:
-            self._clock.sleep(FRAME_S)
-            deque(window._draw_frame_incrementally(self._clock.monotonic()), maxlen=0)
-            boxes = window.panels.boxes
-            yield window._make_render_context(boxes.get("tabs") or boxes["cluster"])
+            yield self._run_frame(window)
             if self._random.random() < FRAME_S / self._mean_pause_s:
                 self._act(window)
+
+    def open_recording(self) -> MainWindow:
+        """Return a window that has loaded the event files of the finished run."""
+        source = RecordedEventSource(self._directory)
+        window = MainWindow(
+            "", source.ids, ReadOnlyClusterControls("this is a recorded run"), source, surface=self._surface
+        )
+        window.view.shows_details = False
+        window.start()
+        while window._unloaded_events is not None:
+            self._run_frame(window)
+        return window
+
+    def seek(self, window: MainWindow, ts: float) -> RenderContext:
+        window.playback.seek(ts)
+        return self._run_frame(window)
+
+    def _run_frame(self, window: ClusterWindowBase) -> RenderContext:
+        self._clock.sleep(FRAME_S)
+        deque(window._draw_frame_incrementally(self._clock.monotonic()), maxlen=0)
+        boxes = window.panels.boxes
+        return window._make_render_context(boxes.get("tabs") or boxes["cluster"])
 
     def _act(self, window: ClusterWindowBase) -> None:
         if isinstance(window, MainWindow):
