@@ -6,17 +6,20 @@ response, and when each node applied each change of the job's state. Causes alwa
 
 import argparse
 import sys
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from glassraft.errors import GlassraftError
+from glassraft.events import Event, records
+from glassraft.events.decoder import decode_event
+from glassraft.events.job_changes import decode_apply
 from glassraft.events.merge import read_all
+from glassraft.events.records import EventRecord
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_offset
 from glassraft.narration.node_and_job_wording import format_entry_range
-from glassraft.narration.records import decode_append, decode_apply
 
 APPLIED_LINE_PREFIX: Final = "applied"
 
@@ -30,7 +33,7 @@ class TraceLine:
     nodes: list[int] = field(default_factory=list)
 
 
-def trace_job(events: Iterable[Mapping[str, Any]], job: str) -> Iterator[TraceLine]:
+def trace_job(events: Iterable[Event], job: str) -> Iterator[TraceLine]:
     """Yield the lines of a job's trace from the events of all nodes. Raise `BadArgument` if `job` is not a job ID."""
     number = ids.parse_job_id(job)
     name, entry = ids.format_job_id(number), number // ids.IDS_PER_LOG_ENTRY
@@ -39,7 +42,7 @@ def trace_job(events: Iterable[Mapping[str, Any]], job: str) -> Iterator[TraceLi
         if "cluster_id" in event:
             entry = number // ids.IDS_PER_LOG_ENTRY - derive_log_index_to_job_id_offset(event["cluster_id"])
         try:
-            descriptions = list(_describe_event(event, name, entry))
+            descriptions = list(_describe_event(decode_event(event), name, entry))
         except (LookupError, TypeError, ValueError):  # A malformed event; glassraft.events reports these.
             continue
         for text in descriptions:
@@ -53,17 +56,16 @@ def trace_job(events: Iterable[Mapping[str, Any]], job: str) -> Iterator[TraceLi
         yield last
 
 
-def _describe_event(event: Mapping[str, Any], job: str, entry: int) -> Iterator[str]:
-    kind = event["event"]
-    if kind == "append":
-        for index, term, operation in decode_append(event):
+def _describe_event(event: EventRecord, job: str, entry: int) -> Iterator[str]:
+    if isinstance(event, records.Append):
+        for index, term, _, operation in event.entries:
             if index == entry:
                 yield f"appended {index}@{term} {operation}"
-    elif kind == "commit" and event["was"] < entry <= event["index"]:
+    elif isinstance(event, records.Commit) and event.was < entry <= event.index:
         yield f"committed {entry}"
-    elif kind == "answer" and event.get("index") == entry:
-        yield f"responded to {event['method']} after {event['ms']:.2f} ms: {event['outcome']}"
-    elif kind == "apply":
+    elif isinstance(event, records.Answer) and event.index == entry:
+        yield f"responded to {event.method} after {event.ms:.2f} ms: {event.outcome}"
+    elif isinstance(event, records.Apply):
         applied = decode_apply(event)
         entries = format_entry_range(applied.first, applied.last)
         for change in applied.changes:

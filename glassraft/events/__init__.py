@@ -1,9 +1,10 @@
 """The event log: what each node did and why, as one JSON object per line in logs/node-N.jsonl.
 
-Start with types.py, the schema. writer.py writes a node's events, reader.py reads them back, and merge.py merges
-the events of several nodes. replay.py rebuilds the cluster's state from them, for the window and the evaluation.
-invariants.py checks Raft's safety properties against that state. tail.py reads and follows the files for the
-`logs` command. launcher_log.py records kills and pauses. lab_verdict.py reads the lab's verdict on a student's Raft.
+Start with records.py, which declares every event type. writer.py writes a node's events, reader.py reads them back as
+dictionaries, and merge.py merges the events of several nodes. decoder.py turns them into records, job_changes.py
+decodes the rows of an `apply` event, and gaps.py reports missing events. replay.py rebuilds the cluster's state from
+records, and invariants.py checks Raft's safety properties against that state. tail.py reads and follows the files
+for the `logs` command. launcher_log.py records kills and pauses.
 """
 
 from glassraft.events.invariants import INVARIANTS, InvariantChecker

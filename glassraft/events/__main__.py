@@ -4,6 +4,7 @@ import argparse
 import sys
 from pathlib import Path
 
+from glassraft.events.decoder import decode_event
 from glassraft.events.invariants import INVARIANTS, InvariantChecker
 from glassraft.events.merge import read_all
 from glassraft.events.reader import format_event_count
@@ -31,19 +32,17 @@ def main(arguments: list[str] | None = None) -> int:
         return 2
     fold, invariants, count, skipped = Fold(), InvariantChecker(), 0, list[str]()
     try:
-        for event in read_all(directory, unread=skipped) if directory.is_dir() else ():
+        for event in map(decode_event, read_all(directory, unread=skipped)) if directory.is_dir() else ():
             try:
                 fold.apply(event)
-                violations = invariants.take(event, fold.nodes[event["node"]])
+                violations = invariants.take(event, fold.nodes[event.node])
             except (LookupError, TypeError, ValueError):  # A malformed event is treated as a missing one.
-                skipped.append(
-                    f"event {event['seq']} of n{event['node']}, which is a malformed {event['event']!r} event"
-                )
+                skipped.append(f"event {event.seq} of n{event.node}, which is a malformed {event.event!r} event")
                 continue
             count += 1
             for violation in violations:
-                location = f"{INVARIANTS[violation.invariant].section}, event {event['seq']} of n{event['node']}"
-                console.print_line(f"{violation.invariant} is violated ({location}): n{event['node']} {violation.text}")
+                location = f"{INVARIANTS[violation.invariant].section}, event {event.seq} of n{event.node}"
+                console.print_line(f"{violation.invariant} is violated ({location}): n{event.node} {violation.text}")
     except OSError as error:
         print(f"{error.filename or directory} cannot be read: {error.strerror or error}", file=sys.stderr)
         return 2

@@ -6,11 +6,16 @@ and vote count only once it has sent them in a message, because it may be killed
 2, persistent state).
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Final, NamedTuple, TypeVar
 
-from glassraft.events.reader import Event, seq_before
+from glassraft.events import records
+from glassraft.events.gaps import EventsMissed, GapDetector
+from glassraft.events.handlers import HandlerTable
+from glassraft.events.messages import RequestVoteReply
+from glassraft.events.reader import Event
+from glassraft.events.records import EventRecord
 from glassraft.events.replay import ReplayedNode
 
 
@@ -47,6 +52,8 @@ class Violation(NamedTuple):
 
 _ValueT = TypeVar("_ValueT")
 
+_CHECKS: Final = HandlerTable[Iterator[Violation]]()
+
 
 @dataclass(slots=True)
 class InvariantChecker:
@@ -65,56 +72,67 @@ class InvariantChecker:
     _last_committed_by_term: dict[int, tuple[int, int]] = field(default_factory=dict)
     """For each term, the (index, term) of the last entry that was committed during it."""
     _leaders_at_election: dict[int, ReplayedNode] = field(default_factory=dict)
-    _last_seq_by_node: dict[int, int] = field(default_factory=dict)
+    _gap_detector: GapDetector = field(default_factory=GapDetector)
     _nodes_with_gaps: set[int] = field(default_factory=set)
     """The nodes whose state is unknown because some of their events are missing."""
     _commit_indexes: dict[int, int] = field(default_factory=dict)
     _last_applied_by_term: dict[int, int] = field(default_factory=dict)
     """For each term, the highest applied index among the entries created in it."""
 
-    def take(self, event: Event, node: ReplayedNode) -> Sequence[Violation]:
+    def take(self, event: Event | EventRecord, node: ReplayedNode) -> Sequence[Violation]:
         """Check one event, given its node's state after it. Return the violations of invariants not violated before."""
-        name, seq, last_seq = event["event"], event["seq"], self._last_seq_by_node.get(node.id, 0)
-        if seq < last_seq:
-            self._reset()  # The cluster was recreated.
-        self._last_seq_by_node[node.id] = seq
+        for each in self._gap_detector.insert_gap(node.decode(event)):
+            violations = self.check(each, node)  # A gap has none.
+        return violations
+
+    def check(self, event: EventRecord, node: ReplayedNode) -> Sequence[Violation]:
+        """Check an event like `take`, for a caller that reports gaps as `EventsMissed`."""
+        if isinstance(event, EventsMissed):
+            self._record_gap(event)
+            return ()
         if node.is_waiting_for_removal:  # It votes again only as a new member, which starts in term 0.
             self._forget_term_and_vote(node)
-        if name == "state":
-            self._nodes_with_gaps.discard(node.id)
-        elif seq > last_seq + 1 and seq_before(event) > last_seq:
-            self._nodes_with_gaps.add(node.id)
-        if node.id in self._nodes_with_gaps and name != "start":
+        if node.id in self._nodes_with_gaps and not isinstance(event, records.Start | records.State):
             self.unchecked += 1
             return ()
-        check = _CHECKS_BY_EVENT_TYPE.get(name)
-        if check is None:
+        checks = _CHECKS[type(event)]
+        if not checks:
             return ()
+        [check] = checks
         found = list(check(self, event, node))
         sent_term = self._highest_sent_terms.get(node.id, 0)
         if node.term < sent_term:
             found.append(Violation("Terms rise", f"is in term {node.term} after sending term {sent_term}"))
+        if not found:
+            return ()
         new = [violation for violation in found if violation.invariant not in self.broken]
         self.broken += [violation.invariant for violation in new]
         return new
 
     def go_on_at(self, node: int, seq: int) -> None:
         """Resume checking a node at sequence number `seq`, so that events skipped on purpose are not a gap."""
-        self._last_seq_by_node[node] = seq
+        self._gap_detector.resume_after(node, seq)
+
+    def _record_gap(self, event: EventsMissed) -> None:
+        if event.begins_new_run:
+            self._reset()
+        elif event.is_state_lost:
+            self._nodes_with_gaps.add(event.node)
 
     def _reset(self) -> None:
         tables: Sequence[dict[int, Any]] = (
-            self._highest_sent_terms, self._last_votes, self._last_seq_by_node, self._commit_indexes,
+            self._highest_sent_terms, self._last_votes, self._commit_indexes,
             self._leader_by_term, self._term_starts, self._last_committed_by_term, self._leaders_at_election,
             self._last_applied_by_term,
         )  # fmt: skip
         for table in tables:
             table.clear()
 
-    def _check_node_start_event(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
+    @_CHECKS.register
+    def _check_node_start_event(self, event: records.Start, node: ReplayedNode) -> Iterator[Violation]:
         self._commit_indexes[node.id] = 0
         # A new server that replaces one whose files were lost has not sent any term or vote yet.
-        if not event.get("members"):
+        if not event.members:
             self._forget_term_and_vote(node)
         yield from ()
 
@@ -122,27 +140,32 @@ class InvariantChecker:
         self._highest_sent_terms.pop(node.id, None)
         self._last_votes.pop(node.id, None)
 
-    def _check_full_node_state_event(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
+    @_CHECKS.register
+    def _check_full_node_state_event(self, event: records.State, node: ReplayedNode) -> Iterator[Violation]:
+        self._nodes_with_gaps.discard(node.id)
         self._commit_indexes[node.id] = node.commit_index
         if node.role == "leader":
             yield from self._check_election_safety(node)
         yield from self._check_log_matching(node, 1)
 
-    def _check_message_send_event(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
-        if event.get("pre_vote"):
+    @_CHECKS.register
+    def _check_message_send_event(self, event: records.Send, node: ReplayedNode) -> Iterator[Violation]:
+        message = event.message
+        if message.pre_vote:
             return  # A pre-vote refers to a future term and is not binding.
-        term = event.get("msg_term", node.term)
+        term = event.message_term
         self._highest_sent_terms[node.id] = max(self._highest_sent_terms.get(node.id, 0), term)
-        if event["kind"] != "RequestVote" and not (event["kind"] == "RequestVoteReply" and event["granted"]):
+        if event.kind != "RequestVote" and not (isinstance(message, RequestVoteReply) and message.granted):
             return
-        candidate = node.id if event["kind"] == "RequestVote" else event["to"]
+        candidate = node.id if event.kind == "RequestVote" else event.to
         voted_term, voted_for = self._last_votes.get(node.id, (0, 0))
         if term == voted_term and candidate != voted_for:
             text = f"votes for n{candidate} in term {term} after voting for n{voted_for}"
             yield Violation("One vote per term", text)
         self._last_votes[node.id] = term, candidate
 
-    def _check_role_change_event(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
+    @_CHECKS.register
+    def _check_role_change_event(self, event: records.Role, node: ReplayedNode) -> Iterator[Violation]:
         if node.role != "leader":
             return
         yield from self._check_election_safety(node)
@@ -160,12 +183,14 @@ class InvariantChecker:
             yield Violation("Election Safety", f"is leader of term {node.term}, and so is n{other}")
         _evict_oldest_term(self._leader_by_term)
 
-    def _check_log_truncate_event(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
+    @_CHECKS.register
+    def _check_log_truncate_event(self, event: records.Truncate, node: ReplayedNode) -> Iterator[Violation]:
         if node.role == "leader":
-            yield Violation("Leader Append-Only", f"deletes entries from index {event['from']} as leader")
+            yield Violation("Leader Append-Only", f"deletes entries from index {event.first} as leader")
 
-    def _check_log_append_event(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
-        yield from self._check_log_matching(node, event["entries"][0][0])
+    @_CHECKS.register
+    def _check_log_append_event(self, event: records.Append, node: ReplayedNode) -> Iterator[Violation]:
+        yield from self._check_log_matching(node, event.entries[0].log_index)
 
     def _check_log_matching(self, node: ReplayedNode, since: int) -> Iterator[Violation]:
         """Check that each term's entries start at the same index, and after the same term, in every log.
@@ -188,7 +213,8 @@ class InvariantChecker:
                 yield Violation("Log Matching", f"starts term {term} {actual}, but another log starts it {expected}")
         _evict_oldest_term(self._term_starts)
 
-    def _check_commit_event(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
+    @_CHECKS.register
+    def _check_commit_event(self, event: records.Commit, node: ReplayedNode) -> Iterator[Violation]:
         index, previous = node.commit_index, self._commit_indexes.get(node.id, 0)
         if index < previous:
             yield Violation("Commit indexes rise", f"lowers commitIndex from {previous} to {index}")
@@ -206,8 +232,9 @@ class InvariantChecker:
                 text = f"commits entry {index}, which the later leader n{leader.id} lacks"
                 yield Violation("Leader Completeness", text)
 
-    def _check_apply_event(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
-        index, term = event["last"], node.term_at(event["last"])
+    @_CHECKS.register
+    def _check_apply_event(self, event: records.AppliedRange, node: ReplayedNode) -> Iterator[Violation]:
+        index, term = event.last, node.term_at(event.last)
         if index > node.commit_index:
             text = f"applies entry {index}, which is beyond its commitIndex"
             yield Violation("Commit before apply", text)
@@ -234,15 +261,3 @@ def _leader_lacks_log_entry(leader: ReplayedNode, index: int, term: int) -> bool
 def _evict_oldest_term(by_term: dict[int, _ValueT], max_size: int = MAX_RETAINED_TERMS) -> None:
     if len(by_term) > max_size:
         del by_term[min(by_term)]
-
-
-_CHECKS_BY_EVENT_TYPE: Final[Mapping[str, Callable[[InvariantChecker, Event, ReplayedNode], Iterator[Violation]]]] = {
-    "start": InvariantChecker._check_node_start_event,
-    "state": InvariantChecker._check_full_node_state_event,
-    "send": InvariantChecker._check_message_send_event,
-    "role": InvariantChecker._check_role_change_event,
-    "truncate": InvariantChecker._check_log_truncate_event,
-    "append": InvariantChecker._check_log_append_event,
-    "commit": InvariantChecker._check_commit_event,
-    "apply": InvariantChecker._check_apply_event,
-}

@@ -6,13 +6,19 @@ the logs of other versions can be read.
 """
 
 from bisect import bisect_right
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple, TypeVar
 
-from glassraft.events.network_fault_types import CUT_LINK_FAULT, LinkFault, SlowReplicationEnding
+from glassraft.events import records
+from glassraft.events.decoder import decode_event, extract_message_fields, fill_missing_fields
+from glassraft.events.field_types import ReplayedRepair, SameTermEntryRange
+from glassraft.events.gaps import EventsMissed
+from glassraft.events.handlers import HandlerTable
+from glassraft.events.messages import MESSAGE_TYPES, AppendEntries, Message
+from glassraft.events.network_fault_types import LinkFault, SlowReplicationEnding
 from glassraft.events.reader import Event
-from glassraft.events.types import COMMON_EVENT_FIELDS, STUDENT_REASON
+from glassraft.events.records import STUDENT_REASON, EventRecord, parse_link_faults
 
 MAX_RECENT_LOG_ENTRIES = 4096
 """Number of entries at the end of each node's Raft log for which replay remembers the kind and operation name."""
@@ -21,18 +27,9 @@ MAX_RECENT_MESSAGES = 8192
 """Maximum number of messages between nodes that are remembered during replay. The oldest are dropped first."""
 
 
-SameTermEntryRange = tuple[int, int, int]
-"""Consecutive log entries of one term: (first index, last index, term)."""
+_HANDLERS: Final = HandlerTable[None]()
 
-
-class ReplayedRepair(NamedTuple):
-    """The repair that a node with damaged files is undergoing."""
-
-    stage: str
-    """One of "damaged" (no repair has started yet), "waiting", "rejoining" and "snapshot"."""
-    cause: str
-    detail: str = ""
-    """What the node is doing or waiting for, or "" if it has reported only the cause."""
+_MessageT = TypeVar("_MessageT", bound=Message)
 
 
 @dataclass(slots=True)
@@ -123,11 +120,13 @@ class ReplayedNode:
         """Whether the node's Raft file is damaged, so that it takes no part in Raft until it has been removed."""
         return self.repair is not None and self.repair.stage == "waiting"
 
-    def is_restart_for_repair(self, event: Event) -> bool:
+    def is_restart_for_repair(self, event: Event | EventRecord) -> bool:
         """Return whether a `start` event continues a repair. Only a simulated node changes its process ID for that."""
-        if event.get("host") == "sim":
+        record = self.decode(event)
+        if isinstance(record, records.Start) and record.is_simulated:
             return self.is_stopped_for_repair
-        return self.alive and self.repair is not None and event.get("pid") == self.pid
+        is_same_process = isinstance(record, records.Start | records.State) and record.pid == self.pid
+        return self.alive and self.repair is not None and is_same_process
 
     def term_at(self, index: int) -> int:
         """Return the term of the entry at `index`, or 0 if the log has no such entry."""
@@ -167,54 +166,74 @@ class ReplayedNode:
             "pid": self.pid,
         }
 
-    def apply(self, event: Event) -> None:
-        """Update the state with the node's next event."""
-        self.last_ts = event.get("ts", self.last_ts)
-        self.last_seq = event.get("seq", self.last_seq)
-        self.omits_heartbeats |= "omitted" in event
-        if event.get("why") == STUDENT_REASON:
-            self.runs_student_code = True
-        handler = _REPLAY_HANDLERS_BY_EVENT_TYPE.get(event["event"])
-        if handler is not None:
-            handler(self, event)
-        self.term = event.get("term", self.term)
+    def decode(self, event: Event | EventRecord) -> EventRecord:
+        """Return the record of this node's next event. A dictionary may omit the values that it leaves unchanged."""
+        return event if isinstance(event, EventRecord) else fill_missing_fields(decode_event(event), self._list_values)
 
-    def _replay_node_start_event(self, event: Event) -> None:
+    def _list_values(self) -> dict[str, object]:
+        return self.whole() | {"node": self.id, "seq": self.last_seq, "ts": self.last_ts, "log": [], "peers": {}}
+
+    def apply(self, event: Event | EventRecord) -> None:
+        """Update the state with the node's next event."""
+        if not isinstance(event, EventRecord):
+            event = self.decode(event)
+        self.last_ts = event.ts
+        self.last_seq = event.seq
+        if event.omitted:
+            self.omits_heartbeats = True
+        if event.why == STUDENT_REASON:
+            self.runs_student_code = True
+        for handler in _HANDLERS[type(event)]:
+            handler(self, event)
+        self.term = event.get_term(self.term)
+
+    @_HANDLERS.register
+    def _replay_gap(self, event: EventsMissed) -> None:
+        if event.next_event is not None:
+            self.timer_kind = ""  # The timer may have been reset.
+
+    @_HANDLERS.register
+    def _replay_node_start_event(self, event: records.Start) -> None:
         self.alive, self.is_stopped_for_repair = True, False
         self.stop_reason = ""
-        self.is_simulated = event.get("host") == "sim"
-        self.pid = event.get("pid", self.pid)
-        self.members = event.get("members", self.members)
+        self.is_simulated = event.is_simulated
+        self.pid = event.pid
+        self.members = list(event.members)
         self.timer_kind, self.timer_duration = "", 0.0
         self.cut, self.ways = [], {}
         self._set_role("follower", None)
 
-    def _replay_full_node_state_event(self, event: Event) -> None:
+    @_HANDLERS.register
+    def _replay_full_node_state_event(self, event: records.State) -> None:
+        event = fill_missing_fields(event, self._list_values)
         self.alive = True
-        if (event.get("role"), event.get("term")) != (self.role, self.term):
+        if (event.role, event.term) != (self.role, self.term):
             self.elected_by = []  # Events are missing, including those of the election.
-        for name in _FIELDS_COPIED_FROM_STATE_EVENT:
-            setattr(self, name, event.get(name, getattr(self, name)))
-        self.log = [list(run) for run in event.get("log", ())]
+        self.role = event.role
+        self.voted_for = event.voted_for
+        self.leader_id = event.leader_id
+        self.commit_index = event.commit_index
+        self.last_applied = event.last_applied
+        self.first_log_index = event.first_log_index
+        self.base_term = self.base_term if event.base_term is None else event.base_term
+        self.cluster_id = event.cluster_id or self.cluster_id
+        self.log = [list(run) for run in event.log]
         self._prune_entries_outside_log()
-        peers = {int(peer): row for peer, row in event.get("peers", {}).items()}
-        self.next_index = {peer: row[0] for peer, row in peers.items()}
-        self.match_index = {peer: row[1] for peer, row in peers.items()}
-        self.members = list(event.get("members", self.members))
-        self.learners = list(event.get("learners", ()))
-        self.configurations = event.get("configurations") or [[0, self.members, self.learners]]
-        self.votes_granted = list(event.get("votes", self.votes_granted))
-        self.settings = event.get("settings", self.settings)
-        self.pid = event.get("pid", self.pid)
-        self._infer_messages_predating_replay(event.get("term", self.term))
-        if event.get("slow_index", 0) != self.slow_index:
-            self.slow_index = event.get("slow_index", 0)
+        self.next_index = {id: peer.next_index for id, peer in event.peers.items()}
+        self.match_index = {id: peer.match_index for id, peer in event.peers.items()}
+        self.members = list(event.members)
+        self.learners = list(event.learners)
+        self.configurations = [list(row) for row in event.configurations] or [[0, self.members, self.learners]]
+        self.votes_granted = list(self.votes_granted if event.votes is None else event.votes)
+        self.settings = event.settings or self.settings
+        self.pid = event.pid
+        self._infer_messages_predating_replay(event.term)
+        if event.slow_index != self.slow_index:
+            self.slow_index = event.slow_index
             self.slow_next = 0
             self.slow_held_at = self.slow_ending = None
-        if "cut" in event:
-            self._replay_link_faults_event(event)
-        if (repair := event.get("repair")) is not None:
-            self.repair = ReplayedRepair(repair["stage"], repair["cause"], repair["detail"]) if repair else None
+        if event.reports_repair:
+            self.repair = event.repair
         self._clear_raft_state_if_waiting()
 
     def _infer_messages_predating_replay(self, term: int) -> None:
@@ -227,31 +246,38 @@ class ReplayedNode:
             message = MessageRecord("", "AppendEntries", peer, self.id, term, self.last_ts, fields=fields)
             self.heard.setdefault(peer, message)
 
-    def _replay_link_faults_event(self, event: Event) -> None:
-        self.cut, self.ways = list(event["cut"]), parse_link_faults(event)
+    @_HANDLERS.register
+    def _replay_link_faults_event(self, event: records.Links | records.State) -> None:
+        if event.cut is not None:
+            self.cut = list(event.cut)
+            self.ways = parse_link_faults(event)
 
-    def _replay_slow_replication_event(self, event: Event) -> None:
-        wait_s = event.get("wait_s", 0.0)
-        if event.get("next") != self.slow_next:  # Otherwise a hold interrupts or continues the same step.
+    @_HANDLERS.register
+    def _replay_slow_replication_event(self, event: records.SlowReplication) -> None:
+        wait_s = event.wait_s
+        if not event.next or event.next != self.slow_next:  # Otherwise a hold interrupts or continues the same step.
             self.slow_step_s = wait_s
         self.slow_step_started = self.last_ts - (self.slow_step_s - wait_s)
-        self.slow_index = 0 if event["over"] else event["index"]
-        self.slow_next = event.get("next", 0)
-        self.slow_held_at = self.last_ts if event.get("held") else None
-        self.slow_ending = event["why"] if event["over"] else None
+        self.slow_index = 0 if event.over else event.index
+        self.slow_next = event.next
+        self.slow_held_at = self.last_ts if event.held else None
+        self.slow_ending = event.ending
 
-    def _replay_node_stop_event(self, event: Event) -> None:
+    @_HANDLERS.register
+    def _replay_node_stop_event(self, event: records.Stop) -> None:
         self.alive = self.is_stopped_for_repair = False
-        self.stop_reason = event.get("reason", "")
+        self.stop_reason = event.reason
         self.timer_duration = 0.0
         self._set_role("follower", None)
 
-    def _replay_damage_event(self, event: Event) -> None:
-        self.repair = ReplayedRepair("damaged", event["text"])
+    @_HANDLERS.register
+    def _replay_damage_event(self, event: records.Damage) -> None:
+        self.repair = ReplayedRepair("damaged", event.text)
         self.alive = self.is_stopped_for_repair = True  # A leader keeps its role, because it may still transfer it.
 
-    def _replay_repair_event(self, event: Event) -> None:
-        stage, text = "rejoining" if event["stage"] == "removed" else event["stage"], event["text"]
+    @_HANDLERS.register
+    def _replay_repair_event(self, event: records.Repair) -> None:
+        stage, text = "rejoining" if event.stage == "removed" else event.stage, event.text
         if stage not in ("waiting", "rejoining", "snapshot"):
             self.repair = None
             return
@@ -271,8 +297,9 @@ class ReplayedNode:
             self.log, self.recent, self.first_log_index = [], {}, 1
             self.base_term = self.commit_index = self.last_applied = 0
 
-    def _replay_role_change_event(self, event: Event) -> None:
-        self._set_role(event["role"], event.get("leader_id", self.leader_id))
+    @_HANDLERS.register
+    def _replay_role_change_event(self, event: records.Role) -> None:
+        self._set_role(event.role, event.leader_id)
         if self.role == "candidate" and not self.votes_granted and self.id in self.members:
             self.votes_granted = [self.id]  # A candidate votes for itself at once, but logs the tally later.
 
@@ -290,42 +317,49 @@ class ReplayedNode:
         self.role = role
         self.leader_id = leader_id
 
-    def _replay_term_change_event(self, event: Event) -> None:
-        if event["term"] != self.term:
+    @_HANDLERS.register
+    def _replay_term_change_event(self, event: records.Term) -> None:
+        if event.term != self.term:
             self.voted_for = None
             self.leader_id = None
             self.votes_granted, self.votes_refused = [], []
             self._clear_pre_votes()
 
-    def _replay_vote_decision_event(self, event: Event) -> None:
-        if event["granted"]:
-            self.voted_for = event["candidate"]
+    @_HANDLERS.register
+    def _replay_vote_decision_event(self, event: records.Vote) -> None:
+        if event.granted:
+            self.voted_for = event.candidate
             self._clear_pre_votes()
 
-    def _replay_vote_tally_event(self, event: Event) -> None:
-        self.votes_granted = list(event["granted"])
-        self.votes_refused = list(event.get("refused", ()))
+    @_HANDLERS.register
+    def _replay_vote_tally_event(self, event: records.Votes) -> None:
+        self.votes_granted = list(event.granted)
+        self.votes_refused = list(event.refused)
 
-    def _replay_pre_vote_tally_event(self, event: Event) -> None:
-        self.pre_votes_granted = list(event["granted"])
-        self.pre_votes_refused = list(event.get("refused", ()))
+    @_HANDLERS.register
+    def _replay_pre_vote_tally_event(self, event: records.PreVotes) -> None:
+        self.pre_votes_granted = list(event.granted)
+        self.pre_votes_refused = list(event.refused)
 
     def _clear_pre_votes(self) -> None:
         self.pre_votes_granted, self.pre_votes_refused = [], []
 
-    def _replay_leader_change_event(self, event: Event) -> None:
-        self.leader_id = event["leader_id"]
+    @_HANDLERS.register
+    def _replay_leader_change_event(self, event: records.Leader) -> None:
+        self.leader_id = event.leader_id
         self._clear_pre_votes()
 
-    def _replay_timer_start_event(self, event: Event) -> None:
+    @_HANDLERS.register
+    def _replay_timer_start_event(self, event: records.Timer) -> None:
         self.is_stopped_for_repair = False
-        self.timer_kind = event.get("kind", "")
-        self.timer_started = event.get("ts", self.timer_started)
-        self.timer_started_mono = event.get("mono", self.timer_started_mono)
-        self.timer_duration = event["duration"]
+        self.timer_kind = event.kind
+        self.timer_started = event.ts
+        self.timer_started_mono = event.mono
+        self.timer_duration = event.duration
 
-    def _replay_log_append_event(self, event: Event) -> None:
-        for index, term, kind, operation in event["entries"]:
+    @_HANDLERS.register
+    def _replay_log_append_event(self, event: records.Append) -> None:
+        for index, term, kind, operation in event.entries:
             if index <= self.last_index:
                 self._truncate_log_from(index)
             if self.log and self.log[-1][2] == term:
@@ -336,8 +370,9 @@ class ReplayedNode:
         if len(self.recent) > MAX_RECENT_LOG_ENTRIES + MAX_RECENT_LOG_ENTRIES // 4:
             self._prune_old_log_entries()
 
-    def _replay_log_truncate_event(self, event: Event) -> None:
-        self._truncate_log_from(event["from"])
+    @_HANDLERS.register
+    def _replay_log_truncate_event(self, event: records.Truncate) -> None:
+        self._truncate_log_from(event.first)
 
     def _truncate_log_from(self, index: int) -> None:
         while self.log and self.log[-1][0] >= index:
@@ -355,88 +390,52 @@ class ReplayedNode:
         lowest = self.last_index - MAX_RECENT_LOG_ENTRIES
         self.recent = {index: entry for index, entry in self.recent.items() if index > lowest}
 
-    def _replay_log_compaction_event(self, event: Event) -> None:
-        self.first_log_index = event["first"]
-        self.base_term = event.get("base_term", self.base_term)
+    @_HANDLERS.register
+    def _replay_log_compaction_event(self, event: records.Compact) -> None:
+        self._compact_log(event.first, event.base_term)
+
+    def _compact_log(self, first: int, base_term: int) -> None:
+        self.first_log_index = first
+        self.base_term = base_term
         while self.log and self.log[0][1] < self.first_log_index:
             del self.log[0]
         if self.log:
             self.log[0][0] = max(self.log[0][0], self.first_log_index)
         self._prune_entries_outside_log()
 
-    def _replay_install_snapshot_event(self, event: Event) -> None:
-        index = event["index"]
-        if not event.get("keeps_log", False):
+    @_HANDLERS.register
+    def _replay_install_snapshot_event(self, event: records.Install) -> None:
+        index = event.index
+        if not event.keeps_log:
             self.log.clear()
-        self._replay_log_compaction_event({**event, "first": index + 1})
+        self._compact_log(index + 1, event.base_term)
         self.commit_index = max(self.commit_index, index)
         self.last_applied = index
 
-    def _replay_commit_event(self, event: Event) -> None:
-        self.commit_index = event["index"]
+    @_HANDLERS.register
+    def _replay_commit_event(self, event: records.Commit) -> None:
+        self.commit_index = event.index
 
-    def _replay_apply_event(self, event: Event) -> None:
-        self.last_applied = event["last"]
+    @_HANDLERS.register
+    def _replay_apply_event(self, event: records.AppliedRange) -> None:
+        self.last_applied = event.last
 
-    def _replay_follower_progress_event(self, event: Event) -> None:
-        self.next_index[event["peer"]] = event["next"]
-        self.match_index[event["peer"]] = event["match"]
+    @_HANDLERS.register
+    def _replay_follower_progress_event(self, event: records.Progress) -> None:
+        self.next_index[event.peer] = event.next
+        self.match_index[event.peer] = event.match
 
-    def _replay_membership_change_event(self, event: Event) -> None:
-        self.members = list(event["members"])
-        self.learners = list(event.get("learners", ()))
-        index = event.get("index", 0)
+    @_HANDLERS.register
+    def _replay_membership_change_event(self, event: records.Membership) -> None:
+        self.members = list(event.members)
+        self.learners = list(event.learners)
+        index = event.index
         before = [row for row in self.configurations if row[0] < index]
         self.configurations = [*before, [index, self.members, self.learners]]
         if self.role == "leader":  # Track added peers and drop removed ones (diss. §4.1).
             others = [member for member in self.members + self.learners if member != self.id]
             self.next_index = {peer: self.next_index.get(peer, self.last_index + 1) for peer in others}
             self.match_index = {peer: self.match_index.get(peer, 0) for peer in others}
-
-
-def parse_link_faults(event: Event) -> dict[tuple[int, int], LinkFault]:
-    """Return the network faults that an event lists, by (sender, receiver). Events of older versions list only cuts."""
-    if "ways" in event:
-        return {(src, dst): LinkFault(delay_ms, loss) for src, dst, delay_ms, loss in event["ways"]}
-    id = event["node"]
-    return {direction: CUT_LINK_FAULT for peer in event["cut"] for direction in ((id, peer), (peer, id))}
-
-
-_FIELDS_COPIED_FROM_STATE_EVENT = (
-    "role",
-    "voted_for",
-    "leader_id",
-    "commit_index",
-    "last_applied",
-    "first_log_index",
-    "base_term",
-    "cluster_id",
-)
-
-_REPLAY_HANDLERS_BY_EVENT_TYPE: Mapping[str, Callable[[ReplayedNode, Event], None]] = {
-    "start": ReplayedNode._replay_node_start_event,
-    "state": ReplayedNode._replay_full_node_state_event,
-    "links": ReplayedNode._replay_link_faults_event,
-    "slow_replication": ReplayedNode._replay_slow_replication_event,
-    "stop": ReplayedNode._replay_node_stop_event,
-    "damage": ReplayedNode._replay_damage_event,
-    "repair": ReplayedNode._replay_repair_event,
-    "role": ReplayedNode._replay_role_change_event,
-    "term": ReplayedNode._replay_term_change_event,
-    "vote": ReplayedNode._replay_vote_decision_event,
-    "votes": ReplayedNode._replay_vote_tally_event,
-    "pre_votes": ReplayedNode._replay_pre_vote_tally_event,
-    "leader": ReplayedNode._replay_leader_change_event,
-    "timer": ReplayedNode._replay_timer_start_event,
-    "append": ReplayedNode._replay_log_append_event,
-    "truncate": ReplayedNode._replay_log_truncate_event,
-    "compact": ReplayedNode._replay_log_compaction_event,
-    "install": ReplayedNode._replay_install_snapshot_event,
-    "commit": ReplayedNode._replay_commit_event,
-    "apply": ReplayedNode._replay_apply_event,
-    "progress": ReplayedNode._replay_follower_progress_event,
-    "membership": ReplayedNode._replay_membership_change_event,
-}
 
 
 class VoterState(NamedTuple):
@@ -473,6 +472,17 @@ class MessageRecord:
     """For a RequestVoteReply, the voter's state when it replied."""
 
     @property
+    def contents(self) -> Message:
+        """The typed record of `fields`."""
+        return MESSAGE_TYPES.get(self.kind, Message).wrap(self.fields)
+
+    def contents_as(self, kind: type[_MessageT]) -> _MessageT:
+        """Return `contents` for a message whose kind the caller knows."""
+        contents = self.contents
+        assert isinstance(contents, kind)
+        return contents
+
+    @property
     def under_way(self) -> bool:
         """Whether the message is in flight: neither received nor known to be lost."""
         return self.received_ts is None and self.lost is None
@@ -492,7 +502,7 @@ class Fold:
         self.nodes: dict[int, ReplayedNode] = {}
         self.messages: dict[str, MessageRecord] = {}
 
-    def apply(self, event: Event) -> None:
+    def apply(self, event: Event | EventRecord) -> None:
         """Update the node states and message records with the next event. Unknown event types are ignored.
 
         Args:
@@ -502,58 +512,68 @@ class Fold:
             KeyError: The event lacks a field that is needed to replay it. A malformed value may raise `TypeError`,
                 `ValueError` or `IndexError` instead.
         """
-        node = self.nodes.get(event["node"])
-        if node is None:
-            node = self.nodes[event["node"]] = ReplayedNode(event["node"])
-        name = event["event"]
-        if name == "send":
+        node = self.add_node(event.node if isinstance(event, EventRecord) else event["node"])
+        self.apply_to_node(node.decode(event), node)
+
+    def apply_to_node(self, event: EventRecord, node: ReplayedNode) -> None:
+        """Replay a record, given the result of `add_node` for its node."""
+        if isinstance(event, records.Send):
             self._replay_message_send_event(event, node)
-        elif name == "receive":
-            node.heard[event["from"]] = self._replay_message_receive_event(event)
-        elif name == "lost":
+        elif isinstance(event, records.Receive):
+            node.heard[event.sender] = self._replay_message_receive_event(event)
+        elif isinstance(event, records.Lost):
             self._replay_message_lost_event(event)
-        elif name in ("start", "stop"):
-            self._mark_inbound_messages_lost(event["node"], "was not running")
+        elif isinstance(event, (records.Start, records.Stop)):
+            self._mark_inbound_messages_lost(event.node, "was not running")
         node.apply(event)
 
-    def _replay_message_send_event(self, event: Event, sender: ReplayedNode) -> None:
-        first, count = event.get("first", 0), event.get("count", 0)
+    def add_node(self, id: int) -> ReplayedNode:
+        """Return the state of a node, after adding an empty one to `nodes` if it has had no event."""
+        if id not in self.nodes:
+            self.nodes[id] = ReplayedNode(id)
+        return self.nodes[id]
+
+    def _replay_message_send_event(self, event: records.Send, sender: ReplayedNode) -> None:
+        message = event.message
+        entries: tuple[SameTermEntryRange, ...] = ()
+        if isinstance(message, AppendEntries) and message.count:
+            entries = sender.part(message.first, message.first + message.count - 1)
         self._store_message(
             MessageRecord(
-                event["id"],
-                event["kind"],
-                event["node"],
-                event["to"],
-                _get_message_term(event),
-                event["ts"],
-                fields=_extract_message_fields(event),
-                why=event.get("why", ""),
-                entries=sender.part(first, first + count - 1) if first and count else (),
-                voter=_capture_vote_decision_inputs(sender) if event["kind"] == "RequestVoteReply" else None,
+                event.id,
+                event.kind,
+                event.node,
+                event.to,
+                event.message_term,
+                event.ts,
+                fields=extract_message_fields(event),
+                why=event.why,
+                entries=entries,
+                voter=_capture_vote_decision_inputs(sender) if event.kind == "RequestVoteReply" else None,
             )
         )
 
-    def _replay_message_receive_event(self, event: Event) -> MessageRecord:
-        message = self.messages.get(event["id"])
+    def _replay_message_receive_event(self, event: records.Receive) -> MessageRecord:
+        message = self.messages.get(event.id)
         if message is None:
             message = MessageRecord(
-                event["id"],
-                event["kind"],
-                event["from"],
-                event["node"],
-                _get_message_term(event),
-                event["sent_ts"],
-                fields=_extract_message_fields(event),
+                event.id,
+                event.kind,
+                event.sender,
+                event.node,
+                event.message_term,
+                event.sent_ts,
+                fields=extract_message_fields(event),
             )
             self._store_message(message)
-        message.received_ts = event["ts"]
+        message.received_ts = event.ts
         message.lost = None
         return message
 
-    def _replay_message_lost_event(self, event: Event) -> None:
-        message = self.messages.get(event["id"])
+    def _replay_message_lost_event(self, event: records.Lost) -> None:
+        message = self.messages.get(event.id)
         if message is not None and message.received_ts is None:
-            message.lost = event.get("why", "")
+            message.lost = event.why
 
     def _mark_inbound_messages_lost(self, node: int, reason: str) -> None:
         """Mark the messages in flight to `node` as lost, because the node will not receive them after its restart."""
@@ -565,19 +585,6 @@ class Fold:
         self.messages[message.id] = message
         if len(self.messages) > MAX_RECENT_MESSAGES:
             del self.messages[next(iter(self.messages))]
-
-
-_MESSAGE_ENVELOPE_FIELDS = frozenset({*COMMON_EVENT_FIELDS, "to", "from", "kind", "id", "msg_term", "sent", "sent_ts"})
-
-
-def _extract_message_fields(event: Event) -> dict[str, Any]:
-    return {name: value for name, value in event.items() if name not in _MESSAGE_ENVELOPE_FIELDS}
-
-
-def _get_message_term(event: Event) -> int:
-    """Return the term of the message in an event, which defaults to the term of the node that logged it."""
-    term: int = event["msg_term"] if "msg_term" in event else event["term"]
-    return term
 
 
 def _capture_vote_decision_inputs(node: ReplayedNode) -> VoterState:

@@ -1,7 +1,7 @@
 """Writing of one node's events, as numbered JSON lines, to a rotating file and an in-memory ring buffer.
 
 The first line of each file is a `state` event with the node's full state. A torn last line is removed when the
-file is reopened. Once the file is open, disk errors never stop the node. types.py defines the fields.
+file is reopened. Once the file is open, disk errors never stop the node. records.py defines the fields.
 """
 
 import json.encoder

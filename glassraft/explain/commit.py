@@ -7,6 +7,7 @@ acknowledgement has arrived.
 from collections.abc import Iterable
 
 from glassraft.events import ReplayedNode
+from glassraft.events.messages import AppendEntries, AppendEntriesReply
 from glassraft.explain.cluster_state import ClusterState, has_entry, is_majority, majority_size
 from glassraft.explain.node_id_formatting import (
     Answer,
@@ -201,20 +202,19 @@ def _missing_ack_reason_template(cluster: ClusterState, leader: ReplayedNode, vo
         return f"{{who}} {{be}} {cluster.availability(voter)}"
     if not cluster.reaches(leader.id, voter):
         return "{who} {be} partitioned from the leader"
-    in_flight = [
-        (message.src, message.dst, message.term, message.kind, message.fields) for message in cluster.under_way
-    ]
+    in_flight = [(message.src, message.dst, message.term, message.contents) for message in cluster.under_way]
     if has_entry(cluster.node(voter), index, leader.term_at(index)):
         if any(
-            (src, dst, kind) == (voter, leader.id, "AppendEntriesReply") and fields.get("match", 0) >= index
-            for src, dst, _, kind, fields in in_flight
+            (src, dst) == (voter, leader.id) and isinstance(reply, AppendEntriesReply) and reply.match >= index
+            for src, dst, _, reply in in_flight
         ):
             return "the {reply} from {who} {be} in flight"
         return f"{{who}} {{has}} it, but n{leader.id} does not know that yet"
     if any(
-        (src, dst, term, kind) == (leader.id, voter, leader.term, "AppendEntries")
-        and fields["first"] <= index < fields["first"] + fields["count"]
-        for src, dst, term, kind, fields in in_flight
+        (src, dst, term) == (leader.id, voter, leader.term)
+        and isinstance(request, AppendEntries)
+        and request.first <= index < request.first + request.count
+        for src, dst, term, request in in_flight
     ):
         return "it is in flight to {who}"
     return "{who} will receive it in a later AppendEntries"

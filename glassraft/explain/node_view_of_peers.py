@@ -3,6 +3,7 @@
 from typing import NamedTuple
 
 from glassraft.events import MessageRecord
+from glassraft.events.messages import AppendEntries, AppendEntriesReply, RequestVote
 from glassraft.explain.cluster_state import ClusterState
 from glassraft.explain.commit import find_nodes_with_entry
 from glassraft.explain.elections import find_nodes_that_elected_leader
@@ -39,19 +40,20 @@ def get_peer_knowledge(moment: ClusterState, id: int) -> dict[int, PeerKnowledge
 
 def _get_sender_term(message: MessageRecord) -> int:
     """Return the sender's current term, which is one less than the message's for a pre-vote request (diss. §9.6)."""
-    is_ahead = message.kind == "RequestVote" and message.fields.get("pre_vote")
+    is_ahead = message.kind == "RequestVote" and message.contents.pre_vote
     return message.term - 1 if is_ahead else message.term
 
 
 def _get_sender_last_index(message: MessageRecord) -> int:
     """Return the highest log index that a message proves its sender to have, or 0 if it proves none."""
-    match message.kind:
-        case "RequestVote":
-            return int(message.fields["last"][1])
-        case "AppendEntries":
-            return int(message.fields["prev"][1] + message.fields["count"])
-        case "AppendEntriesReply":
-            return int(message.fields.get("match", 0))
+    contents = message.contents
+    match contents:
+        case RequestVote():
+            return contents.last.log_index
+        case AppendEntries():
+            return contents.prev.log_index + contents.count
+        case AppendEntriesReply():
+            return contents.match
         case _:
             return 0
 

@@ -6,25 +6,15 @@ Each `why_` function therefore uses `for_student_code` to name the function here
 
 from collections.abc import Callable
 from functools import wraps
-from typing import Concatenate, Final, ParamSpec
+from typing import Concatenate, ParamSpec
 
-from glassraft.events import MessageRecord
+from glassraft.events import MessageRecord, messages
+from glassraft.events.messages import Message
 from glassraft.explain.cluster_state import ClusterState, has_entry
 from glassraft.explain.node_id_formatting import Answer, Condition, format_node_list, format_tally
 
 P = ParamSpec("P")
 Question = Callable[Concatenate[ClusterState, P], Answer]
-
-_ARGUMENT_NAMES: Final = {
-    "last": ("lastLogTerm", "lastLogIndex"),
-    "prev": ("prevLogTerm", "prevLogIndex"),
-    "count": "entries",
-    "commit": "leaderCommit",
-    "granted": "voteGranted",
-    "success": "success",
-}
-
-_CHUNK_ARGUMENT_NAMES: Final = {"last": ("lastIncludedTerm", "lastIncludedIndex"), "offset": "offset", "count": "bytes"}
 
 
 def for_student_code(observe: Callable[..., Answer]) -> Callable[[Question[P]], Question[P]]:
@@ -40,20 +30,28 @@ def for_student_code(observe: Callable[..., Answer]) -> Callable[[Question[P]], 
     return decorate
 
 
-def format_message_arguments(term: int, fields: dict[str, object]) -> str:
+def format_message_arguments(term: int, message: Message) -> str:
     """Format the arguments of a request or the results of a reply, with the names from Figures 2 and 13."""
-    return ", ".join(f"{name} {value}" for name, value in name_message_arguments(term, fields).items())
+    return ", ".join(f"{name} {value}" for name, value in name_message_arguments(term, message).items())
 
 
-def name_message_arguments(term: int, fields: dict[str, object]) -> dict[str, object]:
+def name_message_arguments(term: int, message: Message) -> dict[str, object]:
     values: dict[str, object] = {"term": term}
-    names = _CHUNK_ARGUMENT_NAMES if "offset" in fields else _ARGUMENT_NAMES
-    for field, name in names.items():
-        value = fields.get(field)
-        if isinstance(name, tuple) and isinstance(value, list | tuple):
-            values[name[1]], values[name[0]] = value[1], value[0]
-        elif isinstance(name, str) and value is not None:
-            values[name] = str(value).lower()
+    match message:
+        case messages.RequestVote(last=last):
+            values.update(lastLogIndex=last.log_index, lastLogTerm=last.term)
+        case messages.RequestVoteReply():
+            values.update(voteGranted=str(message.granted).lower())
+        case messages.AppendEntries(prev=prev):
+            values.update(prevLogIndex=prev.log_index, prevLogTerm=prev.term)
+            values.update(entries=message.count, leaderCommit=message.commit)
+        case messages.AppendEntriesReply():
+            values.update(success=str(message.success).lower())
+        case messages.InstallSnapshot(last=last):
+            values.update(lastIncludedIndex=last.log_index, lastIncludedTerm=last.term)
+            values.update(offset=message.offset, bytes=message.count)
+        case messages.InstallSnapshotReply():
+            values.update(offset=message.offset)
     return values
 
 
@@ -101,7 +99,7 @@ def observe_message(state: ClusterState, message: str) -> Answer:
     return Answer(
         f"What did n{record.src} send to n{record.dst}?",
         (),
-        f"{record.kind} with {format_message_arguments(record.term, record.fields)}. {_describe_delivery(record)}",
+        f"{record.kind} with {format_message_arguments(record.term, record.contents)}. {_describe_delivery(record)}",
     )
 
 

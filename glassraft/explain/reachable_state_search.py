@@ -11,7 +11,8 @@ from collections.abc import Callable, Collection, Iterator
 from typing import Final, NamedTuple
 
 from glassraft.events import MessageRecord, ReplayedNode
-from glassraft.events.replay import SameTermEntryRange
+from glassraft.events.field_types import SameTermEntryRange
+from glassraft.events.messages import AppendEntries, RequestVote, RequestVoteReply
 from glassraft.explain.cluster_state import ClusterState, is_majority, majority_size
 
 MAX_SEARCH_STATES: Final = 4_000
@@ -231,7 +232,7 @@ class ClusterStateSearch:
     def deliver_append_entries(self, servers: ServersById, message: MessageRecord) -> ServersById:
         """Deliver an AppendEntries, and return the changed servers: none if it is rejected (§5.1, §5.3)."""
         receiver = servers[message.dst]
-        term, index = message.fields["prev"]
+        term, index = message.contents_as(AppendEntries).prev
         if not message.entries or message.term < receiver.term or not receiver.log.matches_prev_entry((term, index)):
             return {}
         log = receiver.log.with_entries_from_leader(message.entries)
@@ -244,15 +245,15 @@ class ClusterStateSearch:
     def deliver_vote_reply(self, servers: ServersById, message: MessageRecord) -> ServersById:
         """Count a granted vote if its receiver is still a candidate in that term (§5.2). Return the changed servers."""
         candidate = servers[message.dst]
-        is_vote = message.fields["granted"] and not message.fields.get("pre_vote")
+        is_vote = message.contents_as(RequestVoteReply).granted and not message.contents.pre_vote
         return self._count_vote(candidate, message.src) if is_vote and message.term == candidate.term else {}
 
     def deliver_vote_request(self, servers: ServersById, message: MessageRecord) -> ServersById:
         """Grant and count the requested vote if the voter may give it (§5.2, §5.4.1). Return the changed servers."""
         candidate, voter = servers[message.src], servers[message.dst].observe_term(message.term)
-        term, index = message.fields["last"]
+        term, index = message.contents_as(RequestVote).last
         can_vote = voter.term == message.term and voter.vote in (None, candidate.id) and self._base_voters[voter.id]
-        if message.fields.get("pre_vote") or message.term != candidate.term or not can_vote:
+        if message.contents.pre_vote or message.term != candidate.term or not can_vote:
             return {}
         if voter.log.last_term_and_index > (term, index):
             return {}

@@ -69,8 +69,8 @@ def _has_acked_latest_heartbeat(cluster: ClusterState, leader: ReplayedNode, vot
     if reply is None or reply.kind != "AppendEntriesReply" or reply.term != leader.term:
         return False
     rounds = [
-        message.fields["round"]
+        message.contents.round
         for message in cluster.messages.values()
         if (message.src, message.dst, message.kind, message.term) == (leader.id, voter, "AppendEntries", leader.term)
     ]
-    return bool(reply.fields["round"] >= max(rounds, default=0))
+    return reply.contents.round >= max(rounds, default=0)

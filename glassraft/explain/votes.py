@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
 from glassraft.events import MessageRecord
+from glassraft.events.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, RequestVote, RequestVoteReply
 from glassraft.events.replay import VoterState
 from glassraft.explain.cluster_state import ClusterState
 from glassraft.explain.node_id_formatting import Answer, Condition, build_answer
@@ -28,14 +29,14 @@ def _format_compared_terms(request: MessageRecord | None, reply: MessageRecord) 
 
 def _format_compared_last_log_entries(request: MessageRecord | None, reply: MessageRecord) -> str:
     own = f"n{reply.src} has {_format_log_position(reply.voter.last)}" if reply.voter else ""
-    return f"{_format_log_position(request.fields['last'])}; {own}" if request and own else own
+    return f"{_format_log_position(request.contents_as(RequestVote).last)}; {own}" if request and own else own
 
 
 def _describe_log_comparison(request: MessageRecord | None, reply: MessageRecord) -> str:
     """Describe why the voter's log is more up to date: a later last term, or else a greater length (§5.4.1)."""
     if request is None or reply.voter is None:
         return f"n{reply.src}'s log is more up to date"
-    term = request.fields["last"][0]
+    term = request.contents_as(RequestVote).last.term
     if reply.voter.last[0] > term:
         return f"n{reply.src}'s log ends in a later term"
     return f"Both logs end in term {term}, and n{reply.src}'s is longer"
@@ -52,9 +53,9 @@ def _format_known_leader(request: MessageRecord | None, reply: MessageRecord) ->
 
 
 def _format_log_conflict(request: MessageRecord | None, reply: MessageRecord) -> str:
-    term, index = reply.fields.get("conflict", (0, 0))
+    term, index = reply.contents_as(AppendEntriesReply).conflict or (0, 0)
     conflict = f"has term {term} from {index}" if term else f"log ends at {index - 1}"
-    return f"needs {_format_log_position(request.fields['prev'])}; {conflict}" if request else conflict
+    return f"needs {_format_log_position(request.contents_as(AppendEntries).prev)}; {conflict}" if request else conflict
 
 
 def _format_as_empty_string(request: MessageRecord | None, reply: MessageRecord) -> str:
@@ -122,11 +123,12 @@ def _follows_missing_batch(moment: ClusterState, request: MessageRecord, reply: 
         for earlier in moment.messages.values()
         if (earlier.kind, earlier.src, earlier.dst, earlier.term)
         == ("AppendEntries", request.src, request.dst, request.term)
-        if earlier.sent_ts < request.sent_ts and earlier.fields.get("count")
-        if earlier.fields["first"] + earlier.fields["count"] - 1 == request.fields["prev"][1]
+        if earlier.sent_ts < request.sent_ts and earlier.contents.count
+        if earlier.contents_as(AppendEntries).first + earlier.contents.count - 1
+        == request.contents_as(AppendEntries).prev.log_index
     ]
     return bool(replies) and not any(
-        each and each.fields["success"] and each.sent_ts <= reply.sent_ts for each in replies
+        each and each.contents_as(AppendEntriesReply).success and each.sent_ts <= reply.sent_ts for each in replies
     )
 
 
@@ -153,13 +155,15 @@ def _explain_vote_or_append_reply(
     """Explain which checks a request passed and, if it was rejected, which one it failed."""
     is_vote = reply.kind == "RequestVoteReply"
     rules = (
-        (PRE_VOTE_WORDING_BY_RULE if reply.fields.get("pre_vote") else VOTE_WORDING_BY_RULE)
+        (PRE_VOTE_WORDING_BY_RULE if reply.contents.pre_vote else VOTE_WORDING_BY_RULE)
         if is_vote
         else APPEND_ENTRIES_WORDING_BY_RULE
     )
-    vote = "pre-vote" if reply.fields.get("pre_vote") else "vote"
+    vote = "pre-vote" if reply.contents.pre_vote else "vote"
     action = f"deny n{reply.dst} its {vote}" if is_vote else f"reject n{reply.dst}'s AppendEntries"
-    if reply.fields.get("granted", reply.fields.get("success", True)):
+    contents = reply.contents
+    is_denied_vote = isinstance(contents, RequestVoteReply) and not contents.granted
+    if not is_denied_vote and not contents.is_rejection:
         met = tuple(
             Condition(
                 rule.description,
@@ -171,7 +175,7 @@ def _explain_vote_or_append_reply(
         )
         question = f"Why did n{reply.src} accept n{reply.dst}'s AppendEntries?"
         if is_vote:
-            verb = "would" if reply.fields.get("pre_vote") else "did"
+            verb = "would" if reply.contents.pre_vote else "did"
             question = f"Why {verb} n{reply.src} vote for n{reply.dst}?"
         return Answer(question, met, "The request passed every check.")
     question = f"Why did n{reply.src} {action}?"
@@ -218,11 +222,11 @@ def why_no_vote(moment: ClusterState, message: str) -> Answer:
     candidate, voter, reply = request.src, request.dst, find_reply(moment, request)
     campaigns = Condition(f"n{candidate} sent RequestVote", True, f"term {request.term}", "§5.2")
     vote = "vote"
-    if request.fields.get("pre_vote"):
+    if request.contents.pre_vote:
         vote = "pre-vote"
         campaigns = Condition(f"n{candidate} sent PreVote", True, f"for term {request.term}", "diss. §9.6")
     request_arrived = Condition(f"the request has reached n{voter}", _was_message_received(request), section="§5.2")
-    is_granted = None if reply is None else bool(reply.fields["granted"])
+    is_granted = None if reply is None else reply.contents_as(RequestVoteReply).granted
     granted = Condition(f"n{voter} granted it", is_granted, section="§5.2")
     reply_arrived = Condition(
         f"the reply has reached n{candidate}", None if reply is None else _was_message_received(reply), section="§5.2"
@@ -265,7 +269,7 @@ def _describe_vote_request_outcome(cluster: ClusterState, voter: int, request: M
         if _was_message_received(request):
             return "no reply yet"
         return "request in flight" if request in cluster.under_way else "request lost"
-    if not reply.fields["granted"]:
+    if not reply.contents_as(RequestVoteReply).granted:
         return VOTE_DENIAL_REASONS.get(reply.why, "denied")
     if reply in cluster.under_way:
         return "reply in flight"
@@ -305,13 +309,11 @@ def _find_request_for_reply(cluster: ClusterState, reply: MessageRecord) -> Mess
 
 def _is_reply_to(request: MessageRecord, reply: MessageRecord) -> bool:
     """Return whether `reply` belongs to `request`, judging by their round numbers or, for votes, their timing."""
-    if "round" in request.fields:
-        return bool(reply.fields.get("round") == request.fields["round"])
-    is_pre_vote = bool(request.fields.get("pre_vote"))
+    if isinstance(request.contents, AppendEntries | InstallSnapshot):
+        return reply.contents.round == request.contents.round
+    is_pre_vote = request.contents.pre_vote
     received_ts = request.received_ts
-    return (
-        bool(reply.fields.get("pre_vote")) == is_pre_vote and received_ts is not None and reply.sent_ts >= received_ts
-    )
+    return reply.contents.pre_vote == is_pre_vote and received_ts is not None and reply.sent_ts >= received_ts
 
 
 def _find_last_vote_request(cluster: ClusterState, candidate: int, voter: int, pre_vote: bool) -> MessageRecord | None:
@@ -320,7 +322,7 @@ def _find_last_vote_request(cluster: ClusterState, candidate: int, voter: int, p
     found = None
     for message in cluster.messages.values():
         is_request = (message.src, message.dst, message.kind) == (candidate, voter, "RequestVote")
-        if is_request and message.term >= term and bool(message.fields.get("pre_vote")) == pre_vote:
+        if is_request and message.term >= term and message.contents.pre_vote == pre_vote:
             found = message
     return found
 
@@ -329,7 +331,7 @@ def _was_message_received(message: MessageRecord) -> bool:
     return message.received_ts is not None
 
 
-def _format_log_position(position: "tuple[int, int] | list[int]") -> str:
+def _format_log_position(position: tuple[int, int]) -> str:
     """Format a (term, index) position as "7 (term 2)", or as "no entry" for index 0."""
     term, index = position
     return f"{index} (term {term})" if index else "no entry"

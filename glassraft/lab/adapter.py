@@ -16,7 +16,7 @@ from functools import partial
 from itertools import islice, takewhile
 from typing import Any
 
-from glassraft.events.types import STUDENT_REASON
+from glassraft.events.records import STUDENT_REASON
 from glassraft.jobqueue.commands.commands import parse_operation_name
 from glassraft.lab.errors import StudentError
 from glassraft.lab.interface import AppendEntries, AppendEntriesReply, Entry, RequestVote, RequestVoteReply

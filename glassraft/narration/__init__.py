@@ -1,8 +1,8 @@
 """The English sentences that describe a cluster's events, for the window, the nodes' logs and the `logs` command.
 
-Events are decoded into typed records, and text is rendered last, from a statement (statement.py) that tests can check.
-records.py decodes what happened to entries and jobs, which entry_statements.py and job_statements.py describe.
-single_event_descriptions.py decodes what happened to nodes. Its records are themselves statements, and are defined in
+The input is the typed records of `glassraft.events`. Text is rendered last, from a statement (statement.py) that tests
+can check. entry_statements.py and job_statements.py describe what happened to entries and jobs.
+single_event_descriptions.py chooses the statements about nodes, which are defined in
 node_records.py, election_records.py and replication_records.py. For a student's Raft, student_event_descriptions.py
 supplies records that give no reasons. entry_names.py and node_and_job_wording.py contain the shared vocabulary.
 

@@ -3,10 +3,10 @@
 from dataclasses import dataclass
 from typing import Self
 
-from glassraft.events import ReplayedNode
+from glassraft.events import ReplayedNode, records
+from glassraft.events.field_types import AppendedEntry
 from glassraft.narration.entry_names import name_operation
 from glassraft.narration.node_and_job_wording import format_entry_range, format_nodes
-from glassraft.narration.records import AppendedEntry, EntriesCommitted
 from glassraft.narration.statement import Statement
 
 
@@ -21,10 +21,10 @@ class LeaderCommitted(Statement):
     voter_count: int | None
 
     @classmethod
-    def from_record(cls, commit: EntriesCommitted, leader: ReplayedNode) -> Self:
+    def from_record(cls, commit: records.Commit, leader: ReplayedNode) -> Self:
         # A student's matchIndex, from which the holders come, may be wrong.
-        holders = None if leader.runs_student_code else commit.holders
-        return cls(leader.id, commit.first, commit.last, holders, len(leader.members) or None)
+        holders = None if leader.runs_student_code or commit.holders is None else tuple(commit.holders)
+        return cls(leader.id, commit.was + 1, commit.index, holders, len(leader.members) or None)
 
     @property
     def text(self) -> str:

@@ -8,8 +8,8 @@ that they cannot rotate the log away.
 import math
 from typing import Final
 
+from glassraft.events.job_changes import JobChangeCounts
 from glassraft.narration.allowance import SUMMARY_INTERVAL_S, Allowance
-from glassraft.narration.records import JobChangeCounts
 
 NAMED_JOBS_PER_S: Final = 2.0
 SHORT_AVERAGE_S: Final = 30.0

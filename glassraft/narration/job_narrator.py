@@ -8,7 +8,9 @@ import math
 from collections import deque
 from dataclasses import replace
 
-from glassraft.events import Event, ReplayedNode
+from glassraft.events import Fold, ReplayedNode, records
+from glassraft.events.job_changes import decode_apply
+from glassraft.events.records import EventRecord
 from glassraft.jobqueue.ids import format_job_id
 from glassraft.jobqueue.states import UNFINISHED_STATES
 from glassraft.narration.entry_statements import LeaderAppended, LeaderCommitted
@@ -17,7 +19,6 @@ from glassraft.narration.log_filter import LogFilter
 from glassraft.narration.log_narrator import LogLine, describe_fault
 from glassraft.narration.node_and_job_wording import name_job
 from glassraft.narration.printed_log_statements import LeadershipBegan
-from glassraft.narration.records import decode_append, decode_apply, decode_commit
 from glassraft.narration.statement import Statement
 
 
@@ -27,21 +28,21 @@ class JobNarrator:
     def __init__(self, selection: LogFilter, job: int) -> None:
         self._selection = selection
         self._job = format_job_id(job)
-        self._nodes: dict[int, ReplayedNode] = {}
+        self._fold = Fold()
         self._held: deque[LogLine] = deque()
         self._entry_terms: dict[int, int] = {}
         """The term of each entry that changed the job, by index."""
         self._state, self._reported_up_to, self._has_begun = "", 0, False
 
-    def narrate(self, event: Event) -> list[LogLine]:
+    def narrate(self, event: EventRecord) -> list[LogLine]:
         """Return the lines that are complete after this event. A malformed event may raise an exception."""
-        name, node = event["event"], self._nodes.setdefault(event["node"], ReplayedNode(event["node"]))
+        node = self._fold.add_node(event.node)
         node.apply(event)
-        if name == "apply":
+        if isinstance(event, records.Apply):
             self._hold_state_changes(event, node)
         elif node.role == "leader":
             self._hold_leader_event(event, node)
-        return self._release(event["last"] if name == "apply" else 0)
+        return self._release(event.last if isinstance(event, records.Apply) else 0)
 
     def finish_summaries(self) -> list[LogLine]:
         """Return the lines that are being held back for an entry that has not been applied."""
@@ -50,19 +51,19 @@ class JobNarrator:
     def discard_incomplete_summaries(self) -> None:
         """Do nothing, because no held line can be malformed."""
 
-    def _hold_leader_event(self, event: Event, node: ReplayedNode) -> None:
-        name, is_unfinished = event["event"], self._state in UNFINISHED_STATES or not self._reported_up_to
-        if name == "append":
-            for entry in decode_append(event):
+    def _hold_leader_event(self, event: EventRecord, node: ReplayedNode) -> None:
+        is_unfinished = self._state in UNFINISHED_STATES or not self._reported_up_to
+        if isinstance(event, records.Append):
+            for entry in event.entries:
                 self._hold(event, "replication", LeaderAppended(entry))
-        elif name == "commit" and (commit := decode_commit(event)).holders:
-            self._hold(event, "replication", LeaderCommitted.from_record(commit, node))
-        elif name == "role" and is_unfinished:
+        elif isinstance(event, records.Commit) and event.holders:
+            self._hold(event, "replication", LeaderCommitted.from_record(event, node))
+        elif isinstance(event, records.Role) and is_unfinished:
             self._hold(event, "election", LeadershipBegan(node.term))
-        elif name == "fault" and is_unfinished:
+        elif isinstance(event, records.Fault) and is_unfinished:
             self._held.append(describe_fault(event))
 
-    def _hold_state_changes(self, event: Event, node: ReplayedNode) -> None:
+    def _hold_state_changes(self, event: records.Apply, node: ReplayedNode) -> None:
         """Describe each of the job's state changes once, for the first node that applies it."""
         applied = decode_apply(event)
         changes = [change for change in applied.changes if change.job == self._job]
@@ -80,8 +81,8 @@ class JobNarrator:
         if changes:
             self._reported_up_to = max(self._reported_up_to, applied.last)
 
-    def _hold(self, event: Event, kind: str, statement: Statement) -> None:
-        self._held.append(LogLine(event["ts"], event["node"], event["term"], kind, statement))
+    def _hold(self, event: EventRecord, kind: str, statement: Statement) -> None:
+        self._held.append(LogLine(event.ts, event.node, event.term, kind, statement))
 
     def _release(self, last_applied: float) -> list[LogLine]:
         lines = []

@@ -5,8 +5,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final, NamedTuple, assert_never
 
+from glassraft.events.job_changes import JobChange, JobState
 from glassraft.narration.node_and_job_wording import format_entry_range
-from glassraft.narration.records import JobChange, JobState
 from glassraft.narration.statement import Statement
 from glassraft.util.plurals import format_count, format_list
 

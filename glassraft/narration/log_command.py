@@ -3,13 +3,13 @@
 import argparse
 import sys
 from itertools import islice
-from operator import itemgetter
 from pathlib import Path
 from typing import Final
 
 from glassraft import config
 from glassraft.errors import BadArgument
-from glassraft.events import list_node_ids
+from glassraft.events import list_node_ids, records
+from glassraft.events.decoder import decode_event
 from glassraft.events.tail import NodeLogTail
 from glassraft.jobqueue.ids import parse_job_id
 from glassraft.narration.log_filter import EVENT_TYPES_BY_KIND, LogFilter
@@ -109,8 +109,9 @@ def _parse_job(text: str, directory: Path) -> int:
         return parse_job_id(text)
     nodes = list_node_ids(directory) if directory.is_dir() else []
     tails = [NodeLogTail(directory, node, lambda _: None, recent_only=True) for node in nodes]
-    states = [state for tail in tails for state in islice(tail.read_new_events(), 1)]
-    cluster_id = max(states, key=itemgetter("ts"), default={}).get("cluster_id", "")
+    events = [decode_event(event) for tail in tails for event in islice(tail.read_new_events(), 1)]
+    latest = max(events, key=lambda event: event.ts, default=None)
+    cluster_id = latest.cluster_id if isinstance(latest, records.State) else ""
     return parse_job_name(text, cluster_id)
 
 

@@ -6,7 +6,9 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
-from glassraft.events import Event
+from glassraft.events import records
+from glassraft.events.messages import RequestVote
+from glassraft.events.records import EventRecord
 from glassraft.jobqueue.ids import format_job_id
 
 EVENT_TYPES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {
@@ -22,21 +24,26 @@ EVENT_TYPES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {
 }
 """The kinds that `--kind` accepts, and the event types that indicate each."""
 
-_KIND_BY_EVENT_TYPE: Final = {name: kind for kind, names in EVENT_TYPES_BY_KIND.items() for name in names}
+_KIND_BY_EVENT_TYPE: Final = {
+    records.RECORD_TYPES[name]: kind for kind, names in EVENT_TYPES_BY_KIND.items() for name in names
+}
 
 
-def kind_of_event(event: Event) -> str:
+def kind_of_event(event: EventRecord) -> str:
     """Return the kind of the sentence that describes an event."""
-    if event["event"] == "send":
-        return "election" if event["kind"] == "RequestVote" else "replication"
-    return _KIND_BY_EVENT_TYPE.get(event["event"], "node")
+    if isinstance(event, records.Send):
+        return "election" if event.kind == "RequestVote" else "replication"
+    return _KIND_BY_EVENT_TYPE.get(type(event), "node")
 
 
-def term_of_event(event: Event) -> int:
+def term_of_event(event: EventRecord) -> int:
     """Return the term under which `--term` selects an event. For a PreVote, that is the term that it proposes."""
-    is_pre_vote_request = event.get("pre_vote") and event.get("kind") == "RequestVote"
-    field = "msg_term" if is_pre_vote_request else "for_term"
-    return int(event[field if field in event else "term"])
+    match event:
+        case records.MessageEvent(message=RequestVote(pre_vote=True)):
+            return event.message_term
+        case records.PreVote() | records.PreVotes():
+            return event.for_term
+    return event.term
 
 
 @dataclass(frozen=True)

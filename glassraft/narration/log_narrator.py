@@ -8,8 +8,10 @@ from collections import defaultdict
 from itertools import dropwhile
 from typing import Final, NamedTuple
 
-from glassraft.events import Event, Fold, ReplayedNode
-from glassraft.events.reader import seq_before
+from glassraft.events import Fold, ReplayedNode, records
+from glassraft.events.gaps import EventsMissed
+from glassraft.events.messages import AppendEntries
+from glassraft.events.records import EventRecord
 from glassraft.narration.history_position import HISTORY_START_POSITION
 from glassraft.narration.log_filter import LogFilter, kind_of_event, term_of_event
 from glassraft.narration.narrator import EventSentence, Narrator
@@ -46,10 +48,10 @@ class LogNarrator:
         self._summaries_since = 0.0
         self._last_serial = 0
 
-    def narrate(self, event: Event) -> list[LogLine]:
+    def narrate(self, event: EventRecord) -> list[LogLine]:
         """Return the lines that are complete after this event. A malformed event may raise an exception."""
         lines = self._describe_event(event)
-        if lines or (self._summaries and not 0 <= event["ts"] - self._summaries_since < SUMMARY_INTERVAL_S):
+        if lines or (self._summaries and not 0 <= event.ts - self._summaries_since < SUMMARY_INTERVAL_S):
             return self.finish_summaries() + lines
         return lines
 
@@ -68,9 +70,9 @@ class LogNarrator:
         self._narrator, self._last_serial = Narrator(), 0
         self._follower_summarisers.clear()
 
-    def _describe_event(self, event: Event) -> list[LogLine]:
-        name, node = event["event"], self._fold.nodes.get(event["node"])
-        lines = self._accepted([describe_fault(event)]) if name == "fault" else []
+    def _describe_event(self, event: EventRecord) -> list[LogLine]:
+        node = self._fold.add_node(event.node)
+        lines = self._accepted([describe_fault(event)]) if isinstance(event, records.Fault) else []
         for sentence in self._narrator.narrate(event, self._fold):
             if sentence.summary_topic:
                 self._hold_summary_sentence(sentence)
@@ -78,24 +80,25 @@ class LogNarrator:
                 self._last_serial = sentence.serial_number
                 if self._selection.accepts(term_of_event(event), kind := kind_of_event(event)):
                     lines.append(LogLine(sentence.ts, sentence.node, sentence.term, kind, sentence.statement))
-        if name == "state":
-            if (node is None or not node.last_seq) and event["seq"] > 1:
-                lines += self._accepted([_describe_first_state(event)])
-            elif node is not None and seq_before(event) != node.last_seq:
-                node.timer_kind = ""  # The timer may have been reset in a part of the log that was skipped.
-        elif name == "apply" and self._include_followers and node is not None and node.role != "leader":
-            self._summarise_follower_apply(event, node)
-        elif name == "receive" and self._include_followers and event["kind"] == "AppendEntries":
-            # A follower's catching up is measured against the leader's commitIndex.
-            leader = self._fold.nodes.setdefault(event["from"], ReplayedNode(event["from"]))
-            if not leader.last_seq:
-                leader.commit_index = event["commit"]
-        # The sentences need only the nodes' states, so the messages in flight are not replayed.
-        (node or self._fold.nodes.setdefault(event["node"], ReplayedNode(event["node"]))).apply(event)
+        if isinstance(event, EventsMissed) and not event.seq and isinstance(event.next_event, records.State):
+            lines += self._accepted([_describe_first_state(event.next_event)])
+        if self._include_followers:
+            self._observe_follower(event, node)
+        node.apply(event)  # The sentences need only the nodes' states, so the messages in flight are not replayed.
         return lines
 
-    def _summarise_follower_apply(self, event: Event, node: ReplayedNode) -> None:
-        time = EventTimeAndHistoryPosition(event["ts"], HISTORY_START_POSITION)
+    def _observe_follower(self, event: EventRecord, node: ReplayedNode) -> None:
+        match event:
+            case records.Apply() if node.role != "leader":
+                self._summarise_follower_apply(event, node)
+            case records.Receive(message=AppendEntries(commit=commit_index)):
+                # A follower's catching up is measured against the leader's commitIndex.
+                leader = self._fold.add_node(event.sender)
+                if not leader.last_seq:
+                    leader.commit_index = commit_index
+
+    def _summarise_follower_apply(self, event: records.Apply, node: ReplayedNode) -> None:
+        time = EventTimeAndHistoryPosition(event.ts, HISTORY_START_POSITION)
         for update in self._follower_summarisers[node.id].on_apply(event, node, time):
             self._hold_summary(
                 (node.id, update.summary_id), LogLine(time.ts, node.id, update.term, "job", update.statement)
@@ -121,10 +124,10 @@ class LogNarrator:
         return [line for line in lines if self._selection.accepts(line.term, line.kind)] if lines else lines
 
 
-def describe_fault(event: Event) -> LogLine:
-    return LogLine(event["ts"], event["node"], event["term"], "node", FaultOccurred.decode(event))
+def describe_fault(event: records.Fault) -> LogLine:
+    return LogLine(event.ts, event.node, event.term, "node", FaultOccurred.from_record(event))
 
 
-def _describe_first_state(event: Event) -> LogLine:
-    state = FirstKnownState.decode(event)
-    return LogLine(event["ts"], event["node"], event["term"], "node" if state.repair is None else "repair", state)
+def _describe_first_state(event: records.State) -> LogLine:
+    state = FirstKnownState.from_record(event)
+    return LogLine(event.ts, event.node, event.term, "node" if state.repair is None else "repair", state)

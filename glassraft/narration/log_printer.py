@@ -8,6 +8,9 @@ from pathlib import Path
 from typing import Final, TextIO
 
 from glassraft.events import Event, list_node_ids, merge_by_time
+from glassraft.events.decoder import decode_event
+from glassraft.events.gaps import GapDetector
+from glassraft.events.records import EventRecord
 from glassraft.events.tail import NodeLogTail, PollMerger
 from glassraft.narration.job_narrator import JobNarrator
 from glassraft.narration.log_filter import LogFilter
@@ -45,6 +48,7 @@ class LogPrinter:
             if selection.job is None
             else JobNarrator(selection, selection.job)
         )
+        self._gap_detector = GapDetector()
         self._merger = PollMerger()
         self._day: date | None = None
         self._has_seen_malformed_event = False
@@ -80,14 +84,20 @@ class LogPrinter:
                 )
 
     def _print_events(self, events: Iterable[Event]) -> None:
-        for event in events:
+        for event in map(decode_event, events):
             try:
-                lines = self._render(self._narrator.narrate(event))
+                lines = self._narrate(event)
             except _MALFORMED_EVENT_ERRORS:
-                self._skip_malformed_event(f"at seq {event['seq']} of n{event['node']}")
+                self._skip_malformed_event(f"at seq {event.seq} of n{event.node}")
                 continue
             if lines:
                 self._print_lines(lines)
+
+    def _narrate(self, event: EventRecord) -> list[str]:
+        lines = []
+        for each in self._gap_detector.insert_gap(event):
+            lines += self._narrator.narrate(each)
+        return self._render(lines) if lines else []
 
     def _print_summaries(self) -> None:
         try:

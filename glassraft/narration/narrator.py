@@ -8,8 +8,9 @@ from collections import deque
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
-from glassraft.events import INVARIANTS, Event, Fold, ReplayedNode
+from glassraft.events import INVARIANTS, Fold, ReplayedNode, records
 from glassraft.events.invariants import Violation
+from glassraft.events.records import EventRecord
 from glassraft.narration import node_and_job_wording
 from glassraft.narration.history_position import HISTORY_START_POSITION, HistoryPosition
 from glassraft.narration.node_records import InvariantViolated
@@ -29,8 +30,17 @@ from glassraft.narration.why_question_for_event import (
     make_student_event_explainer,
 )
 
-MAJOR_EVENT_TYPES = frozenset(
-    ("start", "stop", "role", "install", "truncate", "links", "remark", "damage", "repair", "lab_verdict")
+MAJOR_EVENT_TYPES = (
+    records.Start,
+    records.Stop,
+    records.Role,
+    records.Install,
+    records.Truncate,
+    records.Links,
+    records.Remark,
+    records.Damage,
+    records.Repair,
+    records.LabVerdict,
 )
 
 DUPLICATE_SENTENCE_SEARCH_LIMIT = 100
@@ -97,62 +107,68 @@ class Narrator:
         """The node ID, term and sentence of the most recently described vote request."""
 
     def narrate(
-        self, event: Event, fold: Fold, ts: float | None = None, position: HistoryPosition = HISTORY_START_POSITION
+        self,
+        event: EventRecord,
+        fold: Fold,
+        ts: float | None = None,
+        position: HistoryPosition = HISTORY_START_POSITION,
     ) -> list[EventSentence]:
         """Return the sentences that an event adds or updates. `ts` is the event's time on this host's clock."""
-        id, name = event["node"], event["event"]
+        if isinstance(event, records.Timer):  # Fast path for a frequent event.
+            return []
+        id = event.node
         node = fold.nodes.get(id) or ReplayedNode(id)
         is_student = is_student_event(event, node)
         is_step_by_step = is_student and node.is_simulated
-        if name == "receive":  # Fast path for the most frequent event.
+        if isinstance(event, records.Receive):  # Fast path for the most frequent event.
             self._describer.on_message_received(event)
             if not is_step_by_step:
                 return []
-        time = EventTimeAndHistoryPosition(event["ts"] if ts is None else ts, position)
+        time = EventTimeAndHistoryPosition(event.ts if ts is None else ts, position)
         updates = [] if is_step_by_step else self._update_summaries(event, node, fold, time)
         description = (
             self._student_describer.describe(event, node, fold) if is_student else self._describer.describe(event, node)
         )
         if description is None:
             return self._summaries_to_sentences(updates) + self._update_vote_request_sentence(event, position)
-        subject = 0 if name == "remark" else id
+        subject = 0 if isinstance(event, records.Remark) else id
         explain = (make_student_event_explainer if is_student else make_event_explainer)(event, node)
         sentence = self.create_sentence(
             time.ts,
             subject,
-            event["term"],
+            event.term,
             description,
             description.rule,
-            is_major_event=name in MAJOR_EVENT_TYPES,
+            is_major_event=isinstance(event, MAJOR_EVENT_TYPES),
             position=position,
             explain=explain,
         )
-        if name == "lab_verdict":
-            sentence = replace(sentence, section=event["section"], violated_invariant=event["rule"])
-        elif name == "send" and event["kind"] == "RequestVote" and not is_student:
-            self._last_vote_request = id, event["term"], sentence
+        if isinstance(event, records.LabVerdict):
+            sentence = replace(sentence, section=event.section, violated_invariant=event.rule)
+        elif isinstance(event, records.Send) and event.kind == "RequestVote" and not is_student:
+            self._last_vote_request = id, event.term, sentence
         return [*self._summaries_to_sentences(updates), sentence]
 
     def _update_summaries(
-        self, event: Event, node: ReplayedNode, fold: Fold, time: EventTimeAndHistoryPosition
+        self, event: EventRecord, node: ReplayedNode, fold: Fold, time: EventTimeAndHistoryPosition
     ) -> list[SummarySentenceUpdate]:
-        id, name = node.id, event["event"]
         updates = self._commit_summariser.report_overdue_commits(time.ts)
-        if name == "commit":
+        if isinstance(event, records.Commit):
             updates += self._commit_summariser.on_commit(event, node, time)
-        elif name == "apply":
-            updates += self._commit_summariser.on_apply(event, node, time) if node.role == "leader" else []
-        elif name == "append" and node.role != "leader":
-            updates += self._catch_up_summariser.on_entries_appended(
-                event, node, fold.nodes.get(node.leader_id or 0), time
-            )
-        elif name == "start" and any(each.commit_index for each in fold.nodes.values()):
-            self.on_node_back_online(id)
-        elif name == "membership":  # Earlier commits were decided by a different majority.
+        elif isinstance(event, records.Apply) and node.role == "leader":
+            updates += self._commit_summariser.on_apply(event, node, time)
+        elif isinstance(event, records.Append) and node.role != "leader":
+            leader = fold.nodes.get(node.leader_id or 0)
+            updates += self._catch_up_summariser.on_entries_appended(event, node, leader, time)
+        elif isinstance(event, records.Start) and any(each.commit_index for each in fold.nodes.values()):
+            self.on_node_back_online(node.id)
+        elif isinstance(event, records.Membership):  # Earlier commits were decided by a different majority.
             updates += self._commit_summariser.report_pending_commits()
             self._commit_summariser.close_current_summary()
-        elif name == "links" or (name == "send" and event.get("why") == "log_holds_previous_entry"):
-            self._catch_up_summariser.track_lagging_node(id, confirmed=name == "send")
+        elif isinstance(event, records.Links):
+            self._catch_up_summariser.track_lagging_node(node.id)
+        elif isinstance(event, records.Send) and event.why == "log_holds_previous_entry":
+            self._catch_up_summariser.track_lagging_node(node.id, confirmed=True)
         return updates
 
     def on_node_back_online(self, node: int) -> None:
@@ -193,10 +209,12 @@ class Narrator:
             serial, ts, node, term, statement, section, is_major_event, "", position, rule, explain, summary_topic
         )
 
-    def describe_violation(self, event: Event, violation: Violation, local_ts: float | None = None) -> EventSentence:
-        name, ts = violation.invariant, event["ts"] if local_ts is None else local_ts
-        statement = InvariantViolated(event["node"], name, violation.text)
-        sentence = self.create_sentence(ts, event["node"], event["term"], statement, is_major_event=True)
+    def describe_violation(
+        self, event: EventRecord, violation: Violation, local_ts: float | None = None
+    ) -> EventSentence:
+        name, ts = violation.invariant, event.ts if local_ts is None else local_ts
+        statement = InvariantViolated(event.node, name, violation.text)
+        sentence = self.create_sentence(ts, event.node, event.term, statement, is_major_event=True)
         return replace(sentence, section=INVARIANTS[name].section, violated_invariant=name)
 
     def _summaries_to_sentences(self, updates: Iterable[SummarySentenceUpdate]) -> list[EventSentence]:
@@ -219,11 +237,11 @@ class Narrator:
             sentences.append(sentence)
         return sentences
 
-    def _update_vote_request_sentence(self, event: Event, position: HistoryPosition) -> list[EventSentence]:
+    def _update_vote_request_sentence(self, event: EventRecord, position: HistoryPosition) -> list[EventSentence]:
         """Attach the sentence "sends RequestVote" to a candidate's latest request, since it covers all of them."""
-        if event["event"] != "send" or event["kind"] != "RequestVote" or self._last_vote_request is None:
+        if not isinstance(event, records.Send) or event.kind != "RequestVote" or self._last_vote_request is None:
             return []
         node, term, sentence = self._last_vote_request
-        if (node, term, sentence.serial_number) != (event["node"], event["term"], self._last_serial):
+        if (node, term, sentence.serial_number) != (event.node, event.term, self._last_serial):
             return []
         return [replace(sentence, history_position=position)]

@@ -5,15 +5,16 @@ bookkeeping entries are left out. Each kind of line has an allowance, and is sum
 entry_narrator.py decides this for entries and jobs.
 """
 
-import json
 import math
 from collections import defaultdict
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
-from glassraft.events import Event, Fold, ReplayedNode
+from glassraft.events import Fold, ReplayedNode, records
+from glassraft.events.decoder import decode_buffered_event
 from glassraft.events.heartbeat_filter import BufferedEvent
+from glassraft.events.records import EventRecord
 from glassraft.events.rotating_log_files import TextLogFile
 from glassraft.narration.allowance import SUMMARY_INTERVAL_S, Allowance
 from glassraft.narration.entry_narrator import EntryNarrator
@@ -26,10 +27,18 @@ from glassraft.util.non_raising_logging import log_warning
 MAX_BURST_LINES, SUSTAINED_LINES_PER_S = 60.0, 0.2
 """The allowance of each kind of line: the size of a burst that is written in full, and its rate of recovery."""
 
-_UNLIMITED_EVENT_TYPES: Final = frozenset(("start", "stop", "trouble", "leader"))
+_UNLIMITED_EVENT_TYPES: Final = (records.Start, records.Stop, records.Trouble, records.Leader)
 """The events whose lines are never held back."""
 
-_SUMMARY_BOUNDARIES: Final = frozenset(("term", "role", "leader", "membership", "truncate", "install", "stop"))
+_SUMMARY_BOUNDARIES: Final = (
+    records.Term,
+    records.Role,
+    records.Leader,
+    records.Membership,
+    records.Truncate,
+    records.Install,
+    records.Stop,
+)
 """The events that a summary of entries must not span, because its range or its leader would be wrong."""
 
 
@@ -41,6 +50,11 @@ class NodeLog:
         self._fold.nodes[node] = self._node
         self._file, self._max_bytes = TextLogFile(path, keep), max_bytes
         self._describer, self._entries = EventDescriber(reports_every_leader=True), EntryNarrator(self._node)
+        self._entry_handlers = {
+            "append": self._entries.add_append,
+            "commit": self._entries.add_commit,
+            "apply": self._entries.add_apply,
+        }
         self._student_describer = None
         if runs_student_code:
             from glassraft.narration.student_event_descriptions import StudentEventDescriber  # lazy: it loads `explain`
@@ -64,8 +78,7 @@ class NodeLog:
                 self._write(self._entries.take_summary())
             for event in events:
                 _, _, _, _, name, _, why, fields = event
-                if name in ("append", "commit", "apply"):
-                    add = self._entries.add_apply if name == "apply" else self._entries.add_replication
+                if add := self._entry_handlers.get(name):
                     if lines := add(event):
                         self._write(lines)
                 elif name == "timer":
@@ -87,46 +100,45 @@ class NodeLog:
         self._file.close()
 
     def _describe(self, buffered: BufferedEvent) -> None:
-        node, event = self._node, self._to_event(buffered)
+        node, event = self._node, decode_buffered_event(self._node.id, buffered)
         if self._last_timer is not None:
-            node.apply(self._to_event(self._last_timer))
+            node.apply(decode_buffered_event(self._node.id, self._last_timer))
             self._last_timer = None
-        is_vote_request = event["event"] == "send" and event["kind"] == "RequestVote"
-        if is_vote_request and not self._describer.has_recently_lost_message(event):
+        if (
+            isinstance(event, records.Send)
+            and event.kind == "RequestVote"
+            and not self._describer.has_recently_lost_message(event)
+        ):
             # A follower sends no requests, so the peer may have returned at any time since the last election.
-            self._unreachable.discard(event["to"])
-        if event["event"] in _SUMMARY_BOUNDARIES and (summary := self._entries.take_summary()):
+            self._unreachable.discard(event.to)
+        if isinstance(event, _SUMMARY_BOUNDARIES) and (summary := self._entries.take_summary()):
             self._write(summary)
         if self._student_describer is not None:
             description = self._student_describer.describe(event, node, self._fold)
         else:
             description = self._describer.describe(event, node)
         node.apply(event)
-        if event["event"] == "state" and not self._entries.last_notable_index:
+        if isinstance(event, records.State) and not self._entries.last_notable_index:
             self._entries.last_notable_index = node.last_index
         if description is not None:
             if isinstance(description, PeerUnreachable):
                 self._unreachable.add(description.peer)
             kind = kind_of_event(event)
-            self._add(Line(event["ts"], node.role, event["term"], kind, description, description.level), event)
+            self._add(Line(event.ts, node.role, event.term, kind, description, description.level), event)
 
     def _report_reconnection(self, buffered: BufferedEvent) -> None:
-        event = self._to_event(buffered)
-        self._unreachable.remove(event["from"])
+        event = decode_buffered_event(self._node.id, buffered)
+        assert isinstance(event, records.Receive)
+        self._unreachable.remove(event.sender)
         self._describer.on_message_received(event)
-        reached = PeerReached(self._node.id, event["from"])
-        self._add(Line(event["ts"], self._node.role, event["term"], "network", reached), event)
+        reached = PeerReached(self._node.id, event.sender)
+        self._add(Line(event.ts, self._node.role, event.term, "network", reached), event)
 
-    def _to_event(self, buffered: BufferedEvent) -> Event:
-        seq, _, ts, now, name, term, why, fields = buffered
-        common = {"seq": seq, "ts": ts, "mono": now, "node": self._node.id, "event": name, "term": term, "why": why}
-        return {**common, **(json.loads(fields) if isinstance(fields, str) else fields)}
-
-    def _add(self, line: Line, event: Event) -> None:
+    def _add(self, line: Line, event: EventRecord) -> None:
         """Write a line, or hold it for the next summary. The end of a series of elections is always written."""
-        now = event["mono"]
-        ends_elections = event["event"] == "role" and line.role != "candidate"
-        is_essential = ends_elections or line.level == "error" or event["event"] in _UNLIMITED_EVENT_TYPES
+        now = event.mono
+        ends_elections = isinstance(event, records.Role) and line.role != "candidate"
+        is_essential = ends_elections or line.level == "error" or isinstance(event, _UNLIMITED_EVENT_TYPES)
         if self._allowances[line.kind].take(now) or is_essential:
             self._write([*self._entries.take_summary(), line])
             return

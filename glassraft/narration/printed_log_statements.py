@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Final, Self
 
-from glassraft.events import Event
+from glassraft.events import records
 from glassraft.narration.statement import Statement
 
 _FAULT_PARTICIPLES: Final = {"kill": "killed", "pause": "paused", "resume": "resumed", "damage": "damaged"}
@@ -18,10 +18,10 @@ class FaultOccurred(Statement):
     exit_reason: str | None
 
     @classmethod
-    def decode(cls, event: Event) -> Self:
-        actor = "launcher" if "process" in event else "script"
-        exit_reason = event.get("text") if event["kind"] == "kill" else None
-        return cls(_FAULT_PARTICIPLES[event["kind"]], actor, exit_reason)
+    def from_record(cls, event: records.Fault) -> Self:
+        actor = "script" if event.process is None else "launcher"
+        exit_reason = event.text if event.kind == "kill" and event.text else None
+        return cls(_FAULT_PARTICIPLES[event.kind], actor, exit_reason)
 
     @property
     def text(self) -> str:
@@ -37,8 +37,8 @@ class FirstKnownState(Statement):
     repair: str | None
 
     @classmethod
-    def decode(cls, event: Event) -> Self:
-        return cls(event["role"], event["commit_index"], event.get("repair", {}).get("detail"))
+    def from_record(cls, event: records.State) -> Self:
+        return cls(event.role, event.commit_index, event.repair.detail if event.repair else None)
 
     @property
     def text(self) -> str:

@@ -8,19 +8,13 @@ from collections import Counter, deque
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from glassraft.events import Event, ReplayedNode
+from glassraft.events import ReplayedNode, records
+from glassraft.events.job_changes import JobChange, JobChangeCounts, count_job_changes, decode_apply
+from glassraft.events.records import EventRecord
 from glassraft.narration.entry_statements import FollowerCatchesUp, LeaderCommitted
 from glassraft.narration.history_position import HistoryPosition
 from glassraft.narration.job_statements import JobChanged, JobsChanged
 from glassraft.narration.node_and_job_wording import name_job
-from glassraft.narration.records import (
-    JobChange,
-    JobChangeCounts,
-    count_job_changes,
-    decode_append,
-    decode_apply,
-    decode_commit,
-)
 from glassraft.narration.statement import Statement
 
 MAX_LISTED_CHANGES = 3
@@ -84,28 +78,27 @@ class LogCommitSummariser:
         self._is_summary_open = False
 
     def on_commit(
-        self, event: Event, node: ReplayedNode, time: EventTimeAndHistoryPosition
+        self, event: records.Commit, node: ReplayedNode, time: EventTimeAndHistoryPosition
     ) -> list[SummarySentenceUpdate]:
         """Handle an advance of the commit index: report it now if it starts a summary, else once it is applied."""
-        commit = decode_commit(event)
-        if commit.holders is None:
+        if event.holders is None:
             return []
         updates = self._start_summary_if_due(event, node, time)
         is_first = not self._first_committed
         self._unreported_commits.append(
-            _CommitEventAwaitingSummary(LeaderCommitted.from_record(commit, node), node, event["term"], time)
+            _CommitEventAwaitingSummary(LeaderCommitted.from_record(event, node), node, event.term, time)
         )
         return updates + (self.report_pending_commits() if is_first else [])
 
     def on_apply(
-        self, event: Event, node: ReplayedNode, time: EventTimeAndHistoryPosition
+        self, event: records.Apply, node: ReplayedNode, time: EventTimeAndHistoryPosition
     ) -> list[SummarySentenceUpdate]:
         """Report the entries that the leader applied.
 
         If their commit has not been reported yet, it is reported first.
         """
         updates, covering = self._start_summary_if_due(event, node, time, interval_factor=2), None
-        while self._unreported_commits and self._last_committed < event["last"]:
+        while self._unreported_commits and self._last_committed < event.last:
             covering = self._unreported_commits.popleft()
             self._extend_committed_range(covering)
         if covering is not None:
@@ -119,9 +112,7 @@ class LogCommitSummariser:
             statement = self._describe_changes(node, applied.last)
             summary_id = ("apply", 0, self._summary_number)
             updates.append(
-                SummarySentenceUpdate(
-                    summary_id, time, node, event["term"], statement, "applied_in_order", applied.last
-                )
+                SummarySentenceUpdate(summary_id, time, node, event.term, statement, "applied_in_order", applied.last)
             )
         return updates
 
@@ -151,10 +142,10 @@ class LogCommitSummariser:
         return [self._describe_commit(commit)]
 
     def _start_summary_if_due(
-        self, event: Event, node: ReplayedNode, time: EventTimeAndHistoryPosition, *, interval_factor: int = 1
+        self, event: EventRecord, node: ReplayedNode, time: EventTimeAndHistoryPosition, *, interval_factor: int = 1
     ) -> list[SummarySentenceUpdate]:
         """Start a new summary if the leader or term changed or the old one expired. Return its remaining updates."""
-        leader, elapsed_s = (node.id, event["term"]), time.ts - self._summary_start
+        leader, elapsed_s = (node.id, event.term), time.ts - self._summary_start
         if (
             self._is_summary_open
             and leader == self._leader_and_term
@@ -212,11 +203,11 @@ class CatchUpSummariser:
         self._lagging_nodes[node].is_confirmed |= confirmed
 
     def on_entries_appended(
-        self, event: Event, node: ReplayedNode, leader: ReplayedNode | None, time: EventTimeAndHistoryPosition
+        self, event: records.Append, node: ReplayedNode, leader: ReplayedNode | None, time: EventTimeAndHistoryPosition
     ) -> list[SummarySentenceUpdate]:
         """Report the entries that a follower appended, if it is catching up."""
         progress = self._lagging_nodes.get(node.id)
-        if progress is None or leader is None or not (entries := decode_append(event)):
+        if progress is None or leader is None or not (entries := event.entries):
             return []
         first, last = entries[0].log_index, entries[-1].log_index
         if not progress.is_confirmed and first > leader.commit_index:
@@ -234,6 +225,4 @@ class CatchUpSummariser:
             del self._lagging_nodes[node.id]
         progress.target_index = leader.commit_index
         summary_id = ("catch up", node.id, progress.summary_number)
-        return [
-            SummarySentenceUpdate(summary_id, time, node, event["term"], statement, "log_holds_previous_entry", last)
-        ]
+        return [SummarySentenceUpdate(summary_id, time, node, event.term, statement, "log_holds_previous_entry", last)]

@@ -1,4 +1,7 @@
-"""The base class of everything that the window and the logs say about a cluster."""
+"""The base class of the claims about a cluster that tests/truth can compare with a simulation.
+
+The answers of `glassraft.explain`, the cards of messages and the text about a student's Raft are plain strings.
+"""
 
 from abc import ABC, abstractmethod
 

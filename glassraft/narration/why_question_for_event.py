@@ -1,8 +1,9 @@
 """Choice of the "why" question to answer when the user clicks an event in the window's list of events."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 
-from glassraft.events import Event, ReplayedNode
+from glassraft.events import ReplayedNode, records
+from glassraft.events.records import EventRecord
 from glassraft.explain import (
     Answer,
     ClusterState,
@@ -20,13 +21,36 @@ EventExplainer = Callable[[ClusterState], Answer]
 """A function that explains an event, given the cluster's state immediately after that event."""
 
 
-def make_event_explainer(event: Event, node: ReplayedNode) -> EventExplainer | None:
+def make_event_explainer(event: EventRecord, node: ReplayedNode) -> EventExplainer | None:
     """Return a function that explains the event, or None. `node` is the node's state before the event."""
-    factory = _EXPLAINER_FACTORIES.get(event["event"])
-    return factory(event, node) if factory else None
+    id = node.id
+    match event:
+        case records.Role(role="candidate"):
+            return lambda state: why_campaigning(state, id, event.why)
+        case records.Role() | records.Leader() | records.Send(kind="RequestVote"):
+            return lambda state: why_not_leader(state, id)
+        case records.Vote() | records.PreVote():
+            pre_vote = isinstance(event, records.PreVote)
+            return lambda state: why_voted(
+                state, id, event.candidate, event.why, granted=event.granted, pre_vote=pre_vote
+            )
+        case records.Send():
+            return lambda state: why_rejected(state, event.id)
+        case records.Lost():
+            return lambda state: why_unreachable(state, id, event.to)
+        case records.Append() if noop := event.noop:
+            return make_log_entry_commit_explainer(id, noop.log_index, noop.term)
+        case records.Truncate():
+            return make_log_entry_commit_explainer(id, event.first, node.term_at(event.first))
+        case records.Progress():
+            index = majority_match_index(event, node)
+            return make_log_entry_commit_explainer(id, index, node.term_at(index))
+        case records.Answer():
+            return make_log_entry_commit_explainer(id, node.last_index, node.last_term)
+    return None
 
 
-def make_student_event_explainer(event: Event, node: ReplayedNode) -> EventExplainer:
+def make_student_event_explainer(event: EventRecord, node: ReplayedNode) -> EventExplainer:
     """Return a function that reports the state of a student's node just after the event."""
     id = node.id
     return lambda state: observe_node(state, id)
@@ -44,62 +68,3 @@ def make_log_entry_commit_explainer(id: int, index: int, term: int = 0) -> Event
         return why_not_committed(state, index, entry_term, None if term else id)
 
     return explain
-
-
-def _make_election_explainer(event: Event, node: ReplayedNode) -> EventExplainer:
-    id, rule = node.id, event.get("why", "")
-    if event.get("role") == "candidate":
-        return lambda state: why_campaigning(state, id, rule)
-    return lambda state: why_not_leader(state, id)
-
-
-def _make_vote_explainer(event: Event, node: ReplayedNode) -> EventExplainer:
-    id, candidate, rule = node.id, event["candidate"], event.get("why", "")
-    granted, pre_vote = event["granted"], event["event"] == "pre_vote"
-    return lambda state: why_voted(state, id, candidate, rule, granted=granted, pre_vote=pre_vote)
-
-
-def _make_sent_message_explainer(event: Event, node: ReplayedNode) -> EventExplainer:
-    message = event["id"]
-    return (
-        _make_election_explainer(event, node)
-        if event["kind"] == "RequestVote"
-        else lambda state: why_rejected(state, message)
-    )
-
-
-def _make_lost_message_explainer(event: Event, node: ReplayedNode) -> EventExplainer:
-    id, to = node.id, event["to"]
-    return lambda state: why_unreachable(state, id, to)
-
-
-def _make_noop_entry_explainer(event: Event, node: ReplayedNode) -> EventExplainer:
-    index, term, *_ = next(row for row in event["entries"] if row[2] == "noop")
-    return make_log_entry_commit_explainer(node.id, index, term)
-
-
-def _make_truncation_explainer(event: Event, node: ReplayedNode) -> EventExplainer:
-    return make_log_entry_commit_explainer(node.id, event["from"], node.term_at(event["from"]))
-
-
-def _make_majority_ack_explainer(event: Event, node: ReplayedNode) -> EventExplainer:
-    index = majority_match_index(event, node)
-    return make_log_entry_commit_explainer(node.id, index, node.term_at(index))
-
-
-def _make_no_quorum_explainer(event: Event, node: ReplayedNode) -> EventExplainer:
-    return make_log_entry_commit_explainer(node.id, node.last_index, node.last_term)
-
-
-_EXPLAINER_FACTORIES: Mapping[str, Callable[[Event, ReplayedNode], EventExplainer]] = {
-    "role": _make_election_explainer,
-    "leader": _make_election_explainer,
-    "vote": _make_vote_explainer,
-    "pre_vote": _make_vote_explainer,
-    "send": _make_sent_message_explainer,
-    "lost": _make_lost_message_explainer,
-    "append": _make_noop_entry_explainer,
-    "truncate": _make_truncation_explainer,
-    "progress": _make_majority_ack_explainer,
-    "answer": _make_no_quorum_explainer,
-}

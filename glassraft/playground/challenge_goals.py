@@ -7,7 +7,7 @@ script declares its goal with the `goal` command.
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from glassraft.events import INVARIANTS, Fold, InvariantChecker
+from glassraft.events import INVARIANTS, Fold, InvariantChecker, records
 from glassraft.playground.history_tree import HistoryStep, UndeliveredMessage
 from glassraft.util.plurals import format_count
 
@@ -38,7 +38,7 @@ class _InvariantViolationGoal:
     def observe_playground_step(self, step: HistoryStep) -> None:
         for event in step.events:
             self._fold.apply(event)
-            self._invariants.take(event, self._fold.nodes[event["node"]])
+            self._invariants.take(event, self._fold.nodes[event.node])
         self.has_player_failed = not _deliverable_messages(step)
 
     @property
@@ -59,9 +59,9 @@ class _LeaderlessTermsGoal:
 
     def observe_playground_step(self, step: HistoryStep) -> None:
         for event in step.events:
-            self._term = max(self._term, event["term"])
-            if event["event"] == "role" and event["role"] == "leader":
-                self._last_leader_term = max(self._last_leader_term, event["term"])
+            self._term = max(self._term, event.term)
+            if isinstance(event, records.Role) and event.role == "leader":
+                self._last_leader_term = max(self._last_leader_term, event.term)
         self._is_decided = not _deliverable_messages(step)
 
     @property

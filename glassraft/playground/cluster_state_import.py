@@ -8,7 +8,8 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from glassraft.events import MessageRecord, ReplayedNode
+from glassraft.events import MessageRecord, ReplayedNode, messages
+from glassraft.events.field_types import LogPosition
 from glassraft.explain import ClusterState
 from glassraft.playground.history_tree import HOLD_ALL_MESSAGES_COMMAND
 
@@ -97,33 +98,32 @@ def _script_line_for_node_state(cluster_state: ClusterState, node: ReplayedNode)
 
 def _script_line_for_message(cluster_state: ClusterState, flight: MessageRecord) -> Iterator[str]:
     """Yield the scenario command (`sent`) that recreates a message in flight, if possible and both nodes are up."""
-    fields, sender = flight.fields, cluster_state.node(flight.src)
-    if not (_is_node_alive(cluster_state, flight.src) and _is_node_alive(cluster_state, flight.dst)) or fields.get(
-        "pre_vote"
+    message, sender = flight.contents, cluster_state.node(flight.src)
+    if (
+        not (_is_node_alive(cluster_state, flight.src) and _is_node_alive(cluster_state, flight.dst))
+        or message.pre_vote
     ):
         return
     head = f"sent n{flight.src} -> n{flight.dst} {flight.kind} term={flight.term}"
-    match flight.kind:
-        case "RequestVote":
-            yield f"{head} last={_format_log_position(fields['last'])}"
-        case "RequestVoteReply":
-            yield f"{head} granted={_format_yes_or_no(fields['granted'])}"
-        case "AppendEntries" if fields["prev"][1] >= sender.first_log_index - 1:
-            count = max(0, min(fields["count"], sender.last_index - fields["prev"][1]))
-            extra = f"commit={fields['commit']} round={fields['round']}"
-            yield f"{head} prev={_format_log_position(fields['prev'])} count={count} {extra}"
-        case "AppendEntriesReply":
-            reply = (
-                f"success={_format_yes_or_no(fields['success'])} round={fields['round']} match={fields.get('match', 0)}"
-            )
-            yield f"{head} {reply} conflict={_format_log_position(fields.get('conflict', [0, 0]))}"
+    match message:
+        case messages.RequestVote():
+            yield f"{head} last={_format_log_position(message.last)}"
+        case messages.RequestVoteReply():
+            yield f"{head} granted={_format_yes_or_no(message.granted)}"
+        case messages.AppendEntries() if message.prev.log_index >= sender.first_log_index - 1:
+            count = max(0, min(message.count, sender.last_index - message.prev.log_index))
+            extra = f"commit={message.commit} round={message.round}"
+            yield f"{head} prev={_format_log_position(message.prev)} count={count} {extra}"
+        case messages.AppendEntriesReply():
+            reply = f"success={_format_yes_or_no(message.success)} round={message.round} match={message.match}"
+            yield f"{head} {reply} conflict={_format_log_position(message.conflict or LogPosition(0, 0))}"
 
 
 def _node_name(id: int | None) -> str:
     return f"n{id}" if id else ""
 
 
-def _format_log_position(position: list[int]) -> str:
+def _format_log_position(position: LogPosition) -> str:
     term, index = position
     return f"{index}@{term}"
 

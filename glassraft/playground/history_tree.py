@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, Literal, NamedTuple
 
-from glassraft.events import Event
+from glassraft.events.records import EventRecord
 from glassraft.playground.client_responses import ClientResponse
 
 HOLD_ALL_MESSAGES_COMMAND: Final = "hold * -> *"
@@ -49,7 +49,7 @@ class HistoryStep:
     parent: "HistoryStep | None"
     serial: int
     """Position of the step in creation order, across all branches."""
-    events: Sequence[Event] = ()
+    events: Sequence[EventRecord] = ()
     """Events that the step caused on all nodes, in chronological order."""
     transcript: Sequence[str] = ()
     command_times: Sequence[float] = ()
@@ -86,7 +86,7 @@ class HistoryStep:
         return replace(
             self,
             line="\n".join(self.line.splitlines()[: bisect_right(self.command_times, timestamp)]),
-            events=[event for event in self.events if event["ts"] <= timestamp],
+            events=[event for event in self.events if event.ts <= timestamp],
             transcript=self.transcript[: bisect_right(self.transcript_times, timestamp)],
             responses=[response for response in self.responses if response.ts <= timestamp],
         )

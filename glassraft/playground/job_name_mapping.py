@@ -6,9 +6,11 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from glassraft.events import Event
+from glassraft.events.decoder import decode_event
+from glassraft.events.job_changes import decode_apply, rename_jobs
+from glassraft.events.records import Apply, EventRecord
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands, records
-from glassraft.narration.records import decode_apply
 from glassraft.playground.client_responses import ClientResponse
 from glassraft.raft.messages import Entry
 from glassraft.raft.ready import TraceEvent
@@ -84,12 +86,13 @@ class ScenarioWithJobNames(Scenario):
             suffix = f" ({same_name_ids.index(id) + 1})" if id != same_name_ids[0] else ""
             self._names.setdefault(id, {}).setdefault(node, job["task"] + suffix)
 
-    def replace_job_ids_with_names(self, event: Event) -> Event:
-        if event["event"] != "apply":
-            return event
-        return event | {"jobs": [[self._look_up_job_name(event["node"], id), *move] for id, *move in event["jobs"]]}
+    def decode_with_job_names(self, event: Event) -> EventRecord:
+        record = decode_event(event)
+        if isinstance(record, Apply):
+            rename_jobs(record, lambda id: self._look_up_job_name(record.node, id))
+        return record
 
-    def record_results(self, event: Event) -> None:
+    def record_results(self, event: Apply) -> None:
         """Add the jobs that succeed in an `apply` event to `results`. The event must have the jobs' names."""
         for change in decode_apply(event).changes:
             if change.after == "succeeded":
@@ -104,5 +107,5 @@ class ScenarioWithJobNames(Scenario):
         """Replace the job IDs in the event files with job names. Call this after closing the scenario."""
         for file in self._directory.glob("node-*.jsonl"):
             events = map(json.loads, file.read_text("utf-8").splitlines())
-            lines = [json.dumps(self.replace_job_ids_with_names(event), separators=(",", ":")) for event in events]
+            lines = [json.dumps(vars(self.decode_with_job_names(event)), separators=(",", ":")) for event in events]
             file.write_text("\n".join([*lines, ""]), "utf-8")

@@ -14,9 +14,9 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from glassraft.errors import GlassraftError
-from glassraft.events import Event
-from glassraft.events.lab_verdict import LabVerdict
+from glassraft.events import records
 from glassraft.events.reader import read_events_after_seq
+from glassraft.events.records import EventRecord, Verdict
 from glassraft.playground.history_tree import (
     HOLD_ALL_MESSAGES_COMMAND,
     HistoryStep,
@@ -44,7 +44,7 @@ class StudentRaft(NamedTuple):
     """A student's Raft, which the lab passes to a playground."""
 
     server: type[Server]
-    describe_error: Callable[[Exception], LabVerdict | None]
+    describe_error: Callable[[Exception], Verdict | None]
     """Returns the verdict for an exception that the student's code caused, and None for any other."""
     arguments: Sequence[str]
     """The arguments of `lab playground` that select this Raft."""
@@ -150,7 +150,7 @@ class Playground:
         This lengthens the current step if that is a short run too. An election ends a step, so that it gets a label.
         """
         step = self.current
-        has_election = any(event["event"] == "role" and event["role"] == "leader" for event in step.events)
+        has_election = any(isinstance(event, records.Role) and event.role == "leader" for event in step.events)
         if not 0 < step.played_s < MAX_PLAY_STEP_S or step.children or has_election:
             return self.run_step(f"play {duration_ms / 1000:g}")
         more = HistoryStep(f"play {duration_ms / 1000:g}", step, step.serial)
@@ -199,7 +199,7 @@ class Playground:
         self.current = step
 
     @property
-    def events(self) -> list[Event]:
+    def events(self) -> list[EventRecord]:
         """The events of all nodes, from the start of the simulation up to and including the current step."""
         return [event for step in self.current.path_from_root for event in step.events]
 
@@ -225,13 +225,13 @@ class Playground:
         return format_command("lab playground", *self.student_raft.arguments, "--script", file)
 
 
-def events_since_last_full_node_state(events: Iterable[Event]) -> list[Event]:
+def events_since_last_full_node_state(events: Iterable[EventRecord]) -> list[EventRecord]:
     """Return each node's events starting at its last `state` event, whose full state supersedes earlier events."""
-    by_node: dict[int, list[Event]] = defaultdict(list)
+    by_node: dict[int, list[EventRecord]] = defaultdict(list)
     for event in events:
-        if event["event"] == "state":
-            by_node[event["node"]].clear()
-        by_node[event["node"]].append(event)
+        if isinstance(event, records.State):
+            by_node[event.node].clear()
+        by_node[event.node].append(event)
     return [event for node_events in by_node.values() for event in node_events]
 
 
@@ -253,14 +253,14 @@ class _PlaygroundSimulation:
 
     def execute_step(
         self, step: HistoryStep, watch: Callable[[Scenario], None] | None = None
-    ) -> tuple[Sequence[Event], Sequence[str]]:
+    ) -> tuple[Sequence[EventRecord], Sequence[str]]:
         """Execute a step and return its events and output lines. After a ScenarioError, `current_step` is None."""
         self.current_step = None
         self._scenario.lines, self._scenario.line_times, self._scenario.watch = [], [], watch
         step.responses = self._scenario.responses = []
         command_times: list[float] = []
         step.command_times, step.transcript_times = command_times, self._scenario.line_times
-        events: list[Event] = []
+        events: list[EventRecord] = []
         verdict, started_at = None, self._scenario.now
         if not step.error:
             try:
@@ -286,33 +286,26 @@ class _PlaygroundSimulation:
             events.append(self._make_verdict_event(verdict))
         return events, self._scenario.lines
 
-    def _make_verdict_event(self, verdict: LabVerdict) -> Event:
+    def _make_verdict_event(self, verdict: Verdict) -> EventRecord:
         """Return the event for a verdict. The node does not write it, because its process may have failed to start."""
         node = self._scenario.world.nodes[verdict.node]
         term = node.server.current_term if node.replica is not None else 0
         ts, clock = self._scenario.world.event_timestamp(node), node.event_writer.clock + 1
         seq = self._read_positions.get(node.id, 0) + 1
-        return {
-            "ts": ts,
-            "mono": ts,
-            "clock": clock,
-            "seq": seq,
-            "event": "lab_verdict",
-            "term": term,
-            **verdict.event_fields,
-        }
+        return records.LabVerdict(ts=ts, mono=ts, clock=clock, seq=seq, event="lab_verdict", term=term, **vars(verdict))
 
-    def _read_new_events(self) -> list[Event]:
+    def _read_new_events(self) -> list[EventRecord]:
         """Return the events that the nodes have written since the previous call, ordered by timestamp."""
-        events: list[Event] = []
+        events: list[EventRecord] = []
         for id, node in self._scenario.world.nodes.items():
             node.event_writer.flush()  # Only the file also has the events from before a restart within the step.
-            for event in read_events_after_seq(self._directory / f"node-{id}.jsonl", self._read_positions.get(id, 0)):
-                self._read_positions[id] = event["seq"]
-                events.append(self._scenario.replace_job_ids_with_names(event))
-                if event["event"] == "apply":
-                    self._scenario.record_results(events[-1])
-        return sorted(events, key=lambda event: (event["ts"], event["clock"]))
+            for line in read_events_after_seq(self._directory / f"node-{id}.jsonl", self._read_positions.get(id, 0)):
+                event = self._scenario.decode_with_job_names(line)
+                self._read_positions[id] = event.seq
+                events.append(event)
+                if isinstance(event, records.Apply):
+                    self._scenario.record_results(event)
+        return sorted(events, key=lambda event: (event.ts, event.clock))
 
     def undelivered_messages(self) -> list[UndeliveredMessage]:
         counts: Counter[tuple[str, int, int]] = Counter()

@@ -7,7 +7,7 @@ import os
 from dataclasses import asdict
 from typing import Any
 
-from glassraft.events.types import STUDENT_REASON
+from glassraft.events.records import STUDENT_REASON
 from glassraft.replica.replica import Replica
 from glassraft.util import host_port
 

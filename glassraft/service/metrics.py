@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from glassraft import __version__
-from glassraft.events.types import RAFT_ROLES
+from glassraft.events.field_types import RAFT_ROLES
 from glassraft.jobqueue.machine.jobs.task_counts import ATTEMPT_OUTCOMES
 from glassraft.jobqueue.machine.jobs.task_metrics import TaskMetrics
 from glassraft.jobqueue.states import FINISHED_STATES, STATES

@@ -7,7 +7,7 @@ import json
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from glassraft.events.types import STUDENT_REASON
+from glassraft.events.records import STUDENT_REASON
 from glassraft.jobqueue.commands import commands
 from glassraft.raft.configuration import parse_configuration
 from glassraft.raft.messages import (

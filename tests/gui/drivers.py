@@ -112,6 +112,6 @@ class PlaygroundDriver(WindowDriver):
     def log_terms(self, id: int) -> list[int]:
         """Return the term of each entry in the node's log."""
         fold = Fold()
-        for event in self.playground.events:
+        for event in map(vars, self.playground.events):
             fold.apply(event)
         return [term for first, last, term in fold.nodes[id].log for _ in range(first, last + 1)]

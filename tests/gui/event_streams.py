@@ -8,9 +8,14 @@ import time
 from typing import Any
 
 from glassraft.events import Event
+from glassraft.events.decoder import decode_event
 from glassraft.gui.event_sources.base import EventBatch, EventBatchOrStatusUpdate, NodeConnectionStatus
 
 MEMBERS = [1, 2, 3, 4, 5]
+
+
+def make_batch(node: int, events: list[Event], arrived: float, caught_up: bool = True) -> EventBatch:
+    return EventBatch(node, list(map(decode_event, events)), arrived, caught_up)
 
 
 class EventScript:
@@ -137,7 +142,8 @@ class EventScript:
         first = self.last_indexes[node] + 1
         self.last_indexes[node] += count
         kind = "noop" if command == "noop" else "command"
-        rows = [[index, term or self.terms[node], kind, command] for index in range(first, first + count)]
+        operation = "Noop" if command == "noop" else command
+        rows = [[index, term or self.terms[node], kind, operation] for index in range(first, first + count)]
         self.write(node, "append", entries=rows)
 
     def replicate(self, leader: int, follower: int, count: int = 0, command: str = "Submit", **options: Any) -> None:
@@ -278,7 +284,7 @@ class FakeClusterSource:
         for id in self.members:
             events = [event for event in fresh if event["node"] == id]
             if events:
-                items.append(EventBatch(id, events, time.time()))
+                items.append(make_batch(id, events, time.time()))
         return items
 
     def stop(self) -> None:

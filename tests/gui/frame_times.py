@@ -7,11 +7,11 @@ animated messages.
 import sys
 import time
 
-from glassraft.gui.event_sources.base import EventBatch, EventBatchOrStatusUpdate, NodeConnectionStatus
+from glassraft.gui.event_sources.base import EventBatchOrStatusUpdate, NodeConnectionStatus
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.windows.main import MainWindow
 from tests.gui.conftest import FakeControls
-from tests.gui.event_streams import MEMBERS, EventScript
+from tests.gui.event_streams import MEMBERS, EventScript, make_batch
 
 ENTRIES = 10_000
 VOTES_PER_S = 600
@@ -57,7 +57,7 @@ class BusyClusterSource:
                     script.replicate(1, follower, 1)
         script.append(1, 1)
         events, script.events = script.events, []
-        items += [EventBatch(id, [each for each in events if each["node"] == id], now) for id in MEMBERS]
+        items += [make_batch(id, [each for each in events if each["node"] == id], now) for id in MEMBERS]
         return items
 
 

@@ -10,13 +10,14 @@ from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import DisplayList, TextWidthFunction
 from glassraft.gui.drawing.theme import LIGHT_THEME
-from glassraft.gui.event_sources.base import EventBatch, NodeConnectionStatus, RecordedEventSource
+from glassraft.gui.event_sources.base import NodeConnectionStatus, RecordedEventSource
 from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.scene.render_context import WindowCapabilities
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.playback import Playback
 from glassraft.gui.state.view_state import ViewState
+from tests.gui.event_streams import make_batch
 
 LEADER_KILL_RECORDING = Path(__file__).with_name("leader_kill")
 """The event files of five real nodes whose leader is killed."""
@@ -59,7 +60,7 @@ class SimulatedViewing:
             self.now += frame_s
             while self._events and self._events[0]["ts"] <= self.now:
                 event = self._events.popleft()
-                self.present.enqueue_event_source_items([EventBatch(event["node"], [event], self.now, False)])
+                self.present.enqueue_event_source_items([make_batch(event["node"], [event], self.now, False)])
             while self._statuses and self._statuses[0].since <= self.now:
                 self.present.enqueue_event_source_items([self._statuses.popleft()])
             self.present.advance_to_wall_time(self.now, budget_s=math.inf)
@@ -82,9 +83,13 @@ class SimulatedViewing:
         return layout.layout_panels(*size, len(self.present.node_ids))
 
 
+def read_recording(directory: Path) -> list[Event]:
+    return [vars(event) for event in RecordedEventSource(directory).events()]
+
+
 def watch_leader_kill(lead_s: float, recording: Path = LEADER_KILL_RECORDING) -> SimulatedViewing:
     """Return a view of the recorded cluster `lead_s` seconds before its leader is killed."""
-    events = list(RecordedEventSource(recording).events())
+    events = read_recording(recording)
     [kill] = _find_kills(events)
     viewing = SimulatedViewing(events, kill.since - KILL_DETECTION_DELAY_S - lead_s - 2, [kill])
     viewing.wait(2)
@@ -93,7 +98,7 @@ def watch_leader_kill(lead_s: float, recording: Path = LEADER_KILL_RECORDING) ->
 
 def watch_submission(lead_s: float, recording: Path = JOB_RECORDING) -> SimulatedViewing:
     """Return a view of the recorded cluster `lead_s` seconds before its first job is submitted."""
-    events = list(RecordedEventSource(recording).events())
+    events = read_recording(recording)
     submitted_at = next(each["ts"] for each in events if each["event"] == "append" and "Submit" in each["entries"][0])
     viewing = SimulatedViewing(events, submitted_at - lead_s - 1, _find_kills(events))
     viewing.wait(1)

@@ -2,16 +2,21 @@
 
 import pytest
 
+from glassraft.events.decoder import decode_event
 from glassraft.gui.state.client_latency import ClientLatencyTracker
+from glassraft.gui.state.cluster_model import ClusterModel
+from tests.gui.event_streams import EventScript
 
 
-def make_latency(*rows: tuple[float, float, str]) -> ClientLatencyTracker:
-    """Return a `ClientLatencyTracker` for Submit responses given as (timestamp, latency in milliseconds, outcome)."""
-    latency = ClientLatencyTracker()
+def make_latency(*rows: tuple[float, float, str], method: str = "Submit") -> ClientLatencyTracker:
+    """Return a `ClientLatencyTracker` for responses given as (timestamp, latency in milliseconds, outcome)."""
+    script = EventScript(start_time=0.0)
+    model = ClusterModel(script.members)
     for timestamp, ms, outcome in rows:
-        event = {"event": "answer", "method": "Submit", "ms": ms, "outcome": outcome}
-        latency.record_response_event(event | ({"index": 1} if outcome == "ok" else {}), timestamp)
-    return latency
+        fields = {"index": 1} if (method, outcome) == ("Submit", "ok") else {}
+        event = script.write(1, "answer", method=method, ms=ms, outcome=outcome, **fields)
+        model.apply_history_item(timestamp, decode_event(event), animate=False)
+    return model.client_latency
 
 
 def outages(latency: ClientLatencyTracker) -> list[tuple[float, float]]:
@@ -40,8 +45,8 @@ def test_outage_ends_at_last_rejection_if_no_client_retries() -> None:
 
 def test_caller_errors_and_reads_are_not_recorded() -> None:
     latency = make_latency((10, 1, "not_found"), (11, 1, "bad_argument"))
-    latency.record_response_event({"event": "answer", "method": "List", "ms": 1.0, "outcome": "ok"}, 12)
     assert not latency
+    assert not make_latency((12, 1, "ok"), method="List")
 
 
 @pytest.mark.parametrize(("most", "expected"), [(100, [1, 30, 2]), (2, [30, 2]), (1, [30])])

@@ -6,10 +6,10 @@ from collections.abc import Sequence
 
 import pytest
 
-from glassraft.gui.event_sources.base import EventBatch, JobQueueOverview, NodeConnectionStatus
+from glassraft.gui.event_sources.base import JobQueueOverview, NodeConnectionStatus
 from glassraft.gui.state.cluster_model import DISPLAY_DELAY_S, INITIAL_EVENT_BUFFERING_S, ClusterModel
 from glassraft.gui.state.metrics import format_duration
-from tests.gui.event_streams import MEMBERS, EventScript
+from tests.gui.event_streams import MEMBERS, EventScript, make_batch
 
 
 def build_model(script: EventScript, *statuses: NodeConnectionStatus, members: Sequence[int] = ()) -> ClusterModel:
@@ -19,7 +19,7 @@ def build_model(script: EventScript, *statuses: NodeConnectionStatus, members: S
     model.advance_to_wall_time(end - 10)
     for node in script.members:
         events = [event for event in script.events if event["node"] == node]
-        model.enqueue_event_source_items([EventBatch(node, events, end, caught_up=False)])
+        model.enqueue_event_source_items([make_batch(node, events, end, caught_up=False)])
     model.enqueue_event_source_items(statuses)
     model.advance_to_wall_time(end + 5, budget_s=10)
     return model
@@ -32,7 +32,7 @@ def test_events_are_applied_after_display_delay() -> None:
     script.elect(1, 2, 3)
     model = ClusterModel([1, 2, 3])
     model.enqueue_event_source_items(
-        [EventBatch(id, [e for e in script.events if e["node"] == id], 1002.0, False) for id in (1, 2, 3)]
+        [make_batch(id, [e for e in script.events if e["node"] == id], 1002.0, False) for id in (1, 2, 3)]
     )
     model.advance_to_wall_time(1001.0)
     model.advance_to_wall_time(1001.0 + INITIAL_EVENT_BUFFERING_S)
@@ -125,7 +125,7 @@ def test_event_written_before_pause_does_not_end_pause() -> None:
     model = build_model(script, NodeConnectionStatus(1, "silent", script.start_time + 1))
     script.elapsed_s = 0.2
     model.enqueue_event_source_items(
-        [EventBatch(1, [script.write(1, "timer", kind="election", duration=1.0)], script.start_time + 6, False)]
+        [make_batch(1, [script.write(1, "timer", kind="election", duration=1.0)], script.start_time + 6, False)]
     )
     model.advance_to_wall_time(script.start_time + 6)
     span = model.timelines[1].current_span
@@ -143,7 +143,7 @@ def test_first_event_after_pause_ends_pause() -> None:
     assert model.node_availability(1) == "paused"
     script.elapsed_s = 5
     model.enqueue_event_source_items(
-        [EventBatch(1, [script.write(1, "timer", kind="election", duration=1.0)], script.start_time + 5, False)]
+        [make_batch(1, [script.write(1, "timer", kind="election", duration=1.0)], script.start_time + 5, False)]
     )
     model.advance_to_wall_time(script.start_time + 6)
     assert model.node_availability(1) == "running"
@@ -157,7 +157,7 @@ def test_node_clock_that_is_ahead_is_corrected() -> None:
     script = EventScript(start_time=5000.0)
     script.start(1)
     model = ClusterModel([1])
-    model.enqueue_event_source_items([EventBatch(1, script.events, 1000.0, caught_up=True)])
+    model.enqueue_event_source_items([make_batch(1, script.events, 1000.0, caught_up=True)])
     model.advance_to_wall_time(999.0)
     model.advance_to_wall_time(1000.0 + DISPLAY_DELAY_S + 0.1)
     assert model.is_node_running(1)
@@ -178,7 +178,7 @@ def test_node_clock_an_hour_ahead_does_not_delay_startup(first: int, caught_up: 
     model.advance_to_wall_time(now - 1)
     for node in sorted((1, 2, 3), key=lambda node: node != first):
         events = [event for event in script.events if event["node"] == node]
-        model.enqueue_event_source_items([EventBatch(node, events, now, caught_up)])
+        model.enqueue_event_source_items([make_batch(node, events, now, caught_up)])
     model.advance_to_wall_time(now + 2, budget_s=10)
     assert [model.node(id).last_seq for id in (1, 2, 3)] == [
         max(event["seq"] for event in script.events if event["node"] == id) for id in (1, 2, 3)
@@ -195,12 +195,12 @@ def test_only_consistent_delay_is_treated_as_clock_offset() -> None:
     for node, late_s in ((1, 3.0), (2, 0.0), (2, 4.0)):
         script.elapsed_s += 1
         event = script.write(node, "timer", kind="election", duration=1.0)
-        model.enqueue_event_source_items([EventBatch(node, [event], event["ts"] + late_s, caught_up=True)])
+        model.enqueue_event_source_items([make_batch(node, [event], event["ts"] + late_s, caught_up=True)])
     assert (model._buffer.clock_offset(1), model._buffer.clock_offset(2)) == (0, 0)
     for _ in range(3):  # a consistent delay indicates clock skew
         script.elapsed_s += 1
         event = script.write(1, "timer", kind="election", duration=1.0)
-        model.enqueue_event_source_items([EventBatch(1, [event], event["ts"] + 3.0, caught_up=True)])
+        model.enqueue_event_source_items([make_batch(1, [event], event["ts"] + 3.0, caught_up=True)])
     assert model._buffer.clock_offset(1) == pytest.approx(3.0)
 
 
@@ -229,7 +229,7 @@ def test_job_rate_is_unaffected_by_node_clock_skew(ahead_s: float) -> None:
         script.apply(1, number, number, (f"j{number}", "", "ready"))
         events = [{**event, "ts": event["ts"] + ahead_s} for event in script.events[sent_count:]]
         sent_count = len(script.events)
-        model.enqueue_event_source_items([EventBatch(1, events, script.start_time + script.elapsed_s, caught_up=True)])
+        model.enqueue_event_source_items([make_batch(1, events, script.start_time + script.elapsed_s, caught_up=True)])
         model.advance_to_wall_time(script.start_time + script.elapsed_s)
     assert model.metrics.submit_and_finish_rates(model.now)[0] == pytest.approx(10, abs=0.7)
     assert 0 <= model.now - model.metrics.recent_jobs()[0].changed_at < 0.2
@@ -273,7 +273,7 @@ def test_lagging_model_uses_time_of_last_applied_event(monkeypatch: pytest.Monke
     model, end = ClusterModel([1, 2]), script.start_time + 20
     model.advance_to_wall_time(script.start_time - 1)
     model.enqueue_event_source_items(
-        [EventBatch(id, [e for e in script.events if e["node"] == id], end, False) for id in (1, 2)]
+        [make_batch(id, [e for e in script.events if e["node"] == id], end, False) for id in (1, 2)]
     )
     model.advance_to_wall_time(end, budget_s=0)
     assert model.event_replay_lag_s > 15
@@ -296,7 +296,7 @@ def test_model_keeps_up_at_one_frame_per_second(monkeypatch: pytest.MonkeyPatch)
             script.elapsed_s += 0.002
             script.reset_timer(1)
         model.enqueue_event_source_items(
-            [EventBatch(1, script.events[sent_count:], script.start_time + script.elapsed_s, caught_up=False)]
+            [make_batch(1, script.events[sent_count:], script.start_time + script.elapsed_s, caught_up=False)]
         )
         sent_count = len(script.events)
         model.advance_to_wall_time(script.start_time + script.elapsed_s)
@@ -338,7 +338,7 @@ def test_causes_precede_effects_despite_clock_skew_and_late_batches() -> None:
     model.advance_to_wall_time(script.start_time - 10)
     for at_s, node in ((1.1, 2), (1.1, 3), (1.5, 1)):  # the candidate's events arrive last
         events = [event for event in script.events if event["node"] == node]
-        model.enqueue_event_source_items([EventBatch(node, events, script.start_time + at_s, caught_up=False)])
+        model.enqueue_event_source_items([make_batch(node, events, script.start_time + at_s, caught_up=False)])
         model.advance_to_wall_time(script.start_time + at_s + DISPLAY_DELAY_S)
     texts = [sentence.text.partition(" ")[0] for sentence in model.sentences if sentence.ts > script.start_time + 0.9]
     assert texts == ["times", "sends", "sees", "votes", "becomes", "appends"]
@@ -356,7 +356,7 @@ def test_event_list_stays_current_under_load() -> None:
         script.commit(1, index, index - 1, [1, 2, 3])
         script.apply(1, index, index, (f"a{index}", "", "ready"))
         model.enqueue_event_source_items(
-            [EventBatch(1, script.events[sent_count:], script.start_time + script.elapsed_s, caught_up=False)]
+            [make_batch(1, script.events[sent_count:], script.start_time + script.elapsed_s, caught_up=False)]
         )
         sent_count = len(script.events)
         model.advance_to_wall_time(script.start_time + script.elapsed_s, budget_s=1)

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from glassraft.events.decoder import decode_event
 from glassraft.gui.controllers.playground import PlaygroundControls
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.drawing.theme import LIGHT_THEME
@@ -118,7 +119,7 @@ def test_window_that_opens_during_a_repair_shows_it_within_the_tab() -> None:
     script, model = EventScript(), ClusterModel(MEMBERS)
     script.start(*MEMBERS)
     script.write(2, "state", repair={"stage": "waiting", "cause": "bad page " * 50, "detail": "no leader " * 50})
-    model.load_recorded_events(iter(script.events), budget_s=60)
+    model.load_recorded_events(map(decode_event, script.events), budget_s=60)
     assert model.node_availability(2) == "waiting"
     texts = drawn_texts(node_details, model, height=160)
     assert {"cause", "repair"} <= {shape.text for shape in texts.values()}
@@ -129,5 +130,5 @@ def test_new_candidate_has_its_own_vote_before_it_logs_the_tally() -> None:
     script, model = EventScript(), ClusterModel(MEMBERS)
     script.start(*MEMBERS)
     script.write(1, "role", role="candidate", was="follower", leader_id=None)
-    model.load_recorded_events(iter(script.events), budget_s=60)
+    model.load_recorded_events(map(decode_event, script.events), budget_s=60)
     assert drawn_texts(cluster_panel, model)["n1 caption"].text == f"candidate · 1 of {len(MEMBERS)} votes"

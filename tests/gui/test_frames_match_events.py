@@ -50,10 +50,12 @@ def check_next_frame(window, events=None) -> None:
     """Let the window paint one frame, and compare all that is then on the screen with the events."""
     frame = window.frame_count
     window.surface.run_until(lambda: window.frame_count > frame)
-    nodes = fold_events(events or window.playground.events, window.playback.model.now)
+    nodes = fold_events(events or list(map(vars, window.playground.events)), window.playback.model.now)
     panels = {name: shapes_by_key(panel.display_list.shapes) for name, panel in window.surface.panels.items()}
     drawn_state.check_cluster_panel(panels["cluster"], nodes)
-    MessageChecker(events or window.playground.events).check_frame(panels["cluster"], window.playback.model)
+    MessageChecker(events or list(map(vars, window.playground.events))).check_frame(
+        panels["cluster"], window.playback.model
+    )
     drawn_state.check_header(panels["header"], nodes, panels["cluster"])
     drawn_state.check_text_alternative(describe_cluster(window.playback.model), nodes, panels["cluster"])
     if "logs" in panels:
@@ -103,7 +105,7 @@ def test_broken_rule(name, surface):
             window.draw()
             shapes = surface.panels["body"].display_list.shapes
             for side, playground in enumerate((comparison.broken, comparison.intact)):
-                nodes = fold_events(playground.events, page.displayed_models[side].now)
+                nodes = fold_events(list(map(vars, playground.events)), page.displayed_models[side].now)
                 cluster = shapes_by_key(shapes, f"cluster {side}")
                 drawn_state.check_cluster_panel(cluster, nodes)
                 drawn_state.check_log_panel(shapes_by_key(shapes, f"logs {side}"), nodes, cluster)
@@ -171,7 +173,7 @@ def test_played_scenario(file, surface, tmp_path):
     window = windows.create(WindowRequest("scenario", file=f"classic/{file}", part=1), surface, LIGHT_THEME)
     window.start()
     surface.run_until(lambda: window.playback.is_playing)
-    events = list(window._source.events())
+    events = list(map(vars, window._source.events()))
     after_setup = [event["ts"] for event in events[3 * len(window.model.node_ids) :]]
     for at in Random(0).sample(after_setup, 25):
         window.playback.seek(at)
@@ -201,7 +203,7 @@ def test_dropped_messages_of_a_crashed_leader_stop_with_a_mark(surface):
     )
     window.guide.skip_to_step(window.guide.step_count - 1)
     window.surface.send(KeyPressed(" "))
-    checker = MessageChecker(window.playground.events)
+    checker = MessageChecker(list(map(vars, window.playground.events)))
     carriers = {
         id for id, send in checker.sends.items() if send["node"] == 1 and send.get("first") == 2 and send["count"]
     }

@@ -2,6 +2,7 @@
 
 import pytest
 
+from glassraft.events.decoder import decode_event
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export import svg
 from glassraft.gui.scene import RenderContext, draw_panel
@@ -32,7 +33,7 @@ class RunningJob:
         return self.draw()
 
     def draw(self):
-        self.model.load_recorded_events(iter(self.script.events), budget_s=float("inf"))
+        self.model.load_recorded_events(map(decode_event, self.script.events), budget_s=float("inf"))
         self.script.events.clear()
         self.time += 1
         model = self.playback.model

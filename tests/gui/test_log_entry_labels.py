@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.events import ReplayedNode
+from glassraft.events.decoder import decode_event
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.event_sources.base import EntrySummary, JobQueueOverview
 from glassraft.gui.export import svg
@@ -50,7 +51,7 @@ def run_one_job(ticks=0):
 
 def load(script):
     model = ClusterModel(script.members)
-    assert model.load_recorded_events(iter(script.events), budget_s=float("inf"))
+    assert model.load_recorded_events(map(decode_event, script.events), budget_s=float("inf"))
     return model
 
 

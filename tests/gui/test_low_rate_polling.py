@@ -14,6 +14,7 @@ import pytest
 
 from glassraft import JobQueue
 from glassraft.events import Event, EventWriter, list_node_ids, read_node
+from glassraft.events.decoder import decode_event
 from glassraft.gui.event_sources import adaptive_poll_rate
 from glassraft.gui.event_sources.adaptive_poll_rate import (
     BUSY_CLUSTER_EVENT_BYTES_PER_S,
@@ -21,7 +22,6 @@ from glassraft.gui.event_sources.adaptive_poll_rate import (
     PollPolicy,
     has_too_few_cpus,
 )
-from glassraft.gui.event_sources.base import EventBatch
 from glassraft.gui.event_sources.live_cluster import LiveClusterEventSource
 from glassraft.gui.event_sources.routine_batches import RoutineBatch, are_routine, make_routine_batch
 from glassraft.gui.scene.history.playback_controls import SLOW_POLLING_NOTICE
@@ -36,6 +36,7 @@ from glassraft.supervisor import fetch_node_status
 from tests.conftest import MakeCluster
 from tests.gui.conftest import OpenWindow
 from tests.gui.drivers import panel_texts
+from tests.gui.event_streams import make_batch
 
 pytestmark = pytest.mark.thorough
 
@@ -53,7 +54,7 @@ def to_json_array(lines: list[str]) -> str:
 def scan_lines(lines: list[str], until: float = float("inf")) -> RoutineBatch | None:
     """Scan the lines as a poller does. Return None unless they are all routine events."""
     text = to_json_array(lines)
-    events = json.loads(text)
+    events = list(map(decode_event, json.loads(text)))
     return make_routine_batch(text, events, until) if are_routine(events, len(lines)) else None
 
 
@@ -84,9 +85,9 @@ def test_fast_scan_yields_same_state_as_full_parsing(
             routine = None if has_started else routine  # events after a start are always parsed in full
             has_started = events[-1]["event"] == "start"
             for event in events:
-                full_model.apply_history_item(event["ts"], event, animate=True)
-            for item in [routine] if routine else events:
-                scanned_model.apply_history_item(events[-1]["ts"], item, animate=True)
+                full_model._apply_new_item(event["ts"], decode_event(event), animate=True)
+            for item in [routine] if routine else map(decode_event, events):
+                scanned_model._apply_new_item(events[-1]["ts"], item, animate=True)
             scanned_count += len(batch) if routine else 0
             assert node_snapshot(scanned_model, id) == node_snapshot(full_model, id), batch
         assert scanned_model.invariants is not None
@@ -117,7 +118,7 @@ def replay_run(directory: Path, *, low_rate: bool, every_s: float = 1.0) -> Play
             events = [json.loads(line) for line in lines]
             end = max(end, events[-1]["ts"])
             model.enqueue_event_source_items(
-                [(low_rate and scan_lines(lines)) or EventBatch(id, events, events[-1]["ts"], caught_up=False)]
+                [(low_rate and scan_lines(lines)) or make_batch(id, events, events[-1]["ts"], caught_up=False)]
             )
     start = next(read_node(directory, 1))["ts"] // every_s * every_s
     for step in range(-2, round((end - start) / every_s) + 3):
@@ -196,6 +197,7 @@ def test_response_is_routine_only_if_client_was_served(outcome: str, expected: b
 
 def test_batch_with_gap_is_not_routine(busy_run: Path) -> None:
     events = list(read_node(busy_run, 1))[-20:]
+    events = list(map(decode_event, events))
     assert are_routine(events, 20)
     assert not are_routine(events, 21)
 

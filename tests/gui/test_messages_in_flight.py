@@ -3,11 +3,11 @@
 import pytest
 
 from glassraft.events.network_fault_types import LinkFault
-from glassraft.gui.event_sources.base import EventBatch, NodeConnectionStatus
+from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.narration.explanation_popup_text import build_cluster_state
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.playground.cluster_state_import import cluster_state_to_script
-from tests.gui.event_streams import EventScript
+from tests.gui.event_streams import EventScript, make_batch
 
 
 @pytest.fixture
@@ -31,7 +31,7 @@ def deliver(model: ClusterModel, script: EventScript, at_s: float, *nodes: int) 
     """Give the model the new events of `nodes`, and advance it to `at_s` seconds after the start."""
     now = script.start_time + at_s
     model.enqueue_event_source_items(
-        EventBatch(id, [event for event in script.events if event["node"] == id], now, False) for id in nodes
+        make_batch(id, [event for event in script.events if event["node"] == id], now, False) for id in nodes
     )
     script.events = [event for event in script.events if event["node"] not in nodes]
     model.advance_to_wall_time(now, budget_s=10)

@@ -4,6 +4,7 @@ import re
 from collections import deque
 
 from glassraft.events import Fold
+from glassraft.events.decoder import decode_event
 from glassraft.narration.narrator import EventSentence, Narrator, insert_sentence
 from glassraft.narration.node_and_job_wording import PAPER_SECTIONS_BY_RULE, format_entry_range, format_nodes
 from tests.gui.event_streams import MEMBERS, EventScript, build_sample_run
@@ -12,7 +13,7 @@ from tests.gui.event_streams import MEMBERS, EventScript, build_sample_run
 def narrate(script: EventScript) -> list[EventSentence]:
     narrator, fold, sentences = Narrator(), Fold(), deque[EventSentence]()
     for event in script.events:
-        for sentence in narrator.narrate(event, fold):
+        for sentence in narrator.narrate(decode_event(event), fold):
             insert_sentence(sentences, sentence)
         fold.apply(event)
     for sentence in narrator.report_pending_commits():

@@ -6,13 +6,14 @@ from collections.abc import Callable, Iterable
 
 import pytest
 
-from glassraft.gui.event_sources.base import EventBatch, NodeConnectionStatus
+from glassraft.events.decoder import decode_event
+from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.state import event_history
 from glassraft.gui.state.cluster_model import DISPLAY_DELAY_S, ClusterModel
 from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.message_animation import find_message_fates
 from glassraft.gui.state.playback import Playback
-from tests.gui.event_streams import MEMBERS, EventScript, build_sample_run
+from tests.gui.event_streams import MEMBERS, EventScript, build_sample_run, make_batch
 
 FRAME_S = 0.02
 
@@ -25,7 +26,7 @@ def build_playback(script: EventScript, until_s: float, *statuses: NodeConnectio
     for node in MEMBERS:
         events = [event for event in script.events if event["node"] == node]
         model.enqueue_event_source_items(
-            [EventBatch(node, events, script.start_time + script.elapsed_s, caught_up=False)]
+            [make_batch(node, events, script.start_time + script.elapsed_s, caught_up=False)]
         )
     model.enqueue_event_source_items(statuses)
     for frame in range(round((until_s + 1) / FRAME_S) + 1):
@@ -90,7 +91,7 @@ def test_late_events_are_shown_at_their_own_timestamps(script: EventScript) -> N
     model.advance_to_wall_time(script.start_time - 10)
     for node, at_s in ((1, 5.8), (3, 6.0), (4, 6.0), (5, 6.0), (2, 6.1)):
         events = [event for event in script.events if event["node"] == node]
-        model.enqueue_event_source_items([EventBatch(node, events, script.start_time + at_s, caught_up=False)])
+        model.enqueue_event_source_items([make_batch(node, events, script.start_time + at_s, caught_up=False)])
         model.advance_to_wall_time(script.start_time + at_s, budget_s=10)
     playback = Playback(model, history, live=True)
     playback.seek(script.start_time + 5.4)
@@ -254,7 +255,7 @@ def load_recorded_run(script: EventScript) -> Playback:
     """Return the playback of a finished run that is fully loaded."""
     history = EventHistory()
     model = ClusterModel(script.members, history)
-    assert model.load_recorded_events(iter(script.events), budget_s=math.inf)
+    assert model.load_recorded_events(map(decode_event, script.events), budget_s=math.inf)
     return Playback(model, history, live=False)
 
 
@@ -306,7 +307,7 @@ def test_old_events_of_node_discovered_late_can_be_replayed() -> None:
     for discovered, wall in (([1, 2, 3, 4], end + 1), ([5], end + 2)):
         model.advance_to_wall_time(wall - 0.5)
         model.enqueue_event_source_items(
-            [EventBatch(id, [e for e in script.events if e["node"] == id], wall, False) for id in discovered]
+            [make_batch(id, [e for e in script.events if e["node"] == id], wall, False) for id in discovered]
         )
         model.advance_to_wall_time(wall, budget_s=10)
         model.advance_to_wall_time(wall + 0.5, budget_s=10)
@@ -350,7 +351,7 @@ def test_playback_stays_at_present_if_history_is_empty() -> None:
 
 
 def test_animation_ends_at_given_arrival_time(script: EventScript) -> None:
-    fates = find_message_fates(script.events)
+    fates = find_message_fates(map(decode_event, script.events))
     slow = {id: fate._replace(at=fate.at + 0.2) for id, fate in fates.items() if fate.reach == 1}
     finished = build_playback(script, script.elapsed_s + 1.0, live=False)
     played = Playback(finished.present, finished._history, live=False, fates=slow)

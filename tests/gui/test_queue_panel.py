@@ -2,6 +2,7 @@
 
 import pytest
 
+from glassraft.events.decoder import decode_event
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.scene import RenderContext
@@ -21,7 +22,7 @@ def apply_changes(*changes):
     script.start(1)
     script.apply(1, 1, 1, *changes)
     model = ClusterModel([1])
-    model.load_recorded_events(iter(script.events), budget_s=float("inf"))
+    model.load_recorded_events(map(decode_event, script.events), budget_s=float("inf"))
     return model
 
 

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from glassraft.events.decoder import decode_event
 from glassraft.explain import Answer
 from glassraft.gui.event_sources.base import JobDetails, JobQueueOverview
 from glassraft.gui.event_sources.job_details import MAX_JOBS_PER_FETCH, MAX_PENDING_JOBS, JobDetailsFetcher
@@ -34,7 +35,7 @@ class RestartedCluster:
         self.replay()
 
     def replay(self):
-        self.model.load_recorded_events(iter(self.script.events), budget_s=float("inf"))
+        self.model.load_recorded_events(map(decode_event, self.script.events), budget_s=float("inf"))
         self.script.events.clear()
 
     def apply(self, node, *changes):

@@ -61,7 +61,7 @@ def test_job_submitted_before_the_first_election_is_committed(driver: Playground
 def test_every_frame_matches_the_events_while_the_leader_is_killed_and_restarted(driver: PlaygroundDriver) -> None:
     def is_leader_drawn(term: int) -> bool:
         cluster = shapes(driver)
-        nodes = drawn_state.fold_events(driver.playground.events, float("inf"))
+        nodes = drawn_state.fold_events(list(map(vars, driver.playground.events)), float("inf"))
         drawn_state.check_cluster_panel(cluster, nodes)
         logs = drawn_state.shapes_by_key(driver.window.panels.display_lists["logs"].shapes)
         drawn_state.check_log_panel(logs, nodes, cluster)

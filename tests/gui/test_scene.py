@@ -10,7 +10,7 @@ from glassraft.events import INVARIANTS
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import Arc, Circle, DisplayList, Line, Polygon, Rect, Text, truncate_text
 from glassraft.gui.drawing.theme import FONTS, LIGHT_THEME, THEMES, blend_colours
-from glassraft.gui.event_sources.base import EventBatch, NodeConnectionStatus
+from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.scene import DRAW_FUNCTIONS_BY_PANEL, RenderContext
 from glassraft.gui.scene.client_requests import find_client_requests
 from glassraft.gui.scene.cluster_diagram import moving_messages
@@ -23,7 +23,7 @@ from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.view_state import DEFAULT_TABS, LogViewport, ViewState
 from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
-from tests.gui.event_streams import MEMBERS, EventScript, build_sample_run
+from tests.gui.event_streams import MEMBERS, EventScript, build_sample_run, make_batch
 
 
 def measure(text: str, font: str) -> float:
@@ -36,7 +36,7 @@ def build_model(script: EventScript, *statuses: NodeConnectionStatus) -> Cluster
     for node in script.members:
         events = [event for event in script.events if event["node"] == node]
         model.enqueue_event_source_items(
-            [EventBatch(node, events, script.start_time + script.elapsed_s, caught_up=False)]
+            [make_batch(node, events, script.start_time + script.elapsed_s, caught_up=False)]
         )
     model.advance_to_wall_time(script.start_time + script.elapsed_s)
     model.enqueue_event_source_items(statuses)

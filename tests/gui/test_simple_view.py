@@ -8,6 +8,7 @@ from itertools import combinations, groupby
 import pytest
 
 from glassraft.events import ReplayedNode
+from glassraft.events.decoder import decode_event
 from glassraft.gui.controllers.key_bindings import BINDINGS_BY_KEY_NAME
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import Rect
@@ -352,7 +353,7 @@ def explain_changes(*entries):
         changes = [(job, before, after) for job in jobs]
         script.apply(1, index, index, *changes, causes=[[index, len(jobs), cause, ""]], attempts=[])
     model = ClusterModel(MEMBERS)
-    assert model.load_recorded_events(iter(script.events), budget_s=math.inf)
+    assert model.load_recorded_events(map(decode_event, script.events), budget_s=math.inf)
     return summarise(model, model.sentences).explanation.text
 
 
@@ -415,7 +416,7 @@ def depose_leader(*, is_leader_silent):
     script.set_term(1, 2)
     script.write(1, "role", "term_is_newer", role="follower", was="leader", leader_id=None)
     model = ClusterModel(MEMBERS)
-    assert model.load_recorded_events(iter(script.events), budget_s=math.inf)
+    assert model.load_recorded_events(map(decode_event, script.events), budget_s=math.inf)
     return summarise(model, model.sentences).explanation.text
 
 

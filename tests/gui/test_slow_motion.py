@@ -8,6 +8,7 @@ from itertools import pairwise
 import pytest
 
 from glassraft.events import MessageRecord
+from glassraft.events.decoder import decode_event
 from glassraft.gui.drawing.shapes import Arc, Text
 from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.state.cluster_model import ClusterModel
@@ -239,7 +240,7 @@ def test_recorded_run_plays_its_election_in_slow_motion(viewing: SimulatedViewin
     script.elapsed_s += 1
     script.reset_timer(2)
     model = ClusterModel(MEMBERS, history)
-    model.load_recorded_events(iter(script.events), budget_s=math.inf)
+    model.load_recorded_events(map(decode_event, script.events), budget_s=math.inf)
     viewing.playback = Playback(model, history, live=False)
     viewing.playback.seek(script.start_time + ELECTION_AT_S - 0.2)
     viewing.playback.toggle_pause()

@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from glassraft.events import Event
+from glassraft.events.decoder import decode_event
 from glassraft.gui.drawing.shapes import DisplayList, Line, Text
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.scene import DRAW_FUNCTIONS_BY_PANEL, RenderContext
@@ -30,7 +31,7 @@ def receive_event(node: int, clock: int, id: str, source: int, send_clock: int) 
 
 def to_timed_items(*events: Event) -> list[TimestampedHistoryRecord]:
     """Return the events as timed items, using each logical clock value as the timestamp."""
-    return [TimestampedHistoryRecord(float(event["clock"]), event) for event in events]
+    return [TimestampedHistoryRecord(float(event["clock"]), decode_event(event)) for event in events]
 
 
 def test_causal_past_follows_earlier_messages() -> None:
@@ -88,7 +89,7 @@ def script() -> EventScript:
 def draw(script: EventScript, **view: Any) -> DisplayList:
     history = EventHistory()
     model = ClusterModel(script.members, history)
-    assert model.load_recorded_events(iter(script.events), budget_s=10)
+    assert model.load_recorded_events(map(decode_event, script.events), budget_s=10)
     context = RenderContext(
         model,
         ViewState(tab="messages", **view),

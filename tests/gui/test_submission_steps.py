@@ -6,18 +6,21 @@ from dataclasses import replace
 import pytest
 
 from glassraft.events import ReplayedNode
+from glassraft.events.decoder import decode_event
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.scene.cluster_diagram import cluster_panel
 from glassraft.gui.scene.render_context import RenderContext, WindowCapabilities
 from glassraft.gui.scene.simple import simple_view
 from glassraft.gui.scene.simple.hints import LINK_FAULT_WATCH_S, Action
+from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.gui.state.submission_steps import RETRY_EXPECTED_S
-from glassraft.gui.state.submissions import Submission, SubmissionLog
+from glassraft.gui.state.submissions import Submission
 from glassraft.gui.state.view_state import ViewState
 from glassraft.playground.playground import Playground
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S
+from tests.gui.event_streams import EventScript
 from tests.gui.simulated_viewing import SLOW_RECORDING, watch_submission
 from tests.gui.text_fit import find_text_problems, measure_widest_font
 
@@ -127,29 +130,38 @@ def test_commit_after_the_requests_own_timeout_is_not_acknowledged(error_after_s
     leader = ReplayedNode(1, role="leader", term=1)
     submission = Submission(leader=1, term=1, log_index=2, voter_count=3)
     error = {"event": "answer", "term": 1, "ts": error_after_s, "method": "Submit", "outcome": "outcome_unknown"}
-    submission.record_event(error, leader)
-    submission.record_event({"event": "apply", "term": 1, "last": 2}, leader)
+    submission.record_event(decode_event(error), leader)
+    submission.record_event(decode_event({"event": "apply", "term": 1, "last": 2}), leader)
     assert submission.is_acknowledged == is_acknowledged
+
+
+def replay_submissions(script):
+    model = ClusterModel(script.members)
+    model.apply_playground_step(map(decode_event, script.events), {})
+    return model.submissions
 
 
 @pytest.mark.parametrize(("appended_at", "deciding_terms"), [(1.0, []), (9.0, [2])])
 def test_old_leaders_entry_counts_as_lost_only_if_it_followed_the_successors_commit(appended_at, deciding_terms):
-    log = SubmissionLog()
-    log.record_event({"event": "commit", "ts": 5.0}, ReplayedNode(2, commit_index=3, log=[[1, 2, 1], [3, 3, 2]]))
-    append = {"event": "append", "term": 1, "ts": appended_at, "entries": [[3, 1, "command", "Submit"]]}
-    log.record_event(append, ReplayedNode(1, role="leader", term=1))
+    script = EventScript(start_time=0.0)
+    script.write(1, "state", role="leader", term=1)
+    script.write(2, "state", log=[[1, 2, 1], [3, 3, 2]])
+    script.write(2, "commit", ts=5.0, index=3, was=0)
+    script.write(1, "append", term=1, ts=appended_at, entries=[[3, 1, "command", "Submit"]])
+    log = replay_submissions(script)
     assert [each.deciding_term for each in log.recent] == deciding_terms
 
 
 @pytest.mark.parametrize(("id", "leader", "is_kept"), [(1, 1, True), (2, None, True), (2, 2, False)])
 def test_submission_is_forgotten_only_if_a_nodes_earlier_events_are_missing(id, leader, is_kept):
-    log = SubmissionLog()
-    append = {"event": "append", "term": 1, "ts": 1.0, "entries": [[2, 1, "command", "Submit"]]}
-    log.record_event(append, ReplayedNode(1, role="leader", term=1))
-    log.record_event({"event": "state", "term": id, "ts": 2.0}, ReplayedNode(id, leader_id=leader))
-    assert bool(log.recent) == is_kept
-    log.record_event(append, ReplayedNode(1, role="leader", term=1))  # Old events arrive one node at a time.
-    assert bool(log.recent) == is_kept
+    script = EventScript(start_time=0.0)
+    script.write(1, "state", role="leader", term=1)
+    script.write(1, "append", term=1, ts=1.0, entries=[[2, 1, "command", "Submit"]])
+    script.write(id, "state", term=id, ts=2.0, leader_id=leader, seq=3, pid=7)
+    assert bool(replay_submissions(script).recent) == is_kept
+    # Old events arrive one node at a time.
+    script.write(1, "append", term=1, ts=1.0, entries=[[3, 1, "command", "Submit"]])
+    assert bool(replay_submissions(script).recent) == is_kept
 
 
 def test_submission_of_an_unknown_client_is_not_taken_for_a_retry():

@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 
 from glassraft import explain
+from glassraft.events.decoder import decode_event
 from glassraft.events.types import validate_event
 from glassraft.gui import DisplayMissing
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.drawing.theme import LIGHT_THEME
-from glassraft.gui.event_sources.base import RecordedEventSource
 from glassraft.gui.export.svg import measure_text
 from glassraft.gui.narration import explanation_popup_text as cards
 from glassraft.gui.scene import RenderContext, draw_panel
@@ -26,6 +26,7 @@ from glassraft.lab.commands.playground import create_playground
 from glassraft.lab.grader import record
 from glassraft.narration.log_filter import LogFilter
 from glassraft.narration.log_narrator import LogNarrator
+from tests.gui.simulated_viewing import read_recording
 from tests.lab.variants import REFERENCE, load_variant
 from tests.support.requirements import import_tkinter_or_skip
 
@@ -48,13 +49,13 @@ SCRIPT = (
 def load(events) -> Playback:
     history = EventHistory()
     model = ClusterModel(sorted({event["node"] for event in events}), history)
-    model.load_recorded_events(iter(events), budget_s=math.inf)
+    model.load_recorded_events(map(decode_event, events), budget_s=math.inf)
     return Playback(model, history, live=False)
 
 
 def record_events(directory: Path, check: str, *mistakes):
     record(load_variant(*mistakes), check, directory)
-    return list(RecordedEventSource(directory).events())
+    return read_recording(directory)
 
 
 def draw(playback: Playback, panel: str, tab="story", size=layout.DEFAULT_WINDOW_SIZE):
@@ -89,15 +90,17 @@ def events(request, tmp_path):
     playground.close()
     assert not any(step.error for step in playground.steps)
     is_real = request.param == "real"
-    return [each | {"host": "localhost"} if is_real and "host" in each else each for each in playground.events]
+    return [
+        each | {"host": "localhost"} if is_real and "host" in each else each for each in map(vars, playground.events)
+    ]
 
 
 def test_no_step_of_a_run_gives_a_reason(events):
     playback, narrator = load(events), LogNarrator(LogFilter())
     sentences = [each for each in playback.present.sentences if not each.violated_invariant]
     assert len(sentences) > 5
-    assert not playback.present.last_rule_uses
-    texts = [line.statement.text for event in events for line in narrator.narrate(event)]
+    assert not playback.present.rule_usage.last_uses
+    texts = [line.statement.text for event in events for line in narrator.narrate(decode_event(event))]
     texts += [each.text + each.section + each.raft_rule for each in sentences]
     for sentence in sentences[-60:]:
         if sentence.explain is not None:
@@ -155,7 +158,7 @@ def test_screenshot_and_saved_run_need_no_display(file, tmp_path):
     image, saved = tmp_path / "failure.svg", tmp_path / "run"
     assert main(["replay", file, "elections/vote-once", "--screenshot", str(image), "--save", str(saved)]) == 0
     assert "elections/vote-once fails" in image.read_text("utf-8")
-    assert load(list(RecordedEventSource(saved).events())).present.verdict.check == "elections/vote-once"
+    assert load(read_recording(saved)).present.verdict.check == "elections/vote-once"
     assert main(["replay", file, "elections/vote-once", "--save", str(saved)]) == 2
 
 

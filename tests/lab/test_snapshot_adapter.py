@@ -92,7 +92,7 @@ def play():
 
 
 def events_of(playground, name):
-    return [event for event in playground.events if event["event"] == name]
+    return [event for event in map(vars, playground.events) if event["event"] == name]
 
 
 @pytest.mark.thorough
@@ -112,7 +112,7 @@ def test_follower_receives_a_snapshot_and_restarts(play, setup, name):
     model = model_of(playground)
     assert model.node(3).last_applied == model.node(1).last_index
     assert len(events_of(playground, "install")) == ((setup, name) != (N3_HAS_PREFIX, "ignores a prefix"))
-    assert not [problem for event in playground.events for problem in validate_event(event)]
+    assert not [problem for event in map(vars, playground.events) for problem in validate_event(event)]
 
 
 def test_entries_after_an_installed_snapshot_stay_on_disk(play):

@@ -42,7 +42,7 @@ def test_exception_is_a_step_that_can_be_undone(start):
     verdict = model_of(playground).verdict
     assert (verdict.node, verdict.line_text.split()[0]) == (1, RAISES[1])
     assert "AttributeError" in verdict.explanation
-    assert validate_event(playground.events[-1]) == []
+    assert validate_event(vars(playground.events[-1])) == []
     with pytest.raises(ScenarioError, match="undo"):
         playground.run_step("timeout n2")
     playground.undo()

@@ -5,17 +5,20 @@ from typing import get_args
 
 import pytest
 
+from glassraft.events import records
+from glassraft.events.job_changes import JobChange, JobState, count_job_changes, decode_apply, merge_apply_events
 from glassraft.jobqueue.states import STATES, TRANSITIONS
 from glassraft.narration.job_statements import JobsChanged, describe_change
-from glassraft.narration.records import JobChange, JobState, count_job_changes, decode_apply, merge_apply_events
 
-EVENT = {
-    "first": 7,
-    "last": 8,
-    "jobs": [["a700", "", "ready"], ["a200", "ready", "running"], ["a700", "ready", "running"]],
-    "causes": [[7, 1, "submitted", "nap"], [8, 2, "taken", "w1"]],
-    "attempts": [[1, 3]],
-}
+EVENT = records.Apply.wrap(
+    {
+        "first": 7,
+        "last": 8,
+        "jobs": [["a700", "", "ready"], ["a200", "ready", "running"], ["a700", "ready", "running"]],
+        "causes": [[7, 1, "submitted", "nap"], [8, 2, "taken", "w1"]],
+        "attempts": [[1, 3]],
+    }
+)
 
 
 def test_each_change_has_its_entry_cause_and_attempt():
@@ -34,16 +37,16 @@ def test_last_changes_are_decoded_as_in_the_whole_event(count):
 
 def test_facts_that_an_older_release_did_not_record_are_unknown():
     event = {"first": 7, "last": 8, "jobs": [[2048, "running", "dead"]]}
-    assert decode_apply(event).changes == [JobChange("a200", "running", "dead")]
+    assert decode_apply(records.Apply.wrap(event)).changes == [JobChange("a200", "running", "dead")]
     event["causes"] = [[8, 1, "failed", ""]]
-    assert decode_apply(event).changes == [JobChange("a200", "running", "dead", "failed", 8)]
+    assert decode_apply(records.Apply.wrap(event)).changes == [JobChange("a200", "running", "dead", "failed", 8)]
 
 
 def test_merged_event_has_the_changes_of_its_parts():
     later = {"first": 9, "last": 9, "jobs": [["a200", "running", "dead"]]}
     later |= {"causes": [[9, 1, "failed", ""]], "attempts": [[0, 3]]}
-    changes = [*decode_apply(EVENT).changes, *decode_apply(later).changes]
-    assert decode_apply(merge_apply_events([EVENT, later])) == (7, 9, changes)
+    changes = [*decode_apply(EVENT).changes, *decode_apply(records.Apply.wrap(later)).changes]
+    assert decode_apply(merge_apply_events([EVENT, records.Apply.wrap(later)])) == (7, 9, changes)
 
 
 def test_records_have_every_state_of_the_queue():
@@ -84,7 +87,7 @@ def test_change_is_described_with_what_is_known(before, after, cause, attempt, e
 )
 def test_failure_is_described_by_its_kind(name, expected):
     event = {"first": 8, "last": 8, "jobs": [["a200", "running", "dead"]], "causes": [[8, 1, "failed", name]]}
-    [change] = decode_apply(event).changes
+    [change] = decode_apply(records.Apply.wrap(event)).changes
     assert describe_change(change) == f"is dead (its worker reported {expected})"
 
 

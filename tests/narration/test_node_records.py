@@ -3,6 +3,8 @@
 import pytest
 
 from glassraft.events import ReplayedNode
+from glassraft.events.decoder import decode_event
+from glassraft.events.gaps import GapDetector
 from glassraft.narration.single_event_descriptions import EventDescriber
 
 START = {"event": "start", "pid": 7, "version": "0.4.0"}
@@ -13,11 +15,13 @@ def describe(*events: dict) -> list[tuple[str, str]]:
     """Return the level and the text of the records about n1's events."""
     describer = EventDescriber()
     node = ReplayedNode(1)
+    detector = GapDetector()
     records = []
     for seq, fields in enumerate(events, 10):
         event = {"node": 1, "seq": seq, "term": 1, "ts": 0.0, "mono": 0.0} | fields
-        records.append(describer.describe(event, node))
-        node.apply(event)
+        for each in detector.insert_gap(decode_event(event)):
+            records.append(describer.describe(each, node))
+            node.apply(each)
     return [(record.level, record.text) for record in records if record]
 
 
@@ -65,7 +69,9 @@ def test_ordinary_elections_are_no_warning(events):
     ],
 )
 def test_leader_steps_down_for_the_recorded_reason(why, level, text):
-    assert describe({"event": "role", "role": "follower", "was": "leader", "why": why}) == [(level, text)]
+    assert describe({"event": "role", "leader_id": None, "role": "follower", "was": "leader", "why": why}) == [
+        (level, text)
+    ]
 
 
 def test_each_reason_for_an_outage_is_reported_once():

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.events import Fold
+from glassraft.events import Fold, records
 from glassraft.playground.cluster_state_diff import compare_cluster_at_steps
 from glassraft.playground.history_tree import list_branches
 from glassraft.playground.playground import Playground
@@ -148,8 +148,8 @@ def test_repeated_timeouts_cause_no_clock_warning(playground: Playground) -> Non
     for _ in range(40):
         playground.run_without_delivering_messages("timeout n2")
     playground.run_without_delivering_messages("flow")
-    assert "leader" in {event.get("role") for event in playground.events}
-    assert "trouble" not in {event["event"] for event in playground.events}
+    assert "leader" in {event.role for event in playground.events if isinstance(event, records.Role)}
+    assert "trouble" not in {event.event for event in playground.events}
 
 
 @pytest.mark.parametrize("size", [0, 2, 8, 100])

@@ -65,7 +65,7 @@ def test_imported_playground_matches_real_cluster_state(recorded_failover: tuple
     assert "candidate" in [node.role for node in real.nodes.values() if node.id != killed.id]
     playground = Playground(cluster_state_to_script(real))
     fold = Fold()
-    for event in playground.events:
+    for event in map(vars, playground.events):
         fold.apply(event)
     held = [each.id for each in playground.current.held_messages]
     imported = ClusterState.of(fold, real.running, held=held)
@@ -78,5 +78,7 @@ def test_imported_playground_matches_real_cluster_state(recorded_failover: tuple
             query = index, node.term_at(index), id
             assert str(why_not_committed(imported, *query)) == str(why_not_committed(real, *query))
     playground.run_without_delivering_messages("flow")
-    assert [event["node"] for event in playground.current.events if event.get("role") == "leader"], "it goes on"
+    assert [event["node"] for event in map(vars, playground.current.events) if event.get("role") == "leader"], (
+        "it goes on"
+    )
     playground.close()

@@ -36,7 +36,7 @@ def simulate_snapshot_ids(monkeypatch, *, secure_delete: str, version: int) -> l
     monkeypatch.setattr(sqlite3, "connect", OtherBuild)
     monkeypatch.setattr(queue_disk, "serialize_empty_queue", queue_disk.serialize_empty_queue.__wrapped__)
     with closing(Playground.from_script(SCRIPT)) as playground:
-        ids = [event["id"] for event in playground.events if event["event"] == "snapshot"]
+        ids = [event["id"] for event in map(vars, playground.events) if event["event"] == "snapshot"]
     monkeypatch.undo()
     return ids
 

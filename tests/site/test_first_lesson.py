@@ -72,7 +72,7 @@ def test_animation_of_the_double_payment_never_claims_that_the_job_runs_once():
         window = visitor.window
         window.next_step()
         last_lines = set()
-        for event in window.playground.current.events:
+        for event in map(vars, window.playground.current.events):
             window.playback.seek(event["ts"])
             last_lines.add(window.describe_queues()[-1])
         assert "Worker w2: asks n3." in last_lines

@@ -3,7 +3,7 @@
 from collections import Counter
 from dataclasses import replace
 
-from glassraft.events import Fold
+from glassraft.events import Fold, records
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.narration.message_text import describe_message
 from glassraft.gui.scene.cluster_diagram import cluster_panel
@@ -56,9 +56,9 @@ def check_message_cards(run: Run) -> None:
     fold = Fold()
     for event in run.events:
         fold.apply(event)
-        if event["event"] in ("send", "receive"):
-            message = run.history.messages[event["id"]]
-            title, summary = describe_message(fold.messages[event["id"]], runs_student_code=False)
+        if isinstance(event, records.Send | records.Receive):
+            message = run.history.messages[event.id]
+            title, summary = describe_message(fold.messages[event.id], runs_student_code=False)
             assert title == f"{type(message).__name__} n{message.sender} → n{message.receiver}"
             assert summary == _word_message(message)
 

@@ -8,7 +8,9 @@ from random import Random
 
 import pytest
 
-from glassraft.events import Event, launcher_log
+from glassraft.events import launcher_log, records
+from glassraft.events.decoder import decode_event
+from glassraft.events.records import EventRecord
 from glassraft.gui.controllers.base import NodeOperation
 from glassraft.gui.event_sources.base import EventBatch
 from glassraft.simulation.world.node import Node
@@ -50,21 +52,21 @@ class GapRecorder:
         self._last_kept_at = 0.0
         self.open_gap: Gap | None = None
 
-    def drop(self, event: Event) -> None:
+    def drop(self, event: EventRecord) -> None:
         if self.open_gap is None:
-            self.open_gap = Gap(self._node, self._last_kept_at, event["ts"])
+            self.open_gap = Gap(self._node, self._last_kept_at, event.ts)
             self._gaps.append(self.open_gap)
-        if event["event"] not in ROUTINE_EVENT_TYPES:
-            self.open_gap.misleads_from = min(self.open_gap.misleads_from, event["ts"])
+        if event.event not in ROUTINE_EVENT_TYPES:
+            self.open_gap.misleads_from = min(self.open_gap.misleads_from, event.ts)
 
-    def keep(self, event: Event) -> None:
-        self._last_kept_at = event["ts"]
+    def keep(self, event: EventRecord) -> None:
+        self._last_kept_at = event.ts
         if self.open_gap is not None:
-            self.open_gap.revealed_at = event["ts"]
+            self.open_gap.revealed_at = event.ts
             self.open_gap = None
         for gap in self._gaps:
-            if gap.node == self._node and event["event"] == "state":
-                gap.restored_at = min(gap.restored_at, event["ts"])
+            if gap.node == self._node and isinstance(event, records.State):
+                gap.restored_at = min(gap.restored_at, event.ts)
 
 
 class OverflowingCluster(SimulatedCluster):
@@ -83,8 +85,8 @@ class OverflowingCluster(SimulatedCluster):
         batch = super()._read_events(node, now)
         kept = []
         for event in batch.events:
-            awaits_state = gaps.open_gap is not None and event["event"] != "state"
-            if awaits_state or _is_within(event["ts"], stretches):
+            awaits_state = gaps.open_gap is not None and not isinstance(event, records.State)
+            if awaits_state or _is_within(event.ts, stretches):
                 gaps.drop(event)
             else:
                 gaps.keep(event)
@@ -110,12 +112,12 @@ def delete_lines(random: Random, directory: Path, history: History) -> None:
     for id, stretches in choose_stretches(random, list(history.states)).items():
         file = directory / f"node-{id}.jsonl"
         lines = file.read_text("utf-8").splitlines(keepends=True)
-        events = [json.loads(line) for line in lines]
+        events = [decode_event(json.loads(line)) for line in lines]
         short_gap = _choose_short_gap(random, events)
         gaps = GapRecorder(id, history)
         kept = []
         for line, event in zip(lines, events, strict=True):
-            is_chosen = event["seq"] in short_gap or _is_within(event["ts"], stretches)
+            is_chosen = event.seq in short_gap or _is_within(event.ts, stretches)
             if is_chosen and event is not events[-1]:  # Nothing could reveal a gap at the end of a file.
                 gaps.drop(event)
             else:
@@ -124,8 +126,8 @@ def delete_lines(random: Random, directory: Path, history: History) -> None:
         file.write_text("".join(kept), "utf-8")
 
 
-def _choose_short_gap(random: Random, events: Sequence[Event]) -> range:
+def _choose_short_gap(random: Random, events: Sequence[EventRecord]) -> range:
     """Return sequence numbers. The first event's type is drawn first, so that rare types go missing too."""
-    name = random.choice(sorted({event["event"] for event in events}))
-    first = random.choice([event["seq"] for event in events if event["event"] == name])
+    name = random.choice(sorted({event.event for event in events}))
+    first = random.choice([event.seq for event in events if event.event == name])
     return range(first, first + random.choice(SHORT_GAP_LINES))

@@ -4,12 +4,12 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 
+from glassraft.events.job_changes import JobChange
 from glassraft.jobqueue.ids import IDS_PER_LOG_ENTRY, parse_job_id
 from glassraft.narration.entry_statements import LeaderCommitted
 from glassraft.narration.job_statements import JobChanged, JobsChanged
 from glassraft.narration.node_log_line import Line
 from glassraft.narration.node_log_statements import CommitLearned, EntriesAppended, JobsRemoved
-from glassraft.narration.records import JobChange
 from tests.truth.registry import Run, checks, each_run
 from tests.truth.state import ERROR_BY_FAILURE_KIND, History, TrueChange, TrueNode, Truth
 

@@ -1,5 +1,7 @@
 """The checks of the statements that only the `logs` command and the window's list of events make."""
 
+from glassraft.events import records
+from glassraft.events.gaps import GapDetector
 from glassraft.jobqueue.ids import parse_job_id
 from glassraft.narration.entry_statements import FollowerCatchesUp, LeaderAppended
 from glassraft.narration.job_narrator import JobNarrator
@@ -28,14 +30,16 @@ def check_life_of_the_most_eventful_job(run: Run):
 @each_run
 def check_logs_that_begin_at_a_later_state(run: Run):
     for event in run.events:
-        if event["event"] == "state":
-            for line in LogNarrator(LogFilter()).narrate(event):
-                check_line(line, run.history)
+        if isinstance(event, records.State):
+            narrator = LogNarrator(LogFilter())
+            for each in GapDetector().insert_gap(event):
+                for line in narrator.narrate(each):
+                    check_line(line, run.history)
 
 
 @checks(LeaderAppended)
 def check_leader_appended(statement: LeaderAppended, truth: Truth):
-    index, term, operation = statement.entry
+    index, term, _, operation = statement.entry
     assert truth.history.leaders[term] == truth.subject
     assert truth.steps(truth.subject)[0].last_index < index
     assert truth.entry(truth.subject, index)[:3] == (index, term, operation)

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple, TypeVar
 
-from glassraft.events import Event
+from glassraft.events.records import EventRecord
 from glassraft.gui.drawing.shapes import Shape, Text
 from glassraft.narration.log_narrator import LogLine
 from glassraft.narration.narrator import EventSentence
@@ -24,7 +24,7 @@ class Run(NamedTuple):
     """The output of the `logs` command."""
     sentences: list[EventSentence]
     """The window's list of events."""
-    events: list[Event]
+    events: list[EventRecord]
     """All events in order, as input for other narrators. They are no source of truth."""
 
 

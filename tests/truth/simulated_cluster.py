@@ -4,6 +4,7 @@ import json
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from glassraft.events.decoder import decode_event
 from glassraft.gui.controllers.base import ClusterOperation, NetworkLink, NodeOperation, ReadOnlyClusterControls
 from glassraft.gui.event_sources.base import (
     ConnectionState,
@@ -79,7 +80,7 @@ class SimulatedCluster(ReadOnlyClusterControls):
     def _read_events(self, node: Node, now: float) -> EventBatch:
         node.event_writer.flush()
         lines, self._read_positions[node.id] = node.event_writer.since(self._read_positions[node.id], RING_SIZE)
-        return EventBatch(node.id, [json.loads(line) for line in lines], now, caught_up=False)
+        return EventBatch(node.id, [decode_event(json.loads(line)) for line in lines], now, caught_up=False)
 
     def _poll_queue(self, now: float) -> Iterator[JobQueueOverview]:
         node = self._world.newest_leader

@@ -8,7 +8,8 @@ from functools import cache
 
 import pytest
 
-from glassraft.events import Event
+from glassraft.events import records
+from glassraft.events.records import EventRecord
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.narration.node_records import StartFailed
 from glassraft.narration.replication_records import NoQuorumReturned
@@ -93,9 +94,9 @@ def test_statements_are_worded_as_in_the_reviewed_examples(request: pytest.Fixtu
 def test_playground_that_stops_before_the_commit_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
     find_next_stop = PlaygroundDisplayState._find_next_stop
 
-    def stop_before_commit(state: PlaygroundDisplayState, events: Sequence[Event], first: int) -> int:
+    def stop_before_commit(state: PlaygroundDisplayState, events: Sequence[EventRecord], first: int) -> int:
         end = find_next_stop(state, events, first)
-        return end - 1 if end - first > 1 and events[end - 1]["event"] == "commit" else end
+        return end - 1 if end - first > 1 and isinstance(events[end - 1], records.Commit) else end
 
     monkeypatch.setattr(PlaygroundDisplayState, "_find_next_stop", stop_before_commit)
     with pytest.raises(AssertionError, match=r"a majority without a commit|is false"):

@@ -11,9 +11,11 @@ from pathlib import Path
 from typing import Any, Final, Literal, NamedTuple, Protocol
 
 from glassraft.errors import GlassraftError
-from glassraft.events import Event, read_file
+from glassraft.events import read_file
 from glassraft.events.background_reader import read_events_in_background
+from glassraft.events.decoder import decode_event
 from glassraft.events.launcher_log import merge_with_launcher_events
+from glassraft.events.records import EventRecord
 from glassraft.events.rotating_log_files import find_event_files
 from glassraft.gui.event_sources.recorded_runs import align_send_times, unpack_run_archive
 from glassraft.gui.event_sources.routine_batches import RoutineBatch
@@ -39,7 +41,7 @@ class EventBatch:
     """
 
     node: int
-    events: list[Event]
+    events: list[EventRecord]
     arrived: float
     caught_up: bool = True
 
@@ -154,11 +156,12 @@ class RecordedEventSource:
 
     def start(self) -> None: ...
 
-    def events(self) -> Iterator[Event]:
+    def events(self) -> Iterator[EventRecord]:
         """Return an iterator over all events of the run in chronological order."""
         self.read_problems = []
         merge = partial(merge_with_launcher_events, self.directory)
-        return align_send_times(read_events_in_background(self.directory, merge, self.read_problems))
+        events = read_events_in_background(self.directory, merge, self.read_problems)
+        return align_send_times(map(decode_event, events))
 
     def log_and_return_read_warning(self) -> str:
         """Log a warning about the unreadable parts of the event files. Call this after all events have been read.

@@ -18,7 +18,11 @@ from pathlib import Path
 from typing import Any, Final
 
 from glassraft.config import NodeAddress
-from glassraft.events.reader import Event, read_events_after_seq
+from glassraft.events import records
+from glassraft.events.decoder import decode_event
+from glassraft.events.job_changes import decode_apply
+from glassraft.events.reader import read_events_after_seq
+from glassraft.events.records import EventRecord
 from glassraft.gui.event_sources.adaptive_poll_rate import (
     LOW_RATE_POLL_INTERVAL_S,
     LOW_RATE_REDRAW_INTERVAL_S,
@@ -37,7 +41,6 @@ from glassraft.gui.event_sources.base import (
 from glassraft.gui.event_sources.job_details import JobDetailsFetcher
 from glassraft.gui.event_sources.routine_batches import RoutineBatch, are_routine, make_routine_batch
 from glassraft.jobqueue.states import FINISHED_STATES
-from glassraft.narration.records import decode_apply
 from glassraft.rpc.client import Connection, ConnectionFailed
 from glassraft.rpc.client_credentials import NO_CREDENTIALS, ClientCredentials
 from glassraft.rpc.xmlrpc_faults import Fault
@@ -238,7 +241,7 @@ class _NodeEventPoller(threading.Thread):
         response = self._connection.call("Events", self._last_seq, timeout_s=timeout_s)
         text, newest_seq = response["events"], int(response["next"])
         policy.record_event_bytes(self.node.id, len(text))
-        events = json.loads(text)
+        events = list(map(decode_event, json.loads(text)))
         if not policy.allow_low_rate or not are_routine(events, newest_seq - self._last_seq):
             policy.request_full_rate_polling()
         elif (until := policy.align_timestamp_if_polling_slowly(polled_at, LOW_RATE_POLL_INTERVAL_S)) is not None:
@@ -258,21 +261,22 @@ class _NodeEventPoller(threading.Thread):
         self._scanned_until = until
         return False
 
-    def _enqueue_events(self, events: list[Event], *, caught_up: bool) -> None:
+    def _enqueue_events(self, events: list[EventRecord], *, caught_up: bool) -> None:
         changed_jobs: list[str] = []
         for event in events:
-            if event["event"] == "apply":
+            if isinstance(event, records.Apply):
                 applied = decode_apply(event, last_changes=MAX_JOBS_IN_QUEUE_OVERVIEW)
                 self.last_applied = applied.last
                 changed_jobs += [change.job for change in applied.changes if change.after]
-            elif event["event"] == "state":  # A node writes one after each start.
-                self.last_applied = event.get("last_applied", 0)
-                self.pid, self.is_under_repair = event.get("pid", 0), bool(event.get("repair"))
+            elif isinstance(event, records.State):  # A node writes one after each start.
+                self.last_applied = event.last_applied
+                self.pid, self.is_under_repair = event.pid, bool(event.repair)
                 if not self.is_under_repair:  # Otherwise the node may have lost the cluster ID with its files.
-                    before, self._cluster_id = self._cluster_id, event.get("cluster_id", "")
+                    before, self._cluster_id = self._cluster_id, event.cluster_id
                     self.cluster_changed |= before not in ("", self._cluster_id)
-            elif event["event"] in ("damage", "repair"):
-                self.is_under_repair = event.get("stage") not in ("replay", "compact", "done")
+            elif isinstance(event, records.Damage | records.Repair):
+                has_ended = isinstance(event, records.Repair) and event.stage in ("replay", "compact", "done")
+                self.is_under_repair = not has_ended
                 self._restart_expected_until = time.monotonic() + REPAIR_RESTART_GRACE_S
         if changed_jobs:
             self._job_details.add(changed_jobs, self.last_applied)
@@ -301,10 +305,10 @@ class _NodeEventPoller(threading.Thread):
                 or self._stopping.wait(EVENT_FILE_POLL_INTERVAL_S)
             )
             with suppress(OSError):
-                if events := read_events_after_seq(log, self._last_seq):
-                    self._last_seq = events[-1]["seq"]
+                if events := list(map(decode_event, read_events_after_seq(log, self._last_seq))):
+                    self._last_seq = events[-1].seq
                     self._enqueue_events(events, caught_up=False)
-                    is_done = is_done or events[-1]["event"] == "stop"
+                    is_done = is_done or isinstance(events[-1], records.Stop)
             is_done = is_done or self._is_restart_expected
 
     def _set_connection_state(self, state: ConnectionState, error: str = "") -> None:

@@ -16,13 +16,10 @@ from shutil import copyfileobj
 from typing import Final
 
 from glassraft.errors import GlassraftError
-from glassraft.events import Event
+from glassraft.events import records
 from glassraft.events.heartbeat_filter import MAX_SILENCE_S
+from glassraft.events.records import STUDENT_REASON, EventRecord
 from glassraft.events.rotating_log_files import is_event_file
-from glassraft.events.types import STUDENT_REASON
-
-SIMULATED_HOST_NAME: Final = "sim"
-
 
 NODE_DOWN_AFTER_SILENCE_S: Final = 2.0
 """Seconds without events after which a node counts as down. A running node writes events at every heartbeat."""
@@ -40,12 +37,7 @@ sys.exit(visualizer.main())
 """Source of the archive's `__main__.py`, which shows the archived run unless the arguments select another source."""
 
 
-def is_from_simulated_node(start: Event) -> bool:
-    """Return whether a `start` event was written by a simulated node."""
-    return start.get("host") == SIMULATED_HOST_NAME
-
-
-def align_send_times(events: Iterable[Event]) -> Iterator[Event]:
+def align_send_times(events: Iterable[EventRecord]) -> Iterator[EventRecord]:
     """Yield the events, setting the `sent_ts` of each simulated `receive` to the timestamp of its `send`.
 
     Simulated events get increasing timestamps so that they can be displayed one by one. A message's own timestamp
@@ -54,13 +46,12 @@ def align_send_times(events: Iterable[Event]) -> Iterator[Event]:
     sent: dict[str, float] = {}
     simulated = False
     for event in events:
-        match event["event"]:
-            case "start":
-                simulated = is_from_simulated_node(event)
-            case "send" if simulated:
-                sent[event["id"]] = event["ts"]
-            case "receive" if simulated:
-                event["sent_ts"] = sent.get(event["id"], event["ts"])
+        if isinstance(event, records.Start):
+            simulated = event.is_simulated
+        elif simulated and isinstance(event, records.Send):
+            sent[event.id] = event.ts
+        elif simulated and isinstance(event, records.Receive):
+            event.sent_ts = sent.get(event.id, event.ts)
         yield event
 
 
@@ -71,18 +62,18 @@ class DownNodeDetector:
         self._is_simulated = self._is_from_lab = self._omits_heartbeats = False
         self._unreachable: set[int] = set()
         """The nodes to which a message was lost after their own last event."""
-        self._last_kinds: dict[int, tuple[str, str]] = {}
+        self._last_kinds: dict[int, tuple[type, type]] = {}
 
-    def record_event(self, event: Event) -> None:
-        id, name = event["node"], event["event"]
-        self._last_kinds[id] = self._last_kinds.get(id, ("", ""))[1], name
-        self._omits_heartbeats |= "omitted" in event
+    def record_event(self, event: EventRecord) -> None:
+        id = event.node
+        self._last_kinds[id] = self._last_kinds.get(id, (EventRecord, EventRecord))[1], type(event)
+        self._omits_heartbeats |= event.omitted > 0
         self._unreachable.discard(id)
-        if name == "lost":
-            self._unreachable.add(event["to"])
-        self._is_from_lab |= event.get("why") == STUDENT_REASON
-        if name == "start":
-            self._is_simulated = is_from_simulated_node(event)
+        if isinstance(event, records.Lost):
+            self._unreachable.add(event.to)
+        self._is_from_lab |= event.why == STUDENT_REASON
+        if isinstance(event, records.Start):
+            self._is_simulated = event.is_simulated
 
     def was_down_at_end_of_run(self, id: int, silent_s: float) -> bool:
         """Return whether a node was down when the run ended, `silent_s` seconds after the node's last event.
@@ -95,7 +86,7 @@ class DownNodeDetector:
             may_be_idle = self._omits_heartbeats and id not in self._unreachable
             return silent_s > NODE_DOWN_AFTER_SILENCE_S + MAX_SILENCE_S * may_be_idle
         before, last = self._last_kinds[id]
-        return not self._is_from_lab and (last != "state" or before == "start")
+        return not self._is_from_lab and (last is not records.State or before is records.Start)
 
 
 def pack_run_archive(directory: Path, file: Path, checkout: Path) -> None:

@@ -2,10 +2,12 @@
 
 import math
 from collections import deque
+from copy import copy
 from heapq import heappop, heappush, heapreplace
 from typing import NamedTuple
 
-from glassraft.events import Event
+from glassraft.events import records
+from glassraft.events.records import EventRecord
 from glassraft.gui.event_sources.base import EventBatch, NodeConnectionStatus
 from glassraft.gui.event_sources.routine_batches import RoutineBatch
 
@@ -21,7 +23,7 @@ class BufferedItem(NamedTuple):
     """A buffered event, batch of events or node status, with its wall-clock time in seconds."""
 
     at: float
-    item: Event | RoutineBatch | NodeConnectionStatus
+    item: EventRecord | RoutineBatch | NodeConnectionStatus
 
 
 class ReorderBuffer:
@@ -72,32 +74,28 @@ class ReorderBuffer:
         """Return the seconds to add to a node's wall clock to get the local time."""
         return self._offsets.get(id, 0.0)
 
-    def assign_display_time(self, event: Event, latest: float = math.inf) -> float:
+    def assign_display_time(self, event: EventRecord, latest: float = math.inf) -> float:
         """Return the display time of a node's next event: never before its causes, even if the clocks disagree.
 
         `latest` caps the time of an event that has already arrived, since the skew of its node or its sender may
         not have been measured yet.
         """
-        id = event["node"]
-        at = float(event["ts"])
-        if event["event"] == "receive":
-            at = max(at, event["sent_ts"] + 1e-6)
+        id = event.node
+        at = float(event.ts)
+        if isinstance(event, records.Receive):
+            at = max(at, event.sent_ts + 1e-6)
         self._last_times[id] = at = max(min(at, latest), self._last_times.get(id, -math.inf))
         return at
 
-    def _to_local_time(self, event: Event) -> Event:
+    def _to_local_time(self, event: EventRecord) -> EventRecord:
         """Return the event with its timestamp and any send timestamp converted to the local clock."""
-        is_receipt = event["event"] == "receive"
-        node_offset = self.clock_offset(event["node"])
-        sender_offset = self.clock_offset(event["from"]) if is_receipt else 0.0
-        if not node_offset and not sender_offset:
-            return event
-        sent = {"sent_ts": event["sent_ts"] + sender_offset} if is_receipt else {}
-        return {**event, "ts": event["ts"] + node_offset, **sent}
+        node_offset = self.clock_offset(event.node)
+        sender_offset = self.clock_offset(event.sender) if isinstance(event, records.Receive) else 0.0
+        return shift_timestamps(event, node_offset, sender_offset) if node_offset or sender_offset else event
 
     def _update_clock_offset(self, batch: EventBatch) -> None:
         """Update a node's clock offset from the age of newly received events, ignoring brief delivery delays."""
-        skew = batch.arrived - batch.events[-1]["ts"]
+        skew = batch.arrived - batch.events[-1].ts
         if not batch.caught_up and skew >= self.clock_offset(batch.node):
             return  # The node has newer events, so this batch says nothing about its clock.
         skews = self._skews.setdefault(batch.node, deque(maxlen=CLOCK_SKEW_SAMPLE_COUNT))
@@ -108,7 +106,16 @@ class ReorderBuffer:
             self._offsets[batch.node] = skew if abs(skew) > CLOCK_SKEW_TOLERANCE_S else 0.0
 
 
+def shift_timestamps(event: EventRecord, offset_s: float, sender_offset_s: float) -> EventRecord:
+    """Return a copy of an event, with offsets added to the wall clocks of its node and of any sender."""
+    shifted = copy(event)
+    shifted.ts += offset_s
+    if isinstance(shifted, records.Receive):
+        shifted.sent_ts += sender_offset_s
+    return shifted
+
+
 def _heap_key(rows: deque[BufferedItem], id: int) -> tuple[float, int, int]:
     """Return the heap key of a node's first buffered item: its time, with the Lamport clock to break ties."""
     at, item = rows[0]
-    return at, item["clock"] if isinstance(item, dict) else 0, id
+    return at, item.clock if isinstance(item, EventRecord) else 0, id

@@ -11,20 +11,35 @@ time.
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Sequence
+from copy import copy
 from dataclasses import dataclass
-from operator import itemgetter
-from typing import Final
+from typing import Any, Final, TypeVar
 
-from glassraft.events import Event, ReplayedNode
-from glassraft.narration.records import decode_append, merge_apply_events
+from glassraft.events import ReplayedNode, records
+from glassraft.events.gaps import EventsMissed
+from glassraft.events.job_changes import merge_apply_events
+from glassraft.events.records import EventRecord
 
 COMMIT_LATENCY_SAMPLES_PER_BATCH: Final = 3
 """Number of a leader's last `append` and `commit` events to replay in order to measure commit latency."""
 
 _ALWAYS_ROUTINE: Final = frozenset(
-    ("commit", "apply", "progress", "state", "batch", "bulk", "schedule", "compact", "lost", "timer")
+    (
+        records.Commit,
+        records.Apply,
+        records.Progress,
+        records.State,
+        records.Batch,
+        records.Bulk,
+        records.Schedule,
+        records.Compact,
+        records.Lost,
+        records.Timer,
+    )
 )
 _UNSERVED_OUTCOMES: Final = frozenset(("no_quorum", "outcome_unknown", "timeout", "busy", "shutting_down"))
+
+_RecordT = TypeVar("_RecordT", bound=EventRecord)
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,64 +52,69 @@ class RoutineBatch:
     seq: int
     first_ts: float
     last_ts: float
-    summary: Sequence[Event]
+    summary: Sequence[EventRecord]
     """A few events that change the node's state as the whole batch would."""
 
 
-def are_routine(events: Sequence[Event], expected_count: int) -> bool:
+def are_routine(events: Sequence[EventRecord], expected_count: int) -> bool:
     """Return whether no event is missing, and all belong to normal replication."""
     return len(events) == expected_count and all(map(_is_routine, events))
 
 
-def _is_routine(event: Event) -> bool:
-    match event["event"]:
-        case "send" | "receive":  # A rejection has a reason.
-            return event["kind"] in ("AppendEntries", "AppendEntriesReply") and "why" not in event
-        case "append":
-            return all(entry.operation not in ("Noop", "Configuration") for entry in decode_append(event))
-        case "answer":
-            return event["outcome"] not in _UNSERVED_OUTCOMES
-        case name:
-            return name in _ALWAYS_ROUTINE
+def _is_routine(event: EventRecord) -> bool:
+    match event:
+        case records.MessageEvent():  # A rejection has a reason.
+            return event.kind in ("AppendEntries", "AppendEntriesReply") and not event.why
+        case records.Append():
+            return all(entry.kind == "command" for entry in event.entries)
+        case records.Answer():
+            return event.outcome not in _UNSERVED_OUTCOMES
+    return type(event) in _ALWAYS_ROUTINE
 
 
-def make_routine_batch(text: str, events: Sequence[Event], until: float) -> RoutineBatch | None:
+def make_routine_batch(text: str, events: Sequence[EventRecord], until: float) -> RoutineBatch | None:
     """Make a batch of the `events` of `text` up to the time `until`, the same for all nodes, if there are any."""
-    count = bisect_right(events, until, key=itemgetter("ts"))
+    count = bisect_right(events, until, key=lambda event: event.ts)
     if not count:
         return None
     last = events[count - 1]
-    summary = [{**event, "seq": last["seq"]} for event in _summarise(events[:count])]
-    return RoutineBatch(last["node"], text, count, last["seq"], events[0]["ts"], last["ts"], summary)
+    return RoutineBatch(last.node, text, count, last.seq, events[0].ts, last.ts, _summarise(events[:count]))
 
 
-def select_events_to_replay(batch: RoutineBatch, node: ReplayedNode) -> Sequence[Event]:
+def select_events_to_replay(batch: RoutineBatch, node: ReplayedNode) -> Sequence[EventRecord]:
     """Return the batch's summary. Every node changes the same jobs, so only a leader's changes are included."""
     if node.role == "leader":
         return batch.summary
-    return [{field: value for field, value in event.items() if field != "jobs"} for event in batch.summary]
+    return [
+        records.AppliedRange.wrap(vars(event)) if isinstance(event, records.Apply) else event for event in batch.summary
+    ]
 
 
-def _summarise(events: Sequence[Event]) -> list[Event]:
-    by_type: defaultdict[str, list[Event]] = defaultdict(list)
+def _summarise(events: Sequence[EventRecord]) -> list[EventRecord]:
+    by_type: defaultdict[type, list[Any]] = defaultdict(list)
     for event in events:
-        by_type[event["event"]].append(event)
-    sample_count = COMMIT_LATENCY_SAMPLES_PER_BATCH if by_type["progress"] else 1
-    appends = by_type["append"]
-    summary = appends[:1]  # The first one may begin the node's log.
+        by_type[type(event)].append(event)
+
+    def select(record_type: type[_RecordT]) -> list[_RecordT]:
+        return by_type[record_type]
+
+    sample_count = COMMIT_LATENCY_SAMPLES_PER_BATCH if select(records.Progress) else 1
+    appends = select(records.Append)
+    summary: list[EventRecord] = [*appends[:1]]  # The first one may begin the node's log.
     summary += appends[1:][-sample_count:]
-    summary += by_type["compact"][-1:]
-    if commits := by_type["commit"]:
+    summary += select(records.Compact)[-1:]
+    if commits := select(records.Commit):
         first, *others = commits[-sample_count:]
-        summary += [{**first, "was": commits[0]["was"]}, *others]
-    if applies := by_type["apply"]:
+        first = copy(first)
+        first.was = commits[0].was
+        summary += [first, *others]
+    if applies := select(records.Apply):
         summary.append(merge_apply_events(applies))
-    summary += by_type["lost"][-1:]
-    summary += by_type["timer"][-1:]
-    summary += {event["from"]: event for event in by_type["receive"]}.values()
-    summary += {event["peer"]: event for event in by_type["progress"]}.values()
-    if served := [event for event in by_type["answer"] if event["outcome"] == "ok" and "index" in event]:
-        summary.append(max(served, key=itemgetter("ms")))
-    # This shows that the node is alive, even if no other event was selected.
-    summary.append({"event": "skimmed", "node": events[-1]["node"], "ts": events[-1]["ts"]})
+    summary += select(records.Lost)[-1:]
+    summary += select(records.Timer)[-1:]
+    summary += {event.sender: event for event in select(records.Receive)}.values()
+    summary += {event.peer: event for event in select(records.Progress)}.values()
+    if served := [event for event in select(records.Answer) if event.outcome == "ok" and event.index is not None]:
+        summary.append(max(served, key=lambda event: event.ms))
+    summary.append(EventsMissed.ending_at(events[-1], events[-1].seq, next_event=None))
     return summary

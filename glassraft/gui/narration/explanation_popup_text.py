@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from glassraft.events.lab_verdict import LabVerdict
+from glassraft.events.records import Verdict
 from glassraft.explain import (
     Answer,
     ClusterState,
@@ -106,7 +106,7 @@ def _describe_electable_nodes(state: ClusterState) -> str:
     return text
 
 
-def explain_verdict(verdict: LabVerdict) -> ExplanationCard:
+def explain_verdict(verdict: Verdict) -> ExplanationCard:
     """Show the whole of the lab's verdict, which the banner may have shortened."""
     rule = f"{verdict.rule.removesuffix('.')} ({verdict.section})." if verdict.section else verdict.rule
     answer = Answer(f"What did n{verdict.node} do wrong?", (), f"{rule} {verdict.explanation}")
@@ -144,7 +144,7 @@ def explain_message(state: ClusterState, message: str) -> ExplanationCard | None
         return ExplanationCard(observe_message(state, message))
     if flight.kind == "RequestVote":
         return ExplanationCard(why_no_vote(state, message))
-    is_rejection = flight.kind == "AppendEntriesReply" and not flight.fields["success"]
+    is_rejection = flight.contents.is_rejection
     return ExplanationCard(why_rejected(state, message)) if is_rejection or flight.kind == "RequestVoteReply" else None
 
 

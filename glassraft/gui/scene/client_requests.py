@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final
 
-from glassraft.narration.records import decode_append
+from glassraft.events import records
 from glassraft.narration.statement import Statement
 from glassraft.playground.client_responses import ClientResponse
 from glassraft.playground.history_tree import HistoryStep
@@ -151,12 +151,12 @@ def find_job_names(last_step: HistoryStep) -> Mapping[tuple[int, int], str]:
     for step in last_step.path_from_root:
         created: dict[int, list[tuple[int, int]]] = defaultdict(list)
         for event in step.events:
-            if event["event"] != "append":
+            if not isinstance(event, records.Append):
                 continue
-            for index, term, operation in decode_append(event):
+            for index, term, _, operation in event.entries:
                 if operation == "Submit" and (index, term) not in known:  # The leader appends an entry first.
                     known.add((index, term))
-                    created[event["node"]].append((index, term))
+                    created[event.node].append((index, term))
         requests = [] if step.error else [each for line in step.line.splitlines() for each in parser.parse(line)]
         for node, entries in created.items():
             jobs = [request.label for request in requests if request.node == node and request.is_submission]

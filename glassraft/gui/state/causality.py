@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from glassraft.events import Event
+from glassraft.events import records
 from glassraft.gui.state.event_history import TimestampedHistoryRecord
 
 
@@ -11,7 +11,7 @@ from glassraft.gui.state.event_history import TimestampedHistoryRecord
 class MessageArrow:
     """An arrow for one message in the space-time diagram, with its send and receive times (s) and Lamport clocks."""
 
-    event: Event
+    event: records.MessageEvent
     """The `send` or `receive` event that supplies the message's kind and fields."""
     src: int
     dst: int
@@ -32,15 +32,15 @@ def build_message_arrows(items: Iterable[TimestampedHistoryRecord]) -> Mapping[s
     """Return a space-time diagram arrow for each message that is sent or received in `items`, by message ID."""
     found: dict[str, MessageArrow] = {}
     for at, event in items:
-        if not isinstance(event, dict) or event["event"] not in ("send", "receive", "lost"):
+        if not isinstance(event, records.Send | records.Receive | records.Lost):
             continue
-        id, node, clock = event["id"], event["node"], event["clock"]
-        if event["event"] == "send":
-            found[id] = MessageArrow(event, node, event["to"], at, clock)
-        elif event["event"] == "receive":
+        id, node, clock = event.id, event.node, event.clock
+        if isinstance(event, records.Send):
+            found[id] = MessageArrow(event, node, event.to, at, clock)
+        elif isinstance(event, records.Receive):
             known = found.get(id)  # The sender may have been killed before it wrote the `send` event.
-            sent = min(at, event["sent_ts"]) if known is None else known.sent_at
-            found[id] = MessageArrow(event, event["from"], node, sent, event["sent"], at, clock)
+            sent = min(at, event.sent_ts) if known is None else known.sent_at
+            found[id] = MessageArrow(event, event.sender, node, sent, event.sent, at, clock)
         elif id in found and found[id].ended_at is None:
             found[id].ended_at = at
     return found

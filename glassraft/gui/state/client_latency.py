@@ -8,7 +8,9 @@ from bisect import bisect_left
 from dataclasses import dataclass
 from typing import Final
 
-from glassraft.events import Event
+from glassraft.events import records
+from glassraft.events.gaps import EventsMissed
+from glassraft.gui.state.tracker import EventContext, Tracker, after_replay
 
 LATENCY_BUCKET_WIDTH_S: Final = 0.1
 MAX_LATENCY_BUCKETS: Final = 36_000
@@ -34,7 +36,7 @@ class Outage:
     is_over: bool = False
 
 
-class ClientLatencyTracker:
+class ClientLatencyTracker(Tracker):
     """A tracker of client latencies and outages, fed in time order with the events that log responses to clients."""
 
     def __init__(self) -> None:
@@ -45,12 +47,15 @@ class ClientLatencyTracker:
     def __bool__(self) -> bool:
         return bool(self._buckets or self.outages)
 
-    def record_response_event(self, event: Event, at: float) -> None:
-        ms, outcome = event["ms"], event["outcome"]
-        if outcome == "ok" and "index" in event:
-            self._record_success(at, ms)
-        elif outcome in UNAVAILABILITY_RPC_ERRORS:
-            self._record_rejection(at, ms / 1000)
+    def record_gap(self, event: EventsMissed, context: EventContext) -> None:
+        """Keep everything, because each latency and rejection comes from a single event."""
+
+    @after_replay
+    def _record_response(self, event: records.Answer, context: EventContext) -> None:
+        if event.outcome == "ok" and event.index is not None:
+            self._record_success(context.at, event.ms)
+        elif event.outcome in UNAVAILABILITY_RPC_ERRORS:
+            self._record_rejection(context.at, event.ms / 1000)
 
     def _record_success(self, at: float, ms: float) -> None:
         bucket = int(at / LATENCY_BUCKET_WIDTH_S)

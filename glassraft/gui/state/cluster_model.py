@@ -15,9 +15,10 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from glassraft.events import Event, Fold, InvariantChecker, ReplayedNode
-from glassraft.events.lab_verdict import LabVerdict
+from glassraft.events import Fold, InvariantChecker, ReplayedNode, records
+from glassraft.events.gaps import EventsMissed, GapDetector
 from glassraft.events.network_fault_types import NO_LINK_FAULT, LinkFault
+from glassraft.events.records import EventRecord, Verdict
 from glassraft.gui.event_sources.base import (
     ConnectionState,
     EventBatchOrStatusUpdate,
@@ -31,7 +32,7 @@ from glassraft.gui.state.client_latency import ClientLatencyTracker
 from glassraft.gui.state.elections import ElectionLog
 from glassraft.gui.state.event_history import position_after_time
 from glassraft.gui.state.fault_statements import ConnectionChanged, DamageInjected
-from glassraft.gui.state.leader_changes import DISRUPTION_RULE, LeaderChanges
+from glassraft.gui.state.leader_changes import LeaderChanges
 from glassraft.gui.state.message_animation import (
     LOST_MESSAGE_TRAVEL_FRACTION,
     TRAVEL_FRACTION_IN_FLIGHT,
@@ -40,13 +41,15 @@ from glassraft.gui.state.message_animation import (
 from glassraft.gui.state.metrics import ClusterMetrics
 from glassraft.gui.state.replication_rounds import RoundLog
 from glassraft.gui.state.role_timeline import RoleTimeline
-from glassraft.gui.state.rule_usage import RuleUse, record_rule_uses
+from glassraft.gui.state.rule_usage import RuleUsage
 from glassraft.gui.state.scripted_timers import ScriptedTimers
 from glassraft.gui.state.submissions import SubmissionLog
 from glassraft.gui.state.term_colours import TermColours
+from glassraft.gui.state.tracker import EventContext, Handlers, Tracker, after_replay, before_replay, find_handlers
 from glassraft.narration.history_position import HISTORY_START_POSITION
 from glassraft.narration.narrator import EventSentence, Narrator, insert_sentence
 from glassraft.narration.node_records import NodeStarted
+from glassraft.narration.statement import Statement
 
 if TYPE_CHECKING:
     from glassraft.gui.state.event_history import EventHistory, HistoryRecord
@@ -74,11 +77,11 @@ MAX_RESTART_DURATION_S = 10.0
 """Seconds after a restart was requested for which a node that has not reported yet counts as starting."""
 
 _STATE_BY_FAULT: Mapping[str, ConnectionState] = {"kill": "refusing", "pause": "silent", "resume": "running"}
-_MESSAGE_EVENT_TYPES = frozenset(("send", "receive", "lost"))
+_MESSAGE_EVENT_TYPES = (records.MessageEvent, records.Lost)
 _EVENTS_PER_DEADLINE_CHECK = 64
 
 
-class ClusterModel:
+class ClusterModel(Tracker):
     """The cluster's state as known from its events. `now` is the displayed wall-clock time in seconds."""
 
     def __init__(self, members: Sequence[int], history: "EventHistory | None" = None) -> None:
@@ -92,7 +95,7 @@ class ClusterModel:
         """The checker of Raft's invariants. None in a model rebuilt for playback, whose events were checked before."""
         self.violations: list[EventSentence] = []
         """The event list entries that report violations of Raft's invariants. They are never discarded."""
-        self.verdict: LabVerdict | None = None
+        self.verdict: Verdict | None = None
         """The lab's latest verdict, if a student's Raft has broken a rule."""
         self.timelines: dict[int, RoleTimeline] = {id: RoleTimeline() for id in members}
         self.client_latency = ClientLatencyTracker()
@@ -104,8 +107,7 @@ class ClusterModel:
         self.term_colours = TermColours()
         self.traffic = MessageAnimator()
         self.metrics = ClusterMetrics()
-        self.last_rule_uses: dict[str, RuleUse] = {}
-        """The most recent application of each Raft rule, by the rule's name."""
+        self.rule_usage = RuleUsage()
         self.sentences: deque[EventSentence] = deque(maxlen=MAX_EVENT_DESCRIPTIONS)
         self.statuses: dict[int, NodeConnectionStatus] = {}
         self.scripted_timers = ScriptedTimers()
@@ -119,6 +121,8 @@ class ClusterModel:
         """A change counter, incremented on every update of the model other than the passing of time."""
         self._narrator = Narrator(shortens_job_ids=True)
         self._buffer = ReorderBuffer()
+        self._gap_detector = GapDetector()
+        self._handlers: dict[type, Handlers] = {}
         self._down_detector = DownNodeDetector()
         self._last_active: dict[int, float] = {}
         """The time of each node's last known activity, from its own events or from messages that others received."""
@@ -169,7 +173,7 @@ class ClusterModel:
     def is_replicating_slowly(self) -> bool:
         """Whether a leader that can commit sends an entry to one follower at a time, as an injected fault."""
         leader = self.leader
-        return leader is not None and leader.slow_index > 0 and self._reaches_majority(leader.id)
+        return leader is not None and leader.slow_index > 0 and self.reaches_majority(leader.id)
 
     def has_leader_died_before_reporting(self, id: int) -> bool:
         """Return whether a node went down as leader, and other nodes hold entries that it had not yet reported."""
@@ -239,7 +243,7 @@ class ClusterModel:
         """Return the running voters with which a node can communicate, including itself."""
         return [other for other in self.voters if self.is_node_running(other) and self.can_communicate(id, other)]
 
-    def _reaches_majority(self, id: int) -> bool:
+    def reaches_majority(self, id: int) -> bool:
         return len(self.find_reachable_voters(id)) >= self.majority
 
     def has_link_fault(self, one: int, other: int) -> bool:
@@ -332,7 +336,7 @@ class ClusterModel:
             ):
                 at = self._last_active.get(item.node, at)  # A kill is detected late, so backdate it.
                 item = replace(item, since=at)
-            self.apply_history_item(
+            self._apply_new_item(
                 at,
                 item,
                 animate=at > self._target_time - MAX_ANIMATED_MESSAGE_AGE_S and backlog < MAX_EVENT_BACKLOG_TO_ANIMATE,
@@ -342,13 +346,13 @@ class ClusterModel:
                 return False
         return True
 
-    def load_recorded_events(self, events: Iterator[Event], budget_s: float = 0.04) -> bool:
+    def load_recorded_events(self, events: Iterator[EventRecord], budget_s: float = 0.04) -> bool:
         """Replay a recorded run's events for up to `budget_s` seconds. Return True once all have been replayed."""
         deadline = time.perf_counter() + budget_s
         for count, event in enumerate(events, start=1):
             at = self._buffer.assign_display_time(event)
             self.now = max(self.now, at)
-            self.apply_history_item(at, event, animate=False)
+            self._apply_new_item(at, event, animate=False)
             self._down_detector.record_event(event)
             if count % _EVENTS_PER_DEADLINE_CHECK == 0 and time.perf_counter() > deadline:
                 return False
@@ -358,34 +362,39 @@ class ClusterModel:
                 self.apply_history_item(since, NodeConnectionStatus(id, "refusing", since), animate=False)
         return True
 
-    def apply_playground_step(self, events: Iterable[Event], timers: Mapping[int, float]) -> None:
+    def apply_playground_step(self, events: Iterable[EventRecord], timers: Mapping[int, float]) -> None:
         """Apply and describe the events of one step in a playground. `timers` are the election timers after it."""
         for event in events:
-            self.now = max(self.now, event["ts"])
-            self.apply_history_item(event["ts"], event, animate=True)
+            self.now = max(self.now, event.ts)
+            self._apply_new_item(event.ts, event, animate=True)
         self.scripted_timers.record_step_end(self.now, timers)
         self._add_event_descriptions(self._narrator.report_pending_commits())
         self.stop_merging_event_descriptions()
+
+    def _apply_new_item(self, at: float, item: "HistoryRecord | RoutineBatch", *, animate: bool) -> None:
+        """Apply an item from the source. Any gap before it becomes part of the history, so that a replay has it too."""
+        items = self._gap_detector.insert_gap(item) if isinstance(item, EventRecord) else (item,)
+        for each in items:
+            self.apply_history_item(at, each, animate=animate)
 
     def apply_history_item(self, at: float, item: "HistoryRecord | RoutineBatch", *, animate: bool) -> None:
         """Add an event or status from time `at` to the history and apply it. `animate` enables message animation."""
         # There is no state to return to before the first timestamp.
         if self._history is not None and self.now:
             self._position = self._history.add(at, item, self)
-        if isinstance(item, NodeConnectionStatus):
+        if isinstance(item, EventRecord):
+            self._apply_event(item, at, animate=animate)
+        elif isinstance(item, NodeConnectionStatus):
             self._apply_node_connection_status(item)
         elif isinstance(item, JobQueueOverview):
             self.metrics.record_queue_overview(item)
             self.version += 1
-        elif isinstance(item, RoutineBatch):
-            self._apply_routine_batch(item)
         else:
-            self._apply_event(item, at, animate=animate)
+            self._apply_routine_batch(item)
 
     def _apply_routine_batch(self, batch: RoutineBatch) -> None:
         self.traffic.animations.clear()  # The summary does not reveal whether these messages arrived.
-        if self.invariants is not None:
-            self.invariants.go_on_at(batch.node, batch.seq)
+        self._gap_detector.resume_after(batch.node, batch.seq)
         for event in select_events_to_replay(batch, self.node(batch.node)):
             self._apply_event(event, batch.last_ts, animate=True)
 
@@ -401,153 +410,171 @@ class ClusterModel:
         self.client_latency, self.elections, self.rounds = ClientLatencyTracker(), ElectionLog(), RoundLog()
         self.traffic, self._narrator = MessageAnimator(), Narrator(shortens_job_ids=True)
         self._buffer, self.scripted_timers = ReorderBuffer(), ScriptedTimers()
+        self._handlers = {}
 
-    def _apply_event(self, event: Event, at: float, *, animate: bool) -> None:
-        id, name = event["node"], event["event"]
+    @property
+    def _trackers(self) -> Sequence[Tracker]:
+        return (
+            self,
+            self.rule_usage,
+            self.elections,
+            self.rounds,
+            self.leader_changes,
+            self.metrics,
+            self.submissions,
+            self.term_colours,
+            self.client_latency,
+            self.scripted_timers,
+        )
+
+    def _apply_event(self, event: EventRecord, at: float, *, animate: bool) -> None:
+        """Replay an event, and pass it to every handler whose annotation accepts it."""
         if self.start_time is None or at < self.start_time:  # A node that is contacted later may report earlier events.
             self.start_time = at
-        if name == "fault":
-            return self._apply_fault(event, at)
-        if "unnoticed" in event:  # A script wrote it, so the node may not be running.
-            return self._replay_event(event, name, at, animate=animate)
-        if "pid" in event:
-            self._detect_node_restart(id, event, at)
-        if (status := self.statuses.get(id)) and self._shows_node_running_again(event, at, status):
-            self._apply_node_connection_status(NodeConnectionStatus(id, "running", at))
-        if name == "append" and id in self.damaged_entries:
-            self.damaged_entries[id] -= {entry[0] for entry in event["entries"]}
-        self._last_active[id] = at
-        record_rule_uses(self.last_rule_uses, event, self.fold, at)
-        if name == "lab_verdict":
-            self.verdict = LabVerdict.from_event(event)
-        self.elections.record_event(event, at)
-        self._record_round(event, at)
-        # The sender's own event file may end before it sent this message.
-        if name == "receive" and event["from"] in self._last_active:
-            self._last_active[event["from"]] = max(self._last_active[event["from"]], event["sent_ts"])
-        if name in _MESSAGE_EVENT_TYPES and not animate:
-            if name != "send" or "why" in event or event["kind"] == "RequestVote" or self.is_handler_test:
-                self._narrate_event(event, at)  # Other messages produce no sentences.
-            if name != "send" and event["id"] in self.fold.messages:
-                self.fold.apply(event)  # Otherwise a message whose send was animated would stay in flight.
-            self._check_invariants(event, at)
-            return  # A message event does not change the node's state.
-        if name == "answer" and event["outcome"] == "ok":  # This is a busy cluster's most frequent event.
-            self.fold.apply(event)
-            self.client_latency.record_response_event(event, at)
-            self._check_invariants(event, at)
+        handlers = self._handlers.get(type(event))
+        if handlers is None:
+            handlers = self._handlers[type(event)] = find_handlers(self._trackers, type(event))
+        context = EventContext(self, self.fold.add_node(event.node), at, _is_visible(event, animate))
+        for handle in handlers.before_replay:
+            handle(event, context)
+        self._replay_event(event, context)
+        for handle in handlers.after_replay:
+            handle(event, context)
+        if context.is_visible:
+            self.version += 1
+
+    def _replay_event(self, event: EventRecord, context: EventContext) -> None:
+        if not isinstance(event, _MESSAGE_EVENT_TYPES):
+            return self.fold.apply_to_node(event, context.node)
+        known = self.fold.messages.get(event.id)
+        if not isinstance(event, records.Send):
+            if context.is_visible or known is not None:  # A message whose send was drawn must not stay in flight.
+                self.fold.apply_to_node(event, context.node)
+        elif context.is_visible:
+            self.fold.apply_to_node(event, context.node)
+            if known is not None:  # Nodes are polled separately, so the receipt may have been applied first.
+                self.fold.messages[event.id].received_ts = known.received_ts
+
+    # The model's own handlers
+
+    def record_gap(self, event: EventsMissed, context: EventContext) -> None:
+        """Do nothing, because the node's state, the narrator and the invariant checker receive the gap themselves."""
+
+    @before_replay
+    def _detect_node_restart(self, event: records.Start | records.State, context: EventContext) -> None:
+        """Record a kill if an event comes from a new process and the node's previous process did not stop cleanly."""
+        node = context.node
+        timeline = self.timelines.get(node.id)
+        if timeline is None or not event.pid or node.pid in (0, event.pid) or node.is_restart_for_repair(event):
             return
-        self._replay_event(event, name, at, animate=animate)
-        node = self.fold.nodes.get(id)
-        if node is None:
-            return
-        self.submissions.record_event(event, node)
-        if name == "links" and node.ways:
-            self.link_fault_at = at
-        if name in ("role", "state", "membership"):
-            self._update_members(node)
-        if name in ("role", "state", "term"):
-            self.term_colours.record_node(node)
-        if name == "answer":
-            self.client_latency.record_response_event(event, at)
-        if self.watched_since is None:  # The timers of a running cluster follow its clock.
-            self.scripted_timers.record_event(event, at)
-        if name == "timer" and event["kind"] == "election":
-            self._max_election_timeout_s = max(self._max_election_timeout_s, event["duration"])
-        timeline = self.timelines.get(id)
-        if timeline is None:
-            timeline = self.timelines[id] = RoleTimeline()
-        if name == "stop":
-            timeline.end_span(at, "stopped")
-        elif node.alive and not self._is_paused_after_event(id, timeline, at):
-            timeline.record_role(at, node.term, node.role, repair_stage=node.repair.stage if node.repair else "")
-        if name == "role" and event["role"] == "candidate":
-            timeline.add_marker(at, "candidate", event["term"])
-
-    def _record_round(self, event: Event, at: float) -> None:
-        leader = self.fold.nodes.get(event["node"])
-        if leader is None or leader.role != "leader":
-            return
-        if event["event"] == "append":
-            self.rounds.record_append(event, at)
-        elif event["event"] == "slow_replication":
-            self.rounds.record_slow_step(at)
-        is_old_data = event["event"] == "send" and event.get("count") and event.get("first", 0) <= leader.commit_index
-        if is_old_data and self.is_node_running(event["to"]) and self.can_communicate(leader.id, event["to"]):
-            self.rounds.record_catch_up(event, at, leader)
-
-    def _shows_node_running_again(self, event: Event, at: float, status: NodeConnectionStatus) -> bool:
-        """Return whether an event proves that a killed or paused node runs. Polling would detect that only later."""
-        if status.state == "refusing":
-            return event["event"] in ("start", "damage") and at >= status.since
-        # A script writes comments and cut links to the file of a paused node too.
-        return status.state == "silent" and at > status.since and event["event"] not in ("state", "remark", "links")
-
-    def _apply_fault(self, event: Event, at: float) -> None:
-        """Apply a kill, a pause, a resumption or damage at the moment at which a script or the launcher caused it."""
-        id, state = event["node"], _STATE_BY_FAULT.get(event["kind"])
-        self._replay_event(event, "fault", at, animate=False)
-        if state is not None:
-            self._last_active[id] = at
-            self._apply_node_connection_status(NodeConnectionStatus(id, state, at))
-        elif event["kind"] == "damage":
-            self.damaged_entries[id] = frozenset(event["indexes"])
-            self._narrate_fault(DamageInjected(id, event["text"]), at)
-
-    def _replay_event(self, event: Event, name: str, at: float, *, animate: bool) -> None:
-        self._narrate_event(event, at)
-        if disruption := self.leader_changes.record_event(event, self.fold, at, self._reaches_majority):
-            sentence = self._narrator.create_sentence(
-                at, event["node"], event["term"], disruption, DISRUPTION_RULE, position=self._position
+        if node.alive and timeline.current_span is not None:
+            killed_at = self._last_active[node.id]
+            timeline.end_span(killed_at, "killed")
+            kill = ConnectionChanged(node.id, "refusing", runs_student_code=node.runs_student_code)
+            self._add_backdated_event_description(
+                self._narrator.create_sentence(killed_at, node.id, node.term, kill, is_major_event=True)
             )
-            insert_sentence(self.sentences, sentence)
-        self.metrics.record_event(event, self.fold)
-        # Nodes are polled separately, so a message's receipt may have been applied before its send.
-        received = self.fold.messages.get(event["id"]) if name == "send" else None
-        self.fold.apply(event)
-        if received is not None:
-            self.fold.messages[received.id].received_ts = received.received_ts
-        self._check_invariants(event, at)
-        self.version += 1
-        if name == "links":
-            self.traffic.end_past_messages(self.now)
-        elif animate and name in ("send", "lost") and (flight := self.fold.messages.get(event["id"])) is not None:
+        if isinstance(event, records.State):  # The `start` event was no longer available.
+            self.add_statement(NodeStarted(node.id, is_restart=True, pid=event.pid), event, context.at)
+
+    @before_replay
+    def _record_activity(self, event: EventRecord, context: EventContext) -> None:
+        if event.is_sign_of_life:
+            status = self.statuses.get(event.node)
+            if status is not None and _shows_node_running_again(event, context.at, status):
+                self._apply_node_connection_status(NodeConnectionStatus(event.node, "running", context.at))
+            self._last_active[event.node] = context.at
+
+    @before_replay
+    def _record_activity_of_sender(self, event: records.Receive, context: EventContext) -> None:
+        sender = event.sender
+        if sender in self._last_active:  # The sender's own event file may end before it sent this message.
+            self._last_active[sender] = max(self._last_active[sender], event.sent_ts)
+
+    @before_replay
+    def _narrate_event(self, event: EventRecord, context: EventContext) -> None:
+        if context.is_visible or _may_have_sentence(event) or (context.node.runs_student_code and self.is_handler_test):
+            for sentence in self._narrator.narrate(event, self.fold, context.at, self._position):
+                insert_sentence(self.sentences, sentence)
+
+    @after_replay
+    def _check_invariants(self, event: EventRecord, context: EventContext) -> None:
+        """Check Raft's invariants after an event, and add a description of each violation to the event list."""
+        if self.invariants is None:
+            return
+        for violation in self.invariants.check(event, context.node):
+            if not self.is_handler_test:  # The invariants concern a whole cluster.
+                sentence = self._narrator.describe_violation(event, violation, context.at)
+                sentence = replace(sentence, history_position=self._position)
+                insert_sentence(self.sentences, sentence)
+                self.violations.append(sentence)
+
+    @after_replay
+    def _apply_fault(self, event: records.Fault, context: EventContext) -> None:
+        """Apply a kill, a pause, a resumption or damage at the moment at which a script or the launcher caused it."""
+        if state := _STATE_BY_FAULT.get(event.kind):
+            self._last_active[event.node] = context.at
+            self._apply_node_connection_status(NodeConnectionStatus(event.node, state, context.at))
+        elif event.kind == "damage":
+            self.damaged_entries[event.node] = frozenset(event.indexes)
+            self._narrate_fault(DamageInjected(event.node, event.text), context.at)
+
+    @after_replay
+    def _forget_overwritten_damage(self, event: records.Append, context: EventContext) -> None:
+        if event.node in self.damaged_entries:
+            self.damaged_entries[event.node] -= {entry.log_index for entry in event.entries}
+
+    @after_replay
+    def _record_verdict(self, event: records.LabVerdict, context: EventContext) -> None:
+        self.verdict = event
+
+    @after_replay
+    def _record_timeout(self, event: records.Timer, context: EventContext) -> None:
+        if event.kind == "election":
+            self._max_election_timeout_s = max(self._max_election_timeout_s, event.duration)
+
+    @after_replay
+    def _record_link_change(self, event: records.Links, context: EventContext) -> None:
+        self.traffic.end_past_messages(self.now)
+        if context.node.ways:
+            self.link_fault_at = context.at
+
+    @after_replay
+    def _animate_message(self, event: records.Send | records.Lost, context: EventContext) -> None:
+        if context.is_visible and (flight := self.fold.messages.get(event.id)) is not None:
             obstacle = self.find_obstacle(flight.src, flight.dst)
-            if name == "send":
+            if isinstance(event, records.Send):
                 self.traffic.record_sent(flight, self.now, self.node(flight.dst), obstacle)
             elif obstacle is None:
                 self.traffic.record_lost(flight, self.now)
 
-    def _narrate_event(self, event: Event, at: float) -> None:
-        for sentence in self._narrator.narrate(event, self.fold, at, self._position):
-            insert_sentence(self.sentences, sentence)
-
-    def stop_merging_event_descriptions(self) -> None:
-        """Freeze the existing event descriptions, so that similar later events are not merged into them."""
-        self._narrator.end_commit_summary()
-
-    def _check_invariants(self, event: Event, at: float) -> None:
-        """Check Raft's invariants after an event, and add a description of each violation to the event list."""
-        node = self.fold.nodes.get(event["node"])
-        if self.invariants is not None and node is not None:
-            for violation in self.invariants.take(event, node):
-                if self.is_handler_test:  # The invariants concern a whole cluster.
-                    return
-                sentence = replace(
-                    self._narrator.describe_violation(event, violation, at), history_position=self._position
-                )
-                insert_sentence(self.sentences, sentence)
-                self.violations.append(sentence)
-
-    def _update_members(self, node: ReplayedNode) -> None:
+    @after_replay
+    def _update_members(self, event: records.Role | records.State | records.Membership, context: EventContext) -> None:
         """Adopt a node's view of the membership if it is the most reliable so far.
 
         The view of the newest leader wins. Until a leader is known, any node's view is adopted.
         """
+        node = context.node
         term = node.term if node.role == "leader" else 0
         if node.members and term >= self._members_term:
             self._members, self._members_term = (*node.members, *node.learners), term
             self.voters = tuple(node.members)
+
+    @after_replay
+    def _update_timeline(self, event: EventRecord, context: EventContext) -> None:
+        if not context.is_visible or not event.is_sign_of_life:
+            return
+        node = context.node
+        timeline = self.timelines.get(node.id)
+        if timeline is None:
+            timeline = self.timelines[node.id] = RoleTimeline()
+        if isinstance(event, records.Stop):
+            timeline.end_span(context.at, "stopped")
+        elif node.alive and not self._is_paused_after_event(node.id, timeline, context.at):
+            stage = node.repair.stage if node.repair else ""
+            timeline.record_role(context.at, node.term, node.role, repair_stage=stage)
+        if isinstance(event, records.Role) and event.role == "candidate":
+            timeline.add_marker(context.at, "candidate", event.term)
 
     def _is_paused_after_event(self, id: int, timeline: RoleTimeline, at: float) -> bool:
         """Return whether a paused node is still paused after one of its events.
@@ -559,24 +586,6 @@ class ClusterModel:
         return (
             span is not None and span.paused and (at <= self.statuses[id].since or self.statuses[id].state == "silent")
         )
-
-    def _detect_node_restart(self, id: int, event: Event, at: float) -> None:
-        """Record a kill if an event comes from a new process and the node's previous process did not stop cleanly."""
-        node, timeline, pid = self.fold.nodes.get(id), self.timelines.get(id), event["pid"]
-        if node is None or timeline is None or node.pid in (0, pid) or node.is_restart_for_repair(event):
-            return
-        if node.alive and timeline.current_span is not None:
-            killed_at = self._last_active[id]
-            timeline.end_span(killed_at, "killed")
-            kill = ConnectionChanged(id, "refusing", runs_student_code=node.runs_student_code)
-            self._add_backdated_event_description(
-                self._narrator.create_sentence(killed_at, id, node.term, kill, is_major_event=True)
-            )
-        if event["event"] == "state":  # The `start` event was no longer available.
-            restart = NodeStarted(id, is_restart=True, pid=pid)
-            self._add_event_descriptions(
-                [self._narrator.create_sentence(at, id, event["term"], restart, position=self._position)]
-            )
 
     def _apply_node_connection_status(self, status: NodeConnectionStatus) -> None:
         id, previous, was_killed = status.node, self.statuses.get(status.node), self._status_shows_node_killed(status)
@@ -624,6 +633,15 @@ class ClusterModel:
         span = self.timelines[id].current_span
         return span is not None and span.paused
 
+    def add_statement(self, statement: Statement, event: EventRecord, at: float, rule: str = "") -> None:
+        """Add a conclusion from the event that is being applied to the event list."""
+        sentence = self._narrator.create_sentence(at, event.node, event.term, statement, rule, position=self._position)
+        insert_sentence(self.sentences, sentence)
+
+    def stop_merging_event_descriptions(self) -> None:
+        """Freeze the existing event descriptions, so that similar later events are not merged into them."""
+        self._narrator.end_commit_summary()
+
     def _add_backdated_event_description(self, sentence: EventSentence) -> None:
         """Insert the description of a belatedly discovered event into the event list, at the time it occurred."""
         insert_sentence(self.sentences, replace(sentence, history_position=position_after_time(sentence.ts)))
@@ -631,6 +649,29 @@ class ClusterModel:
     def _add_event_descriptions(self, sentences: Iterable[EventSentence]) -> None:
         for sentence in sentences:
             insert_sentence(self.sentences, sentence)
+
+
+def _is_visible(event: EventRecord, animate: bool) -> bool:
+    if isinstance(event, _MESSAGE_EVENT_TYPES):
+        return animate
+    return not isinstance(event, records.Answer) or event.outcome != "ok"
+
+
+def _may_have_sentence(event: EventRecord) -> bool:
+    """Return whether the narrator needs an event that changes nothing in the picture."""
+    if isinstance(event, records.Send):
+        return bool(event.why) or event.kind == "RequestVote"
+    return isinstance(event, _MESSAGE_EVENT_TYPES)
+
+
+def _shows_node_running_again(event: EventRecord, at: float, status: NodeConnectionStatus) -> bool:
+    """Return whether an event proves that a killed or paused node runs. Polling would detect that only later."""
+    if status.state == "refusing":
+        return isinstance(event, records.Start | records.Damage) and at >= status.since
+    if status.state != "silent" or at <= status.since:
+        return False
+    # A script writes comments and cut links to the file of a paused node too.
+    return not isinstance(event, records.State | records.Remark | records.Links)
 
 
 def _processor_time_s() -> float:

@@ -4,12 +4,16 @@ from bisect import bisect_right, insort
 from dataclasses import dataclass
 from typing import Final
 
-from glassraft.events import Event
+from glassraft.events import records
+from glassraft.events.gaps import EventsMissed
+from glassraft.gui.state.tracker import EventContext, Tracker, before_replay
 
 MAX_RETAINED_ELECTIONS: Final = 1000
 
 ELECTION_LEAD_IN_S: Final = 0.01
 """Seconds by which an election's start is backdated, because a node logs a timeout as several events in a row."""
+
+_ElectionStep = records.PreVotes | records.Vote | records.Role | records.Commit | records.Leader | records.Start
 
 
 @dataclass(slots=True)
@@ -30,8 +34,8 @@ class Election:
         return self.won_term is not None or not self.is_retry
 
 
-class ElectionLog:
-    """The most recent elections in order of their start. Pass each node's events to `record_event` in order."""
+class ElectionLog(Tracker):
+    """The most recent elections in order of their start."""
 
     def __init__(self) -> None:
         self._elections: list[Election] = []
@@ -42,24 +46,33 @@ class ElectionLog:
         self._starting: set[int] = set()
         """The nodes that have started and do not know a leader yet."""
 
-    def record_event(self, event: Event, at: float) -> None:
-        id = event["node"]
+    def record_gap(self, event: EventsMissed, context: EventContext) -> None:
+        """Forget the node's latest attempt, because a later victory may belong to another."""
+        self._latest.pop(event.node, None)
+        self._starting.discard(event.node)
+
+    @before_replay
+    def _record_transfer(self, event: records.Send, context: EventContext) -> None:
+        if event.kind == "TimeoutNow":
+            self._begin(event.to, context.at)
+
+    @before_replay
+    def _record_step(self, event: _ElectionStep, context: EventContext) -> None:
+        id = event.node
         latest = self._latest.get(id)
-        match event["event"]:
-            case "pre_votes" if event["granted"] == [id] and not event["refused"]:
-                self._begin(id, at)
-            case "send" if event["kind"] == "TimeoutNow":
-                self._begin(event["to"], at)
-            case "vote" if event["candidate"] == id:
-                (self._begin(id, at) if latest is None or latest.has_candidate else latest).has_candidate = True
-            case "role" if event["role"] == "leader" and latest is not None:
-                latest.won_term = event["term"]
-            case "commit" if latest is not None and latest.won_term == event["term"]:
+        match event:
+            case records.PreVotes() if event.granted == [id] and not event.refused:
+                self._begin(id, context.at)
+            case records.Vote() if event.candidate == id:
+                (self._begin(id, context.at) if latest is None or latest.has_candidate else latest).has_candidate = True
+            case records.Role() if event.role == "leader" and latest is not None:
+                latest.won_term = event.term
+            case records.Commit() if latest is not None and latest.won_term == event.term:
                 del self._latest[id]
-            case "leader" | "role" if event["leader_id"] not in (None, id):
+            case records.Leader() | records.Role() if event.leader_id not in (None, id):
                 self._latest.pop(id, None)
                 self._starting.discard(id)
-            case "start":
+            case records.Start():
                 self._latest.pop(id, None)
                 self._starting.add(id)
 

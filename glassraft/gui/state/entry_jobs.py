@@ -5,10 +5,10 @@ from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
 from glassraft.events import ReplayedNode
+from glassraft.events.job_changes import JobChange
 from glassraft.gui.state.job_catalog import discard_oldest
 from glassraft.jobqueue.states import TRANSITIONS
 from glassraft.narration.node_and_job_wording import shorten_job_id
-from glassraft.narration.records import JobChange
 
 MAX_REMEMBERED_ENTRIES: Final = 256
 """Number of recent entries whose jobs are remembered. It is small because every history checkpoint copies them."""

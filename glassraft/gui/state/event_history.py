@@ -14,7 +14,9 @@ from copy import copy
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from glassraft.events import Event, Fold
+from glassraft.events import Fold
+from glassraft.events.decoder import decode_event
+from glassraft.events.records import EventRecord
 from glassraft.gui.event_sources.base import JobQueueOverview, NodeConnectionStatus
 from glassraft.gui.event_sources.routine_batches import RoutineBatch
 from glassraft.gui.state.job_catalog import JobCatalog
@@ -41,7 +43,7 @@ MAX_LOG_ENTRIES_PER_CHECKPOINT = 64
 RPC_KIND_OMITTED_FROM_CHECKPOINTS: Final = "AppendEntries"
 """The kind of message that checkpoints omit unless in flight, because thousands are sent and soon superseded."""
 
-HistoryRecord = Event | NodeConnectionStatus | JobQueueOverview
+HistoryRecord = EventRecord | NodeConnectionStatus | JobQueueOverview
 
 
 def position_after_time(timestamp: float) -> HistoryPosition:
@@ -206,8 +208,8 @@ def _parse_event_batches(stored: list[StoredHistoryRecord]) -> list[NumberedHist
     rows: list[NumberedHistoryRecord] = []
     for at, first, item in stored:
         if isinstance(item, RoutineBatch):
-            events = json.loads(item.text)[: item.count]
-            rows += [(event["ts"], number, event) for number, event in enumerate(events, first)]
+            events = map(decode_event, json.loads(item.text)[: item.count])
+            rows += [(event.ts, number, event) for number, event in enumerate(events, first)]
         else:
             rows.append((at, first, item))
     return sorted(rows)

@@ -3,10 +3,10 @@
 from dataclasses import dataclass
 from typing import Literal, NamedTuple, assert_never
 
+from glassraft.events.job_changes import FAILURE_CAUSES, JobState
 from glassraft.gui.state.recent_jobs import RecentJob
 from glassraft.jobqueue.states import FINISHED_STATES
 from glassraft.narration.job_statements import CAUSE_PHRASES
-from glassraft.narration.records import FAILURE_CAUSES, JobState
 from glassraft.narration.statement import Statement
 
 CardStyle = Literal["plain", "active", "held", "troubled", "dead", "cancelled"]

@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from operator import attrgetter
 from typing import Final
 
+from glassraft.events.job_changes import EntriesApplied, JobChange
 from glassraft.gui.state.job_catalog import Baseline, discard_oldest
-from glassraft.narration.records import EntriesApplied, JobChange
 
 MAX_REMEMBERED_INDEXES: Final = 500
 MAX_REMEMBERED_REPORTS: Final = 20

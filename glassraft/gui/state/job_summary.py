@@ -4,11 +4,11 @@ from dataclasses import dataclass
 from typing import Literal, assert_never
 
 from glassraft.events import ReplayedNode
+from glassraft.events.job_changes import FAILURE_CAUSES, JobState
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.recent_jobs import RecentJob
 from glassraft.jobqueue.states import FINISHED_STATES
 from glassraft.narration.job_statements import CAUSE_PHRASES
-from glassraft.narration.records import FAILURE_CAUSES, JobState
 from glassraft.narration.statement import Statement
 
 Origin = Literal["own leader", "later leader", "retry"]

@@ -1,11 +1,12 @@
 """The facts about recent changes of leader that the nodes' states no longer show, but that the summary explains."""
 
 from collections import Counter
-from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from glassraft.events import Event, Fold, ReplayedNode
+from glassraft.events import Fold, ReplayedNode, records
+from glassraft.events.gaps import EventsMissed
+from glassraft.gui.state.tracker import EventContext, Tracker, before_replay
 from glassraft.narration.statement import Statement
 
 MAX_RETAINED_TERMS: Final = 100
@@ -49,10 +50,10 @@ class Deletion(NamedTuple):
     entries: DeletedRange
 
 
-class LeaderChanges:
+class LeaderChanges(Tracker):
     """The leaders of recent terms, the latest deletion of entries and the latest needless election.
 
-    Pass each event to `record_event` before it updates the node states. Times are wall-clock seconds.
+    Times are wall-clock seconds.
     """
 
     def __init__(self) -> None:
@@ -64,45 +65,50 @@ class LeaderChanges:
         self._disruptors: dict[int, int] = {}
         """The node that timed out while a leader was healthy, by the ID of that leader."""
 
-    def record_event(
-        self, event: Event, fold: Fold, at: float, reaches_majority: Callable[[int], bool]
-    ) -> LeaderDisrupted | None:
-        """Record an event, and return a statement if it deposes a leader needlessly."""
-        name = event["event"]
-        if name in ("role", "state") and event.get("role") == "leader":
-            self._record_leader(event, at)
-        node = fold.nodes.get(event["node"])
-        if node is None or node.runs_student_code:
-            return None
-        if name == "truncate":
-            self._record_deletion(node, event["from"], event["last"], at)
-        elif name == "role" and (statement := self._detect_disruption(event, node, fold)) and reaches_majority(node.id):
-            self.disruption = Disruption(at, statement)
-            return statement
-        return None
+    def record_gap(self, event: EventsMissed, context: EventContext) -> None:
+        """Forget who timed out, because the missing events may include a real failure of the leader."""
+        if event.next_event is not None:
+            self._disruptors.clear()
 
     def forget_side_effects(self) -> None:
         """Forget the deletion and the needless election, because a later failure needs explaining instead."""
         self.deletion = self.disruption = None
 
-    def _record_leader(self, event: Event, at: float) -> None:
-        self.leaders_by_term[event["term"]] = event["node"]
+    @before_replay
+    def _record_leader(self, event: records.Role | records.State, context: EventContext) -> None:
+        if event.role != "leader":
+            return
+        self.leaders_by_term[event.term] = event.node
         if len(self.leaders_by_term) > MAX_RETAINED_TERMS:
             del self.leaders_by_term[min(self.leaders_by_term)]
-        if event["event"] == "role":
-            self.elected_at = at
+        if isinstance(event, records.Role):
+            self.elected_at = context.at
 
-    def _record_deletion(self, node: ReplayedNode, first: int, last: int, at: float) -> None:
+    @before_replay
+    def _record_deletion(self, event: records.Truncate, context: EventContext) -> None:
+        node = context.node
+        if node.runs_student_code:
+            return
+        first, last = event.first, event.last
         submissions = (index for index in range(first, last + 1) if node.recent.get(index, ("", ""))[1] == "Submit")
         submission = next(((index, node.term_at(index)) for index in submissions), None)
         entries = DeletedRange(first, last, node.term_at(first), submission)
         nodes = frozenset([node.id])
         if self.deletion is not None and self.deletion.entries == entries:
             nodes |= self.deletion.nodes
-        self.deletion = Deletion(at, nodes, entries)
+        self.deletion = Deletion(context.at, nodes, entries)
 
-    def _detect_disruption(self, event: Event, node: ReplayedNode, fold: Fold) -> LeaderDisrupted | None:
-        if event["role"] == "candidate" and node.role == "follower":
+    @before_replay
+    def _record_disruption(self, event: records.Role, context: EventContext) -> None:
+        if context.node.runs_student_code:
+            return
+        statement = self._detect_disruption(event, context.node, context.model.fold)
+        if statement is not None and context.model.reaches_majority(event.node):
+            self.disruption = Disruption(context.at, statement)
+            context.model.add_statement(statement, event, context.at, DISRUPTION_RULE)
+
+    def _detect_disruption(self, event: records.Role, node: ReplayedNode, fold: Fold) -> LeaderDisrupted | None:
+        if event.role == "candidate" and node.role == "follower":
             # If the leader had failed, the other followers would have missed its heartbeats too.
             halfway = node.timer_started + node.timer_duration / 2
             followed = Counter(each.leader_id for each in fold.nodes.values() if each.timer_started > halfway)
@@ -110,10 +116,10 @@ class LeaderChanges:
                 if leader and count + 1 > len(node.members) / 2:
                     self._disruptors[leader] = node.id
         disruptor = self._disruptors.pop(node.id, 0)
-        if not disruptor or node.role != "leader" or event.get("why") != "term_is_newer":
+        if not disruptor or node.role != "leader" or event.why != "term_is_newer":
             return None
         was_replaced = self.leaders_by_term.get(max(self.leaders_by_term, default=0)) != node.id
         candidate = fold.nodes[disruptor]
-        if was_replaced or candidate.term != event["term"] or candidate.voted_for != disruptor:
+        if was_replaced or candidate.term != event.term or candidate.voted_for != disruptor:
             return None
-        return LeaderDisrupted(node.id, disruptor, event["term"])
+        return LeaderDisrupted(node.id, disruptor, event.term)

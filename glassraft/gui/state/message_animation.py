@@ -16,7 +16,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from glassraft.events import Event, MessageRecord, ReplayedNode
+from glassraft.events import MessageRecord, ReplayedNode, records
+from glassraft.events.messages import AppendEntries
+from glassraft.events.records import EventRecord
 
 MESSAGE_TRAVEL_TIME_S = 0.65
 
@@ -157,8 +159,8 @@ class MessageAnimator:
         newest: dict[tuple[str, int, int], MessageAnimation] = {}
         entry_counts: dict[RequestKey, int] = {}
         for flight in messages:
-            count = entry_counts.setdefault(make_request_key(flight), flight.fields.get("count", 0))
-            is_routine = flight.kind.startswith("AppendEntries") and not count and flight.fields.get("success", True)
+            count = entry_counts.setdefault(make_request_key(flight), flight.contents.count)
+            is_routine = flight.kind.startswith("AppendEntries") and not count and not flight.contents.is_rejection
             if not is_routine and (flight.under_way or (flight.received_ts or flight.sent_ts) > before):
                 fraction = TRAVEL_FRACTION_IN_FLIGHT if flight.received_ts is None else TRAVEL_FRACTION_ON_ARRIVAL
                 animation = MessageAnimation(flight, now - fraction * MESSAGE_TRAVEL_TIME_S, count)
@@ -183,7 +185,7 @@ class MessageAnimator:
         return max(1, round(total / shown)) if shown else max(1, total)
 
     def _make_scripted_animation(self, flight: MessageRecord, now: float) -> MessageAnimation:
-        animation = MessageAnimation(flight, now, flight.fields.get("count", 0), LOST_MESSAGE_TRAVEL_TIME_S)
+        animation = MessageAnimation(flight, now, flight.contents.count, LOST_MESSAGE_TRAVEL_TIME_S)
         if (fate := self._fates.get(flight.id)) is not None:  # Otherwise the script still withholds the message.
             if fate.reach == 1:
                 animation.duration_s = max(1e-6, min(fate.at - now, MAX_SCRIPTED_TRAVEL_TIME_S))
@@ -200,12 +202,14 @@ class MessageAnimator:
         if flight.kind != "RequestVote" and not self._claim_time_slot(flight, now, is_loss=False):
             return None
         timer = receiver.timer_started, receiver.timer_duration
-        return MessageAnimation(flight, now, flight.fields.get("count", 0), receiver_timer=timer)
+        return MessageAnimation(flight, now, flight.contents.count, receiver_timer=timer)
 
     def _make_reply_animation(self, flight: MessageRecord, now: float) -> MessageAnimation | None:
         """Return an animation that departs when the routine heartbeat that `flight` accepts has arrived, if any."""
+        if flight.kind != "AppendEntriesReply" or flight.contents.is_rejection:
+            return None
         key = make_request_key(flight)
-        for each in self.animations.values() if flight.fields.get("success") else ():
+        for each in self.animations.values():
             if each.receiver_timer is not None and make_request_key(each.flight) == key:
                 return MessageAnimation(flight, max(now, each.start + each.duration_s))
         return None
@@ -229,14 +233,14 @@ class MessageAnimator:
         self._counts_per_second[-1][2] += 1
 
 
-def find_message_fates(events: Iterable[Event]) -> Mapping[str, MessageFate]:
+def find_message_fates(events: Iterable[EventRecord]) -> Mapping[str, MessageFate]:
     """Return the fate of each message that a scenario delivers or loses, by message ID."""
     fates: dict[str, MessageFate] = {}
     for event in events:
-        if event["event"] == "lost":  # A request that was received is also reported as lost if its reply is.
-            fates.setdefault(event["id"], MessageFate(event["ts"], find_place_of_loss(event.get("why"))))
-        elif event["event"] == "receive" and (event["id"] not in fates or fates[event["id"]].reach < 1):
-            fates[event["id"]] = MessageFate(event["ts"])
+        if isinstance(event, records.Lost):  # A request that was received is also reported as lost if its reply is.
+            fates.setdefault(event.id, MessageFate(event.ts, find_place_of_loss(event.why)))
+        elif isinstance(event, records.Receive) and (event.id not in fates or fates[event.id].reach < 1):
+            fates[event.id] = MessageFate(event.ts)
     return fates
 
 
@@ -248,14 +252,15 @@ def find_place_of_loss(reason: str | None) -> float:
 def make_request_key(flight: MessageRecord) -> RequestKey:
     kind = flight.kind.removesuffix("Reply")
     requester, responder = (flight.src, flight.dst) if kind == flight.kind else (flight.dst, flight.src)
-    return kind, requester, responder, flight.fields.get("round", 0)
+    return kind, requester, responder, flight.contents.round
 
 
 def _is_routine_heartbeat(flight: MessageRecord, receiver: ReplayedNode) -> bool:
     """Return whether a request has no effect on its receiver except to reset its election timer."""
-    if flight.kind != "AppendEntries" or flight.fields.get("count"):
+    request = flight.contents
+    if not isinstance(request, AppendEntries) or request.count:
         return False
-    term, index = flight.fields.get("prev", (0, 0))
+    term, index = request.prev
     follows_sender = (receiver.term, receiver.leader_id) == (flight.term, flight.src)
     has_previous_entry = index < receiver.first_log_index or receiver.term_at(index) == term
-    return follows_sender and has_previous_entry and flight.fields.get("commit", 0) <= receiver.commit_index
+    return follows_sender and has_previous_entry and request.commit <= receiver.commit_index

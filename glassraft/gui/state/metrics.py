@@ -9,14 +9,17 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
-from glassraft.events import Event, Fold, ReplayedNode
+from glassraft.events import ReplayedNode, records
+from glassraft.events.gaps import EventsMissed
+from glassraft.events.job_changes import EntriesApplied, decode_apply
+from glassraft.events.records import EventRecord
 from glassraft.gui.event_sources.base import JobQueueOverview
 from glassraft.gui.state.entry_jobs import JobsByEntry, find_unlabelled_entries, record_entry_jobs
 from glassraft.gui.state.job_catalog import Baseline, JobCatalog
 from glassraft.gui.state.job_counts import JobCounts
 from glassraft.gui.state.recent_jobs import RecentJob, RecentJobs
+from glassraft.gui.state.tracker import EventContext, Tracker, before_replay
 from glassraft.jobqueue.states import FINISHED_STATES
-from glassraft.narration.records import EntriesApplied, decode_append, decode_apply, decode_commit
 
 JOB_RATE_WINDOW_S = 3.0
 MAX_LATENCY_SAMPLES = 300
@@ -25,8 +28,8 @@ _BEFORE_ANY_EVENT: Final = -1
 
 
 @dataclass(slots=True)
-class ClusterMetrics:
-    """Job throughput and commit latency statistics. Record each event here before replaying it on the node states."""
+class ClusterMetrics(Tracker):
+    """Job throughput and commit latency statistics."""
 
     submitted: int = 0
     last_applied: int = _BEFORE_ANY_EVENT
@@ -62,18 +65,8 @@ class ClusterMetrics:
     def _baseline(self) -> Baseline:
         return self.catalog.get_baseline(self._baseline_index)
 
-    def record_event(self, event: Event, fold: Fold) -> None:
-        match event["event"]:
-            case "append":
-                self._record_append_event(event, fold)
-            case "commit":
-                self._record_commit_event(event, fold)
-            case "state":
-                self._skip_to(event.get("last_applied", 0))
-            case "apply" if "jobs" in event:
-                self._record_apply_event(event, fold.nodes.get(event["node"]) or ReplayedNode(event["node"]))
-        if self._unreached_overview is not None:
-            self._adopt_listed_jobs(self._unreached_overview, fold)
+    def record_gap(self, event: EventsMissed, context: EventContext) -> None:
+        """Keep everything, because another node may report the same entries. `_skip_to` is called if none has."""
 
     def record_queue_overview(self, overview: JobQueueOverview) -> None:
         """Store the job counts reported by a node, and the tasks and results of its jobs."""
@@ -81,13 +74,6 @@ class ClusterMetrics:
         self.catalog.record_overview(overview)
         if overview.counts_index is not None:
             self._counts.record_report(overview.counts_index, overview.counts, self._baseline)
-
-    def _adopt_listed_jobs(self, overview: JobQueueOverview, fold: Fold) -> None:
-        """Adopt an overview's jobs once the events have reached it, and a replayed node has the log to name them."""
-        node = max(fold.nodes.values(), key=lambda node: node.last_index, default=None)
-        if node is not None and overview.applied_index <= min(node.last_index, self.last_applied):
-            self._unreached_overview = None
-            self._recent.adopt_listed_jobs(overview, node, self._baseline)
 
     def job_counts_by_state(self) -> Counter[str] | None:
         """Return the number of jobs in each state, or None if the jobs from before the first event are unknown."""
@@ -111,24 +97,27 @@ class ClusterMetrics:
         """Return the recent jobs, most recently changed first."""
         return sorted(self.jobs.values(), key=lambda job: (job.changed_at, job.id), reverse=True)
 
-    def _record_append_event(self, event: Event, fold: Fold) -> None:
-        node = fold.nodes.get(event["node"])
-        if node is None or node.role != "leader":
+    @before_replay
+    def _record_append_event(self, event: records.Append, context: EventContext) -> None:
+        if context.node.role != "leader":
             return
-        for entry in decode_append(event):
-            self._append_times[node.id, event["term"], entry.log_index] = event["mono"]
+        for entry in event.entries:
+            self._append_times[event.node, event.term, entry.log_index] = event.mono
         while len(self._append_times) > 20_000:
             del self._append_times[next(iter(self._append_times))]
 
-    def _record_commit_event(self, event: Event, fold: Fold) -> None:
-        node = fold.nodes.get(event["node"])
-        if node is None or node.role != "leader":
+    @before_replay
+    def _record_commit_event(self, event: records.Commit, context: EventContext) -> None:
+        if context.node.role != "leader":
             return
-        committed = decode_commit(event)
-        for index in range(committed.first, committed.last + 1):
-            appended = self._append_times.pop((node.id, event["term"], index), None)
+        for index in range(event.was + 1, event.index + 1):
+            appended = self._append_times.pop((event.node, event.term, index), None)
             if appended is not None:
-                self._commit_latencies.append(event["mono"] - appended)
+                self._commit_latencies.append(event.mono - appended)
+
+    @before_replay
+    def _record_state_event(self, event: records.State, context: EventContext) -> None:
+        self._skip_to(event.last_applied)
 
     def _skip_to(self, index: int) -> None:
         """Start from a new baseline if the window has missed entries up to `index`, which may have changed any job."""
@@ -137,15 +126,28 @@ class ClusterMetrics:
             self._recent = RecentJobs(index)
             self._counts.restart_at(index, self._baseline)
 
-    def _record_apply_event(self, event: Event, node: ReplayedNode) -> None:
-        unlabelled = find_unlabelled_entries(self.entry_jobs, node, range(event["first"], event["last"] + 1))
-        is_new = event["last"] > self.last_applied
+    @before_replay
+    def _record_apply_event(self, event: records.Apply, context: EventContext) -> None:
+        node = context.node
+        unlabelled = find_unlabelled_entries(self.entry_jobs, node, range(event.first, event.last + 1))
+        is_new = event.last > self.last_applied
         if not is_new and not unlabelled:
             return
         applied = decode_apply(event)
         record_entry_jobs(self.entry_jobs, node, unlabelled, applied.changes)
         if is_new:
-            self._record_new_entries(applied, event["ts"], node)
+            self._record_new_entries(applied, event.ts, node)
+
+    @before_replay
+    def _adopt_listed_jobs(self, event: EventRecord, context: EventContext) -> None:
+        """Adopt an overview's jobs once the events have reached it, and a replayed node has the log to name them."""
+        overview = self._unreached_overview
+        if overview is None or not context.is_visible:
+            return
+        node = max(context.model.fold.nodes.values(), key=lambda node: node.last_index)
+        if overview.applied_index <= min(node.last_index, self.last_applied):
+            self._unreached_overview = None
+            self._recent.adopt_listed_jobs(overview, node, self._baseline)
 
     def _record_new_entries(self, applied: EntriesApplied, ts: float, node: ReplayedNode) -> None:
         """Record the changes of those entries that no other node has applied before."""

@@ -5,7 +5,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import ClassVar, Final
 
-from glassraft.events import Event
+from glassraft.events import records
+from glassraft.events.records import EventRecord
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.message_animation import find_message_fates
@@ -83,14 +84,16 @@ class PlaygroundDisplayState:
             self._applied_count = len(self.step.events)
         return seen.find_skipped_events(self.model)
 
-    def _find_next_stop(self, events: Sequence[Event], first: int) -> int:
+    def _find_next_stop(self, events: Sequence[EventRecord], first: int) -> int:
         """Return the position after the next counted copy, and after the commit if that copy completes a majority."""
         end = next((i + 1 for i in range(first, len(events)) if self._counts_copy(events[i])), len(events))
-        return end + 1 if end < len(events) and events[end]["event"] == "commit" else end
+        return end + 1 if end < len(events) and isinstance(events[end], records.Commit) else end
 
-    def _counts_copy(self, event: Event) -> bool:
-        index = find_pending_entry(self.model.node(event["node"])) if event["event"] == "progress" else None
-        return index is not None and event["match"] >= index
+    def _counts_copy(self, event: EventRecord) -> bool:
+        if not isinstance(event, records.Progress):
+            return False
+        index = find_pending_entry(self.model.node(event.node))
+        return index is not None and event.match >= index
 
     @property
     def displayed_step(self) -> HistoryStep:

@@ -6,11 +6,11 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from glassraft.events import ReplayedNode
+from glassraft.events.job_changes import EntriesApplied, JobChange, JobState
 from glassraft.gui.event_sources.base import JobQueueOverview
 from glassraft.gui.state.job_catalog import Baseline
 from glassraft.jobqueue.states import FINISHED_STATES, RUNNING, SUCCEEDED
 from glassraft.narration.node_and_job_wording import locate_job, shorten_job_id
-from glassraft.narration.records import EntriesApplied, JobChange, JobState
 from glassraft.util.console import escape_to_single_line
 
 MAX_RECENT_JOBS: Final = 60

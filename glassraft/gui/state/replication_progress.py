@@ -3,6 +3,7 @@
 from typing import Final
 
 from glassraft.events import ReplayedNode
+from glassraft.events.messages import AppendEntriesReply
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.replication_rounds import REQUESTS_BY_OPERATION
 from glassraft.gui.state.submissions import Submission
@@ -55,10 +56,9 @@ def find_confirmed_copies(leader: ReplayedNode, index: int) -> list[int]:
     """
 
     def has_confirmed(id: int) -> bool:
-        reply = leader.heard.get(id)
-        match = (
-            reply.fields.get("match", 0) if reply and reply.term == leader.term and reply.fields.get("success") else 0
-        )
+        message = leader.heard.get(id)
+        reply = message.contents if message and message.term == leader.term else None
+        match = reply.match if isinstance(reply, AppendEntriesReply) and reply.success else 0
         return max(match, leader.match_index.get(id, 0)) >= index
 
     return [id for id in leader.members if id == leader.id or has_confirmed(id)]

@@ -5,7 +5,10 @@ from bisect import bisect_right, insort
 from collections import deque
 from typing import Final, NamedTuple
 
-from glassraft.events import Event, ReplayedNode
+from glassraft.events import records
+from glassraft.events.gaps import EventsMissed
+from glassraft.events.messages import AppendEntries
+from glassraft.gui.state.tracker import EventContext, Tracker, before_replay
 from glassraft.narration.node_and_job_wording import BOOKKEEPING_OPERATIONS
 
 
@@ -47,8 +50,8 @@ class Round(NamedTuple):
     """The operation that a client requested, or "" if the round has no request."""
 
 
-class RoundLog:
-    """The most recent rounds in order of their start. Pass each leader's events to it in order."""
+class RoundLog(Tracker):
+    """The most recent rounds in order of their start."""
 
     def __init__(self) -> None:
         self._rounds: list[Round] = []
@@ -58,29 +61,43 @@ class RoundLog:
         self.crowded_until = -math.inf
         """The time until which the traffic counts as too heavy to draw."""
 
-    def record_append(self, event: Event, at: float) -> None:
+    def record_gap(self, event: EventsMissed, context: EventContext) -> None:
+        """Keep everything, because each round begins with a single event."""
+
+    @before_replay
+    def _record_append(self, event: records.Append, context: EventContext) -> None:
         """Begin a round if a leader's new entries include a client's request.
 
         A worker's request only counts as traffic. It is replicated in the same way, and every job has several.
         """
-        requests = [entry for entry in event["entries"] if entry[3] in REQUESTS_BY_OPERATION]
+        if context.node.role != "leader":
+            return
+        requests = [entry for entry in event.entries if entry.operation in REQUESTS_BY_OPERATION]
         for index, term, _, operation in requests:
             if REQUESTS_BY_OPERATION[operation].sender == "client":
-                return self._begin(Round(at - ROUND_LEAD_IN_S, event["node"], term, index, operation))
+                return self._begin(Round(context.at - ROUND_LEAD_IN_S, event.node, term, index, operation))
         if requests:
-            self._count_traffic(at)
+            self._count_traffic(context.at)
 
-    def record_slow_step(self, at: float) -> None:
+    @before_replay
+    def _record_slow_step(self, event: records.SlowReplication, context: EventContext) -> None:
         """Note a step of slow replication, so that the followers that it delays do not seem to catch up."""
-        self._active_at = at
+        if context.node.role == "leader":
+            self._active_at = context.at
 
-    def record_catch_up(self, event: Event, at: float, leader: ReplayedNode) -> None:
-        """Begin a round for the `send` event of a snapshot or of entries that were committed without their receiver."""
-        missed = range(event.get("first", 0), min(event.get("first", 0) + event["count"], leader.commit_index + 1))
-        if all(leader.recent.get(index, ("", ""))[1] in BOOKKEEPING_OPERATIONS for index in missed):
+    @before_replay
+    def _record_catch_up(self, event: records.Send, context: EventContext) -> None:
+        """Begin a round if a leader sends a snapshot, or entries that were committed without their receiver."""
+        leader = context.node
+        if leader.role != "leader" or context.at < self._active_at + CROWDED_INTERVAL_S:
+            return  # Soon after a request, the follower is merely the last to get a new entry.
+        message = event.message
+        first = message.first if isinstance(message, AppendEntries) else 0
+        missed = range(first, min(first + message.count, leader.commit_index + 1))
+        if not missed or all(leader.recent.get(index, ("", ""))[1] in BOOKKEEPING_OPERATIONS for index in missed):
             return
-        if at >= self._active_at + CROWDED_INTERVAL_S:  # Otherwise the follower is merely the last to get a new entry.
-            self._begin(Round(at - ROUND_LEAD_IN_S, leader.id, leader.term, leader.commit_index))
+        if context.model.is_node_running(event.to) and context.model.can_communicate(leader.id, event.to):
+            self._begin(Round(context.at - ROUND_LEAD_IN_S, leader.id, leader.term, leader.commit_index))
 
     def next_slowed(self, after: float) -> Round | None:
         """Return the first round that starts later than `after`."""

@@ -10,13 +10,15 @@ from collections.abc import Mapping
 from operator import itemgetter
 from typing import Final
 
-from glassraft.events import Event
+from glassraft.events import records
+from glassraft.events.gaps import EventsMissed
+from glassraft.gui.state.tracker import EventContext, Tracker, after_replay
 
 ABOUT_TO_EXPIRE: Final = 0.1
 """The most that is left of a timer at the start of a step that fires it, as a fraction of the longest timeout."""
 
 
-class ScriptedTimers:
+class ScriptedTimers(Tracker):
     """The remainder of each node's election timer over time, as a fraction of the longest timeout."""
 
     def __init__(self) -> None:
@@ -32,12 +34,17 @@ class ScriptedTimers:
                 readings.pop()
             readings.append((at, fraction))
 
-    def record_event(self, event: Event, at: float) -> None:
-        readings = self._readings[event["node"]]
-        if event["event"] == "term" and event.get("why") == "election_timeout_elapsed":
-            readings += [(at, 0.0), (at, 1.0)]
-        elif event["event"] == "start":
-            readings.append((at, 1.0))
+    def record_gap(self, event: EventsMissed, context: EventContext) -> None:
+        """Keep everything, because each reading comes from a single event."""
+
+    @after_replay
+    def _record_reset(self, event: records.Term | records.Start, context: EventContext) -> None:
+        if context.model.watched_since is not None:  # The timers of a running cluster follow its clock.
+            return
+        if isinstance(event, records.Start):
+            self._readings[event.node].append((context.at, 1.0))
+        elif event.why == "election_timeout_elapsed":
+            self._readings[event.node] += [(context.at, 0.0), (context.at, 1.0)]
 
     def remaining_fraction(self, id: int, now: float) -> float:
         readings = self._readings[id]

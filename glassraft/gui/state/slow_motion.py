@@ -13,7 +13,9 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import Final
 
-from glassraft.events import Event, MessageRecord
+from glassraft.events import MessageRecord, records
+from glassraft.events.messages import AppendEntries
+from glassraft.events.records import EventRecord
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.elections import Election
 from glassraft.gui.state.event_history import EventHistory, HistoryRecord, position_after_time
@@ -135,14 +137,14 @@ class SlowMotionReplay:
         """Replay up to time `target`, or until the cluster's clock has to stop. Return the number of items replayed."""
         model, episode = self.model, find_next_episode(self._present, max(self.shown_until, self.model.now))
         target = min(target, self._present.now, target if episode is None else episode.start)
-        records = self._history.numbered_records_between(self.position, position_after_time(target))
-        for count, (at, number, item) in enumerate(records):
+        items = self._history.numbered_records_between(self.position, position_after_time(target))
+        for count, (at, number, item) in enumerate(items):
             if self._must_wait_for(item):
                 return count
             model.now, self.position = at, HistoryPosition(at, number)
-            if not isinstance(item, dict):
+            if not isinstance(item, EventRecord):
                 model.apply_history_item(at, item, animate=True)
-            elif item["event"] != "send" or item["id"] not in self._sent_early:
+            elif not isinstance(item, records.Send) or item.id not in self._sent_early:
                 model.apply_history_item(at, item, animate=True)
                 self._pace_event(item, at)
         if self._clock >= self._stopped_until:
@@ -151,7 +153,7 @@ class SlowMotionReplay:
                 self.shown_until = target
                 if not (skips_backlog and isinstance(episode, Round) and self._present.rounds.has_later(target)):
                     self.begin(episode)
-        return len(records)
+        return len(items)
 
     def _must_wait_for(self, item: HistoryRecord) -> bool:
         """Return whether the clock must stop before `item`.
@@ -171,13 +173,13 @@ class SlowMotionReplay:
 
     def _settle_fate(self, item: HistoryRecord) -> MessageAnimation | None:
         """If `item` receives or loses a drawn message, send that on to its end and return its animation."""
-        if not isinstance(item, dict) or item["event"] not in ("receive", "lost"):
+        if not isinstance(item, records.Receive | records.Lost):
             return None
-        animation = self._awaited.get(item["id"])
+        animation = self._awaited.get(item.id)
         if animation is None or animation.end < math.inf:
             return animation
-        if item["event"] == "lost":
-            animation.finish_trip(self._clock, find_place_of_loss(item.get("why")))
+        if isinstance(item, records.Lost):
+            animation.finish_trip(self._clock, find_place_of_loss(item.why))
         elif animation.flight.kind.endswith("Reply"):  # Replies arrive one after another.
             animation.finish_trip(self._clock, not_before=self._last_reply_arrival + REPLY_INTERVAL_S)
             self._last_reply_arrival = animation.end
@@ -185,50 +187,50 @@ class SlowMotionReplay:
             animation.finish_trip(self._clock)
         return animation
 
-    def _pace_event(self, event: Event, at: float) -> None:
+    def _pace_event(self, event: EventRecord, at: float) -> None:
         """After an event was applied, draw the message that it sent, or pause if it is a milestone."""
-        id, call = event["node"], self.call
-        match event["event"]:
-            case "send":
-                self._draw_message(self.model.fold.messages[event["id"]], at)
-                if event["id"] in self._awaited and not event["kind"].endswith("Reply"):
+        id, call = event.node, self.call
+        match event:
+            case records.Send():
+                self._draw_message(self.model.fold.messages[event.id], at)
+                if event.id in self._awaited and not event.kind.endswith("Reply"):
                     self._draw_rest_of_broadcast(event, at)
-            case "receive" if animation := self._awaited.pop(event["id"], None):
+            case records.Receive() if animation := self._awaited.pop(event.id, None):
                 flight = animation.flight
                 if not flight.kind.endswith("Reply") and (flight.kind != "AppendEntries" or animation.entry_count):
                     self._due_replies[make_request_key(flight)] = animation.entry_count
-            case "role" if event["role"] != "follower" and self._present.elections.slowed_attempt_of(id, at):
+            case records.Role() if event.role != "follower" and self._present.elections.slowed_attempt_of(id, at):
                 self._stop_for(MILESTONE_PAUSE_S)
-                if event["role"] == "leader":  # Its first entry is the no-op.
-                    self._begin_round(Round(at, id, event["term"], self.model.node(id).last_index + 1))
-            case "append" | "commit" | "truncate" if self._is_milestone(event):
+                if event.role == "leader":  # Its first entry is the no-op.
+                    self._begin_round(Round(at, id, event.term, self.model.node(id).last_index + 1))
+            case records.Append() | records.Commit() | records.Truncate() if self._is_milestone(event):
                 self._stop_for(MILESTONE_PAUSE_S if call is None else REQUEST_PAUSE_S)
-            case "answer" if call is not None and not call.outcome and self._is_response(event, call.round):
-                call.answered_at, call.outcome = self._clock, event["outcome"]
+            case records.Answer() if call is not None and not call.outcome and self._is_response(event, call.round):
+                call.answered_at, call.outcome = self._clock, event.outcome
                 self._stop_for(MESSAGE_TRAVEL_TIME_S)
 
-    def _is_milestone(self, event: Event) -> bool:
+    def _is_milestone(self, event: records.Append | records.Commit | records.Truncate) -> bool:
         """Return whether the leader appends the round's request or commits the round, or a follower deletes entries."""
         round = self._round
-        if round is None or event["event"] == "truncate":
+        if round is None or isinstance(event, records.Truncate):
             return self.is_slowed
-        if event["node"] != round.leader:
+        if event.node != round.leader:
             return False
-        if event["event"] == "commit":
-            return bool(event["was"] < round.entry_index <= event["index"])
-        return bool(round.operation) and any(index == round.entry_index for index, *_ in event["entries"])
+        if isinstance(event, records.Commit):
+            return event.was < round.entry_index <= event.index
+        return bool(round.operation) and any(entry.log_index == round.entry_index for entry in event.entries)
 
-    def _is_response(self, event: Event, round: Round) -> bool:
+    def _is_response(self, event: records.Answer, round: Round) -> bool:
         """Return whether an `answer` event responds to a round's request."""
-        is_due = event["outcome"] != "ok" or self.model.node(round.leader).commit_index >= round.entry_index
-        return is_due and event["node"] == round.leader and bool(event["method"].startswith(round.operation))
+        is_due = event.outcome != "ok" or self.model.node(round.leader).commit_index >= round.entry_index
+        return is_due and event.node == round.leader and event.method.startswith(round.operation)
 
     def _draw_message(self, flight: MessageRecord, at: float) -> None:
         """Animate a message if it is part of an episode. In slow motion, hide all others."""
         traffic = self.model.traffic
         entry_count = self._due_replies.pop(make_request_key(flight), None) if flight.kind.endswith("Reply") else None
         if entry_count is None and (self._is_slowed_vote_request(flight, at) or self._is_slowed_replication(flight)):
-            entry_count = flight.fields.get("count", 0)
+            entry_count = flight.contents.count
             self._request_counts[flight.dst] += 1
         if entry_count is None:
             if self.is_slowed:
@@ -244,16 +246,16 @@ class SlowMotionReplay:
             animation.finish_trip(self._clock, obstacle)
             self._request_counts[flight.dst] = MAX_SLOWED_APPENDS_PER_FOLLOWER  # Retries would fail in the same way.
 
-    def _draw_rest_of_broadcast(self, first: Event, at: float) -> None:
+    def _draw_rest_of_broadcast(self, first: records.Send, at: float) -> None:
         """Let the requests of one broadcast leave together. On a busy host, one arrives before the next is sent."""
         end = position_after_time(at + LOOK_AHEAD_S)
         for _, item in self._history.records_between_positions(self.position, end):
-            if isinstance(item, dict) and item["node"] == first["node"] and item["event"] != "lost":
-                if item["event"] != "send" or item["kind"] != first["kind"]:
+            if isinstance(item, EventRecord) and item.node == first.node and not isinstance(item, records.Lost):
+                if not isinstance(item, records.Send) or item.kind != first.kind:
                     return
-                self._sent_early.add(item["id"])
+                self._sent_early.add(item.id)
                 self.model.fold.apply(item)
-                self._draw_message(self.model.fold.messages[item["id"]], at)
+                self._draw_message(self.model.fold.messages[item.id], at)
 
     def _is_slowed_vote_request(self, flight: MessageRecord, at: float) -> bool:
         """Return whether a message starts a slowed election, or asks for a vote in one."""
@@ -273,8 +275,9 @@ class SlowMotionReplay:
         ):
             return False
         if follower.term_at(round.entry_index) != self.model.node(round.leader).term_at(round.entry_index):
-            return bool(flight.fields.get("count"))
-        return bool(round.operation and flight.fields.get("commit", 0) >= round.entry_index)
+            return bool(flight.contents.count)
+        request = flight.contents
+        return bool(round.operation) and isinstance(request, AppendEntries) and request.commit >= round.entry_index
 
     def _stop_for(self, duration_s: float) -> None:
         self._stopped_until = max(self._stopped_until, self._clock + duration_s)

@@ -4,8 +4,9 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import Final, Literal
 
-from glassraft.events import Event, ReplayedNode
-from glassraft.narration.records import decode_append
+from glassraft.events import ReplayedNode, records
+from glassraft.events.gaps import EventsMissed
+from glassraft.gui.state.tracker import EventContext, Tracker, after_replay
 
 MAX_RETAINED_SUBMISSIONS: Final = 32
 MAX_RETAINED_COPY_TIMES: Final = 64
@@ -14,6 +15,16 @@ EARLIEST_TIMEOUT_S: Final = 4.95
 """Seconds from an `append` event to its request's timeout. The leader's five seconds begin just before the event."""
 
 Interruption = Literal["killed", "stopped", "deposed"]
+
+_SubmissionStep = (
+    records.Append
+    | records.Submission
+    | records.SlowReplication
+    | records.Commit
+    | records.Apply
+    | records.Answer
+    | records.Role
+)
 
 
 @dataclass(slots=True)
@@ -54,29 +65,29 @@ class Submission:
         is_decided_by_successor = self.deciding_term is not None and self.deciding_term > self.term
         return self.is_acknowledged or (is_decided_by_successor and self.interruption is not None)
 
-    def record_event(self, event: Event, node: ReplayedNode) -> None:
-        is_own_term = event["term"] == self.term
+    def record_event(self, event: _SubmissionStep, node: ReplayedNode) -> None:
+        is_own_term = event.term == self.term
         is_from_leader = node.id == self.leader
-        match event["event"]:
-            case "append" if is_own_term and node.term_at(self.log_index) == self.term:
+        match event:
+            case records.Append() if is_own_term and node.term_at(self.log_index) == self.term:
                 self.holders.add(node.id)
-            case "submission" if is_own_term and event["index"] == self.log_index:
-                self.request = event["request"]
-            case "slow_replication" if is_own_term and event["index"] == self.log_index:
+            case records.Submission() if is_own_term and event.index == self.log_index:
+                self.request = event.request
+            case records.SlowReplication() if is_own_term and event.index == self.log_index:
                 self.was_slowed = True
-            case "commit" if self.deciding_term is None:
+            case records.Commit() if self.deciding_term is None:
                 self._record_commit(node)
-            case "apply" if is_from_leader and is_own_term and node.role == "leader":
-                self.is_acknowledged = event["last"] >= self.log_index and not self.has_timed_out
-            case "answer" if is_from_leader and self.interruption is None and event["method"].startswith("Submit"):
+            case records.Apply() if is_from_leader and is_own_term and node.role == "leader":
+                self.is_acknowledged = event.last >= self.log_index and not self.has_timed_out
+            case records.Answer() if is_from_leader and self.interruption is None and event.method.startswith("Submit"):
                 self._record_response(event)
-            case "role" if is_from_leader or (node.role == "leader" and node.term > self.term):
+            case records.Role() if is_from_leader or (node.role == "leader" and node.term > self.term):
                 self.interruption = self.interruption or "deposed"
 
-    def _record_response(self, event: Event) -> None:
-        self.may_have_failed |= event["outcome"] != "ok"
-        is_due = event["ts"] >= self.appended_at + EARLIEST_TIMEOUT_S
-        self.has_timed_out |= is_due and event["outcome"] == "outcome_unknown"
+    def _record_response(self, event: records.Answer) -> None:
+        self.may_have_failed |= event.outcome != "ok"
+        is_due = event.ts >= self.appended_at + EARLIEST_TIMEOUT_S
+        self.has_timed_out |= is_due and event.outcome == "outcome_unknown"
 
     def _record_commit(self, node: ReplayedNode) -> None:
         """Decide the entry's fate if possible. Terms never decrease along a log, so a later one rules the entry out."""
@@ -86,15 +97,14 @@ class Submission:
             self.is_committed = term == self.term
 
 
-class SubmissionLog:
-    """The latest submissions, oldest first. Pass each event to `record_event` after it has updated the node's state."""
+class SubmissionLog(Tracker):
+    """The latest submissions, oldest first."""
 
     def __init__(self) -> None:
         self.recent: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
         self.copy_times: deque[float] = deque(maxlen=MAX_RETAINED_COPY_TIMES)
         """The latest wall-clock times at which any node appended a submission."""
         self._unsettled: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
-        self._seen_nodes: set[int] = set()
         self._events_missing_until = 0.0
         self._highest_committed_term = 0
         self._highest_term_committed_at = 0.0
@@ -109,27 +119,40 @@ class SubmissionLog:
         """Return the attempt that created a request's job. The state machine ignores later ones as duplicates."""
         return next((each for each in self.list_attempts(request) if each.is_committed), None)
 
-    def record_event(self, event: Event, node: ReplayedNode) -> None:
-        match event["event"]:
-            case "append" if node.role == "leader" and event["ts"] >= self._events_missing_until:
-                self._record_new_entries(event, node)
-            case "commit" if node.term_at(node.commit_index) > self._highest_committed_term:
-                self._highest_committed_term = node.term_at(node.commit_index)
-                self._highest_term_committed_at = event["ts"]
-            case "start":
-                self.record_exit(node.id, "killed")
-            case "stop":
-                self.record_exit(node.id, "stopped")
-            case "skimmed":  # The window has skipped events of a busy cluster.
-                self._forget_submissions()
-            case "state" if node.id not in self._seen_nodes and node.leader_id:  # Its earlier events are missing.
-                self._events_missing_until = max(self._events_missing_until, event["ts"])
-                self._forget_submissions()
-        self._seen_nodes.add(node.id)
-        if event["event"] == "append" and any(entry.operation == "Submit" for entry in decode_append(event)):
-            self.copy_times.append(event["ts"])
+    def record_gap(self, event: EventsMissed, context: EventContext) -> None:
+        """Forget the submissions up to the end of the gap, unless the node was only down."""
+        match event.next_event:
+            case records.Start():
+                return
+            case records.State(leader_id=None, pid=pid) if pid != context.node.pid:
+                return
+        self._events_missing_until = max(self._events_missing_until, event.ts)
+        self.recent.clear()
+        self._unsettled.clear()
+
+    @after_replay
+    def _record_append(self, event: records.Append, context: EventContext) -> None:
+        if any(entry.operation == "Submit" for entry in event.entries):
+            self.copy_times.append(event.ts)
+            if context.node.role == "leader" and event.ts >= self._events_missing_until:
+                self._record_new_entries(event, context.node)
+
+    @after_replay
+    def _record_commit(self, event: records.Commit, context: EventContext) -> None:
+        if (term := context.node.term_at(event.index)) > self._highest_committed_term:
+            self._highest_committed_term = term
+            self._highest_term_committed_at = event.ts
+
+    @after_replay
+    def _record_end_of_process(self, event: records.Start | records.Stop, context: EventContext) -> None:
+        self.record_exit(event.node, "stopped" if isinstance(event, records.Stop) else "killed")
+
+    @after_replay
+    def _record_step(self, event: _SubmissionStep, context: EventContext) -> None:
+        if not context.is_visible:
+            return
         for submission in list(self._unsettled):
-            submission.record_event(event, node)
+            submission.record_event(event, context.node)
             if submission.is_settled:
                 self._unsettled.remove(submission)
 
@@ -138,16 +161,12 @@ class SubmissionLog:
             if submission.leader == id and submission.interruption is None:
                 submission.interruption = cause
 
-    def _forget_submissions(self) -> None:
-        self.recent.clear()
-        self._unsettled.clear()
-
-    def _record_new_entries(self, event: Event, leader: ReplayedNode) -> None:
-        if leader.term < self._highest_committed_term and event["ts"] < self._highest_term_committed_at:
+    def _record_new_entries(self, event: records.Append, leader: ReplayedNode) -> None:
+        if leader.term < self._highest_committed_term and event.ts < self._highest_term_committed_at:
             return  # The window reached this node late, so the events that decided the entries have already passed.
-        for index, term, operation in decode_append(event):
+        for index, term, _, operation in event.entries:
             if operation == "Submit":
-                submission = Submission(leader.id, term, index, len(leader.members), event["ts"])
+                submission = Submission(leader.id, term, index, len(leader.members), event.ts)
                 if term < self._highest_committed_term:  # The leader does not know that it has been replaced.
                     submission.deciding_term = self._highest_committed_term
                 self.recent.append(submission)

@@ -5,19 +5,26 @@ Terms take the palette's colours in turn. After some failed elections, that woul
 
 from dataclasses import dataclass
 
-from glassraft.events import ReplayedNode
+from glassraft.events import records
+from glassraft.events.gaps import EventsMissed
 from glassraft.gui.drawing.theme import TERM_HUES, find_palette_index
+from glassraft.gui.state.tracker import EventContext, Tracker, after_replay
 
 
 @dataclass(slots=True)
-class TermColours:
+class TermColours(Tracker):
     """The terms at which the palette skips a colour. A term keeps its colour once it has been recorded."""
 
     skips: tuple[int, ...] = ()
     _highest_term: int = 0
     _leader_term: int = 0
 
-    def record_node(self, node: ReplayedNode) -> None:
+    def record_gap(self, event: EventsMissed, context: EventContext) -> None:
+        """Keep everything, because a colour claims nothing."""
+
+    @after_replay
+    def _record_node(self, event: records.Role | records.State | records.Term, context: EventContext) -> None:
+        node = context.node
         for _, _, term in node.log:
             self._record_term(term, has_leader=True)
         self._record_term(node.term, has_leader=node.role == "leader")

@@ -68,7 +68,7 @@ class CourseLessons:
         def save_progress_and_rules(guide: PlaygroundLessonRunner) -> None:
             """Save the progress and the rules seen so far, because the next part starts with a new model."""
             save_progress(guide)
-            self._save_seen_raft_rules(window.model.last_rule_uses)
+            self._save_seen_raft_rules(window.model.rule_usage.last_uses)
 
         guide = PlaygroundLessonRunner(parts, self.texts)
         try:
@@ -86,7 +86,7 @@ class CourseLessons:
             guide.close()
             raise
         window.use_simple_view()
-        window.on_close(lambda: self._save_seen_raft_rules(window.model.last_rule_uses))
+        window.on_close(lambda: self._save_seen_raft_rules(window.model.rule_usage.last_uses))
         window.on_close(guide.close)
         return window
 

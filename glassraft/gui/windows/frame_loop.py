@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Protocol, runtime_checkable
 
-from glassraft.events import Event
+from glassraft.events.records import EventRecord
 from glassraft.explain import get_peer_knowledge
 from glassraft.gui.controllers.base import ClusterControls
 from glassraft.gui.controllers.node_and_network_actions import UserActionRunner
@@ -108,7 +108,7 @@ class ClusterWindowBase(Window):
         self._frame_work_s, self._last_frame_at = 0.0, time.perf_counter()
         self._live, self._label, self._autoplay = source.is_live, label, autoplay
         self.panels = WindowPanels(self.surface, theme)
-        self._unloaded_events: Iterator[Event] | None = None
+        self._unloaded_events: Iterator[EventRecord] | None = None
         self._seek_time: float | None = None
         self._advanced_at = self._changed_at = time.monotonic()
         self.lay_out_panels()
@@ -310,7 +310,7 @@ class ClusterWindowBase(Window):
             self.playback.advance_playback_time(min(elapsed_s, MAX_PLAYBACK_STEP_S))
             self.panels.request_redraw()
 
-    def _continue_loading_recorded_run(self, remaining: Iterator[Event]) -> None:
+    def _continue_loading_recorded_run(self, remaining: Iterator[EventRecord]) -> None:
         """Load the next portion of a recorded run, small enough to keep the window responsive."""
         if not self.model.load_recorded_events(remaining):
             if time.perf_counter() >= self.panels.drawn_at.get("cluster", 0.0) + LOADING_REDRAW_INTERVAL_S:

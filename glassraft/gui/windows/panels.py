@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from glassraft.events.lab_verdict import LabVerdict
+from glassraft.events.records import Verdict
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.layout import Annulus, Box
 from glassraft.gui.drawing.popups import POPUP_GAP_PX, expand_box, untruncated_text_at
@@ -57,7 +57,7 @@ class WindowPanels:
         self._theme = theme
         self.close_overlay()
 
-    def lay_out(self, node_count: int, verdict: LabVerdict | None = None) -> None:
+    def lay_out(self, node_count: int, verdict: Verdict | None = None) -> None:
         """Position the panels on the surface, with space for `node_count` nodes."""
         size = self._surface.size
         banner_height = verdict_banner.measure_height(verdict, *size, self._surface.measure_text_width)

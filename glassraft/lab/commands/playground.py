@@ -5,7 +5,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from glassraft.events.lab_verdict import LabVerdict
+from glassraft.events.records import Verdict
 from glassraft.gui import DisplayMissing
 from glassraft.gui.display_options import add_theme_options, theme_from_arguments
 from glassraft.lab.errors import StudentError
@@ -65,14 +65,14 @@ def _print_with_node(id: int, text: str) -> None:
     print(f"n{id}: {text.rstrip()}", flush=True)
 
 
-def _describe_error(submission: Submission, error: Exception) -> LabVerdict | None:
+def _describe_error(submission: Submission, error: Exception) -> Verdict | None:
     if not isinstance(error, StudentError) or error.node_id is None:
         return None
     print(error.format_with_frames(), flush=True)
     place = f" in {error.frames[-1].function}" if error.frames else ""
     lines = submission.source.split("\n")
-    return LabVerdict(
-        error.node_id,
+    return Verdict(
+        node=error.node_id,
         check="",
         rule=f"Your code failed{place} on n{error.node_id}.",
         section="",

@@ -12,7 +12,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from glassraft import __version__
-from glassraft.events.types import EVENT_TYPES, STUDENT_REASON
+from glassraft.events.records import STUDENT_REASON
+from glassraft.events.types import EVENT_TYPES
 from glassraft.lab.interface import AppendEntries, Entry, RequestVote, RequestVoteReply
 from glassraft.lab.runs.cluster import NOOP_PREFIX
 from glassraft.lab.runs.history import Call, Crash, History, NodeState

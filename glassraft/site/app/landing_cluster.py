@@ -9,9 +9,12 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
+from glassraft.events.decoder import decode_event
 from glassraft.events.reader import Event, read_events_after_seq
+from glassraft.events.records import EventRecord
 from glassraft.gui.controllers.base import ClusterOperation, NodeOperation, ReadOnlyClusterControls
 from glassraft.gui.event_sources.base import EventBatch, EventBatchOrStatusUpdate, NodeConnectionStatus, wall_clock
+from glassraft.gui.event_sources.reorder_buffer import shift_timestamps
 from glassraft.simulation.settings import START_WALL_CLOCK_MS
 from glassraft.simulation.world.node import Node
 from glassraft.site.app.landing_world import LandingWorld
@@ -89,9 +92,9 @@ class SelfRunningCluster(ReadOnlyClusterControls):
             updates.append(NodeConnectionStatus(id, "refusing", killed_at))
         return updates
 
-    def _with_real_timestamps(self, event: Event) -> Event:
+    def _with_real_timestamps(self, event: Event) -> EventRecord:
         offset = self._epoch - START_WALL_CLOCK_MS / 1000
-        return event | {name: event[name] + offset for name in ("ts", "sent_ts") if name in event}
+        return shift_timestamps(decode_event(event), offset, offset)
 
     def stop(self) -> None:
         for node in self._world.nodes.values():

@@ -36,7 +36,7 @@ def summarise_run(window: object) -> dict[str, object] | None:
 def _summarise_cluster(playground: Playground, model: ClusterModel) -> dict[str, object]:
     nodes = map(model.node, model.node_ids)
     return {
-        "events": _digest(playground.events),
+        "events": _digest([vars(event) for event in playground.events]),
         "transcript": _digest([step.transcript for step in playground.current.path_from_root]),
         "sentences": _digest([sentence.text for sentence in model.sentences]),
         "nodes": [[node.id, node.role, node.term, node.last_index, node.commit_index] for node in nodes],

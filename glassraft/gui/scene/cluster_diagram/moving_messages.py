@@ -3,6 +3,7 @@
 import math
 from collections.abc import Iterator, Sequence
 
+from glassraft.events import messages
 from glassraft.gui.drawing.layout import Box, NodeRingLayout
 from glassraft.gui.drawing.popups import expand_box
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Line, Polygon, Shape, ZOrder
@@ -111,32 +112,32 @@ def point_on_path(path: MessagePath, fraction: float) -> tuple[float, float]:
 
 def draw_message(theme: Theme, glide: MessageAnimation, x: float, y: float, key: str) -> tuple[Shape, ...]:
     """Draw the glyph for a message's kind, in the colour of the message's term."""
-    flight, fields = glide.flight, glide.flight.fields
+    flight, message = glide.flight, glide.flight.contents
     term = flight.term
     colour, ink = theme.term_colour(term), theme.text_colour_on_term(term)
-    if fields.get("pre_vote"):
+    if message.pre_vote:
         colour, ink = theme.timer, theme.panel  # A pre-vote's term has not started yet.
-    match flight.kind:
-        case "RequestVote":
+    match message:
+        case messages.RequestVote():
             return glyphs.draw_vote_request(key, x, y, colour, ink)
-        case "RequestVoteReply":
-            return glyphs.draw_vote_reply(key, x, y, colour, bool(fields.get("granted")), theme.panel)
-        case "AppendEntries":
+        case messages.RequestVoteReply():
+            return glyphs.draw_vote_reply(key, x, y, colour, message.granted, theme.panel)
+        case messages.AppendEntries():
             if glide.entry_count:
                 return glyphs.draw_append_request(key, x, y, colour, ink, glide.entry_count)
             return glyphs.draw_heartbeat(key, x, y, colour)
-        case "AppendEntriesReply":
-            if fields.get("success", True) and not glide.entry_count:
+        case messages.AppendEntriesReply():
+            if message.success and not glide.entry_count:
                 return glyphs.draw_heartbeat_reply(key, x, y, colour, theme.panel)
-            return glyphs.draw_append_reply(key, x, y, colour, bool(fields.get("success", True)), theme.panel)
-        case "InstallSnapshot":
-            sent = fields.get("offset", 0) + fields.get("count", 0)
-            return glyphs.draw_snapshot_chunk(key, x, y, colour, ink, sent / max(1, fields.get("size", 1)))
-        case "InstallSnapshotReply":
+            return glyphs.draw_append_reply(key, x, y, colour, message.success, theme.panel)
+        case messages.InstallSnapshot():
+            sent = message.offset + message.count
+            return glyphs.draw_snapshot_chunk(key, x, y, colour, ink, sent / max(1, message.size))
+        case messages.InstallSnapshotReply():
             return glyphs.draw_append_reply(key, x, y, colour, True, theme.panel)
-        case "TimeoutNow":
+        case messages.TimeoutNow():
             return glyphs.draw_timeout_now(key, x, y, colour, ink)
-        case "TimeoutNowReply":
+        case messages.TimeoutNowReply():
             return glyphs.draw_timeout_now_reply(key, x, y, colour, theme.panel)
     return (Circle(key, x, y, 4.5, fill=theme.muted, layer=ZOrder.MESSAGES),)
 

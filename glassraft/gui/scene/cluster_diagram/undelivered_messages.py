@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import count
 from typing import TYPE_CHECKING
 
-from glassraft.events import ReplayedNode
+from glassraft.events import ReplayedNode, records
 from glassraft.gui.drawing.layout import Box, NodeRingLayout
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Shape, ZOrder
 from glassraft.gui.narration.message_text import describe_message
@@ -96,7 +96,7 @@ def draw(context: RenderContext, ring: NodeRingLayout) -> DisplayList:
         flight = context.model.fold.messages.get(message.id)
         if flight is None:
             continue
-        glide = MessageAnimation(flight, 0.0, flight.fields.get("count", 0))
+        glide = MessageAnimation(flight, 0.0, flight.contents.count)
         shapes += moving_messages.draw_message(context.theme, glide, x, y, f"w {index}")
         if message.is_set_aside or context.view.hovered == ("message", index):
             colour = context.theme.muted if message.is_set_aside else context.theme.ink
@@ -109,7 +109,7 @@ def draw(context: RenderContext, ring: NodeRingLayout) -> DisplayList:
 def _draw_losses(context: RenderContext, ring: NodeRingLayout) -> Iterator[Shape]:
     """Mark the latest message that the displayed step has lost on each link. While the simulation runs, marks fade."""
     events = context.playground_step.events if context.playground_step else ()
-    flights = (context.model.fold.messages.get(event["id"]) for event in events if event["event"] == "lost")
+    flights = (context.model.fold.messages.get(event.id) for event in events if isinstance(event, records.Lost))
     for flight in {(each.src, each.dst): each for each in flights if each and each.lost is not None}.values():
         age_s = 0.0
         if context.is_simulation_running:

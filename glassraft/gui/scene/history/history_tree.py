@@ -8,6 +8,7 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from glassraft.events import records
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import (
     Circle,
@@ -175,8 +176,8 @@ STEP_LABELS_BY_INJECTED_FAULT: Final = {
 def make_history_step_label(step: "HistoryStep") -> HistoryStepLabel | None:
     """Return a label if a simulation step elects a leader, injects a fault or restarts a node; else None."""
     for event in reversed(step.events):
-        if event["event"] == "role" and event["role"] == "leader":
-            return HistoryStepLabel(f"n{event['node']} elected", event["term"])
+        if isinstance(event, records.Role) and event.role == "leader":
+            return HistoryStepLabel(f"n{event.node} elected", event.term)
     commands = [line.partition("#")[0].strip().partition(" ") for line in step.line.splitlines()]
     command = next((command for command, _, _ in commands if command in STEP_LABELS_BY_INJECTED_FAULT), "")
     if not command or step.parent is None:

@@ -9,11 +9,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, Literal, NamedTuple
 
+from glassraft.events import records
+from glassraft.events.job_changes import JobChange, decode_apply
 from glassraft.gui.scene.client_requests import ClientRequest, find_client_requests
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.learning import ui_strings
-from glassraft.narration.records import JobChange, decode_apply
 from glassraft.narration.statement import Statement
 from glassraft.playground.history_tree import HistoryStep
 
@@ -219,12 +220,12 @@ def find_queue_copies(model: ClusterModel, step: HistoryStep) -> Sequence[QueueC
 def _find_applied_changes(step: HistoryStep) -> Mapping[int, Mapping[int, Sequence[JobChange]]]:
     """Return the changes that each entry made when a node last applied it, by log index and node ID."""
     applied: dict[int, dict[int, list[JobChange]]] = defaultdict(dict)
-    for event in (event for each in step.path_from_root for event in each.events if event["event"] == "apply"):
+    for event in (event for each in step.path_from_root for event in each.events if isinstance(event, records.Apply)):
         entries = decode_apply(event)
         for index in range(entries.first, entries.last + 1):
-            applied[index][event["node"]] = []
+            applied[index][event.node] = []
         for change in entries.changes:
-            applied[change.log_index or entries.last][event["node"]].append(change)
+            applied[change.log_index or entries.last][event.node].append(change)
     return applied
 
 

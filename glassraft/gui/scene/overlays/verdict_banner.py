@@ -5,7 +5,7 @@ It stays in view while the student steps backwards. A click opens the whole text
 
 from typing import Final
 
-from glassraft.events.lab_verdict import LabVerdict
+from glassraft.events.records import Verdict
 from glassraft.gui.drawing.layout import (
     HEADER_HEIGHT,
     MIN_TWO_COLUMN_PAGE_SIZE,
@@ -33,7 +33,7 @@ MIN_EXPLANATION_LINES, MAX_EXPLANATION_LINES = 2, 4
 WINDOW_HEIGHT_PER_EXTRA_LINE: Final = 100
 
 
-def measure_height(verdict: LabVerdict | None, width: float, height: float, measure: TextWidthFunction) -> float:
+def measure_height(verdict: Verdict | None, width: float, height: float, measure: TextWidthFunction) -> float:
     """Return the pixels by which the banner extends the header in a window of the given size."""
     if verdict is None:
         return 0
@@ -71,7 +71,7 @@ def draw(context: RenderContext) -> DisplayList:
     return DisplayList(tuple(shapes), (ClickableArea(("verdict",), box),))
 
 
-def _wrap_explanation(verdict: LabVerdict, window_width: float, measure: TextWidthFunction) -> list[str]:
+def _wrap_explanation(verdict: Verdict, window_width: float, measure: TextWidthFunction) -> list[str]:
     width = window_width - 2 * (WINDOW_MARGIN + PADDING_X)
     return list(wrap_text(" ".join(verdict.explanation.split()), "body", width, measure)) or [""]
 

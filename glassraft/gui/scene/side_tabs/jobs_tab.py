@@ -6,6 +6,7 @@ In a playground, the tab lists the jobs submitted so far, and the responses to t
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
+from glassraft.events.job_changes import JobState
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Line, Shape, Text
 from glassraft.gui.scene.client_requests import ClientRequest, find_client_requests
@@ -13,7 +14,6 @@ from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.job_cards import JobCard, JobCount, make_job_card
 from glassraft.gui.state.metrics import format_duration
 from glassraft.jobqueue.states import FINISHED_STATES
-from glassraft.narration.records import JobState
 from glassraft.util.suggested_commands import format_command
 
 ALWAYS_SHOWN_JOB_STATES: tuple[JobState, ...] = ("ready", "running", "scheduled", "succeeded", "dead")

@@ -94,13 +94,13 @@ def _is_recent(context: RenderContext, use: RuleUse) -> bool:
     """Return whether a rule was applied a moment ago or, in a playground, during the displayed step."""
     if context.playground_step is not None:
         events = context.playground_step.events
-        return bool(events) and use.ts >= events[0]["ts"]
+        return bool(events) and use.ts >= events[0].ts
     return 0 <= context.model.now - use.ts < HIGHLIGHT_DURATION_S
 
 
 def _draw_rule(context: RenderContext, row: _RuleRow, box: Box) -> Iterator[Shape]:
     theme, key, y = context.theme, f"rule {row.rule.name}", box.y0 + MAX_ROW_HEIGHT / 2
-    use = context.model.last_rule_uses.get(row.rule.name)
+    use = context.model.rule_usage.last_uses.get(row.rule.name)
     fill = theme.pale_term_colour(use.term, 0.2) if use and _is_recent(context, use) else ""
     if context.view.hovered == _source_target(row.rule):
         fill = theme.highlight
@@ -124,7 +124,7 @@ def _draw_overview(context: RenderContext, visible: range) -> DisplayList:
     shapes: list[Shape] = [Rect("rules in view", *band, theme.highlight, theme.faint, 1, layer=ZOrder.MASKS)]
     areas = []
     for i, rule in enumerate(FIGURE_2_RULES):
-        use, top = context.model.last_rule_uses.get(rule.name), CONTENT_TOP_Y + i * pitch
+        use, top = context.model.rule_usage.last_uses.get(rule.name), CONTENT_TOP_Y + i * pitch
         fill = theme.pale_term_colour(use.term, 1.0 if _is_recent(context, use) else 0.4) if use else theme.border
         y = round(top + pitch / 2)
         shapes.append(Rect(f"rule {rule.name} overview", left + 3, y - 1, right - 3, y + 2, fill))

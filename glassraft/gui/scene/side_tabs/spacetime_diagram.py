@@ -6,9 +6,10 @@ Clicking a message or a node's event highlights its causal past, which state/cau
 import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import Final, TypeGuard
+from typing import Final
 
-from glassraft.events import Event
+from glassraft.events import records
+from glassraft.events.records import EventRecord
 from glassraft.gui.drawing.layout import Box, ClickableSegment
 from glassraft.gui.drawing.shapes import (
     Circle,
@@ -25,7 +26,6 @@ from glassraft.gui.drawing.shapes import (
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.history.timeline import axis_ticks
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state import event_history
 from glassraft.gui.state.causality import MessageArrow, build_message_arrows, causal_past
 from glassraft.gui.state.event_history import TimestampedHistoryRecord
 from glassraft.gui.state.role_timeline import RoleTimeline
@@ -90,17 +90,17 @@ def draw(context: RenderContext) -> DisplayList:
     shapes = [*_draw_node_lines(context, viewport), *_draw_time_axis(context, viewport)]
     areas: list[ClickableArea] = []
     for ts, event in events:
-        if ts <= viewport.end and _is_node_event(event) and event["node"] in viewport.rows:
+        if ts <= viewport.end and isinstance(event, _NODE_EVENT_TYPES) and event.node in viewport.rows:
             shapes += _draw_node_event(context, viewport, ts, event, past)
-            x, y = viewport.time_to_x(ts), viewport.node_y(event["node"])
-            areas.append(ClickableArea(("cause", event["node"], event["clock"]), Box(x - 5, y - 6, x + 5, y + 6)))
+            x, y = viewport.time_to_x(ts), viewport.node_y(event.node)
+            areas.append(ClickableArea(("cause", event.node, event.clock), Box(x - 5, y - 6, x + 5, y + 6)))
     for arrow in shown:
         line = _arrow_endpoints(viewport, arrow)
         if line is not None:
             shapes += _draw_arrow(context, arrow, line, past, is_detailed=len(shown) <= MAX_ARROWS_WITH_ARROWHEADS)
             areas.append(
                 ClickableArea(
-                    ("cause", *_receive_or_send_event_key(arrow), arrow.event["id"]),
+                    ("cause", *_receive_or_send_event_key(arrow), arrow.event.id),
                     ClickableSegment(*line[0], *line[1], ARROW_CLICK_TOLERANCE_PX),
                 )
             )
@@ -120,11 +120,11 @@ def message_reply_time(context: RenderContext, message: str) -> float:
     if request is None:
         return context.model.now
     end = request.sent_at if request.ended_at is None else request.ended_at
-    reply_key = request.dst, request.src, f"{request.event['kind']}Reply"
+    reply_key = request.dst, request.src, f"{request.event.kind}Reply"
     replies = [
         arrow
         for arrow in by_id.values()
-        if (arrow.src, arrow.dst, arrow.event["kind"]) == reply_key and arrow.sent_at >= end
+        if (arrow.src, arrow.dst, arrow.event.kind) == reply_key and arrow.sent_at >= end
     ]
     first = min(replies, key=lambda arrow: arrow.sent_at, default=request)
     return first.sent_at if first.ended_at is None else first.ended_at
@@ -151,9 +151,7 @@ def _auto_zoom_time_span(context: RenderContext, now: float) -> float:
     The span is saved in the view once that many messages have been sent, or at once if the run is recorded.
     """
     sent = [
-        ts
-        for ts, event in _events_between(context, now - AUTO_ZOOM_LOOKBACK_S, now)
-        if _is_event_of_type(event, "send")
+        ts for ts, event in _events_between(context, now - AUTO_ZOOM_LOOKBACK_S, now) if isinstance(event, records.Send)
     ][-AUTO_ZOOM_TARGET_MESSAGE_COUNT:]
     span = max(MIN_MESSAGES_TAB_SPAN_S, (now - sent[0]) * 1.25) if sent else 1.0
     if len(sent) == AUTO_ZOOM_TARGET_MESSAGE_COUNT or not context.features.is_live:
@@ -161,15 +159,11 @@ def _auto_zoom_time_span(context: RenderContext, now: float) -> float:
     return span
 
 
-def _is_event_of_type(item: event_history.HistoryRecord, name: str) -> bool:
-    return isinstance(item, dict) and item["event"] == name
-
-
 def _events_between(context: RenderContext, start: float, end: float) -> list[TimestampedHistoryRecord]:
     """Return the events from `start` to `end`: at most `MAX_DRAWN_EVENTS`, except in the interactive simulator."""
     if context.playground_step is not None:
         events = (event for step in context.playground_step.path_from_root for event in step.events)
-        return [TimestampedHistoryRecord(each["ts"], each) for each in events if start <= each["ts"] <= end]
+        return [TimestampedHistoryRecord(each.ts, each) for each in events if start <= each.ts <= end]
     return [] if context.playback is None else context.playback.history_items_between(start, end, MAX_DRAWN_EVENTS)
 
 
@@ -216,45 +210,51 @@ def _draw_time_axis(context: RenderContext, viewport: Viewport) -> Iterator[Shap
 
 
 def _draw_node_event(
-    context: RenderContext, viewport: Viewport, ts: float, event: Event, past: Mapping[int, int] | None
+    context: RenderContext, viewport: Viewport, ts: float, event: EventRecord, past: Mapping[int, int] | None
 ) -> Iterator[Shape]:
-    theme, id, clock = context.theme, event["node"], event["clock"]
+    theme, id, clock = context.theme, event.node, event.clock
     x, y, key = round(viewport.time_to_x(ts)), viewport.node_y(id), f"did {id} {clock}"
     is_lit = past is None or clock <= past.get(id, 0)
-    colour = theme.term_colour(event["term"]) if is_lit else theme.pale_term_colour(event["term"], DIMMED_OPACITY)
+    colour = theme.term_colour(event.term) if is_lit else theme.pale_term_colour(event.term, DIMMED_OPACITY)
     if context.view.highlighted_event == (id, clock) or context.view.hovered == ("cause", id, clock):
         yield Circle(f"{key} chosen", x, y, 8, theme.panel, theme.ink, 1.5, layer=ZOrder.TEXT)
-    if event["event"] == "role" and event["role"] == "leader":
+    if isinstance(event, records.Role) and event.role == "leader":
         yield glyphs.draw_crown(key, x, y - 1, 7, colour, ZOrder.MESSAGE_TEXT)
-    elif event["event"] == "role" and event["role"] == "candidate":
+    elif isinstance(event, records.Role) and event.role == "candidate":
         yield Polygon(key, x, y, glyphs.scale_polygon(glyphs.DIAMOND_VERTICES, 6), colour, layer=ZOrder.MESSAGE_TEXT)
     else:
         yield Circle(key, x, y, 3, colour, layer=ZOrder.MESSAGE_TEXT)
 
 
-def _describe_node_event(event: Event) -> str:
+def _describe_node_event(event: EventRecord) -> str:
     """Describe a node's event in a phrase that follows the node's name, such as "votes for n2"."""
-    match event["event"]:
-        case "role":
-            return f"becomes {event['role']} in term {event['term']}"
-        case "vote":
-            return f"{'votes for' if event['granted'] else 'denies its vote to'} n{event['candidate']}"
-        case "append":
-            return f"appends {node_and_job_wording.format_entry_range(event['entries'][0][0], event['entries'][-1][0])}"
-        case "truncate":
-            return f"deletes {node_and_job_wording.format_entry_range(event['from'], event['last'])}"
-        case "commit":
-            return f"advances commitIndex to {event['index']}"
-        case "install":
-            return f"installs a snapshot up to index {event['index']}"
-    return "starts" if event["event"] == "start" else "stops"
+    match event:
+        case records.Role():
+            return f"becomes {event.role} in term {event.term}"
+        case records.Vote():
+            return f"{'votes for' if event.granted else 'denies its vote to'} n{event.candidate}"
+        case records.Append():
+            entries = event.entries
+            return f"appends {node_and_job_wording.format_entry_range(entries[0].log_index, entries[-1].log_index)}"
+        case records.Truncate():
+            return f"deletes {node_and_job_wording.format_entry_range(event.first, event.last)}"
+        case records.Commit():
+            return f"advances commitIndex to {event.index}"
+        case records.Install():
+            return f"installs a snapshot up to index {event.index}"
+    return "starts" if isinstance(event, records.Start) else "stops"
 
 
-_NODE_EVENT_TYPES: Final = frozenset(("start", "stop", "role", "vote", "append", "truncate", "commit", "install"))
-
-
-def _is_node_event(item: event_history.HistoryRecord) -> TypeGuard[Event]:
-    return isinstance(item, dict) and item["event"] in _NODE_EVENT_TYPES
+_NODE_EVENT_TYPES: Final = (
+    records.Start,
+    records.Stop,
+    records.Role,
+    records.Vote,
+    records.Append,
+    records.Truncate,
+    records.Commit,
+    records.Install,
+)
 
 
 # Messages
@@ -303,11 +303,11 @@ def _draw_arrow(
         *event_key,
     )
     is_lit = past is None or is_selected or (event_key[0] != arrow.src and event_key[1] <= past.get(event_key[0], 0))
-    term = _message_term(event)
-    colour = theme.timer if event.get("pre_vote") else theme.term_colour(term)
+    term = event.message_term
+    colour = theme.timer if event.message.pre_vote else theme.term_colour(term)
     if not is_lit:
         colour = theme.pale_term_colour(term, DIMMED_OPACITY)
-    key, (x0, y0), (x1, y1) = f"m {event['id']}", *endpoints
+    key, (x0, y0), (x1, y1) = f"m {event.id}", *endpoints
     dash = (3, 3) if arrow.ended_at is None else None
     yield Line(key, endpoints, theme.ink if is_selected else colour, 2 if is_selected else 1.25, dash, ZOrder.NODES)
     if arrow.is_lost:
@@ -326,11 +326,6 @@ def _draw_arrow(
     yield from _draw_message_glyph(context, f"{key} kind", round((x0 + x1) / 2), round((y0 + y1) / 2), event, colour)
 
 
-def _message_term(event: Event) -> int:
-    """Return the term that a message carries, which may differ from the term of its sender."""
-    return int(event["msg_term"] if "msg_term" in event else event["term"])
-
-
 def _arrowhead_corners(angle: float) -> tuple[Point, ...]:
     """Return the corners of an arrowhead with its tip at the origin, pointing along `angle` (radians)."""
     cos, sin = math.cos(angle), math.sin(angle)
@@ -338,20 +333,20 @@ def _arrowhead_corners(angle: float) -> tuple[Point, ...]:
 
 
 def _draw_message_glyph(
-    context: RenderContext, key: str, x: float, y: float, event: Event, colour: str
+    context: RenderContext, key: str, x: float, y: float, event: records.MessageEvent, colour: str
 ) -> Iterator[Shape]:
     """Draw a small glyph for a message's kind: filled for a request and outlined for a reply."""
-    kind, panel = event["kind"], context.theme.panel
+    kind, panel = event.kind, context.theme.panel
     is_reply = kind.endswith("Reply")
     fill, outline, width = (panel, colour, 1.5) if is_reply else (colour, "", 0)
     if kind.startswith("RequestVote"):
         corners = glyphs.scale_polygon(glyphs.DIAMOND_VERTICES, 6)
         yield Polygon(key, x, y, corners, fill, outline, width, layer=ZOrder.MESSAGES)
-    elif kind == "AppendEntries" and event["count"]:
-        text = f"+{event['count']}"
+    elif kind == "AppendEntries" and event.message.count:
+        text = f"+{event.message.count}"
         half = context.measure(text, "tiny") / 2 + 2
         yield Rect(key, x - half, y - 6, x + half, y + 6, colour, radius=3, layer=ZOrder.MESSAGES)
-        ink = context.theme.text_colour_on_term(_message_term(event))
+        ink = context.theme.text_colour_on_term(event.message_term)
         yield Text(f"{key} text", x, y, text, ink, "tiny", "center", layer=ZOrder.MESSAGE_TEXT)
     else:
         yield Circle(key, x, y, 3, fill, outline, width, layer=ZOrder.MESSAGES)
@@ -393,15 +388,17 @@ def _describe_selected_event(
     for arrow in messages:
         if _receive_or_send_event_key(arrow) == event_key:
             return _describe_message(context, arrow)
-    matches = (event for _, event in events if _is_node_event(event) and (event["node"], event["clock"]) == event_key)
-    return next((f"n{event['node']} {_describe_node_event(event)}" for event in matches), "")
+    matches = (
+        event for _, event in events if isinstance(event, _NODE_EVENT_TYPES) and (event.node, event.clock) == event_key
+    )
+    return next((f"n{event.node} {_describe_node_event(event)}" for event in matches), "")
 
 
 def _describe_message(context: RenderContext, arrow: MessageArrow) -> str:
     event = arrow.event
-    count = event["count"] if event["kind"] == "AppendEntries" else 0
+    count = event.message.count if event.kind == "AppendEntries" else 0
     entries = f" with {count} {'entry' if count == 1 else 'entries'}" if count else ""
-    summary = f"{event['kind']}{entries} in term {_message_term(event)}"
+    summary = f"{event.kind}{entries} in term {event.message_term}"
     if arrow.ended_at is None:
         outcome = "in flight"
     elif arrow.is_lost:

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple, assert_never
 
+from glassraft.events.job_changes import JobState
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Line, Rect, Shape, Text, wrap_text
 from glassraft.gui.drawing.theme import Theme, blend_colours
@@ -11,7 +12,6 @@ from glassraft.gui.scene.history import playback_controls
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.job_cards import CardStyle, JobCard, JobCount, make_job_card
 from glassraft.gui.state.recent_jobs import RecentJob
-from glassraft.narration.records import JobState
 
 
 class _Column(NamedTuple):

@@ -10,7 +10,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Final, NamedTuple, TypedDict
 
-from glassraft.events import MessageRecord
+from glassraft.events import MessageRecord, records
 from glassraft.gui.drawing.layout import PANEL_NAMES
 from glassraft.gui.drawing.shapes import Circle, DisplayList, Polygon, Rect, Shape, Text, ZOrder, wrap_text
 from glassraft.gui.scene.glyphs import CHECK_MARK_VERTICES, CROSS_VERTICES, scale_polygon
@@ -121,7 +121,9 @@ def find_needed_parts(context: RenderContext) -> set[OptionalPart]:
 def _find_drawn_messages(context: RenderContext) -> Iterator[MessageRecord]:
     if context.playground_step is not None and context.shows_latest_state:
         messages, step = context.model.fold.messages, context.playground_step
-        ids = [each.id for each in step.held_messages] + [each["id"] for each in step.events if each["event"] == "lost"]
+        ids = [each.id for each in step.held_messages] + [
+            each.id for each in step.events if isinstance(each, records.Lost)
+        ]
         return (messages[id] for id in ids if id in messages)
     return (animation.flight for animation in context.model.traffic.animations.values())
 
@@ -133,7 +135,7 @@ def _choose_legend_item(message: MessageRecord) -> OptionalPart:
         return "reply"
     if message.kind == "RequestVote":
         return "vote"
-    return "append" if message.fields.get("count") else "beat"
+    return "append" if message.contents.count else "beat"
 
 
 def choose_layout_options(context: RenderContext) -> LayoutOptions:

@@ -1,18 +1,16 @@
-"""The decoder that turns events into typed records of what happened to log entries and jobs.
+"""The decoding of the changes that applied entries made to jobs. It is done on demand, because they can be many.
 
 Only this module knows the positional lists of an `apply` event, and what the events of older releases lack.
 A fact that an event does not record is None.
 """
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from operator import itemgetter
-from typing import Any, Final, Literal, NamedTuple
+from typing import Final, Literal, NamedTuple, cast
 
+from glassraft.events import records
 from glassraft.jobqueue.ids import format_job_id
-
-EventFields = Mapping[str, Any]
-"""A parsed event. The fields that all events have in common may be missing."""
 
 JobState = Literal["", "waiting", "scheduled", "ready", "running", "succeeded", "dead", "cancelled"]
 """The state of a job, which is "" before its submission and after its deletion."""
@@ -25,23 +23,9 @@ FAILURE_CAUSES: Final = frozenset(("failed", "lease_expired", "timed_out"))
 
 _ATTEMPT_CAUSES: Final = FAILURE_CAUSES | {"taken", "completed"}
 
+_MoveRows = Sequence[tuple[int | str, JobState, JobState]]
+
 _get_states: Final = itemgetter(1, 2)
-
-
-class AppendedEntry(NamedTuple):
-    """An entry that a node appended. `operation` is the name of its command, "Noop" or "Configuration"."""
-
-    log_index: int
-    term: int
-    operation: str
-
-
-class EntriesCommitted(NamedTuple):
-    """An advance of a node's commitIndex. Only a leader knows the `holders`, which store the last entry."""
-
-    first: int
-    last: int
-    holders: tuple[int, ...] | None
 
 
 class JobChange(NamedTuple):
@@ -73,51 +57,44 @@ class EntriesApplied(NamedTuple):
     changes: Sequence[JobChange]
 
 
-def decode_append(event: EventFields) -> list[AppendedEntry]:
-    return [
-        AppendedEntry(index, term, "Noop" if kind == "noop" else operation)
-        for index, term, kind, operation in event["entries"]
-    ]
-
-
-def decode_commit(event: EventFields) -> EntriesCommitted:
-    holders = event.get("holders")
-    return EntriesCommitted(event["was"] + 1, event["index"], None if holders is None else tuple(holders))
-
-
-def decode_apply(event: EventFields, *, last_changes: int | None = None) -> EntriesApplied:
+def decode_apply(event: records.Apply, *, last_changes: int | None = None) -> EntriesApplied:
     """Decode an `apply` event. With `last_changes`, decode only that many of its final changes."""
-    skipped = 0 if last_changes is None else len(event["jobs"]) - last_changes
-    return EntriesApplied(event["first"], event["last"], list(_decode_job_changes(event, skipped)))
+    skipped = 0 if last_changes is None else len(event.jobs) - last_changes
+    return EntriesApplied(event.first, event.last, list(_decode_job_changes(event, skipped)))
 
 
-def count_job_changes(event: EventFields) -> JobChangeCounts:
+def count_job_changes(event: records.Apply) -> JobChangeCounts:
     """Count the changes of an `apply` event. This is much cheaper than a record per job."""
-    return Counter(map(_get_states, event["jobs"]))
+    return Counter(map(_get_states, event.jobs))
 
 
-def merge_apply_events(events: Sequence[EventFields]) -> dict[str, Any]:
+def merge_apply_events(events: Sequence[records.Apply]) -> records.Apply:
     """Return one `apply` event that is equivalent to a node's consecutive `events`."""
-    merged = {**events[-1], "first": events[0]["first"], "jobs": [], "causes": []}
+    merged = {**vars(events[-1]), "first": events[0].first, "jobs": [], "causes": []}
     attempts = []
     for event in events:
-        attempts += [(len(merged["jobs"]) + position, attempt) for position, attempt in event.get("attempts", ())]
-        merged["jobs"] += event["jobs"]
+        attempts += [(len(merged["jobs"]) + position, attempt) for position, attempt in event.attempts or ()]
+        merged["jobs"] += event.jobs
         merged["causes"] += _read_causes(event)
     if "attempts" in merged:
         merged["attempts"] = attempts
-    return merged
+    return records.Apply.wrap(merged)
 
 
-def _decode_job_changes(event: EventFields, skipped: int) -> Iterator[JobChange]:
-    rows = event["jobs"]
-    later_attempts = dict(event.get("attempts", ()))
+def rename_jobs(event: records.Apply, rename: Callable[[str], str]) -> None:
+    """Replace each job ID in an `apply` event with the name that `rename` returns for it."""
+    event.jobs = [(rename(str(job)), before, after) for job, before, after in event.jobs]
+
+
+def _decode_job_changes(event: records.Apply, skipped: int) -> Iterator[JobChange]:
+    rows = cast(_MoveRows, event.jobs)
+    later_attempts = dict(event.attempts or ())
     start = 0
     for index, count, cause, name in _read_causes(event):
         task = name if cause == "submitted" else None
         worker = name if cause == "taken" else None
         failure_kind = name if cause == "failed" and name else None
-        has_attempt = cause in _ATTEMPT_CAUSES and "attempts" in event
+        has_attempt = cause in _ATTEMPT_CAUSES and event.attempts is not None
         for position in range(max(start, skipped), start + count):
             job, before, after = rows[position]
             id = format_job_id(job) if isinstance(job, int) else job  # Older releases record a number.
@@ -126,10 +103,10 @@ def _decode_job_changes(event: EventFields, skipped: int) -> Iterator[JobChange]
         start += count
 
 
-def _read_causes(event: EventFields) -> Sequence[tuple[int | None, int, str | None, str]]:
+def _read_causes(event: records.Apply) -> Sequence[tuple[int | None, int, str | None, str]]:
     """Return (log index, number of changes, cause, task or worker or kind of failure) for each run of changes.
 
     Older releases record no causes. The index is then known only if the event covers a single entry.
     """
-    index = event["last"] if event["first"] == event["last"] else None
-    return event.get("causes") or [(index, len(event["jobs"]), None, "")]
+    index = event.last if event.first == event.last else None
+    return event.causes or [(index, len(event.jobs), None, "")]
