@@ -6,7 +6,7 @@ the logs of other versions can be read.
 """
 
 from bisect import bisect_right
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple, TypeVar
 
@@ -104,6 +104,8 @@ class ReplayedNode:
     """The wall-clock time since which that step has been held, or None."""
     slow_ending: SlowReplicationEnding | None = None
     """The reason why the latest slow replication ended, or None if it has not."""
+    has_missed_events: bool = False
+    """Whether events are missing since the last `start` or `state` event, so that this state is incomplete."""
 
     @property
     def last_index(self) -> int:
@@ -189,12 +191,27 @@ class ReplayedNode:
 
     @_HANDLERS.register
     def _replay_gap(self, event: EventsMissed) -> None:
-        if event.next_event is not None:
-            self.timer_kind = ""  # The timer may have been reset.
+        """Forget what the missing events may have changed, unless a `state` event is about to replace it."""
+        if event.next_event is None:
+            return
+        self.has_missed_events = True
+        self.timer_kind = ""
+        self.votes_granted, self.votes_refused = [], []
+        self.heard = {}
+        self._clear_pre_votes()
+        if event.is_state_lost:
+            self._set_role("follower", None)
+            self._truncate_log_from(self.commit_index + 1)
+            self.alive = True
+            self.pid = 0
+            self.voted_for = None
+            self.members, self.learners = [], []
+            self.cut, self.ways = [], {}
 
     @_HANDLERS.register
     def _replay_node_start_event(self, event: records.Start) -> None:
         self.alive, self.is_stopped_for_repair = True, False
+        self.has_missed_events = False
         self.stop_reason = ""
         self.is_simulated = event.is_simulated
         self.pid = event.pid
@@ -207,6 +224,7 @@ class ReplayedNode:
     def _replay_full_node_state_event(self, event: records.State) -> None:
         event = fill_missing_fields(event, self._list_values)
         self.alive = True
+        self.has_missed_events = False
         if (event.role, event.term) != (self.role, self.term):
             self.elected_by = []  # Events are missing, including those of the election.
         self.role = event.role
@@ -217,8 +235,7 @@ class ReplayedNode:
         self.first_log_index = event.first_log_index
         self.base_term = self.base_term if event.base_term is None else event.base_term
         self.cluster_id = event.cluster_id or self.cluster_id
-        self.log = [list(run) for run in event.log]
-        self._prune_entries_outside_log()
+        self._replace_log(event.log)
         self.next_index = {id: peer.next_index for id, peer in event.peers.items()}
         self.match_index = {id: peer.match_index for id, peer in event.peers.items()}
         self.members = list(event.members)
@@ -235,6 +252,12 @@ class ReplayedNode:
         if event.reports_repair:
             self.repair = event.repair
         self._clear_raft_state_if_waiting()
+
+    def _replace_log(self, log: Sequence[SameTermEntryRange]) -> None:
+        """Adopt a reported log, and forget the operations of entries that it has dropped or overwritten."""
+        terms = {index: self.term_at(index) for index in self.recent}
+        self.log = [list(run) for run in log]
+        self.recent = {index: entry for index, entry in self.recent.items() if self.term_at(index) == terms[index]}
 
     def _infer_messages_predating_replay(self, term: int) -> None:
         """Infer from the known leader and match indexes which peers' messages arrived before the replay began."""
@@ -415,6 +438,8 @@ class ReplayedNode:
     @_HANDLERS.register
     def _replay_commit_event(self, event: records.Commit) -> None:
         self.commit_index = event.index
+        if self.has_missed_events and event.holders:
+            self._set_role("leader", self.id)
 
     @_HANDLERS.register
     def _replay_apply_event(self, event: records.AppliedRange) -> None:

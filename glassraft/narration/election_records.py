@@ -124,7 +124,7 @@ class VotesRequested(NodeRecord):
     @property
     def text(self) -> str:
         action = "times out and sends PreVote" if self.is_pre_vote else "sends RequestVote"
-        return f"{action} to {format_nodes(self.peers)}"
+        return f"{action} to {format_nodes(self.peers)}" if self.peers else action
 
 
 @dataclass(frozen=True)

@@ -91,6 +91,8 @@ class LogNarrator:
         match event:
             case records.Apply() if node.role != "leader":
                 self._summarise_follower_apply(event, node)
+            case EventsMissed():
+                self._follower_summarisers[node.id].close_current_summary()
             case records.Receive(message=AppendEntries(commit=commit_index)):
                 # A follower's catching up is measured against the leader's commitIndex.
                 leader = self._fold.add_node(event.sender)

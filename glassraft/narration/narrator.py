@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
 from glassraft.events import INVARIANTS, Fold, ReplayedNode, records
+from glassraft.events.gaps import EventsMissed
 from glassraft.events.invariants import Violation
 from glassraft.events.records import EventRecord
 from glassraft.narration import node_and_job_wording
@@ -165,6 +166,9 @@ class Narrator:
         elif isinstance(event, records.Membership):  # Earlier commits were decided by a different majority.
             updates += self._commit_summariser.report_pending_commits()
             self._commit_summariser.close_current_summary()
+        elif isinstance(event, EventsMissed) and event.next_event is not None:
+            updates += self._commit_summariser.on_gap(node.id)
+            self._catch_up_summariser.on_gap(node.id)
         elif isinstance(event, records.Links):
             self._catch_up_summariser.track_lagging_node(node.id)
         elif isinstance(event, records.Send) and event.why == "log_holds_previous_entry":

@@ -77,6 +77,14 @@ class LogCommitSummariser:
         """Close the current summary of committed entries, so that the next event starts a new sentence."""
         self._is_summary_open = False
 
+    def on_gap(self, node: int) -> list[SummarySentenceUpdate]:
+        """End a node's summary, whose range would otherwise include entries that it has not counted."""
+        leader, _ = self._leader_and_term
+        if node != leader:
+            return []
+        self.close_current_summary()
+        return self.report_pending_commits()
+
     def on_commit(
         self, event: records.Commit, node: ReplayedNode, time: EventTimeAndHistoryPosition
     ) -> list[SummarySentenceUpdate]:
@@ -202,12 +210,15 @@ class CatchUpSummariser:
             self._lagging_nodes[node] = _CatchUpProgress(self._summary_count, confirmed)
         self._lagging_nodes[node].is_confirmed |= confirmed
 
+    def on_gap(self, node: int) -> None:
+        self._lagging_nodes.pop(node, None)
+
     def on_entries_appended(
         self, event: records.Append, node: ReplayedNode, leader: ReplayedNode | None, time: EventTimeAndHistoryPosition
     ) -> list[SummarySentenceUpdate]:
         """Report the entries that a follower appended, if it is catching up."""
         progress = self._lagging_nodes.get(node.id)
-        if progress is None or leader is None or not (entries := event.entries):
+        if progress is None or leader is None or leader.has_missed_events or not (entries := event.entries):
             return []
         first, last = entries[0].log_index, entries[-1].log_index
         if not progress.is_confirmed and first > leader.commit_index:

@@ -47,7 +47,6 @@ class EventDescriber:
         self._reported_loss_reasons: dict[tuple[int, int], set[str]] = {}
         """The reasons that were reported in the latest outage, by (node ID, peer ID)."""
         self._failed_elections: dict[int, FailedElections] = {}
-        self._event_after_gap: EventRecord | None = None
         self._link_describer = FaultChangeDescriber()
         self._last_reported_old_term_entry = (0, 0)
         """The (leader's term, index) of the last report of an older term's entry on a majority, to avoid repeats."""
@@ -72,17 +71,13 @@ class EventDescriber:
         return event.ts - lost_at < REPEATED_TEXT_SUPPRESSION_S
 
     @_DESCRIBERS.register
-    def _record_gap(self, event: EventsMissed, node: ReplayedNode) -> None:
-        self._event_after_gap = event.next_event
-
-    @_DESCRIBERS.register
     def _describe_node_start(self, event: records.Start, node: ReplayedNode) -> NodeRecord | None:
         self._failed_elections[node.id] = FailedElections(node.id, STARTUP_GRACE_S)
         if node.is_restart_for_repair(event):
             return None
         is_restart = event.seq > EVENT_SEQ_THRESHOLD_FOR_RESTART
         last_run = cast(RunEnding | None, event.last_run)
-        may_have_missed_stop = not event.is_simulated and event is self._event_after_gap
+        may_have_missed_stop = not event.is_simulated and node.has_missed_events
         if last_run is None and is_restart and node.alive and node.pid != event.pid and not may_have_missed_stop:
             last_run = "abrupt"
         if event.is_simulated:
@@ -125,7 +120,7 @@ class EventDescriber:
     @_DESCRIBERS.register
     def _describe_term_change(self, event: records.Term, node: ReplayedNode) -> NodeRecord | None:
         """Describe a new term, but only for the first follower to see it. Other roles get a role-change description."""
-        if event.why != "term_is_newer" or node.role != "follower":
+        if event.why != "term_is_newer" or node.role != "follower" or node.has_missed_events:
             return None
         if self._is_recent_repeat(event, "newer term", event.term):
             return None
@@ -164,8 +159,8 @@ class EventDescriber:
         return elections.begin_next(event.mono, event.needed)
 
     @_DESCRIBERS.register
-    def _restart_election_count(self, event: records.State, node: ReplayedNode) -> None:
-        """Forget the failed elections at a `state` event, because the events before it may have been skipped."""
+    def _restart_election_count(self, event: records.State | EventsMissed, node: ReplayedNode) -> None:
+        """Forget the failed elections at a gap, and at each `state` event, where a filter may begin one."""
         if elections := self._failed_elections.get(node.id):
             self._failed_elections[node.id] = FailedElections(node.id, elections.grace_s)
 
@@ -194,7 +189,7 @@ class EventDescriber:
         if isinstance(message, RequestVote):
             if self._is_recent_repeat(event, "asks", node.id, event.term, message.pre_vote):
                 return None
-            peers = tuple(member for member in node.members if member != node.id) or (event.to,)
+            peers = tuple(member for member in node.members if member != node.id)
             return election_records.VotesRequested(node.id, peers, message.pre_vote)
         if isinstance(message, AppendEntriesReply) and not message.success:
             return self._describe_rejected_append(event, message, node)

@@ -27,7 +27,8 @@ def check_captions_and_fault_summary(truth: Truth) -> None:
         role, _, detail = texts[f"n{id} caption"].partition(" · ")
         assert role == truth.nodes[id].role
         assert not detail or detail in _list_true_details(truth.nodes[id], truth, context)
-    assert texts.get("in force", "") == _word_faults(truth)
+    if "in force" in texts or not truth.unknown_nodes:
+        assert texts.get("in force", "") == _word_faults(truth)
 
 
 def _list_true_details(node: TrueNode, truth: Truth, context: RenderContext) -> list[str]:

@@ -119,7 +119,8 @@ def _check_leader_exit(record: election_records.LeaderExitDetected, truth: Truth
 
 @checks(election_records.VotesRequested)
 def _check_vote_request(record: election_records.VotesRequested, truth: Truth) -> None:
-    assert set(record.peers) == set(truth.nodes[record.node].voters) - {record.node}
+    if record.peers or truth.ts > truth.complete_since:
+        assert set(record.peers) == set(truth.nodes[record.node].voters) - {record.node}
     assert any(state.pre_votes if record.is_pre_vote else state.role == "candidate" for state in _steps(record, truth))
 
 
@@ -138,6 +139,8 @@ def _check_denied_vote(record: election_records.VoteDenied, truth: Truth) -> Non
     assert steps
     assert positions
     match record.why:
+        case "may_grant_vote" if record.voted_for is None and record.node in truth.unknown_nodes:
+            assert any(state.voted_for not in (None, record.candidate) for state in steps)
         case "may_grant_vote":
             assert any(state.voted_for == record.voted_for != record.candidate for state in steps)
         case "candidate_log_is_up_to_date":

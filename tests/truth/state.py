@@ -192,6 +192,9 @@ class History:
         is_kill_next = position + 1 < len(states) and states[position + 1].process == "killed"
         if is_kill_next and model.node_availability(id) == "killed":
             return states[position + 1]
+        is_paused_now = position + 1 in simultaneous and states[position + 1].process == "paused"
+        if is_paused_now and model.node_availability(id) == "paused":
+            return states[position + 1]
         may_resume_now = states[position].process == "paused" and position + 1 in simultaneous
         if may_resume_now and model.is_node_running(id):  # A resumption has no event by which it could be ordered.
             return states[position + 1]

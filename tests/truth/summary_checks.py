@@ -53,7 +53,7 @@ def _check_submission_is_not_hidden(index: int, explanation: Statement | None, t
 def check_other_jobs(truth: Truth) -> None:
     """Check the sentence for one job in each state, because random activity seldom leaves the panel to a job."""
     model = truth.context.model
-    if model.leader is not None:
+    if model.leader is not None and not model.may_gap_hide_leader:
         for job in {job.state: job for job in model.metrics.jobs.values()}.values():
             check(describe_job(model, job, model.leader), truth)
 

@@ -39,6 +39,10 @@ from tests.truth.state import History
 from tests.truth.viewings import DURATION_S, Viewing
 
 SEEDS = range(int(os.environ.get("GLASSRAFT_SEEDS", "24")) // 4)
+LIVE_SEEDS = sorted({*SEEDS, 107})
+FILE_SEEDS = sorted({*SEEDS, 22, 71, 85})
+"""The additional seeds found rare false statements."""
+
 MOMENTS_PER_RECORDING = 40
 
 
@@ -124,7 +128,7 @@ def check_recording(seed: int, directory: Path, patch: pytest.MonkeyPatch, *, ha
     audit.raise_failures()
 
 
-@pytest.mark.parametrize("seed", mostly_thorough(SEEDS, *SEEDS[:1]))
+@pytest.mark.parametrize("seed", mostly_thorough(LIVE_SEEDS, *SEEDS[:1]))
 def test_live_window_says_nothing_false_after_an_overflow(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -140,7 +144,7 @@ def test_live_window_says_nothing_false_after_an_overflow(
     audit.raise_failures()
 
 
-@pytest.mark.parametrize("seed", mostly_thorough(SEEDS))
+@pytest.mark.parametrize("seed", mostly_thorough(FILE_SEEDS))
 def test_window_and_logs_say_nothing_false_if_files_lack_lines(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -51,7 +51,7 @@ def align_send_times(events: Iterable[EventRecord]) -> Iterator[EventRecord]:
         elif simulated and isinstance(event, records.Send):
             sent[event.id] = event.ts
         elif simulated and isinstance(event, records.Receive):
-            event.sent_ts = sent.get(event.id, event.ts)
+            event.sent_ts = sent.get(event.id, event.ts - 1e-5)  # Even a missing `send` precedes its `receive`.
         yield event
 
 

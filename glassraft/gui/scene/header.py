@@ -162,12 +162,12 @@ def header_statistics(context: RenderContext) -> Iterator[tuple[str, str]]:
     leader, quorum_status = model.leader, compute_quorum_status(model)
     if quorum_status.is_lost:
         yield NO_QUORUM_LABEL, f"{len(quorum_status.reachable)} of {len(quorum_status.voters)} voters"
-    elif leader:
+    elif leader and not model.may_gap_hide_leader:
         yield "leader", f"n{leader.id}"
     else:
         yield "leader", "…" if isinstance(summarise(model, ()).headline, NodesAwaited) else "none"
     highest = max((node.term for node in model.fold.nodes.values()), default=0)
-    yield "term", str(leader.term if leader else highest)
+    yield "term", "…" if model.may_gap_hide_leader else str(leader.term if leader else highest)
     yield "commit", f"{model.commit_index:,}"
     if quorum_status.is_lost:
         return  # Omit throughput and latency: nothing commits without a quorum.

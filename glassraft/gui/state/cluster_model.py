@@ -165,6 +165,24 @@ class ClusterModel(Tracker):
         return max(self.leaders, key=lambda node: node.term, default=None)
 
     @property
+    def may_gap_hide_leader(self) -> bool:
+        """Whether the nodes with missing events are needed to know who leads, and whether it has a majority."""
+        if not self.nodes_in_gap:
+            return False
+        terms = {node.term for node in (*self.nodes_in_gap, *self.leaders)}
+        return len(terms) > 1 or self.leader is None or not self.reaches_majority(self.leader.id)
+
+    @property
+    def nodes_in_gap(self) -> list[ReplayedNode]:
+        """The nodes that may be running, but whose state is unknown because events are missing."""
+        nodes = self.fold.nodes.values()
+        return [
+            each
+            for each in nodes
+            if each.has_missed_events and self.node_availability(each.id) in ("unknown", "paused")
+        ]
+
+    @property
     def commit_index(self) -> int:
         """The highest commit index on any node. An entry that one node knows to be committed is committed for all."""
         return max((node.commit_index for node in self.fold.nodes.values()), default=0)
@@ -216,7 +234,7 @@ class ClusterModel(Tracker):
             return "killed" if node.last_seq else "down"
         if node.is_waiting_for_removal:
             return "waiting"
-        return "running" if node.alive else "unknown"
+        return "running" if node.alive and not node.has_missed_events else "unknown"
 
     def is_node_starting(self, id: int, shown: "ClusterModel") -> bool:
         """Return whether the user has restarted a node that is still down in `shown`.
@@ -458,7 +476,10 @@ class ClusterModel(Tracker):
     # The model's own handlers
 
     def record_gap(self, event: EventsMissed, context: EventContext) -> None:
-        """Do nothing, because the node's state, the narrator and the invariant checker receive the gap themselves."""
+        """Forget that the node was killed, because the missing events include its start."""
+        status = self.statuses.get(event.node)
+        if event.next_event is not None and status and status.state == "refusing" and context.at >= status.since:
+            self._apply_node_connection_status(NodeConnectionStatus(event.node, "running", context.at))
 
     @before_replay
     def _detect_node_restart(self, event: records.Start | records.State, context: EventContext) -> None:
@@ -467,7 +488,8 @@ class ClusterModel(Tracker):
         timeline = self.timelines.get(node.id)
         if timeline is None or not event.pid or node.pid in (0, event.pid) or node.is_restart_for_repair(event):
             return
-        if node.alive and timeline.current_span is not None:
+        is_crash = not node.has_missed_events or (isinstance(event, records.Start) and event.last_run == "abrupt")
+        if is_crash and node.alive and timeline.current_span is not None:
             killed_at = self._last_active[node.id]
             timeline.end_span(killed_at, "killed")
             kill = ConnectionChanged(node.id, "refusing", runs_student_code=node.runs_student_code)

@@ -38,6 +38,8 @@ class ClusterMetrics(Tracker):
     entry_jobs: JobsByEntry = field(default_factory=dict)
     _baseline_index: int = _BEFORE_ANY_EVENT
     """The log index after which the events have reported every change."""
+    _nodes_possibly_ahead: set[int] = field(default_factory=set)
+    """The nodes that have not reported their lastApplied since a gap."""
     _counts: JobCounts = field(default_factory=JobCounts)
     _recent: RecentJobs = field(default_factory=lambda: RecentJobs(0))
     _unreached_overview: JobQueueOverview | None = None
@@ -50,7 +52,7 @@ class ClusterMetrics(Tracker):
     @property
     def jobs(self) -> Mapping[str, RecentJob]:
         """The recent jobs by ID, least recently changed first."""
-        jobs = self._recent.list_jobs(self._baseline)
+        jobs = [] if self._nodes_possibly_ahead else self._recent.list_jobs(self._baseline)
         for job in jobs:
             job.task = self.catalog.tasks.get(job.id, job.task)
             job.result = self.catalog.find_result(job, self.last_applied)
@@ -59,14 +61,16 @@ class ClusterMetrics(Tracker):
     @property
     def latest_job(self) -> RecentJob | None:
         """A job of the latest known submission."""
-        return self._recent.find_latest(self._baseline)
+        return None if self._nodes_possibly_ahead else self._recent.find_latest(self._baseline)
 
     @property
     def _baseline(self) -> Baseline:
         return self.catalog.get_baseline(self._baseline_index)
 
     def record_gap(self, event: EventsMissed, context: EventContext) -> None:
-        """Keep everything, because another node may report the same entries. `_skip_to` is called if none has."""
+        """Hide the jobs if the node may have applied entries before any other. `_skip_to` is called if it has."""
+        if event.is_state_lost and context.model.leader in (None, context.node):
+            self._nodes_possibly_ahead.add(event.node)
 
     def record_queue_overview(self, overview: JobQueueOverview) -> None:
         """Store the job counts reported by a node, and the tasks and results of its jobs."""
@@ -76,8 +80,8 @@ class ClusterMetrics(Tracker):
             self._counts.record_report(overview.counts_index, overview.counts, self._baseline)
 
     def job_counts_by_state(self) -> Counter[str] | None:
-        """Return the number of jobs in each state, or None if the jobs from before the first event are unknown."""
-        return self._counts.count_by_state(self._baseline)
+        """Return the number of jobs in each state, or None if it is unknown because events are missing."""
+        return None if self._nodes_possibly_ahead else self._counts.count_by_state(self._baseline)
 
     def submit_and_finish_rates(self, now: float) -> tuple[float, float]:
         """Return the recent rates at which jobs were submitted and finished, each in jobs per second."""
@@ -117,6 +121,7 @@ class ClusterMetrics(Tracker):
 
     @before_replay
     def _record_state_event(self, event: records.State, context: EventContext) -> None:
+        self._nodes_possibly_ahead.discard(event.node)
         self._skip_to(event.last_applied)
 
     def _skip_to(self, index: int) -> None:
@@ -144,13 +149,15 @@ class ClusterMetrics(Tracker):
         overview = self._unreached_overview
         if overview is None or not context.is_visible:
             return
-        node = max(context.model.fold.nodes.values(), key=lambda node: node.last_index)
+        # A longer log may be that of a deposed leader, with other entries at the jobs' indexes.
+        node = max(context.model.fold.nodes.values(), key=lambda node: (node.last_applied, node.last_index))
         if overview.applied_index <= min(node.last_index, self.last_applied):
             self._unreached_overview = None
             self._recent.adopt_listed_jobs(overview, node, self._baseline)
 
     def _record_new_entries(self, applied: EntriesApplied, ts: float, node: ReplayedNode) -> None:
         """Record the changes of those entries that no other node has applied before."""
+        self._nodes_possibly_ahead.clear()
         self._skip_to(applied.first - 1)
         if applied.first <= self.last_applied:
             if any(change.log_index is None for change in applied.changes):  # The new ones cannot be identified.

@@ -134,7 +134,8 @@ class SubmissionLog(Tracker):
     def _record_append(self, event: records.Append, context: EventContext) -> None:
         if any(entry.operation == "Submit" for entry in event.entries):
             self.copy_times.append(event.ts)
-            if context.node.role == "leader" and event.ts >= self._events_missing_until:
+            is_complete = event.ts >= self._events_missing_until and not context.model.nodes_in_gap
+            if context.node.role == "leader" and is_complete:
                 self._record_new_entries(event, context.node)
 
     @after_replay

@@ -68,7 +68,7 @@ def summarise(
     if quorum.is_lost:
         headline = leadership.NoQuorum(len(quorum.reachable), len(quorum.voters))
         return Summary(headline, _find_missing_voters(model, quorum))
-    if len(quorum.reachable) < model.majority:
+    if len(quorum.reachable) < model.majority or model.may_gap_hide_leader:
         return Summary(leadership.NodesAwaited())
     running = [model.node(id) for id in model.node_ids if model.is_node_running(id)]
     if (leader := model.leader) is None:
@@ -238,6 +238,8 @@ def compute_quorum_status(model: ClusterModel) -> QuorumStatus:
     running = [id for id in model.voters if model.is_node_running(id)]
     groups = [[other for other in running if model.can_communicate(id, other)] for id in running]
     unknown = sum(model.node_availability(id) == "unknown" for id in model.voters)
+    if model.nodes_in_gap:  # Neither the number of reachable voters nor the faults of the links are known.
+        unknown = len(model.voters)
     return QuorumStatus(model.voters, max(groups, key=len, default=[]), unknown)
 
 

@@ -109,7 +109,7 @@ def draw_fault_summary(context: RenderContext) -> tuple[Sequence[Shape], Sequenc
     text = summarise_faults(
         (model.link_fault(a, b), model.link_fault(b, a)) for a, b in combinations(model.node_ids, 2)
     )
-    if not text:
+    if not text or model.nodes_in_gap:
         return (), ()
     if not context.features.can_fault_links:
         return (
