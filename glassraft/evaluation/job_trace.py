@@ -12,11 +12,9 @@ from pathlib import Path
 from typing import Final
 
 from glassraft.errors import GlassraftError
-from glassraft.events import Event, records
-from glassraft.events.decoder import decode_event
+from glassraft.events import Event, EventRecord, decode_event, records
 from glassraft.events.job_changes import decode_apply
 from glassraft.events.merge import read_all
-from glassraft.events.records import EventRecord
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_offset
 from glassraft.narration.node_and_job_wording import format_entry_range

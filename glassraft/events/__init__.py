@@ -7,9 +7,12 @@ records, and invariants.py checks Raft's safety properties against that state. t
 for the `logs` command. launcher_log.py records kills and pauses.
 """
 
+from glassraft.events.decoder import decode_event as decode_event
+from glassraft.events.gaps import EventsMissed as EventsMissed
 from glassraft.events.invariants import INVARIANTS, InvariantChecker
 from glassraft.events.merge import merge, merge_by_time, read_all
 from glassraft.events.reader import Event, list_node_ids, read_file, read_node
+from glassraft.events.records import EventRecord as EventRecord
 from glassraft.events.replay import Fold, MessageRecord, ReplayedNode
 from glassraft.events.types import EVENT_TYPES, EventType, validate_event
 from glassraft.events.writer import EventWriter

@@ -15,7 +15,7 @@ from glassraft.events.decoder import decode_event, extract_message_fields, fill_
 from glassraft.events.field_types import ReplayedRepair, SameTermEntryRange
 from glassraft.events.gaps import EventsMissed
 from glassraft.events.handlers import HandlerTable
-from glassraft.events.messages import MESSAGE_TYPES, AppendEntries, Message
+from glassraft.events.messages import MESSAGE_TYPES, AppendEntries, Message, RequestVoteReply
 from glassraft.events.network_fault_types import LinkFault, SlowReplicationEnding
 from glassraft.events.reader import Event
 from glassraft.events.records import STUDENT_REASON, EventRecord, parse_link_faults
@@ -559,38 +559,18 @@ class Fold:
         return self.nodes[id]
 
     def _replay_message_send_event(self, event: records.Send, sender: ReplayedNode) -> None:
-        message = event.message
-        entries: tuple[SameTermEntryRange, ...] = ()
-        if isinstance(message, AppendEntries) and message.count:
-            entries = sender.part(message.first, message.first + message.count - 1)
-        self._store_message(
-            MessageRecord(
-                event.id,
-                event.kind,
-                event.node,
-                event.to,
-                event.message_term,
-                event.ts,
-                fields=extract_message_fields(event),
-                why=event.why,
-                entries=entries,
-                voter=_capture_vote_decision_inputs(sender) if event.kind == "RequestVoteReply" else None,
-            )
-        )
+        message = self._store_message(event, event.node, event.to, event.ts)
+        message.why = event.why
+        match message.contents:
+            case AppendEntries() as request if request.count:
+                message.entries = sender.part(request.first, request.first + request.count - 1)
+            case RequestVoteReply():
+                message.voter = VoterState((sender.last_term, sender.last_index), sender.voted_for, sender.leader_id)
 
     def _replay_message_receive_event(self, event: records.Receive) -> MessageRecord:
         message = self.messages.get(event.id)
         if message is None:
-            message = MessageRecord(
-                event.id,
-                event.kind,
-                event.sender,
-                event.node,
-                event.message_term,
-                event.sent_ts,
-                fields=extract_message_fields(event),
-            )
-            self._store_message(message)
+            message = self._store_message(event, event.sender, event.node, event.sent_ts)
         message.received_ts = event.ts
         message.lost = None
         return message
@@ -606,14 +586,13 @@ class Fold:
             if message.dst == node and message.under_way:
                 message.lost = reason
 
-    def _store_message(self, message: MessageRecord) -> None:
+    def _store_message(self, event: records.MessageEvent, src: int, dst: int, sent_ts: float) -> MessageRecord:
+        fields = extract_message_fields(event)
+        message = MessageRecord(event.id, event.kind, src, dst, event.message_term, sent_ts, fields=fields)
         self.messages[message.id] = message
         if len(self.messages) > MAX_RECENT_MESSAGES:
             del self.messages[next(iter(self.messages))]
-
-
-def _capture_vote_decision_inputs(node: ReplayedNode) -> VoterState:
-    return VoterState((node.last_term, node.last_index), node.voted_for, node.leader_id)
+        return message
 
 
 def _first_index_of_entry_range(run: list[int]) -> int:

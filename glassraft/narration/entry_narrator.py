@@ -10,10 +10,9 @@ from collections import Counter, deque
 from dataclasses import replace
 from typing import Final, TypeVar
 
-from glassraft.events import ReplayedNode, records
+from glassraft.events import EventRecord, ReplayedNode, records
 from glassraft.events.heartbeat_filter import BufferedEvent
 from glassraft.events.job_changes import JobChange, JobChangeCounts, count_job_changes, decode_apply
-from glassraft.events.records import EventRecord
 from glassraft.narration.allowance import SUMMARY_INTERVAL_S, Allowance
 from glassraft.narration.entry_statements import LeaderCommitted
 from glassraft.narration.job_load import MAX_LISTED, JobLoad

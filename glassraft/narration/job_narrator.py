@@ -8,9 +8,8 @@ import math
 from collections import deque
 from dataclasses import replace
 
-from glassraft.events import Fold, ReplayedNode, records
+from glassraft.events import EventRecord, Fold, ReplayedNode, records
 from glassraft.events.job_changes import decode_apply
-from glassraft.events.records import EventRecord
 from glassraft.jobqueue.ids import format_job_id
 from glassraft.jobqueue.states import UNFINISHED_STATES
 from glassraft.narration.entry_statements import LeaderAppended, LeaderCommitted

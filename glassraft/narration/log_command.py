@@ -8,8 +8,7 @@ from typing import Final
 
 from glassraft import config
 from glassraft.errors import BadArgument
-from glassraft.events import list_node_ids, records
-from glassraft.events.decoder import decode_event
+from glassraft.events import decode_event, list_node_ids, records
 from glassraft.events.tail import NodeLogTail
 from glassraft.jobqueue.ids import parse_job_id
 from glassraft.narration.log_filter import EVENT_TYPES_BY_KIND, LogFilter

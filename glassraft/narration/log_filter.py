@@ -6,9 +6,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
-from glassraft.events import records
+from glassraft.events import EventRecord, records
 from glassraft.events.messages import RequestVote
-from glassraft.events.records import EventRecord
 from glassraft.jobqueue.ids import format_job_id
 
 EVENT_TYPES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {

@@ -8,10 +8,8 @@ from collections import defaultdict
 from itertools import dropwhile
 from typing import Final, NamedTuple
 
-from glassraft.events import Fold, ReplayedNode, records
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import EventRecord, EventsMissed, Fold, ReplayedNode, records
 from glassraft.events.messages import AppendEntries
-from glassraft.events.records import EventRecord
 from glassraft.narration.history_position import HISTORY_START_POSITION
 from glassraft.narration.log_filter import LogFilter, kind_of_event, term_of_event
 from glassraft.narration.narrator import EventSentence, Narrator

@@ -7,10 +7,8 @@ from datetime import date, datetime
 from pathlib import Path
 from typing import Final, TextIO
 
-from glassraft.events import Event, list_node_ids, merge_by_time
-from glassraft.events.decoder import decode_event
+from glassraft.events import Event, EventRecord, decode_event, list_node_ids, merge_by_time
 from glassraft.events.gaps import GapDetector
-from glassraft.events.records import EventRecord
 from glassraft.events.tail import NodeLogTail, PollMerger
 from glassraft.narration.job_narrator import JobNarrator
 from glassraft.narration.log_filter import LogFilter

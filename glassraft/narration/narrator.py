@@ -8,10 +8,8 @@ from collections import deque
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
-from glassraft.events import INVARIANTS, Fold, ReplayedNode, records
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import INVARIANTS, EventRecord, EventsMissed, Fold, ReplayedNode, records
 from glassraft.events.invariants import Violation
-from glassraft.events.records import EventRecord
 from glassraft.narration import node_and_job_wording
 from glassraft.narration.history_position import HISTORY_START_POSITION, HistoryPosition
 from glassraft.narration.node_records import InvariantViolated

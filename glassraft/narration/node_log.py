@@ -11,10 +11,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
-from glassraft.events import Fold, ReplayedNode, records
+from glassraft.events import EventRecord, Fold, ReplayedNode, records
 from glassraft.events.decoder import decode_buffered_event
 from glassraft.events.heartbeat_filter import BufferedEvent
-from glassraft.events.records import EventRecord
 from glassraft.events.rotating_log_files import TextLogFile
 from glassraft.narration.allowance import SUMMARY_INTERVAL_S, Allowance
 from glassraft.narration.entry_narrator import EntryNarrator

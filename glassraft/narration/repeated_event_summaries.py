@@ -8,9 +8,8 @@ from collections import Counter, deque
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from glassraft.events import ReplayedNode, records
+from glassraft.events import EventRecord, ReplayedNode, records
 from glassraft.events.job_changes import JobChange, JobChangeCounts, count_job_changes, decode_apply
-from glassraft.events.records import EventRecord
 from glassraft.narration.entry_statements import FollowerCatchesUp, LeaderCommitted
 from glassraft.narration.history_position import HistoryPosition
 from glassraft.narration.job_statements import JobChanged, JobsChanged

@@ -7,8 +7,7 @@ frequent events.
 from collections.abc import Mapping
 from typing import Final, cast
 
-from glassraft.events import ReplayedNode, records
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import EventsMissed, ReplayedNode, records
 from glassraft.events.handlers import HandlerTable
 from glassraft.events.last_run import RunEnding
 from glassraft.events.messages import AppendEntriesReply, RequestVote
@@ -28,6 +27,8 @@ EVENT_SEQ_THRESHOLD_FOR_RESTART = 3
 
 _PLAIN_REPAIR_END_TEXT = "the repair is complete"
 """The text with which a node ends every successful repair, even one whose end it has already reported."""
+
+_SUMMARISED_EVENT_TYPES: Final = (records.Commit, records.Apply)
 
 _DESCRIBERS: Final = HandlerTable[NodeRecord | None]()
 
@@ -55,7 +56,7 @@ class EventDescriber:
         """Return the description of a node's event, or None if the event is not worth reporting."""
         for describer in _DESCRIBERS[type(event)]:
             return describer(self, event, node)
-        return None
+        return None if isinstance(event, _SUMMARISED_EVENT_TYPES) else _describe_without_history(event, node)
 
     def on_message_received(self, event: records.Receive) -> None:
         """Note that a peer has replied and is therefore reachable.
@@ -85,10 +86,6 @@ class EventDescriber:
         return node_records.NodeStarted(node.id, is_restart, event.pid, event.version, last_run)
 
     @_DESCRIBERS.register
-    def _describe_node_stop(self, event: records.Stop, node: ReplayedNode) -> NodeRecord | None:
-        return node_records.NodeStopped(node.id, event.reason, event.failed, node.repair is not None)
-
-    @_DESCRIBERS.register
     def _describe_damage(self, event: records.Damage, node: ReplayedNode) -> NodeRecord | None:
         report = "damage", event.text
         previous = self._last_repair_reports.get(node.id)
@@ -110,12 +107,6 @@ class EventDescriber:
     @_DESCRIBERS.register
     def _describe_network_fault_change(self, event: records.Links, node: ReplayedNode) -> NodeRecord | None:
         return self._link_describer.describe(node.id, node.ways, parse_link_faults(event))
-
-    @_DESCRIBERS.register
-    def _describe_slow_replication(self, event: records.SlowReplication, node: ReplayedNode) -> NodeRecord | None:
-        if event.ending is not None:
-            return SlowReplicationEnded(node.id, event.index, event.ending)
-        return None if event.index == node.slow_index else SlowReplicationStarted(node.id, event.index)
 
     @_DESCRIBERS.register
     def _describe_term_change(self, event: records.Term, node: ReplayedNode) -> NodeRecord | None:
@@ -178,12 +169,6 @@ class EventDescriber:
         return election_records.VoteDenied(node.id, candidate, is_pre_vote, why, event.term, node.voted_for)
 
     @_DESCRIBERS.register
-    def _describe_leadership_transfer(self, event: records.Transfer, node: ReplayedNode) -> NodeRecord | None:
-        if event.state not in ("begun", "given up"):
-            return None
-        return election_records.TransferChanged(node.id, event.target, event.state == "given up")
-
-    @_DESCRIBERS.register
     def _describe_sent_message(self, event: records.Send, node: ReplayedNode) -> NodeRecord | None:
         message = event.message
         if isinstance(message, RequestVote):
@@ -230,26 +215,10 @@ class EventDescriber:
         return replication_records.NoopAppended(node.id, index=noop.log_index, term=noop.term)
 
     @_DESCRIBERS.register
-    def _describe_log_truncation(self, event: records.Truncate, node: ReplayedNode) -> NodeRecord | None:
-        return replication_records.EntriesDeleted(node.id, event.first, event.last, node.leader_id)
-
-    @_DESCRIBERS.register
     def _describe_compaction(self, event: records.Compact, node: ReplayedNode) -> NodeRecord | None:
         if self._is_recent_repeat(event, "compact", node.id):
             return None
         return replication_records.LogCompacted(node.id, event.first - 1)
-
-    @_DESCRIBERS.register
-    def _describe_snapshot_creation(self, event: records.Snapshot, node: ReplayedNode) -> NodeRecord | None:
-        return replication_records.SnapshotTaken(node.id, event.index)
-
-    @_DESCRIBERS.register
-    def _describe_snapshot_retry(self, event: records.Doubt, node: ReplayedNode) -> NodeRecord | None:
-        return replication_records.SnapshotDiscarded(node.id)
-
-    @_DESCRIBERS.register
-    def _describe_snapshot_install(self, event: records.Install, node: ReplayedNode) -> NodeRecord | None:
-        return replication_records.SnapshotInstalled(node.id, event.index, node.leader_id)
 
     @_DESCRIBERS.register
     def _describe_follower_progress(self, event: records.Progress, node: ReplayedNode) -> NodeRecord | None:
@@ -270,10 +239,6 @@ class EventDescriber:
         return replication_records.OldTermEntryUncommitted(node.id, index, holders)
 
     @_DESCRIBERS.register
-    def _describe_free_text_event(self, event: records.Remark, node: ReplayedNode) -> NodeRecord | None:
-        return node_records.Verbatim(node.id, event.text)
-
-    @_DESCRIBERS.register
     def _describe_membership_change(self, event: records.Membership, node: ReplayedNode) -> NodeRecord | None:
         """Describe a leader's single-server membership change: adding a learner, promoting it or removing a node."""
         if node.role != "leader":
@@ -289,10 +254,6 @@ class EventDescriber:
         return None
 
     @_DESCRIBERS.register
-    def _describe_health_warning(self, event: records.Trouble, node: ReplayedNode) -> NodeRecord | None:
-        return node_records.WarningChanged(node.id, event.text, event.over)
-
-    @_DESCRIBERS.register
     def _describe_no_quorum_response(self, event: records.Answer, node: ReplayedNode) -> NodeRecord | None:
         outcome = event.outcome
         if outcome != "no_quorum" or self._is_recent_repeat(event, "answer", node.id, outcome):
@@ -306,6 +267,32 @@ class EventDescriber:
             self._last_seen_by_key.clear()
         self._last_seen_by_key[key] = event.ts
         return is_repeat
+
+
+def _describe_without_history(event: EventRecord, node: ReplayedNode) -> NodeRecord | None:
+    """Describe an event whose sentence does not depend on earlier sentences."""
+    match event:
+        case records.Stop():
+            return node_records.NodeStopped(node.id, event.reason, event.failed, node.repair is not None)
+        case records.Remark():
+            return node_records.Verbatim(node.id, event.text)
+        case records.Trouble():
+            return node_records.WarningChanged(node.id, event.text, event.over)
+        case records.SlowReplication() if event.ending is not None:
+            return SlowReplicationEnded(node.id, event.index, event.ending)
+        case records.SlowReplication() if event.index != node.slow_index:
+            return SlowReplicationStarted(node.id, event.index)
+        case records.Transfer(state="begun" | "given up"):
+            return election_records.TransferChanged(node.id, event.target, event.state == "given up")
+        case records.Truncate():
+            return replication_records.EntriesDeleted(node.id, event.first, event.last, node.leader_id)
+        case records.Snapshot():
+            return replication_records.SnapshotTaken(node.id, event.index)
+        case records.Doubt():
+            return replication_records.SnapshotDiscarded(node.id)
+        case records.Install():
+            return replication_records.SnapshotInstalled(node.id, event.index, node.leader_id)
+    return None
 
 
 def _measure_wait_s(event: EventRecord, node: ReplayedNode) -> float | None:

@@ -6,8 +6,7 @@ cluster is too busy for that, so its replication is summarised as usual.
 
 from typing import Final
 
-from glassraft.events import Fold, ReplayedNode, records
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import EventsMissed, Fold, ReplayedNode, records
 from glassraft.events.messages import AppendEntriesReply, Message
 from glassraft.events.records import STUDENT_REASON, EventRecord
 from glassraft.explain.node_id_formatting import format_node_set

@@ -2,8 +2,7 @@
 
 from collections.abc import Callable
 
-from glassraft.events import ReplayedNode, records
-from glassraft.events.records import EventRecord
+from glassraft.events import EventRecord, ReplayedNode, records
 from glassraft.explain import (
     Answer,
     ClusterState,

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, Literal, NamedTuple
 
-from glassraft.events.records import EventRecord
+from glassraft.events import EventRecord
 from glassraft.playground.client_responses import ClientResponse
 
 HOLD_ALL_MESSAGES_COMMAND: Final = "hold * -> *"

@@ -5,8 +5,7 @@ import sys
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from glassraft.events import Event
-from glassraft.events.decoder import decode_event
+from glassraft.events import Event, decode_event
 from glassraft.events.job_changes import decode_apply, rename_jobs
 from glassraft.events.records import Apply, EventRecord
 from glassraft.jobqueue import ids

@@ -7,8 +7,7 @@ exercises most of the display. `FakeClusterSource` generates events in real time
 import time
 from typing import Any
 
-from glassraft.events import Event
-from glassraft.events.decoder import decode_event
+from glassraft.events import Event, decode_event
 from glassraft.gui.event_sources.base import EventBatch, EventBatchOrStatusUpdate, NodeConnectionStatus
 
 MEMBERS = [1, 2, 3, 4, 5]

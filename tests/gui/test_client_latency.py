@@ -2,7 +2,7 @@
 
 import pytest
 
-from glassraft.events.decoder import decode_event
+from glassraft.events import decode_event
 from glassraft.gui.state.client_latency import ClientLatencyTracker
 from glassraft.gui.state.cluster_model import ClusterModel
 from tests.gui.event_streams import EventScript

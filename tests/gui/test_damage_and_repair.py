@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from glassraft.events.decoder import decode_event
+from glassraft.events import decode_event
 from glassraft.gui.controllers.playground import PlaygroundControls
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.drawing.theme import LIGHT_THEME

@@ -2,7 +2,7 @@
 
 import pytest
 
-from glassraft.events.decoder import decode_event
+from glassraft.events import decode_event
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export import svg
 from glassraft.gui.scene import RenderContext, draw_panel

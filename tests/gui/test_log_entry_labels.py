@@ -4,8 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.events import ReplayedNode
-from glassraft.events.decoder import decode_event
+from glassraft.events import ReplayedNode, decode_event
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.event_sources.base import EntrySummary, JobQueueOverview
 from glassraft.gui.export import svg

@@ -13,8 +13,7 @@ from types import SimpleNamespace
 import pytest
 
 from glassraft import JobQueue
-from glassraft.events import Event, EventWriter, list_node_ids, read_node
-from glassraft.events.decoder import decode_event
+from glassraft.events import Event, EventWriter, decode_event, list_node_ids, read_node
 from glassraft.gui.event_sources import adaptive_poll_rate
 from glassraft.gui.event_sources.adaptive_poll_rate import (
     BUSY_CLUSTER_EVENT_BYTES_PER_S,

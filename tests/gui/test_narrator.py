@@ -3,8 +3,7 @@
 import re
 from collections import deque
 
-from glassraft.events import Fold
-from glassraft.events.decoder import decode_event
+from glassraft.events import Fold, decode_event
 from glassraft.narration.narrator import EventSentence, Narrator, insert_sentence
 from glassraft.narration.node_and_job_wording import PAPER_SECTIONS_BY_RULE, format_entry_range, format_nodes
 from tests.gui.event_streams import MEMBERS, EventScript, build_sample_run

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 
 import pytest
 
-from glassraft.events.decoder import decode_event
+from glassraft.events import decode_event
 from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.state import event_history
 from glassraft.gui.state.cluster_model import DISPLAY_DELAY_S, ClusterModel

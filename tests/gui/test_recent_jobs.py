@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from glassraft.events.decoder import decode_event
+from glassraft.events import decode_event
 from glassraft.explain import Answer
 from glassraft.gui.event_sources.base import JobDetails, JobQueueOverview
 from glassraft.gui.event_sources.job_details import MAX_JOBS_PER_FETCH, MAX_PENDING_JOBS, JobDetailsFetcher

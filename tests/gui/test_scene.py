@@ -9,7 +9,7 @@ import pytest
 from glassraft.events import INVARIANTS
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import Arc, Circle, DisplayList, Line, Polygon, Rect, Text, truncate_text
-from glassraft.gui.drawing.theme import FONTS, LIGHT_THEME, THEMES, blend_colours
+from glassraft.gui.drawing.theme import DARK_THEME, FONTS, GREYSCALE_PRINT_THEME, LIGHT_THEME, blend_colours
 from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.scene import DRAW_FUNCTIONS_BY_PANEL, RenderContext
 from glassraft.gui.scene.client_requests import find_client_requests
@@ -633,7 +633,7 @@ def test_tab_positions_do_not_depend_on_active_tab(sample_model: ClusterModel) -
 
 def test_every_panel_renders_empty_model_in_both_themes() -> None:
     model = ClusterModel(MEMBERS)
-    for theme in THEMES.values():
+    for theme in (LIGHT_THEME, DARK_THEME, GREYSCALE_PRINT_THEME):
         for name in DRAW_FUNCTIONS_BY_PANEL:
             for tab, _ in DEFAULT_TABS:
                 DRAW_FUNCTIONS_BY_PANEL[name](RenderContext(model, ViewState(tab=tab), theme, measure, 600, 300))

@@ -7,8 +7,7 @@ from itertools import combinations, groupby
 
 import pytest
 
-from glassraft.events import ReplayedNode
-from glassraft.events.decoder import decode_event
+from glassraft.events import ReplayedNode, decode_event
 from glassraft.gui.controllers.key_bindings import BINDINGS_BY_KEY_NAME
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import Rect

@@ -7,8 +7,7 @@ from itertools import pairwise
 
 import pytest
 
-from glassraft.events import MessageRecord
-from glassraft.events.decoder import decode_event
+from glassraft.events import MessageRecord, decode_event
 from glassraft.gui.drawing.shapes import Arc, Text
 from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.state.cluster_model import ClusterModel

@@ -4,8 +4,7 @@ from typing import Any
 
 import pytest
 
-from glassraft.events import Event
-from glassraft.events.decoder import decode_event
+from glassraft.events import Event, decode_event
 from glassraft.gui.drawing.shapes import DisplayList, Line, Text
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.scene import DRAW_FUNCTIONS_BY_PANEL, RenderContext

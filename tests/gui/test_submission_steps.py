@@ -5,8 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from glassraft.events import ReplayedNode
-from glassraft.events.decoder import decode_event
+from glassraft.events import ReplayedNode, decode_event
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.scene.cluster_diagram import cluster_panel

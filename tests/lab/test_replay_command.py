@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from glassraft import explain
-from glassraft.events.decoder import decode_event
+from glassraft.events import decode_event
 from glassraft.events.types import validate_event
 from glassraft.gui import DisplayMissing
 from glassraft.gui.drawing import layout

@@ -2,8 +2,7 @@
 
 import pytest
 
-from glassraft.events import ReplayedNode
-from glassraft.events.decoder import decode_event
+from glassraft.events import ReplayedNode, decode_event
 from glassraft.events.gaps import GapDetector
 from glassraft.narration.single_event_descriptions import EventDescriber
 

@@ -8,9 +8,7 @@ from random import Random
 
 import pytest
 
-from glassraft.events import launcher_log, records
-from glassraft.events.decoder import decode_event
-from glassraft.events.records import EventRecord
+from glassraft.events import EventRecord, decode_event, launcher_log, records
 from glassraft.gui.controllers.base import NodeOperation
 from glassraft.gui.event_sources.base import EventBatch
 from glassraft.simulation.world.node import Node

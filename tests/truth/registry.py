@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple, TypeVar
 
-from glassraft.events.records import EventRecord
+from glassraft.events import EventRecord
 from glassraft.gui.drawing.shapes import Shape, Text
 from glassraft.narration.log_narrator import LogLine
 from glassraft.narration.narrator import EventSentence

@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from glassraft.events.decoder import decode_event
+from glassraft.events import decode_event
 from glassraft.gui.controllers.base import ClusterOperation, NetworkLink, NodeOperation, ReadOnlyClusterControls
 from glassraft.gui.event_sources.base import (
     ConnectionState,

@@ -8,8 +8,7 @@ from functools import cache
 
 import pytest
 
-from glassraft.events import records
-from glassraft.events.records import EventRecord
+from glassraft.events import EventRecord, records
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.narration.node_records import StartFailed
 from glassraft.narration.replication_records import NoQuorumReturned

@@ -179,8 +179,6 @@ GREYSCALE_PRINT_THEME = replace(
 
 PROJECTOR_ZOOM_FACTOR: Final = 1.5
 
-THEMES: Mapping[str, Theme] = {theme.name: theme for theme in (LIGHT_THEME, DARK_THEME, GREYSCALE_PRINT_THEME)}
-
 
 def find_palette_index(term: int, skips: Sequence[int], palette_size: int = len(TERM_COLOURS)) -> int:
     return (term - 1 + bisect_right(skips, term)) % palette_size

@@ -11,11 +11,9 @@ from pathlib import Path
 from typing import Any, Final, Literal, NamedTuple, Protocol
 
 from glassraft.errors import GlassraftError
-from glassraft.events import read_file
+from glassraft.events import EventRecord, decode_event, read_file
 from glassraft.events.background_reader import read_events_in_background
-from glassraft.events.decoder import decode_event
 from glassraft.events.launcher_log import merge_with_launcher_events
-from glassraft.events.records import EventRecord
 from glassraft.events.rotating_log_files import find_event_files
 from glassraft.gui.event_sources.recorded_runs import align_send_times, unpack_run_archive
 from glassraft.gui.event_sources.routine_batches import RoutineBatch

@@ -18,11 +18,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from glassraft.config import NodeAddress
-from glassraft.events import records
-from glassraft.events.decoder import decode_event
+from glassraft.events import EventRecord, decode_event, records
 from glassraft.events.job_changes import decode_apply
 from glassraft.events.reader import read_events_after_seq
-from glassraft.events.records import EventRecord
 from glassraft.gui.event_sources.adaptive_poll_rate import (
     LOW_RATE_POLL_INTERVAL_S,
     LOW_RATE_REDRAW_INTERVAL_S,

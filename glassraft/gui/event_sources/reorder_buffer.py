@@ -6,8 +6,7 @@ from copy import copy
 from heapq import heappop, heappush, heapreplace
 from typing import NamedTuple
 
-from glassraft.events import records
-from glassraft.events.records import EventRecord
+from glassraft.events import EventRecord, records
 from glassraft.gui.event_sources.base import EventBatch, NodeConnectionStatus
 from glassraft.gui.event_sources.routine_batches import RoutineBatch
 

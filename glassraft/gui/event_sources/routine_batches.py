@@ -15,10 +15,8 @@ from copy import copy
 from dataclasses import dataclass
 from typing import Any, Final, TypeVar
 
-from glassraft.events import ReplayedNode, records
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import EventRecord, EventsMissed, ReplayedNode, records
 from glassraft.events.job_changes import merge_apply_events
-from glassraft.events.records import EventRecord
 
 COMMIT_LATENCY_SAMPLES_PER_BATCH: Final = 3
 """Number of a leader's last `append` and `commit` events to replay in order to measure commit latency."""

@@ -1,7 +1,9 @@
 """The state that a window draws, built by replaying events.
 
-Start with `cluster_model.py`. It delegates to `role_timeline.py`, `message_animation.py`, `metrics.py` and
-`client_latency.py`. `event_history.py` and `playback.py` reconstruct past states, and `view_state.py` holds the user's
+Start with `cluster_model.py`. It passes each event to the trackers, whose interface is in `tracker.py`, and delegates
+to `role_timeline.py` and `message_animation.py`.
+
+`event_history.py` and `playback.py` reconstruct past states, and `view_state.py` holds the user's
 selections. `slow_motion.py` replays what `elections.py` and `replication_rounds.py` find, in causal order. `summary.py`
 chooses the statements about a moment from `leadership_statements.py`, `replication_statements.py` and `job_summary.py`,
 with facts from `replication_progress.py` and `leader_changes.py`. `causality.py`, `playground_state.py`

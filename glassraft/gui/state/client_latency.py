@@ -8,8 +8,7 @@ from bisect import bisect_left
 from dataclasses import dataclass
 from typing import Final
 
-from glassraft.events import records
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import EventsMissed, records
 from glassraft.gui.state.tracker import EventContext, Tracker, after_replay
 
 LATENCY_BUCKET_WIDTH_S: Final = 0.1

@@ -4,8 +4,7 @@ from bisect import bisect_right, insort
 from dataclasses import dataclass
 from typing import Final
 
-from glassraft.events import records
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import EventsMissed, records
 from glassraft.gui.state.tracker import EventContext, Tracker, before_replay
 
 MAX_RETAINED_ELECTIONS: Final = 1000

@@ -14,9 +14,7 @@ from copy import copy
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from glassraft.events import Fold
-from glassraft.events.decoder import decode_event
-from glassraft.events.records import EventRecord
+from glassraft.events import EventRecord, Fold, decode_event
 from glassraft.gui.event_sources.base import JobQueueOverview, NodeConnectionStatus
 from glassraft.gui.event_sources.routine_batches import RoutineBatch
 from glassraft.gui.state.job_catalog import JobCatalog

@@ -4,8 +4,7 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from glassraft.events import Fold, ReplayedNode, records
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import EventsMissed, Fold, ReplayedNode, records
 from glassraft.gui.state.tracker import EventContext, Tracker, before_replay
 from glassraft.narration.statement import Statement
 

@@ -16,9 +16,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from glassraft.events import MessageRecord, ReplayedNode, records
+from glassraft.events import EventRecord, MessageRecord, ReplayedNode, records
 from glassraft.events.messages import AppendEntries
-from glassraft.events.records import EventRecord
 
 MESSAGE_TRAVEL_TIME_S = 0.65
 

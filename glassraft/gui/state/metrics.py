@@ -9,10 +9,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
-from glassraft.events import ReplayedNode, records
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import EventRecord, EventsMissed, ReplayedNode, records
 from glassraft.events.job_changes import EntriesApplied, decode_apply
-from glassraft.events.records import EventRecord
 from glassraft.gui.event_sources.base import JobQueueOverview
 from glassraft.gui.state.entry_jobs import JobsByEntry, find_unlabelled_entries, record_entry_jobs
 from glassraft.gui.state.job_catalog import Baseline, JobCatalog

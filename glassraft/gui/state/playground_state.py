@@ -5,8 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import ClassVar, Final
 
-from glassraft.events import records
-from glassraft.events.records import EventRecord
+from glassraft.events import EventRecord, records
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.message_animation import find_message_fates

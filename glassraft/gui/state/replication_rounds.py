@@ -5,8 +5,7 @@ from bisect import bisect_right, insort
 from collections import deque
 from typing import Final, NamedTuple
 
-from glassraft.events import records
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import EventsMissed, records
 from glassraft.events.messages import AppendEntries
 from glassraft.gui.state.tracker import EventContext, Tracker, before_replay
 from glassraft.narration.node_and_job_wording import BOOKKEEPING_OPERATIONS

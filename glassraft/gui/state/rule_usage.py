@@ -7,11 +7,9 @@ stored in the learner's saved progress, so they must not change.
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from glassraft.events import ReplayedNode, records
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import EventRecord, EventsMissed, ReplayedNode, records
 from glassraft.events.handlers import HandlerTable
 from glassraft.events.messages import AppendEntries, AppendEntriesReply, RequestVoteReply
-from glassraft.events.records import EventRecord
 from glassraft.gui.state.tracker import EventContext, Tracker, before_replay
 from glassraft.narration.student_event_descriptions import is_student_event
 

@@ -10,8 +10,7 @@ from collections.abc import Mapping
 from operator import itemgetter
 from typing import Final
 
-from glassraft.events import records
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import EventsMissed, records
 from glassraft.gui.state.tracker import EventContext, Tracker, after_replay
 
 ABOUT_TO_EXPIRE: Final = 0.1

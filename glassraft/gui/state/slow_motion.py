@@ -13,9 +13,8 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import Final
 
-from glassraft.events import MessageRecord, records
+from glassraft.events import EventRecord, MessageRecord, records
 from glassraft.events.messages import AppendEntries
-from glassraft.events.records import EventRecord
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.elections import Election
 from glassraft.gui.state.event_history import EventHistory, HistoryRecord, position_after_time

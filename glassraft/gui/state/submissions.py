@@ -4,8 +4,7 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import Final, Literal
 
-from glassraft.events import ReplayedNode, records
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import EventsMissed, ReplayedNode, records
 from glassraft.gui.state.tracker import EventContext, Tracker, after_replay
 
 MAX_RETAINED_SUBMISSIONS: Final = 32

@@ -5,8 +5,7 @@ Terms take the palette's colours in turn. After some failed elections, that woul
 
 from dataclasses import dataclass
 
-from glassraft.events import records
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import EventsMissed, records
 from glassraft.gui.drawing.theme import TERM_HUES, find_palette_index
 from glassraft.gui.state.tracker import EventContext, Tracker, after_replay
 

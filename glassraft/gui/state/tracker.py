@@ -13,10 +13,8 @@ from dataclasses import dataclass
 from types import MethodType
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
-from glassraft.events import ReplayedNode
-from glassraft.events.gaps import EventsMissed
+from glassraft.events import EventRecord, EventsMissed, ReplayedNode
 from glassraft.events.handlers import HandlerTable
-from glassraft.events.records import EventRecord
 
 if TYPE_CHECKING:
     from glassraft.gui.state.cluster_model import ClusterModel

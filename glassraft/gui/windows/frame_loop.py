@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Protocol, runtime_checkable
 
-from glassraft.events.records import EventRecord
+from glassraft.events import EventRecord
 from glassraft.explain import get_peer_knowledge
 from glassraft.gui.controllers.base import ClusterControls
 from glassraft.gui.controllers.node_and_network_actions import UserActionRunner

@@ -9,9 +9,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
-from glassraft.events.decoder import decode_event
+from glassraft.events import EventRecord, decode_event
 from glassraft.events.reader import Event, read_events_after_seq
-from glassraft.events.records import EventRecord
 from glassraft.gui.controllers.base import ClusterOperation, NodeOperation, ReadOnlyClusterControls
 from glassraft.gui.event_sources.base import EventBatch, EventBatchOrStatusUpdate, NodeConnectionStatus, wall_clock
 from glassraft.gui.event_sources.reorder_buffer import shift_timestamps

@@ -8,8 +8,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from glassraft.events import records
-from glassraft.events.records import EventRecord
+from glassraft.events import EventRecord, records
 from glassraft.gui.drawing.layout import Box, ClickableSegment
 from glassraft.gui.drawing.shapes import (
     Circle,
