@@ -150,12 +150,12 @@ class InvariantChecker:
 
     @_CHECKS.register
     def _check_message_send_event(self, event: records.Send, node: ReplayedNode) -> Iterator[Violation]:
-        message = event.message
-        if message.pre_vote:
+        message = event.message if event.kind.startswith("RequestVote") else None
+        if message is not None and message.pre_vote:
             return  # A pre-vote refers to a future term and is not binding.
         term = event.message_term
         self._highest_sent_terms[node.id] = max(self._highest_sent_terms.get(node.id, 0), term)
-        if event.kind != "RequestVote" and not (isinstance(message, RequestVoteReply) and message.granted):
+        if message is None or (isinstance(message, RequestVoteReply) and not message.granted):
             return
         candidate = node.id if event.kind == "RequestVote" else event.to
         voted_term, voted_for = self._last_votes.get(node.id, (0, 0))

@@ -123,6 +123,8 @@ class Narrator:
             self._describer.on_message_received(event)
             if not is_step_by_step:
                 return []
+        elif isinstance(event, records.Send) and event.kind == "AppendEntries" and not is_student:
+            return []
         time = EventTimeAndHistoryPosition(event.ts if ts is None else ts, position)
         updates = [] if is_step_by_step else self._update_summaries(event, node, fold, time)
         description = (

@@ -10,7 +10,9 @@ nodes log no `stop` event, so the nodes that were down at the end must be detect
 import tempfile
 import zipfile
 import zlib
+from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
+from functools import partial
 from pathlib import Path
 from shutil import copyfileobj
 from typing import Final
@@ -62,11 +64,11 @@ class DownNodeDetector:
         self._is_simulated = self._is_from_lab = self._omits_heartbeats = False
         self._unreachable: set[int] = set()
         """The nodes to which a message was lost after their own last event."""
-        self._last_kinds: dict[int, tuple[type, type]] = {}
+        self._last_events: defaultdict[int, deque[EventRecord]] = defaultdict(partial(deque, maxlen=2))
 
     def record_event(self, event: EventRecord) -> None:
         id = event.node
-        self._last_kinds[id] = self._last_kinds.get(id, (EventRecord, EventRecord))[1], type(event)
+        self._last_events[id].append(event)
         self._omits_heartbeats |= event.omitted > 0
         self._unreachable.discard(id)
         if isinstance(event, records.Lost):
@@ -85,8 +87,8 @@ class DownNodeDetector:
         if not self._is_simulated:
             may_be_idle = self._omits_heartbeats and id not in self._unreachable
             return silent_s > NODE_DOWN_AFTER_SILENCE_S + MAX_SILENCE_S * may_be_idle
-        before, last = self._last_kinds[id]
-        return not self._is_from_lab and (last is not records.State or before is records.Start)
+        *before, last = map(type, self._last_events[id])
+        return not self._is_from_lab and (last is not records.State or records.Start in before)
 
 
 def pack_run_archive(directory: Path, file: Path, checkout: Path) -> None:

@@ -14,7 +14,7 @@ from copy import copy
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from glassraft.events import EventRecord, Fold, decode_event
+from glassraft.events import Event, EventRecord, Fold, decode_event, records
 from glassraft.gui.event_sources.base import JobQueueOverview, NodeConnectionStatus
 from glassraft.gui.event_sources.routine_batches import RoutineBatch
 from glassraft.gui.state.job_catalog import JobCatalog
@@ -58,7 +58,7 @@ class TimestampedHistoryRecord(NamedTuple):
 
 NumberedHistoryRecord = tuple[float, int, HistoryRecord]
 
-StoredHistoryRecord = tuple[float, int, HistoryRecord | RoutineBatch]
+StoredHistoryRecord = tuple[float, int, HistoryRecord | RoutineBatch | Event]
 """An item as a chunk stores it: (time, arrival number, item). A batch of events stays unparsed until it is read."""
 
 
@@ -108,14 +108,16 @@ class EventHistory:
             position, end = (position._replace(at=item.first_ts), position._replace(number=self._length + item.count))
             item = replace(item, summary=())  # A replay parses the text, which needs much less memory.
         self._length = end.number
-        self._earliest_new_time = min(self._earliest_new_time, position.at)
+        if position.at < self._earliest_new_time:
+            self._earliest_new_time = position.at
         if position.number == 1 or (position < self.first and not self._is_truncated):
             self.first = position
         if position > self.last:
-            self._current_rows.append((*position, item))
+            self._current_rows.append((position.at, position.number, item))
         else:  # The item arrived out of order.
             insort(self._current_rows, (*position, item))
-        self.last = max(self.last, end)
+        if end > self.last:
+            self.last = end
         return end
 
     def take_earliest_new_time(self) -> float:
@@ -128,7 +130,7 @@ class EventHistory:
         if self._chunks:
             earliest = self._earliest_position_in_chunk(len(self._chunks) - 1)
             self._chunks[-1] = self._chunks[-1]._replace(
-                compressed_rows=_pickle_and_compress(self._current_rows), earliest=earliest
+                compressed_rows=_compress_rows(self._current_rows), earliest=earliest
             )
         self._current_rows, self._current_chunk_offset = [], self._length
         self._catalog = model.metrics.catalog
@@ -205,7 +207,9 @@ def _without_numbers(rows: list[NumberedHistoryRecord]) -> list[TimestampedHisto
 def _parse_event_batches(stored: list[StoredHistoryRecord]) -> list[NumberedHistoryRecord]:
     rows: list[NumberedHistoryRecord] = []
     for at, first, item in stored:
-        if isinstance(item, RoutineBatch):
+        if isinstance(item, dict):
+            rows.append((at, first, decode_event(item)))
+        elif isinstance(item, RoutineBatch):
             events = map(decode_event, json.loads(item.text)[: item.count])
             rows += [(event.ts, number, event) for number, event in enumerate(events, first)]
         else:
@@ -215,6 +219,14 @@ def _parse_event_batches(stored: list[StoredHistoryRecord]) -> list[NumberedHist
 
 def _chunk_start_time(chunk: HistoryChunk) -> float:
     return chunk.start_time
+
+
+def _compress_rows(rows: list[StoredHistoryRecord]) -> bytes:
+    """Store events as dictionaries, which are pickled and loaded much faster than objects."""
+    types = set(records.RECORD_TYPES.values())
+    return _pickle_and_compress(
+        [(at, number, vars(item) if type(item) in types else item) for at, number, item in rows]
+    )
 
 
 def _pickle_and_compress(value: Any) -> bytes:
