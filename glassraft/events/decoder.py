@@ -30,7 +30,7 @@ def fill_missing_fields(event: _RecordT, get_values: Callable[[], Mapping[str, o
     missing = event.REQUIRED_FIELDS.difference(vars(event))
     if not missing:
         return event
-    return event.wrap(vars(event) | {key: value for key, value in get_values().items() if key in missing})
+    return type(event).wrap(vars(event) | {key: value for key, value in get_values().items() if key in missing})
 
 
 def decode_buffered_event(node: int, buffered: BufferedEvent) -> EventRecord:

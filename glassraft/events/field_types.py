@@ -49,7 +49,7 @@ class ReplayedRepair(NamedTuple):
     """One of "damaged" (no repair has started yet), "waiting", "rejoining" and "snapshot"."""
     cause: str
     detail: str = ""
-    """What the node is doing or waiting for, or "" if it has reported only the cause."""
+    """The step that the node is taking or awaiting, or "" if it has reported only the cause."""
 
 
 @dataclass(frozen=True, slots=True)

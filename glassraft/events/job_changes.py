@@ -83,7 +83,7 @@ def merge_apply_events(events: Sequence[records.Apply]) -> records.Apply:
 
 def rename_jobs(event: records.Apply, rename: Callable[[str], str]) -> None:
     """Replace each job ID in an `apply` event with the name that `rename` returns for it."""
-    event.jobs = [(rename(str(job)), before, after) for job, before, after in event.jobs]
+    vars(event)["jobs"] = [[rename(str(job)), before, after] for job, before, after in event.jobs]
 
 
 def _decode_job_changes(event: records.Apply, skipped: int) -> Iterator[JobChange]:

@@ -57,9 +57,9 @@ class EventRecord(Record):
         if name:
             RECORD_TYPES[name] = cls
 
-    def get_term(self, default: int) -> int:
-        term: int = self.__dict__.get("term", default)
-        return term
+    @property
+    def has_term(self) -> bool:
+        return "term" in self.__dict__
 
     @property
     def is_sign_of_life(self) -> bool:

@@ -170,7 +170,9 @@ class ReplayedNode:
 
     def decode(self, event: Event | EventRecord) -> EventRecord:
         """Return the record of this node's next event. A dictionary may omit the values that it leaves unchanged."""
-        return event if isinstance(event, EventRecord) else fill_missing_fields(decode_event(event), self._list_values)
+        if isinstance(event, EventRecord):
+            return event
+        return fill_missing_fields(decode_event(dict(event)), self._list_values)
 
     def _list_values(self) -> dict[str, object]:
         return self.whole() | {"node": self.id, "seq": self.last_seq, "ts": self.last_ts, "log": [], "peers": {}}
@@ -187,7 +189,8 @@ class ReplayedNode:
             self.runs_student_code = True
         for handler in _HANDLERS[type(event)]:
             handler(self, event)
-        self.term = event.get_term(self.term)
+        if event.has_term:
+            self.term = event.term
 
     @_HANDLERS.register
     def _replay_gap(self, event: EventsMissed) -> None:
@@ -200,7 +203,7 @@ class ReplayedNode:
         self.heard = {}
         self._clear_pre_votes()
         if event.is_state_lost:
-            self._set_role("follower", None)
+            self._set_role("follower", None)  # Nothing is concluded from this role.
             self._truncate_log_from(self.commit_index + 1)
             self.alive = True
             self.pid = 0
@@ -438,8 +441,8 @@ class ReplayedNode:
     @_HANDLERS.register
     def _replay_commit_event(self, event: records.Commit) -> None:
         self.commit_index = event.index
-        if self.has_missed_events and event.holders:
-            self._set_role("leader", self.id)
+        if self.has_missed_events and event.holders:  # Only a leader knows them.
+            self.role = "leader"
 
     @_HANDLERS.register
     def _replay_apply_event(self, event: records.AppliedRange) -> None:

@@ -46,7 +46,7 @@ class EntryNarrator:
         self._death_counts = Allowance(DEATH_COUNTS_BURST, 1 / DEATH_COUNT_INTERVAL_S)
         self._named_death_times = deque([-math.inf] * NAMED_DEATHS_PER_MINUTE, maxlen=NAMED_DEATHS_PER_MINUTE)
         self._appends: list[records.Append] = []
-        """The first event of the next summary, and the latest if there are several. The next two lists are alike."""
+        """The first event of the next summary, and the latest if there are several."""
         self._commits: list[records.Commit] = []
         self._applies: list[records.Apply] = []
         self._counts: JobChangeCounts = Counter()

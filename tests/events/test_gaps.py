@@ -54,3 +54,9 @@ def test_operation_is_kept_unless_its_entry_was_overwritten_in_the_gap(log, inde
     node = replay_after_gap(STATE | {"log": log})
     assert not node.has_missed_events
     assert list(node.recent) == indexes
+
+
+def test_identifying_the_leader_does_not_end_its_slow_replication():
+    node = replay_after_gap({"event": "slow_replication", "index": 2, "over": False})
+    node.apply({"event": "commit", "index": 2, "holders": [1, 2]})
+    assert node.slow_index == 2

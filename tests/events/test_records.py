@@ -4,6 +4,7 @@ import ast
 import re
 import subprocess
 import sys
+from types import MappingProxyType
 
 import pytest
 
@@ -99,8 +100,7 @@ def test_public_replay_needs_only_the_fields_that_change_the_state():
     fold = Fold()
     fold.apply({"event": "state", "node": 1, "term": 2, "leader_id": 3})
     event = {"event": "role", "node": 1, "role": "follower"}
-    fold.apply(event)
+    fold.apply(MappingProxyType(event))
     assert (fold.nodes[1].term, fold.nodes[1].leader_id) == (2, 3)
-    assert event == {"event": "role", "node": 1, "role": "follower"}
     with pytest.raises(KeyError, match="index"):
         fold.apply({"event": "commit", "node": 1})

@@ -14,6 +14,7 @@ import pytest
 
 from glassraft import JobQueue
 from glassraft.events import Event, EventWriter, decode_event, list_node_ids, read_node
+from glassraft.events.records import EventRecord
 from glassraft.gui.event_sources import adaptive_poll_rate
 from glassraft.gui.event_sources.adaptive_poll_rate import (
     BUSY_CLUSTER_EVENT_BYTES_PER_S,
@@ -310,9 +311,9 @@ def test_low_rate_on_real_cluster_ends_on_user_input_or_leader_kill(
         driver.screen.move_pointer("cluster", 300, 200)
         driver.wait_until(lambda: not is_low_rate() and bool(model.traffic.animations))
         kinds = {
-            timed_item.item["event"]
+            timed_item.item.event
             for timed_item in driver.window.playback.history_items_between(since, until, 10_000)
-            if isinstance(timed_item.item, dict)
+            if isinstance(timed_item.item, EventRecord)
         }
         assert kinds >= {"send", "receive", "append", "commit", "apply"}
         driver.wait_until(is_low_rate, 60)

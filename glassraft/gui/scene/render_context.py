@@ -172,6 +172,8 @@ class RenderContext:
 
     def format_last_contact(self, id: int, *, is_short: bool = False) -> str:
         """Return a label such as "last seen 3.2 s ago", or "not seen yet" if the node has never reported."""
+        if self.model.node(id).has_missed_events:
+            return "events missing"
         age_s = self.model.seconds_since_node_activity(id)
         if age_s is None:
             return "played by the test" if self.latest_cluster_model.is_handler_test else "not seen yet"

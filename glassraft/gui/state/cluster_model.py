@@ -124,6 +124,7 @@ class ClusterModel(Tracker):
         self._gap_detector = GapDetector()
         self._handlers: dict[type, Handlers] = {}
         self._down_detector = DownNodeDetector()
+        self._last_logged_at: dict[int, float] = {}
         self._last_active: dict[int, float] = {}
         """The time of each node's last known activity, from its own events or from messages that others received."""
         self.watched_since: float | None = None
@@ -476,9 +477,14 @@ class ClusterModel(Tracker):
     # The model's own handlers
 
     def record_gap(self, event: EventsMissed, context: EventContext) -> None:
-        """Forget that the node was killed, because the missing events include its start."""
+        """Leave the gap blank in the timeline. If the node was down, it has started by the end of the gap."""
+        if event.next_event is None:
+            return
+        timeline = self.timelines.get(event.node)
+        if timeline and (span := timeline.current_span) and not span.paused:
+            timeline.record_role(max(span.start, self._last_logged_at.get(event.node, span.start)), span.term, None)
         status = self.statuses.get(event.node)
-        if event.next_event is not None and status and status.state == "refusing" and context.at >= status.since:
+        if status and status.state == "refusing" and context.at >= status.since:
             self._apply_node_connection_status(NodeConnectionStatus(event.node, "running", context.at))
 
     @before_replay
@@ -505,7 +511,7 @@ class ClusterModel(Tracker):
             status = self.statuses.get(event.node)
             if status is not None and _shows_node_running_again(event, context.at, status):
                 self._apply_node_connection_status(NodeConnectionStatus(event.node, "running", context.at))
-            self._last_active[event.node] = context.at
+            self._last_active[event.node] = self._last_logged_at[event.node] = context.at
 
     @before_replay
     def _record_activity_of_sender(self, event: records.Receive, context: EventContext) -> None:
@@ -594,7 +600,7 @@ class ClusterModel(Tracker):
             timeline.end_span(context.at, "stopped")
         elif node.alive and not self._is_paused_after_event(node.id, timeline, context.at):
             stage = node.repair.stage if node.repair else ""
-            timeline.record_role(context.at, node.term, node.role, repair_stage=stage)
+            timeline.record_role(context.at, node.term, _get_known_role(node), repair_stage=stage)
         if isinstance(event, records.Role) and event.role == "candidate":
             timeline.add_marker(context.at, "candidate", event.term)
 
@@ -624,11 +630,11 @@ class ClusterModel(Tracker):
         last_active = self._last_active.get(id, status.since)
         change = ConnectionChanged(id, status.state, status.error, node.runs_student_code)
         if status.state == "silent" and timeline.current_span is not None:
-            timeline.record_role(last_active, node.term, node.role, paused=True)
+            timeline.record_role(last_active, node.term, _get_known_role(node), paused=True)
             self._narrate_fault(change, status.since)
         elif status.state == "running" and previous is not None and previous.state == "silent":
             if timeline.current_span is not None:
-                timeline.record_role(status.since, node.term, node.role)
+                timeline.record_role(status.since, node.term, _get_known_role(node))
             self._narrate_fault(change, status.since)
             self._narrator.on_node_back_online(id)
         elif was_killed:
@@ -671,6 +677,10 @@ class ClusterModel(Tracker):
     def _add_event_descriptions(self, sentences: Iterable[EventSentence]) -> None:
         for sentence in sentences:
             insert_sentence(self.sentences, sentence)
+
+
+def _get_known_role(node: ReplayedNode) -> str | None:
+    return None if node.has_missed_events else node.role
 
 
 def _is_visible(event: EventRecord, animate: bool) -> bool:

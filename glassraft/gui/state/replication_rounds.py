@@ -69,7 +69,7 @@ class RoundLog(Tracker):
 
         A worker's request only counts as traffic. It is replicated in the same way, and every job has several.
         """
-        if context.node.role != "leader":
+        if context.node.role != "leader" or context.node.has_missed_events:
             return
         requests = [entry for entry in event.entries if entry.operation in REQUESTS_BY_OPERATION]
         for index, term, _, operation in requests:

@@ -20,7 +20,8 @@ class RoleSpan:
     start: float
     end: float | None
     term: int
-    role: str
+    role: str | None
+    """None while events are missing."""
     paused: bool = False
     repair_stage: str = ""
 
@@ -48,10 +49,16 @@ class RoleTimeline:
         """The node's ongoing period in one role and term, or None if the node is down."""
         return self.spans[-1] if self.spans and self.spans[-1].end is None else None
 
+    @property
+    def known_spans(self) -> list[RoleSpan]:
+        return [span for span in self.spans if span.role is not None]
+
     def was_alive_at(self, ts: float) -> bool:
         return any(span.start <= ts and (span.end is None or ts < span.end) for span in self.spans)
 
-    def record_role(self, ts: float, term: int, role: str, *, paused: bool = False, repair_stage: str = "") -> None:
+    def record_role(
+        self, ts: float, term: int, role: str | None, *, paused: bool = False, repair_stage: str = ""
+    ) -> None:
         """Record the node's role at time `ts`. A new span starts only if something has changed."""
         span = self.current_span
         if span is not None:

@@ -29,6 +29,7 @@ from glassraft.gui.scene.log_grid import log_panel
 from glassraft.gui.scene.overlays import popups
 from glassraft.gui.scene.side_tabs import event_list, jobs_tab, raft_rules_tab, scenario_script_tab, spacetime_diagram
 from glassraft.gui.scene.simple import simple_view
+from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.event_history import position_after_time
 from glassraft.gui.state.playback import PLAYBACK_SPEEDS
 from glassraft.gui.state.view_state import ClickTarget
@@ -49,6 +50,7 @@ from glassraft.gui.windows.frame_loop import ClusterWindowBase
 from glassraft.gui.windows.panels import OVERLAY_PANEL
 from glassraft.learning.progress import LearnerProgress
 from glassraft.narration.history_position import HistoryPosition
+from glassraft.narration.node_and_job_wording import format_nodes
 from glassraft.playground.cluster_state_import import (
     cluster_state_to_script,
     drop_unimportable_messages,
@@ -175,6 +177,8 @@ class MainWindow(ClusterWindowBase):
                     self.runner.change_network_link(one, other)
             case ("link", *_):
                 self.view.lasso = [(event.x, event.y)]
+            case ("cell" | "next", *_) if not self._check_state_is_known(self.playback.model):
+                return
             case ("cell", int(id), int(index), _):
                 card = explanation_popup_text.explain_entry(
                     self.state_to_open_in_playground, id, index, self.continue_in_playground
@@ -251,24 +255,32 @@ class MainWindow(ClusterWindowBase):
         """The displayed cluster state, without what a playground cannot import: pre-vote and certain messages."""
         return with_basic_raft_settings(drop_unimportable_messages(self.cluster_state))
 
-    def _cluster_state_at(self, position: HistoryPosition) -> ClusterState:
-        return explanation_popup_text.build_cluster_state(self.playback.model_at_position(position))
+    def _cluster_state_at(self, position: HistoryPosition) -> ClusterState | None:
+        model = self.playback.model_at_position(position)
+        return explanation_popup_text.build_cluster_state(model) if self._check_state_is_known(model) else None
+
+    def _check_state_is_known(self, model: ClusterModel) -> bool:
+        """Return whether an explanation or a playground can rely on the nodes' states. If not, show the reason."""
+        if ids := [id for id in model.node_ids if model.node(id).has_missed_events]:
+            self._show_notice(
+                f"events of {format_nodes(ids)} are missing, so this state is unknown: choose another time"
+            )
+        return not ids
 
     def _explain_event_list_row(self, serial: int, target: ClickTarget) -> None:
         """Open a pop-up that explains the entry of the event list with the given serial number."""
         sentence = next((each for each in self.playback.event_descriptions() if each.serial_number == serial), None)
-        if sentence is not None and sentence.explain is not None:
+        if sentence and sentence.explain and (state := self._cluster_state_at(sentence.history_position)):
             context = self._make_render_context(self.panels.boxes["tabs"])
             when = f"This was the state at {context.format_elapsed_time(sentence.history_position.at)} s."
-            card = explanation_popup_text.ExplanationCard(
-                sentence.explain(self._cluster_state_at(sentence.history_position)), when
-            )
+            card = explanation_popup_text.ExplanationCard(sentence.explain(state), when)
             self.panels.open_explanation_popup(card, "tabs", target, self._make_render_context)
 
     def _make_message_explanation(self, message: str) -> explanation_popup_text.ExplanationCard | None:
         """Return a pop-up that explains a message in the Messages tab, based on the state after its reply arrived."""
         ended = spacetime_diagram.message_reply_time(self._make_render_context(self.panels.boxes["tabs"]), message)
-        return explanation_popup_text.explain_message(self._cluster_state_at(position_after_time(ended)), message)
+        state = self._cluster_state_at(position_after_time(ended))
+        return None if state is None else explanation_popup_text.explain_message(state, message)
 
     def _node_menu_items(self, id: int) -> Sequence[MenuItem]:
         actions = menus.node_action_menu_items(id, self.runner) if self._check_not_viewing_past() else ()
@@ -288,7 +300,7 @@ class MainWindow(ClusterWindowBase):
 
     def explain_selected_node(self) -> None:
         """Open a pop-up that explains why the selected node is not the leader."""
-        if (id := self._require_selected_node()) is not None:
+        if self._check_state_is_known(self.playback.model) and (id := self._require_selected_node()) is not None:
             self._open_node_explanation(
                 explanation_popup_text.explain_node_role(self.cluster_state, id, self._open_node_explanation)
             )
@@ -325,6 +337,8 @@ class MainWindow(ClusterWindowBase):
                 f"this window cannot open a playground; run {format_command('window --playground')}"
             )
         state = self.cluster_state
+        if not self._check_state_is_known(self.playback.model):
+            return
         if not state.nodes:
             return self._show_notice("cannot open a playground: no node has reported its state yet")
         script = [*cluster_state_to_script(state, self._recent_jobs()), *lines]

@@ -98,7 +98,7 @@ def visible_time_range(context: RenderContext) -> tuple[float, float]:
 def _draw_node_role_history(
     context: RenderContext, scale: TimeScale, lane: RoleTimeline, id: int, y: float
 ) -> Iterator[Shape]:
-    for period in lane.spans:
+    for period in lane.known_spans:
         if period.start <= scale.now and (period.end is None or period.end >= scale.start):
             yield from _draw_role_period(context, scale, period, id, y)
     for mark in lane.markers:

@@ -42,6 +42,8 @@ def _draw_node_details(context: RenderContext, id: int) -> Iterator[Shape]:
     yield Text("node state", 58, y, status, theme.ink, "strong")
     if context.view.selected is None:
         yield Text("node hint", context.width - 17, y, "keys 1 to 9 select a node", theme.muted, "label", "e")
+    if node.has_missed_events:
+        return
     rows, wide = raft_state_fields(context, node), leader_or_candidate_state_rows(node)
     for i, (name, line) in enumerate(_wrap_repair_lines(context, node, context.height - y - 22)):
         y += REPAIR_LINE_HEIGHT

@@ -172,7 +172,7 @@ def _draw_node_lines(context: RenderContext, viewport: Viewport) -> Iterator[Sha
     for id in viewport.rows:
         y, lane = viewport.node_y(id), context.latest_cluster_model.timelines.get(id) or RoleTimeline()
         yield Text(f"lane {id}", 16, y, f"n{id}", theme.ink, "strong")
-        for span in lane.spans:
+        for span in lane.known_spans:
             start, end = (max(span.start, viewport.start), min(latest if span.end is None else span.end, latest))
             if start < end:
                 half = 2 if span.role == "leader" else 1

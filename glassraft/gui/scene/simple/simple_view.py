@@ -121,9 +121,8 @@ def find_needed_parts(context: RenderContext) -> set[OptionalPart]:
 def _find_drawn_messages(context: RenderContext) -> Iterator[MessageRecord]:
     if context.playground_step is not None and context.shows_latest_state:
         messages, step = context.model.fold.messages, context.playground_step
-        ids = [each.id for each in step.held_messages] + [
-            each.id for each in step.events if isinstance(each, records.Lost)
-        ]
+        ids = [each.id for each in step.held_messages]
+        ids += [each.id for each in step.events if isinstance(each, records.Lost)]
         return (messages[id] for id in ids if id in messages)
     return (animation.flight for animation in context.model.traffic.animations.values())
 

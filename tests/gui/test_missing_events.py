@@ -1,0 +1,50 @@
+"""The window presents nothing as a fact that a missing line of a recorded run may have changed."""
+
+import pytest
+
+from glassraft.gui.event_sources.base import RecordedEventSource
+from tests.gui.drivers import panel_texts
+from tests.narration.log_files import elected_script, save
+
+
+@pytest.fixture
+def driver(open_window, tmp_path):
+    """Open a run whose leader, n1, lacks one line after its election."""
+    script = elected_script()
+    script.commit(1, 1, 0, [1, 2])
+    script.elapsed_s += 0.5
+    script.events.remove(script.write(1, "timer", kind="election", duration=1.0))
+    script.append(1, 1)
+    source = RecordedEventSource(save(script, tmp_path))
+    driver = open_window(source, list(source.ids))
+    driver.wait_until(lambda: driver.window.model.nodes_in_gap)
+    driver.window.view.select_node(1)
+    driver.wait_for_frames(5)
+    return driver
+
+
+@pytest.mark.parametrize(
+    "ask",
+    [
+        pytest.param(lambda driver: driver.window.explain_selected_node(), id="role"),
+        pytest.param(lambda driver: driver.window.open_playground(), id="playground"),
+        pytest.param(lambda driver: driver.click("logs", ("cell", 1, 1, 0)), id="entry"),
+    ],
+)
+def test_question_that_needs_the_whole_state_is_declined(driver, ask):
+    ask(driver)
+    assert "events of n1 are missing" in driver.window.view.notice
+    assert driver.window.panels.card is None
+
+
+def test_node_shows_no_variables(driver):
+    driver.click("tabs", ("tab", "node"))
+    driver.wait_until(lambda: "events missing" in panel_texts(driver, "tabs"))
+    assert "votedFor" not in panel_texts(driver, "tabs")
+
+
+def test_timeline_has_no_role_from_the_last_event_before_the_gap(driver):
+    model = driver.window.model
+    last = model.timelines[1].known_spans[-1]
+    assert last.role == "leader"
+    assert last.end == pytest.approx(model.now - 0.5)
