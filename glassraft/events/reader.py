@@ -119,7 +119,7 @@ class NodeEventFiles:
                 if seq <= last or (position, line) < self._run_start:
                     older += 1
                     continue
-                if seq_before(event) > last > 0:
+                if seq > last + 1 and seq_before(event) > last > 0:
                     missing_after = missing_after or last
                     missing += seq_before(event) - last
                 last = seq

@@ -69,12 +69,14 @@ class DownNodeDetector:
     def record_event(self, event: EventRecord) -> None:
         id = event.node
         self._last_events[id].append(event)
-        self._omits_heartbeats |= event.omitted > 0
+        if event.omitted:
+            self._omits_heartbeats = True
         self._unreachable.discard(id)
         if isinstance(event, records.Lost):
             self._unreachable.add(event.to)
-        self._is_from_lab |= event.why == STUDENT_REASON
-        if isinstance(event, records.Start):
+        elif event.why == STUDENT_REASON:
+            self._is_from_lab = True
+        elif isinstance(event, records.Start):
             self._is_simulated = event.is_simulated
 
     def was_down_at_end_of_run(self, id: int, silent_s: float) -> bool:

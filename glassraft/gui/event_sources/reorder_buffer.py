@@ -83,7 +83,10 @@ class ReorderBuffer:
         at = float(event.ts)
         if isinstance(event, records.Receive):
             at = max(at, event.sent_ts + 1e-6)
-        self._last_times[id] = at = max(min(at, latest), self._last_times.get(id, -math.inf))
+        earliest = self._last_times.get(id, -math.inf)
+        if not earliest <= at <= latest:
+            at = max(min(at, latest), earliest)
+        self._last_times[id] = at
         return at
 
     def _to_local_time(self, event: EventRecord) -> EventRecord:

@@ -9,6 +9,7 @@ Every item is also added to an `EventHistory`, from which past models are rebuil
 display.
 """
 
+import math
 import time
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -370,7 +371,8 @@ class ClusterModel(Tracker):
         deadline = time.perf_counter() + budget_s
         for count, event in enumerate(events, start=1):
             at = self._buffer.assign_display_time(event)
-            self.now = max(self.now, at)
+            if at > self.now:
+                self.now = at
             self._apply_new_item(at, event, animate=False)
             self._down_detector.record_event(event)
             if count % _EVENTS_PER_DEADLINE_CHECK == 0 and time.perf_counter() > deadline:
@@ -516,12 +518,13 @@ class ClusterModel(Tracker):
     @before_replay
     def _record_activity_of_sender(self, event: records.Receive, context: EventContext) -> None:
         sender = event.sender
-        if sender in self._last_active:  # The sender's own event file may end before it sent this message.
-            self._last_active[sender] = max(self._last_active[sender], event.sent_ts)
+        if event.sent_ts > self._last_active.get(sender, math.inf):  # The sender's file may end before this message.
+            self._last_active[sender] = event.sent_ts
 
     @before_replay
     def _narrate_event(self, event: EventRecord, context: EventContext) -> None:
-        if context.is_visible or _may_have_sentence(event) or (context.node.runs_student_code and self.is_handler_test):
+        is_student = context.node.runs_student_code
+        if context.is_visible or _may_have_sentence(event, is_student) or (is_student and self.is_handler_test):
             for sentence in self._narrator.narrate(event, self.fold, context.at, self._position):
                 insert_sentence(self.sentences, sentence)
 
@@ -689,11 +692,13 @@ def _is_visible(event: EventRecord, animate: bool) -> bool:
     return not isinstance(event, records.Answer) or event.outcome != "ok"
 
 
-def _may_have_sentence(event: EventRecord) -> bool:
+def _may_have_sentence(event: EventRecord, is_student: bool) -> bool:
     """Return whether the narrator needs an event that changes nothing in the picture."""
     if isinstance(event, records.Send):
         return bool(event.why) or event.kind == "RequestVote"
-    return isinstance(event, _MESSAGE_EVENT_TYPES)
+    if isinstance(event, records.Receive):
+        return is_student or event.kind.endswith("Reply")
+    return isinstance(event, records.Lost)
 
 
 def _shows_node_running_again(event: EventRecord, at: float, status: NodeConnectionStatus) -> bool:
