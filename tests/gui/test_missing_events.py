@@ -48,3 +48,14 @@ def test_timeline_has_no_role_from_the_last_event_before_the_gap(driver):
     last = model.timelines[1].known_spans[-1]
     assert last.role == "leader"
     assert last.end == pytest.approx(model.now - 0.5)
+
+
+def test_menu_does_not_ask_why_the_leader_is_not_the_leader(driver):
+    driver.click("cluster", ("node", 1), "right")
+    assert not any("leader?" in label for label in driver.wait_for_menu())
+
+
+def test_perspective_does_not_claim_that_the_node_received_nothing(driver):
+    driver.window.toggle_node_perspective()
+    driver.wait_until(lambda: "Cluster, as n1 sees it" in panel_texts(driver, "cluster"))
+    assert "no message received" not in panel_texts(driver, "cluster")

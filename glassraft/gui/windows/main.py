@@ -284,7 +284,8 @@ class MainWindow(ClusterWindowBase):
 
     def _node_menu_items(self, id: int) -> Sequence[MenuItem]:
         actions = menus.node_action_menu_items(id, self.runner) if self._check_not_viewing_past() else ()
-        question = why_not_leader(self.cluster_state, id).question
+        is_unknown = self.playback.model.node(id).has_missed_events
+        question = f"What is n{id}'s role?" if is_unknown else why_not_leader(self.cluster_state, id).question
         return [*actions, *menus.node_inspection_menu_items(id, question, self.press_key)]
 
     def _open_message_card(self, id: str, target: ClickTarget) -> None:

@@ -41,7 +41,9 @@ def draw_peer(
 def peer_caption_text(context: RenderContext, known: "PeerKnowledge | None") -> str:
     """Return a peer's caption: the last known end of its log, and the age of that information."""
     if known is None:
-        return "no message received"
+        observer = context.view.perspective_node
+        is_unknown = observer is not None and context.model.node(observer).has_missed_events
+        return "unknown" if is_unknown else "no message received"
     log = f"last index {known.last_index:,}" if known.last_index else "log unknown"
     age = max(0.0, context.model.now - known.as_of)
     if (
