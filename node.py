@@ -27,7 +27,7 @@ from glassraft.node.shutdown import EXIT_REJECTED, ShutdownRequest, report_fatal
 from glassraft.node.thread_errors import report_thread_errors
 from glassraft.raft.server import Server
 from glassraft.replica import network_fault_injection, raft_loop_threads, snapshots
-from glassraft.replica.loop_inputs import Input
+from glassraft.replica.loop_inputs import Input, MessageArrived
 from glassraft.rpc.server import RpcServer, ServerLimits
 from glassraft.service.leader_failure_detector import LeaderFailureDetector
 from glassraft.service.node_warnings import Watchdog
@@ -151,8 +151,8 @@ class Node:
         self.replica.on_state_mismatch = self.service.serving.verify_queue = self._verify_queue_file
 
     def _on_peer_input(self, item: Input) -> None:
-        """Pass a peer's reply or failure to the Raft loop, unless the peers are being stopped too."""
-        if not self.shutdown.whole_cluster_stops.is_set():
+        """Pass a peer's reply or failure to the Raft loop. Failures are ignored while the whole cluster stops."""
+        if isinstance(item, MessageArrived) or not self.shutdown.is_whole_cluster_stopping():
             self.driver.enqueue(item)
 
     def _verify_queue_file(self) -> None:
@@ -199,7 +199,7 @@ class Node:
         self.scrubber.stop()
         self.repair.stop()
         self.leader_watch.stop()
-        if not self.shutdown.whole_cluster_stops.is_set():
+        if not self.shutdown.is_whole_cluster_stopping():
             self.driver.transfer_leadership(TRANSFER_TIMEOUT_S)
         self.driver.stop_serving_clients()
         self.service.close()

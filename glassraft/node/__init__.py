@@ -7,5 +7,5 @@ addresses). For damaged disks, read scrubber.py, repair.py and rejoin.py, with i
 repair_client.py and standby_server.py. shutdown.py and os_limits.py handle signals, errors and resource limits.
 preflight.py holds the checks that cluster.py runs before it starts any node. failed_start.py logs a failed start.
 terminal_log.py and saved_node_count.py serve a node that is started by hand.
-thread_errors.py logs exceptions on background threads.
+thread_errors.py logs exceptions on background threads. launcher_pipe.py detects that the whole cluster is stopping.
 """

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from glassraft.errors import GlassraftError, StorageError
+from glassraft.node.launcher_pipe import LauncherPipe
 from glassraft.replica.disk_damage import CommittedEntriesLost
 from glassraft.replica.state_divergence_check import StateMachineDiverged
 from glassraft.rpc.sockets import AddressInUse, AddressNotAvailable
@@ -18,7 +19,7 @@ from glassraft.storage.node_identity import DiskFailed, FileInUse, is_statement_
 from glassraft.util.breakpoints import restore_terminal
 from glassraft.util.bug_reports import describe_error, describe_exception, is_bug, unwrap
 from glassraft.util.non_raising_logging import log_exception, log_warning
-from glassraft.util.stop_with_parent import hangup_signals_to_handle, ignore_hangup_without_terminal, stop_with_parent
+from glassraft.util.stop_with_parent import hangup_signals_to_handle, ignore_hangup_without_terminal, take_parent_pipe
 
 EXIT_REJECTED = 2
 EXIT_ADDRESS_UNAVAILABLE = 3
@@ -37,8 +38,7 @@ class ShutdownRequest:
 
     def __post_init__(self) -> None:
         self.requested = threading.Event()
-        self.whole_cluster_stops = threading.Event()
-        """Set when the launcher is about to stop every node."""
+        self.launcher: LauncherPipe | None = None
         self._wake = threading.Event()
 
     def request_shutdown(self, status: int, reason: str) -> None:
@@ -47,6 +47,9 @@ class ShutdownRequest:
             self.status, self.reason = status, reason
             self.requested.set()
             self._wake.set()
+
+    def is_whole_cluster_stopping(self) -> bool:
+        return self.launcher is not None and self.launcher.has_announced_group_stop()
 
     def wake(self) -> None:
         """Make `wait` check its condition now."""
@@ -68,9 +71,13 @@ def shut_down_with_parent(shutdown: ShutdownRequest) -> None:
         with contextlib.suppress(OSError, AttributeError):
             set_parent_death_signal = 1
             ctypes.CDLL(None, use_errno=True).prctl(set_parent_death_signal, signal.SIGKILL, 0, 0, 0)
-    stop_with_parent(
-        lambda: shutdown.request_shutdown(0, "the program that started it has ended"), shutdown.whole_cluster_stops.set
-    )
+    launcher = shutdown.launcher = LauncherPipe(take_parent_pipe())
+
+    def wait_for_parent() -> None:
+        launcher.wait_until_closed()
+        shutdown.request_shutdown(0, "the program that started it has ended")
+
+    threading.Thread(target=wait_for_parent, name="parent", daemon=True).start()
 
 
 def install_signal_handlers(shutdown: ShutdownRequest) -> None:

@@ -64,10 +64,8 @@ def unblock_terminal_signals() -> None:
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT, signal.SIGHUP})
 
 
-def stop_with_parent(stop_now: Callable[[], None], on_group_stop: Callable[[], None] = lambda: None) -> None:
-    """Call `stop_now` on a background thread when standard input, a pipe from the parent process, is closed.
-
-    The thread calls `on_group_stop` if it reads `GROUP_STOP_NOTICE`.
+def take_parent_pipe() -> int:
+    """Move standard input, a pipe from the parent process, to a new descriptor, and return that descriptor.
 
     Standard input becomes the null device, so that child processes do not inherit the pipe. On Windows, a Python that
     inherits a pipe with a pending read hangs during startup (https://github.com/python/cpython/issues/78961).
@@ -75,12 +73,17 @@ def stop_with_parent(stop_now: Callable[[], None], on_group_stop: Callable[[], N
     ensure_standard_streams()
     pipe = os.dup(0)
     redirect_stdin_to_devnull()
+    return pipe
+
+
+def stop_with_parent(stop_now: Callable[[], None]) -> None:
+    """Call `stop_now` on a background thread when standard input, a pipe from the parent process, is closed."""
+    pipe = take_parent_pipe()
 
     def wait_for_eof() -> None:
         with suppress(OSError):
-            while received := os.read(pipe, 4_096):
-                if GROUP_STOP_NOTICE in received:
-                    on_group_stop()
+            while os.read(pipe, 4_096):
+                pass
         os.close(pipe)
         stop_now()
 
