@@ -31,6 +31,7 @@ class LauncherPipe:
         """Return whether the launcher has written its notice.
 
         The caller reads the pipe itself, because SIGTERM or a peer's exit can arrive before the waiting thread runs.
+        On Windows, only that thread reads, so the notice may be seen late.
         """
         if _CAN_POLL_PIPES:
             self._read_pending_input()

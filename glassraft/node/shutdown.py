@@ -38,7 +38,7 @@ class ShutdownRequest:
 
     def __post_init__(self) -> None:
         self.requested = threading.Event()
-        self.launcher: LauncherPipe | None = None
+        self.launcher_pipe: LauncherPipe | None = None
         self._wake = threading.Event()
 
     def request_shutdown(self, status: int, reason: str) -> None:
@@ -49,7 +49,7 @@ class ShutdownRequest:
             self._wake.set()
 
     def is_whole_cluster_stopping(self) -> bool:
-        return self.launcher is not None and self.launcher.has_announced_group_stop()
+        return self.launcher_pipe is not None and self.launcher_pipe.has_announced_group_stop()
 
     def wake(self) -> None:
         """Make `wait` check its condition now."""
@@ -71,10 +71,10 @@ def shut_down_with_parent(shutdown: ShutdownRequest) -> None:
         with contextlib.suppress(OSError, AttributeError):
             set_parent_death_signal = 1
             ctypes.CDLL(None, use_errno=True).prctl(set_parent_death_signal, signal.SIGKILL, 0, 0, 0)
-    launcher = shutdown.launcher = LauncherPipe(take_parent_pipe())
+    pipe = shutdown.launcher_pipe = LauncherPipe(take_parent_pipe())
 
     def wait_for_parent() -> None:
-        launcher.wait_until_closed()
+        pipe.wait_until_closed()
         shutdown.request_shutdown(0, "the program that started it has ended")
 
     threading.Thread(target=wait_for_parent, name="parent", daemon=True).start()

@@ -54,7 +54,7 @@ def check_repair(record: RepairProgressed, truth: Truth) -> None:
 
 @checks(NodeStopped)
 def check_stop(record: NodeStopped, truth: Truth) -> None:
-    """A simulated node stops by itself only if it cannot be repaired."""
+    """A simulated node exits without a command only if it cannot be repaired."""
     assert record.node == truth.subject
     node = truth.nodes[record.node]
     assert node.process != "running"

@@ -26,7 +26,7 @@ from tests.truth.recording import RING_SIZE, Recorder, describe_links
 
 
 class ControlsWithoutLauncher(ReadOnlyClusterControls):
-    """What a window is offered if the nodes were started by hand: it can submit jobs, but cause no fault."""
+    """The controls of a window whose nodes were started by hand. It can submit jobs, but cause no fault."""
 
     def __init__(self) -> None:
         super().__init__("the nodes were started by hand")
