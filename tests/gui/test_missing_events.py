@@ -3,6 +3,7 @@
 import pytest
 
 from glassraft.gui.event_sources.base import RecordedEventSource
+from glassraft.gui.narration.explanation_popup_text import explain_message
 from tests.gui.drivers import panel_texts
 from tests.narration.log_files import elected_script, save
 
@@ -59,3 +60,13 @@ def test_perspective_does_not_claim_that_the_node_received_nothing(driver):
     driver.window.toggle_node_perspective()
     driver.wait_until(lambda: "Cluster, as n1 sees it" in panel_texts(driver, "cluster"))
     assert "no message received" not in panel_texts(driver, "cluster")
+
+
+def test_outcome_of_a_vote_request_to_the_node_is_not_explained(driver):
+    """Without a reply, the explanation would be that the voter is down."""
+    script = elected_script()
+    request = script.write(2, "send", to=1, kind="RequestVote", id="request", msg_term=2, last=[1, 1])
+    driver.window.model.fold.apply(request)
+    state = driver.window.cluster_state
+    assert "request" in state.messages
+    assert explain_message(state, "request") is None

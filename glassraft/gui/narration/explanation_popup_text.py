@@ -138,7 +138,7 @@ def explain_job_state(model: ClusterModel, id: str, reported: Answer | None = No
 def explain_message(state: ClusterState, message: str) -> ExplanationCard | None:
     """Explain the outcome of a vote request, a vote reply or a rejected AppendEntries; otherwise return None."""
     flight = state.messages.get(message)
-    if flight is None:
+    if flight is None or any(state.node(id).has_missed_events for id in (flight.src, flight.dst)):
         return None
     if state.runs_student_code:
         return ExplanationCard(observe_message(state, message))
