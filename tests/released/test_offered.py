@@ -32,6 +32,7 @@ CONFLICTS = {
     "22dfa11b": {},
     "23dd1dc7": {},
     "06118482": {},
+    "9b1b9a37": {},
 }
 """The parameters whose positions differ between the releases. The later release wins, as the upgrade page says."""
 

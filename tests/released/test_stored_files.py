@@ -2,10 +2,11 @@
 
 The archives were made with those releases and must never be regenerated:
 
-- `RELEASE.tar.xz` has the data and event files of three nodes (on ports between 27411 and 27453), an embedded queue,
+- `RELEASE.tar.xz` has the data and event files of three nodes (on ports between 27411 and 27463), an embedded queue,
   a backup, a packed run, a teacher's lesson and three scenario scripts. `expected.json` and `expected-embedded.json`
   hold every job, setting and schedule as they were read just before the stop. The archives have solutions of the lab
-  from 2968de2a on, and the nodes' readable logs from 23dd1dc7 on.
+  from 2968de2a on, and the nodes' readable logs from 23dd1dc7 on. From 9b1b9a37 on they omit the packed run, which is
+  large and has not changed its format.
 - `56c858f_samples.tar.xz` has a secrets file that no real cluster uses, a learner's saved progress, and unmodified
   copies of `jobs.py`, `README.md` and `docs/guide.md`. The archive hides them from the linter and the docs tests.
 """
@@ -55,6 +56,8 @@ from tests.support.scripts import ROOT
 ENVIRONMENT = {"PYTHONPATH": str(ROOT)}
 """Makes a released program import the current package."""
 
+RELEASES_WITH_PACKED_RUN = ("56c858f", "2968de2a", "22dfa11b", "23dd1dc7", "06118482")
+
 SCRIPTS = ("06_an_old_entry_on_a_majority", "18_two_workers_one_job", "4_2_1_a_server_is_added")
 
 STATE_LINE = re.compile(r"^n\d+ (?:\w+ +term=|holds ).*", re.MULTILINE)
@@ -67,7 +70,7 @@ def extract(archive: str, directory: Path) -> Path:
     return directory / re.split(r"[_.]", archive)[0]
 
 
-@pytest.fixture(params=mostly_thorough(["56c858f", "2968de2a", "22dfa11b", "23dd1dc7", "06118482"], "06118482"))
+@pytest.fixture(params=mostly_thorough([*RELEASES_WITH_PACKED_RUN, "9b1b9a37"], "9b1b9a37"))
 def stored(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     return extract(f"{request.param}.tar.xz", tmp_path)
 
@@ -178,6 +181,7 @@ def test_readable_log_is_continued_with_the_same_keys(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize("stored", RELEASES_WITH_PACKED_RUN, indirect=True)
 def test_packed_run_opens_with_the_logs_option(stored: Path, tmp_path: Path) -> None:
     expected = list(RecordedEventSource(stored / "logs").events())
     packed = RecordedEventSource(stored / "run.pyz")
@@ -225,6 +229,7 @@ def test_script_plays_to_the_same_state(stored: Path, name: str) -> None:
         ("22dfa11b", "my_snapshots.py", ALL_STAGES),
         ("23dd1dc7", "my_raft.py", STAGES),
         ("06118482", "my_raft.py", STAGES),
+        ("9b1b9a37", "my_raft.py", STAGES),
     ],
 )
 def test_lab_solution_passes_every_stage_and_runs_the_job_queue(

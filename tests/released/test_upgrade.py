@@ -108,7 +108,7 @@ def run_admin_commands(queue: JobQueue, id: int) -> None:
 
 
 @pytest.mark.lengthy
-@pytest.mark.parametrize("commit", ["ef30842", "2968de2a", "22dfa11b", "23dd1dc7", "06118482"])
+@pytest.mark.parametrize("commit", ["ef30842", "2968de2a", "22dfa11b", "23dd1dc7", "06118482", "9b1b9a37"])
 def test_rolling_upgrade_loses_no_jobs_and_keeps_digests_equal(
     release: Path, tmp_path: Path, ports: PortAllocator
 ) -> None:
