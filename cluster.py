@@ -47,8 +47,10 @@ from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import LeaderWatch, StopSignals, Supervisor
 from glassraft.supervisor.admin_client import add_server, fetch_members, remove_server, transfer_leadership
 from glassraft.supervisor.console_status_output import ClusterStatusPrinter, print_error, print_status
-from glassraft.util import console, host_port, protected_output
+from glassraft.util import console, host_port
 from glassraft.util.entry_script_paths import SCRIPTS_DIR
+from glassraft.util.non_raising_logging import PRINTER
+from glassraft.util.output_errors import ignore_output_errors
 
 START_TIMEOUT_S = 60.0
 """Seconds to wait for the nodes to start serving. This allows for loading a million jobs on a busy host."""
@@ -248,11 +250,12 @@ def run_live_lesson(lesson: int, theme: Theme) -> int:
 @contextlib.contextmanager
 def printing_in_background(signals: StopSignals) -> Iterator[None]:
     """Keep all threads from waiting for the terminal during the block, and print the backlog after it."""
-    protected_output.protect_output(wait_s=0)
+    ignore_output_errors()
+    PRINTER.start()
     try:
         yield
     finally:
-        while not protected_output.drain_output(OUTPUT_TIMEOUT_S):
+        while not PRINTER.finish(OUTPUT_TIMEOUT_S):
             if signals.wait():
                 os._exit(console.EXIT_INTERRUPTED)  # A normal exit would wait for the terminal too.
 

@@ -13,7 +13,7 @@ import argparse
 import os
 import sys
 import threading
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import nullcontext, suppress
 from typing import Any
 
@@ -23,7 +23,7 @@ from glassraft.config import Config, NodeAddress
 from glassraft.errors import GlassraftError, StorageError
 from glassraft.node import arguments, components, post_recovery_fencing, scrubber, startup, student_raft, terminal_log
 from glassraft.node.repair import NodeRepair
-from glassraft.node.shutdown import EXIT_REJECTED, ShutdownRequest, report_fatal_error
+from glassraft.node.shutdown import EXIT_REJECTED, ShutdownRequest, finish_printing_afterwards, report_fatal_error
 from glassraft.node.thread_errors import report_thread_errors
 from glassraft.raft.server import Server
 from glassraft.replica import network_fault_injection, raft_loop_threads, snapshots
@@ -34,7 +34,7 @@ from glassraft.service.node_warnings import Watchdog
 from glassraft.service.queue_rpc_method_table import WORKER_METHODS
 from glassraft.service.service import NodeService
 from glassraft.storage import forced_recovery, node_files
-from glassraft.util.non_raising_logging import log_info, log_warning
+from glassraft.util.non_raising_logging import PRINTER, log_info, log_warning
 
 
 def create_rpc_server(node: "Node") -> RpcServer:
@@ -225,10 +225,11 @@ def choose_raft(config: Config) -> tuple[type[Server], type[NodeRepair]]:
     return real_cluster.load_server_class(config), real_cluster.NoRepair
 
 
-def run(options: argparse.Namespace, shutdown: ShutdownRequest) -> int:
+def run(options: argparse.Namespace, shutdown: ShutdownRequest, on_started: Callable[[], None] = lambda: None) -> int:
     """Open the data files, run the node until it is asked to stop, and return the exit status.
 
-    If a file turns out to be damaged, the node stops, repairs it and starts again in this process.
+    If a file turns out to be damaged, the node stops, repairs it and starts again in this process. `on_started`
+    is called after the first start only.
     """
     start = startup.Startup(options, shutdown)
     config = start.config
@@ -253,6 +254,7 @@ def run(options: argparse.Namespace, shutdown: ShutdownRequest) -> int:
             if files is None:
                 return shutdown.status
             node = start_node(files)
+        on_started()
         post_recovery_fencing.start_fencing_old_nodes(
             node.nodes_to_retire, str(node.address), load_peer_credentials(config)
         )
@@ -272,8 +274,8 @@ def main() -> int:
     startup.configure_process(options, shutdown)
     name = f"n{options.id}"
     try:
-        with terminal_log.show_log_on_terminal(options):
-            status = run(options, shutdown)
+        with terminal_log.show_log_on_terminal(options), finish_printing_afterwards(shutdown):
+            status = run(options, shutdown, on_started=PRINTER.start)  # A running node never waits for its output.
     except Exception as error:
         return report_fatal_error(name, error)
     if status:

@@ -7,7 +7,7 @@ import signal
 import sqlite3
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from glassraft.errors import GlassraftError, StorageError
@@ -18,13 +18,16 @@ from glassraft.rpc.sockets import AddressInUse, AddressNotAvailable
 from glassraft.storage.node_identity import DiskFailed, FileInUse, is_statement_error
 from glassraft.util.breakpoints import restore_terminal
 from glassraft.util.bug_reports import describe_error, describe_exception, is_bug, unwrap
-from glassraft.util.non_raising_logging import log_exception, log_warning
+from glassraft.util.non_raising_logging import PRINTER, log_exception, log_warning
 from glassraft.util.stop_with_parent import hangup_signals_to_handle, ignore_hangup_without_terminal, take_parent_pipe
 
 EXIT_REJECTED = 2
 EXIT_ADDRESS_UNAVAILABLE = 3
 EXIT_DISK_FAILED = 4
 EXIT_BUG = 70
+
+OUTPUT_TIMEOUT_S = 1.0
+"""Seconds for which a node that has stopped cleanly waits for the reader of its last lines."""
 
 
 @dataclass
@@ -118,6 +121,19 @@ def shut_down_after_failure(shutdown: ShutdownRequest, error: BaseException) -> 
         shutdown.request_shutdown(EXIT_BUG, describe_error(error))
     else:
         shutdown.request_shutdown(EXIT_BUG, f"stopped after an unexpected error: {describe_exception(error)}")
+
+
+@contextlib.contextmanager
+def finish_printing_afterwards(shutdown: ShutdownRequest) -> Iterator[None]:
+    """Wait for `PRINTER` after the block. After a failure, there is no time limit, because its lines give the cause."""
+    is_clean_stop = False
+    try:
+        yield
+        is_clean_stop = shutdown.status == 0
+    finally:
+        if not PRINTER.finish(OUTPUT_TIMEOUT_S if is_clean_stop else None):
+            restore_terminal()
+            os._exit(0)  # A normal exit would wait for the reader too.
 
 
 def report_fatal_error(name: str, error: Exception) -> int:

@@ -32,19 +32,16 @@ from glassraft.storage.unused_files import is_unchanged_since_creation
 from glassraft.util.breakpoints import handle_breakpoints
 from glassraft.util.build_id import compute_build_id
 from glassraft.util.non_raising_logging import disable_info_logging, log_warning
-from glassraft.util.protected_output import protect_output
+from glassraft.util.output_errors import ignore_output_errors
 from glassraft.util.suggested_commands import format_command
 
 THREAD_SWITCH_INTERVAL_S = 0.001
 """Python's thread switch interval. With the default of 5 ms, one switch can take as long as five commits."""
 
-OUTPUT_WAIT_S = 0.1
-"""Seconds for which a `print` may block. In the Raft loop, this must be well below the election timeout."""
-
 
 def configure_process(options: argparse.Namespace, shutdown: ShutdownRequest) -> None:
     """Set up logging, signal handlers, breakpoints, thread switching and the memory allocator."""
-    protect_output(OUTPUT_WAIT_S)
+    ignore_output_errors()
     if options.quiet and not options.supervised:  # the supervisor waits for the startup message
         disable_info_logging()
     if options.supervised:

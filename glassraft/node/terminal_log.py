@@ -1,7 +1,7 @@
 """The sentences of `node-N.log` on the terminal of a node that was started by hand.
 
-A terminal can be slow, or stop accepting output, as after Ctrl-S. The Raft loop therefore does not wait for these
-lines to be written. The log file is complete even if the terminal has missed some.
+A terminal can be slow, or stop accepting output, as after Ctrl-S. Once the node is running, a background thread
+therefore writes these lines. The log file is complete even if the terminal has missed some.
 """
 
 import argparse
@@ -13,7 +13,7 @@ from datetime import datetime
 from glassraft.narration.node_log import NodeLog
 from glassraft.narration.node_log_line import Line
 from glassraft.util.console import escape_to_single_line
-from glassraft.util.protected_output import print_without_waiting
+from glassraft.util.non_raising_logging import log_info
 
 _is_enabled = False
 
@@ -33,7 +33,7 @@ def show_log_on_terminal(options: argparse.Namespace) -> Iterator[None]:
 def print_on_terminal(text: str) -> None:
     """Print a line for a person who started this node by hand. Otherwise do nothing."""
     if _is_enabled:
-        print_without_waiting(escape_to_single_line(text))
+        log_info(escape_to_single_line(text), source="the log")
 
 
 class NodeLogWithTerminal(NodeLog):

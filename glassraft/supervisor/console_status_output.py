@@ -21,10 +21,10 @@ LAUNCHER_NAME = "cluster"
 OUTPUT_LOCK = threading.Lock()
 
 
-def print_status(text: str) -> None:
-    """Print a message to stdout, with control characters escaped."""
+def print_status(text: str, source: str = LAUNCHER_NAME) -> None:
+    """Print a message from the process named `source` to stdout, with control characters escaped."""
     with OUTPUT_LOCK:
-        non_raising_logging.log_info(console.escape_controls_keeping_newlines(text))
+        non_raising_logging.log_info(console.escape_controls_keeping_newlines(text), source)
 
 
 def print_error(text: str) -> None:
@@ -112,4 +112,4 @@ class ClusterStatusPrinter:
     def print_child_process_line(self, name: str, line: str) -> None:
         """Print a line of a process's output, prefixed with the process's name."""
         self._latest_lines.append(line)
-        print_status(f"{name}: {line.removeprefix(f'{name}: ')}")
+        print_status(f"{name}: {line.removeprefix(f'{name}: ')}", source=name)

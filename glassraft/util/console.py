@@ -158,12 +158,12 @@ def with_console_error_handling(main: Callable[_P, int]) -> Callable[_P, int]:
             print("interrupted", file=sys.stderr)
             return EXIT_INTERRUPTED
         finally:
-            _flush_standard_streams()
+            flush_standard_streams()
 
     return run
 
 
-def _flush_standard_streams() -> None:
+def flush_standard_streams() -> None:
     """Flush stdout and stderr, discarding closed pipes so that Python does not report them at exit."""
     for output in (sys.stdout, sys.stderr):
         try:

@@ -6,7 +6,7 @@ import threading
 import time
 from typing import Final
 
-from glassraft.util.protected_output import drain_output
+from glassraft.util.console import flush_standard_streams
 
 FORCED_EXIT_DELAY_S: Final = 2.0
 """Seconds that an exiting worker process waits for threads and processes left behind by its tasks."""
@@ -31,7 +31,7 @@ def schedule_forced_exit(status: int = 0) -> None:
         time.sleep(FORCED_EXIT_DELAY_S)
         for process in multiprocessing.active_children():
             process.kill()
-        drain_output()
+        flush_standard_streams()
         os._exit(status)
 
     threading.Thread(target=force_exit, name="end", daemon=True).start()

@@ -1,8 +1,8 @@
 """Logging of messages and non-fatal errors to stdout and stderr. A failed write never stops the process.
 
 The output may be on a full disk or a closed pipe. If it is the systemd journal, each line is prefixed with its
-priority (sd-daemon(3)). Clients use this module too. In nodes and workers, protected_output.py also keeps it from
-blocking.
+priority (sd-daemon(3)). The launcher and a running node start `PRINTER`, so that logging does not wait for a stalled
+reader. In any other process, a message is written before the call returns.
 """
 
 import os
@@ -12,6 +12,7 @@ import traceback
 from contextlib import suppress
 from typing import Final, TextIO
 
+from glassraft.util.background_printer import BackgroundPrinter
 from glassraft.util.console import redirect_to_devnull
 
 SYSLOG_WARNING, SYSLOG_INFO = 4, 6
@@ -27,20 +28,35 @@ def disable_info_logging() -> None:
     _is_info_logging_disabled = True
 
 
-def log_info(text: str) -> None:
-    """Print a message to stdout. On failure, redirect stdout to the null device so that the flush at exit works."""
-    if _is_info_logging_disabled:
-        return
+def _write_to_stdout(text: str) -> None:
     try:
-        print(add_systemd_priority_prefix(text, SYSLOG_INFO, sys.stdout), flush=True)
+        _write_lines(text, SYSLOG_INFO, sys.stdout)
     except OSError:
-        redirect_to_devnull(sys.stdout)
+        redirect_to_devnull(sys.stdout)  # Otherwise the flush at exit would fail too.
+
+
+def _write_to_stderr(text: str) -> None:
+    with suppress(Exception):
+        _write_lines(text, SYSLOG_WARNING, sys.stderr)
+
+
+def _write_lines(text: str, level: int, output: TextIO) -> None:
+    """Write the text together with its line break, so that another thread's output cannot come in between."""
+    print(add_systemd_priority_prefix(text, level, output) + "\n", end="", file=output, flush=True)
+
+
+PRINTER: Final = BackgroundPrinter(write_notice=_write_to_stdout)
+
+
+def log_info(text: str, source: str = "stdout") -> None:
+    """Print a message to stdout. Each `source` has its own backlog in `PRINTER`."""
+    if not _is_info_logging_disabled:
+        PRINTER.print(source, text, _write_to_stdout)
 
 
 def log_warning(text: str) -> None:
     """Print a message to stderr, ignoring any failure."""
-    with suppress(Exception):
-        print(add_systemd_priority_prefix(text, SYSLOG_WARNING, sys.stderr), file=sys.stderr, flush=True)
+    PRINTER.print("stderr", text, _write_to_stderr)
 
 
 def log_exception(error: BaseException) -> None:

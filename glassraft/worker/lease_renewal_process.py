@@ -22,7 +22,6 @@ from typing import Any, Final
 import glassraft
 from glassraft.errors import GlassraftError
 from glassraft.rpc.client_credentials import ClientCredentials, NodeAddressesAndCredentials
-from glassraft.util.protected_output import protect_output
 from glassraft.util.stop_with_parent import block_terminal_signals, hangup_signals_to_handle
 from glassraft.worker.core.attempt import Attempt
 from glassraft.worker.queue_client_interface import LOGGER
@@ -130,7 +129,6 @@ def run_lease_process(worker: str, lease_s: str, parent: str) -> None:
     # Stopping a worker or closing its terminal may signal all of its processes.
     for number in (signal.SIGINT, signal.SIGTERM, *hangup_signals_to_handle()):
         signal.signal(number, signal.SIG_IGN)
-    protect_output()
     messages: SimpleQueue[Any] = SimpleQueue()
     threading.Thread(target=_read_messages, args=(messages,), daemon=True).start()
     interval_s = 0.0

@@ -14,7 +14,7 @@ from contextlib import suppress
 from multiprocessing.process import BaseProcess
 from typing import Final
 
-from glassraft.util.protected_output import drain_output
+from glassraft.util.console import flush_standard_streams
 
 
 def adopts_orphans() -> bool:
@@ -57,7 +57,7 @@ def fork_init_if_pid_1() -> None:
         return
     forwarded = {signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2}
     mask = signal.pthread_sigmask(signal.SIG_BLOCK, {*forwarded, signal.SIGCHLD, signal.SIGTTOU})
-    drain_output()
+    flush_standard_streams()
     if worker := os.fork():
         while True:
             if (number := signal.sigwait({*forwarded, signal.SIGCHLD})) in forwarded:

@@ -29,7 +29,6 @@ from glassraft.util.available_cpus import count_available_cpus
 from glassraft.util.breakpoints import temporarily_handled_breakpoints
 from glassraft.util.console import enable_line_buffering, ensure_standard_streams
 from glassraft.util.keyword_aliases import alias_of, resolve_aliases
-from glassraft.util.protected_output import temporarily_protected_output
 from glassraft.worker.core.claims import CLAIM_LONG_POLL_S
 from glassraft.worker.core.events import Ended, NotStarted
 from glassraft.worker.core.prefetch_policy import MAX_PREFETCH
@@ -321,7 +320,6 @@ class Worker:
         try:
             is_main = thread is threading.main_thread()
             with (
-                temporarily_protected_output(),
                 temporarily_handled_breakpoints(ADVICE_FOR_APPLICATIONS, partial(quit_debugged_task, self.stop_now)),
                 stop_on_signals(self.on_signal) if is_main else nullcontext(),
             ):

@@ -11,7 +11,7 @@ import pytest
 import cluster
 from glassraft import events
 from glassraft.client.client import JobQueue
-from glassraft.util.output_backlog import MAX_BACKLOG_BYTES
+from glassraft.util.background_printer import MAX_BACKLOG_BYTES
 from tests.cluster.cluster_process import LINE_TIMEOUT_S, ClusterProcess, descendants, is_running, pause
 from tests.cluster.conftest import MakeConfig, RunCluster
 from tests.conftest import MakeCluster
@@ -123,7 +123,7 @@ def test_flood_to_unread_output_stalls_neither_a_job_nor_the_stop(make_config: M
     config = make_config(1)
     tasks = tmp_path / "floods.py"
     text = "x" * 1_000
-    count = 2 * MAX_BACKLOG_BYTES // len(text)
+    count = 2 * MAX_BACKLOG_BYTES // len(text)  # The blocked write can hold a whole backlog too.
     tasks.write_text(f"import glassraft\n@glassraft.task(name='flood')\ndef flood(): print('{text}\\n' * {count})")
     command = [sys.executable, cluster.__file__, "--headless", "--config", config.path, "--tasks", tasks]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
@@ -134,8 +134,10 @@ def test_flood_to_unread_output_stalls_neither_a_job_nor_the_stop(make_config: M
         finally:
             process.terminate()
         eventually(lambda: not descendants(process.pid), LINE_TIMEOUT_S)
-        assert process.wait(LINE_TIMEOUT_S) == 0
-        assert f"worker: {text}" in process.stdout.read().splitlines()
+        lines = process.stdout.read().splitlines()
+    assert process.returncode == 0
+    assert f"worker: {text}" in lines
+    assert any(line.startswith("Dropped ") for line in lines)
 
 
 def last_leader(process: ClusterProcess) -> int:

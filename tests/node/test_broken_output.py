@@ -8,24 +8,25 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
+from typing import BinaryIO
 
 import pytest
 
-from glassraft import JobFailed, JobQueue
+from glassraft import GlassraftError, JobFailed, JobQueue
 from glassraft.config import Config
-from glassraft.util.output_backlog import STALL_TIMEOUT_S
+from glassraft.node.shutdown import EXIT_BUG, OUTPUT_TIMEOUT_S
 from tests.node.conftest import RunNode
-from tests.support.broken_outputs import BROKEN_OUTPUTS, open_broken_output
+from tests.support.broken_outputs import FAILING_OUTPUTS, fill_pipe, open_broken_output
 from tests.support.live_cluster import eventually
-from tests.support.scripts import ROOT
+from tests.support.scripts import ROOT, run_script
 
 pytestmark = [pytest.mark.thorough, pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX descriptors")]
 
 TIMEOUT_S = 90
 
 TASKS = """
-import logging, multiprocessing, signal, sys, threading
-from glassraft import JobQueue, Worker, task
+import logging, multiprocessing, os, sys
+from glassraft import task
 
 @task(name="talk")
 def talk(count=1):
@@ -45,32 +46,29 @@ def talk_in_child(count):
     child.start()
     child.join()
 
+@task(name="crash")
+def crash(count):
+    talk.function(count)
+    os._exit(1)
+
 @task(name="save")
 def save():
     with open("/dev/full", "w") as file:
         file.write("result")
-
-if __name__ == "__main__":
-    logging.basicConfig(level=logging.INFO)
-    worker = Worker(JobQueue(sys.argv[1]), concurrency=1, executor="threads")
-    if sys.argv[2] == "application":
-        worker.run()
-    else:
-        signal.signal(signal.SIGTERM, lambda *_: worker.stop())
-        thread = threading.Thread(target=worker.run)
-        thread.start()
-        thread.join()
 """
 
 TALKATIVE_NODE = """
-import sys
+import os, sys
 import node
 from glassraft.raft.server import Server
 from glassraft.util.non_raising_logging import log_warning
 
 def append(*args, original=Server.append, **kwargs):
-    print("a student's line")
+    if "STUDENT_PRINTS" in os.environ:
+        print("a student's line")
     log_warning("a warning")
+    if os.path.exists("bug"):
+        raise ZeroDivisionError("a student's bug")
     return original(*args, **kwargs)
 
 Server.append = append
@@ -95,18 +93,37 @@ def is_listening(config: Config) -> bool:
         return probe.connect_ex((address.host, address.port)) == 0
 
 
+def node_arguments(config: Config) -> list[object]:
+    return ["-c", TALKATIVE_NODE, "--id", "1", "--new", "--config", config.path]
+
+
+@contextmanager
+def running_node_with_stalled_reader(
+    config: Config, directory: Path
+) -> Iterator[tuple["subprocess.Popen[bytes]", BinaryIO]]:
+    """Yield a node whose pipe has filled up after it committed a job, and the pipe's other end."""
+    read, write = os.pipe()
+    with running(node_arguments(config), directory, write) as node, open(read, "rb") as reader:
+        next(line for line in reader if b"n1 serves" in line)
+        with JobQueue(config.path, timeout_s=TIMEOUT_S) as queue:
+            queue.submit("talk")
+        fill_pipe(write)
+        os.close(write)
+        yield node, reader
+
+
 def worker_arguments(config: Config, directory: Path, executor: str) -> list[object]:
     (directory / "talking.py").write_text(TASKS)
-    if executor.startswith("application"):
-        return ["talking.py", config.path, executor]
     options = ["--tasks", "talking.py", "--concurrency", "1", "--executor", executor]
     return [ROOT / "jobs.py", "worker", "--config", config.path, *options]
 
 
-@pytest.mark.parametrize("kind", BROKEN_OUTPUTS)
-def test_node_that_prints_in_its_raft_loop_serves_and_exits(config: Config, tmp_path: Path, kind: str) -> None:
-    arguments = ["-c", TALKATIVE_NODE, "--id", "1", "--new", "--config", config.path]
-    with open_broken_output(kind) as output, running(arguments, tmp_path, output) as node:
+@pytest.mark.parametrize("kind", FAILING_OUTPUTS)
+def test_node_that_prints_in_its_raft_loop_serves_and_exits(
+    config: Config, tmp_path: Path, kind: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("STUDENT_PRINTS", "1")
+    with open_broken_output(kind) as output, running(node_arguments(config), tmp_path, output) as node:
         eventually(lambda: is_listening(config), TIMEOUT_S)
         with JobQueue(config.path, timeout_s=TIMEOUT_S) as queue:
             assert len({queue.submit("talk") for _ in range(3)}) == 3
@@ -114,8 +131,52 @@ def test_node_that_prints_in_its_raft_loop_serves_and_exits(config: Config, tmp_
         assert node.wait(TIMEOUT_S) == 0
 
 
-@pytest.mark.parametrize("kind", BROKEN_OUTPUTS)
-@pytest.mark.parametrize("executor", ["processes", "threads", "application", "application-thread"])
+def test_node_that_warns_in_its_raft_loop_serves_and_exits_while_its_reader_is_stalled(
+    config: Config, tmp_path: Path
+) -> None:
+    with running_node_with_stalled_reader(config, tmp_path) as (node, _):
+        with JobQueue(config.path, timeout_s=TIMEOUT_S) as queue:
+            assert len({queue.submit("talk") for _ in range(3)}) == 3
+        node.terminate()
+        assert node.wait(TIMEOUT_S) == 0
+
+
+def test_failed_node_waits_until_its_error_has_been_read(config: Config, tmp_path: Path) -> None:
+    with running_node_with_stalled_reader(config, tmp_path) as (node, reader):
+        (tmp_path / "bug").touch()
+        with JobQueue(config.path, timeout_s=1) as queue, pytest.raises(GlassraftError):
+            queue.submit("talk")
+        eventually(lambda: not is_listening(config), TIMEOUT_S)
+        with pytest.raises(subprocess.TimeoutExpired):
+            node.wait(2 * OUTPUT_TIMEOUT_S)
+        *traceback, last_line = reader.read().decode().splitlines()
+        assert node.wait(TIMEOUT_S) == EXIT_BUG
+    assert "ZeroDivisionError: a student's bug" in traceback
+    assert last_line.startswith("n1: ")
+
+
+def test_worker_in_an_application_changes_no_stream_and_no_method(tmp_path: Path) -> None:
+    source = """
+import sys
+from glassraft import JobQueue, Worker, task
+
+@task
+def describe_streams():
+    layers = [layer for each in (sys.stdout, sys.stderr) for layer in (each, each.buffer)]
+    return [[id(layer), sorted(vars(layer))] for layer in layers]
+
+before = describe_streams.function()
+with JobQueue.embedded() as queue:
+    job = queue.submit(describe_streams)
+    Worker(queue, executor="threads").run(burst=True)
+    assert job.result() == before
+assert sys.stdout.line_buffering
+"""
+    run_script(source, tmp_path)
+
+
+@pytest.mark.parametrize("kind", FAILING_OUTPUTS)
+@pytest.mark.parametrize("executor", ["processes", "threads"])
 def test_worker_finishes_jobs_that_print_and_exits(
     config: Config, run_node: RunNode, tmp_path: Path, executor: str, kind: str
 ) -> None:
@@ -134,28 +195,15 @@ def test_worker_finishes_jobs_that_print_and_exits(
         assert worker.wait(TIMEOUT_S) == 0
 
 
-def test_stalled_reader_does_not_use_up_a_short_timeout(config: Config, run_node: RunNode, tmp_path: Path) -> None:
-    run_node(config, "--new").wait_until_leader()
-    with (
-        JobQueue(config.path) as queue,
-        open_broken_output("stalled") as output,
-        running(worker_arguments(config, tmp_path, "processes"), tmp_path, output) as worker,
-    ):
-        for task in ("talk", "talk_async"):
-            assert queue.submit(task, max_attempts=1, timeout=STALL_TIMEOUT_S).result(TIMEOUT_S) == 1
-        worker.terminate()
-        assert worker.wait(TIMEOUT_S) == 0
-
-
-@pytest.mark.parametrize("task", ["talk", "talk_async", "talk_in_child"])
-def test_reader_that_pauses_gets_every_line_of_a_recycled_process(
+@pytest.mark.parametrize("task", ["talk", "talk_async", "talk_in_child", "crash"])
+def test_reader_that_pauses_gets_every_line_of_a_process_that_exits(
     config: Config, run_node: RunNode, tmp_path: Path, task: str
 ) -> None:
     """Reading takes longer than the time that a job process gets for its exit."""
     run_node(config, "--new").wait_until_leader()
     count = 50_000
     with JobQueue(config.path) as queue:
-        queue.submit(task, count, timeout=600)
+        queue.submit(task, count, timeout=600, max_attempts=1)
     arguments = [*worker_arguments(config, tmp_path, "processes"), "--burst", "--max-jobs-per-process", "1"]
     read, write = os.pipe()
     with running(arguments, tmp_path, write), open(read, "rb", buffering=0) as reader:

@@ -1,4 +1,4 @@
-"""Destinations that accept no output, for the standard streams of a subprocess. POSIX only."""
+"""Destinations that accept no output, for the standard streams of a subprocess."""
 
 import os
 from collections.abc import Iterator
@@ -6,12 +6,15 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-BROKEN_OUTPUTS = ["full", "closed", "stalled"]
+FAILING_OUTPUTS = ["full", "closed"]
 
 
 @contextmanager
 def open_broken_output(kind: str) -> Iterator[int]:
-    """Yield the descriptor of a full disk, of a pipe without a reader, or of a full pipe that is never read."""
+    """Yield the descriptor of a full disk, of a pipe without a reader, or of a full pipe that is never read.
+
+    The kinds are "full", "closed" and "stalled". The last one needs POSIX.
+    """
     if kind == "full":
         if not os.path.exists("/dev/full"):
             pytest.skip("this system has no /dev/full")
@@ -23,11 +26,11 @@ def open_broken_output(kind: str) -> Iterator[int]:
         if kind == "closed":
             reader.close()
         else:
-            _fill_pipe(write)
+            fill_pipe(write)
         yield write
 
 
-def _fill_pipe(descriptor: int) -> None:
+def fill_pipe(descriptor: int) -> None:
     os.set_blocking(descriptor, False)
     for size in (4_096, 1):
         with suppress(BlockingIOError):

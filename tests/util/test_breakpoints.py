@@ -85,10 +85,9 @@ def test_imports_leave_the_hook_unchanged():
 
 
 @needs_terminal
-def test_prompt_works_with_protected_output_and_quitting_skips_later_breakpoints():
-    protect = "from glassraft.util.protected_output import protect_output; protect_output()\n"
+def test_prompt_works_and_quitting_skips_later_breakpoints():
     loop = "for term in (6, 7, 8):\n breakpoint()\n print('after', term)\n"
-    with run_on_terminal("-c", IMPORTS + protect + INSTALL + loop, directory=ROOT) as program:
+    with run_on_terminal("-c", IMPORTS + INSTALL + loop, directory=ROOT) as program:
         program.read_until("(Pdb) ")
         program.type("p term * 7")
         assert "42" in program.read_until("(Pdb) ")

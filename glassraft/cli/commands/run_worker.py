@@ -22,8 +22,8 @@ from glassraft.tasks.default_queue import configured_queue
 from glassraft.tasks.registry import TASKS
 from glassraft.util import dask_cluster
 from glassraft.util.breakpoints import handle_breakpoints
+from glassraft.util.output_errors import ignore_output_errors
 from glassraft.util.plurals import format_count
-from glassraft.util.protected_output import protect_output
 from glassraft.util.stop_with_parent import ignore_hangup_without_terminal
 from glassraft.worker import SHUTDOWN_GRACE_PERIOD_S, Worker, stop_with_parent
 from glassraft.worker.debugging import advise_on_worker_command
@@ -181,7 +181,7 @@ def _supervise_if_needed(options: argparse.Namespace) -> bool:
     """
     ignore_hangup_without_terminal()
     fork_init_if_pid_1()
-    protect_output()
+    ignore_output_errors()
     handle_breakpoints(advise_on_worker_command())
     if not options.reload or is_reloaded_worker():
         return False

@@ -11,7 +11,7 @@ from glassraft.cli import options as args
 from glassraft.cli.options import CommandRegistry
 from glassraft.errors import BadArgument, ConfigError
 from glassraft.util.host_port import MAX_PORT, format_address
-from glassraft.util.protected_output import protect_output
+from glassraft.util.output_errors import ignore_output_errors
 from glassraft.util.stop_with_parent import ignore_hangup_without_terminal
 from glassraft.util.suggested_commands import format_install_command
 
@@ -82,5 +82,5 @@ def _serve_dashboard_command(options: argparse.Namespace) -> None:
         print(json.dumps({"url": url, "port": port}) if options.json else text, flush=True)
 
     ignore_hangup_without_terminal()
-    protect_output()
+    ignore_output_errors()
     serve(app, host, options.port, announce)

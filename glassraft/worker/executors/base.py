@@ -24,7 +24,7 @@ from glassraft.tasks.django_setup import DjangoSetup, is_django_set_up
 from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks, describe_hooks, warn_of_missing_hooks
 from glassraft.tasks.job_handle import Progress
 from glassraft.util.breakpoints import get_breakpoint_advice, handle_breakpoints
-from glassraft.util.protected_output import protect_output
+from glassraft.util.console import enable_line_buffering
 from glassraft.worker.core.events import Event
 from glassraft.worker.core.settings import ProcessId
 from glassraft.worker.debugging import ADVICE_FOR_APPLICATIONS
@@ -71,7 +71,7 @@ class JobProcessSetup:
         """Prepare the current process for jobs: set up Django and import the tasks. The caller runs the start hooks."""
         if os.getpid() != self.worker_pid:
             mark_as_job_process()
-            protect_output()
+            enable_line_buffering()
             handle_breakpoints(self.breakpoint_advice)
             if self.django is not None:
                 self.django.set_up_and_import(self.modules)

@@ -23,8 +23,8 @@ from glassraft.tasks import hooks, invocation
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.hooks import JobLifecycleHooks
 from glassraft.tasks.outcomes import JobTimedOut
-from glassraft.util.output_backlog import STALL_TIMEOUT_S
-from glassraft.util.protected_output import drain_output, protect_output, shorten_output_wait
+from glassraft.util.console import flush_standard_streams
+from glassraft.util.output_errors import ignore_output_errors
 from glassraft.util.stop_with_parent import (
     discard_output_on_broken_pipe,
     hangup_signals_to_handle,
@@ -69,16 +69,10 @@ def serve_sync_jobs(connection: Connection, shared_state: SharedJobState, pickle
             if (job := pipe.receive()) is None:
                 break
             shared_state.mark_received()
-            _keep_stalled_output_from_timing_out(job)
             done = invocation.ensure_picklable(runner.run(job, setup.hooks))
             pipe.send((tuple(done), setup.recycle_policy.recycle_reason(jobs)))  # a plain tuple is quicker to pickle
     hooks.stop_process()
     limit_wait_for_leftovers()
-
-
-def _keep_stalled_output_from_timing_out(job: Mapping[str, Any]) -> None:
-    if job["timeout_ms"] is not None:
-        shorten_output_wait(job["timeout_ms"] / 1_000 / 4)
 
 
 def serve_async_jobs(connection: Connection, job_states: Any, pickled_setup: PickledSetup) -> None:
@@ -139,7 +133,6 @@ class _AsyncJobChildLoop:
             job, state_index = arguments
             channel = self._channels[run_id] = SharedJobState(self._job_states[state_index])
             channel.mark_received()
-            _keep_stalled_output_from_timing_out(job)
             self._event_loop.submit_job(run_id, job, channel)
         else:
             self._event_loop.cancel_job(run_id)
@@ -175,7 +168,7 @@ class _AsyncJobChildLoop:
 def detach_from_worker() -> None:
     """Separate this process from the worker's input, terminal and stop signals, and arrange to exit with the worker."""
     redirect_stdin_to_devnull()  # `multiprocessing` replaces only `sys.stdin`, which subprocesses do not use
-    protect_output(STALL_TIMEOUT_S)  # An exiting job process has little time for a backlog, so avoid having one.
+    ignore_output_errors()
     discard_output_on_broken_pipe()
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     # A service manager may signal every process. Use a handler, because subprocesses would inherit SIG_IGN.
@@ -239,7 +232,7 @@ def limit_wait_for_leftovers() -> None:
         if is_exiting.wait(LEFTOVER_WAIT_S):
             return
         atexit._run_exitfuncs()
-        drain_output()
+        flush_standard_streams()
         _kill_own_process_group()
 
     atexit.register(is_exiting.set)  # the handler that is registered last runs first
