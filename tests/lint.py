@@ -18,7 +18,15 @@ from tests.__main__ import (
     print_status,
 )
 
-CHECKS = (("ruff", "check"), ("ruff", "format", "--check"), ("mypy",), ("lint-imports", "--no-cache"))
+PLATFORMS = ("linux", "win32", "darwin")
+"""The systems for which mypy checks the source. Each has its own cache, because they would invalidate a shared one."""
+
+CHECKS = (
+    ("ruff", "check"),
+    ("ruff", "format", "--check"),
+    *(("mypy", "--platform", platform, "--cache-dir", f".mypy_cache/{platform}") for platform in PLATFORMS),
+    ("lint-imports", "--no-cache"),
+)
 
 
 def main() -> int:

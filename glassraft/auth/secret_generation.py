@@ -9,6 +9,7 @@ import os
 import secrets
 import shutil
 import subprocess
+import sys
 import tempfile
 from collections.abc import Collection, Mapping
 from pathlib import Path
@@ -85,7 +86,7 @@ def _write_atomically(path: Path, text: str, mode: int = 0o600) -> None:
     try:
         with os.fdopen(file, "w") as opened:
             opened.write(text)
-        if os.name == "posix":
+        if sys.platform != "win32":
             if target.exists() and os.geteuid() == 0:
                 os.chown(name, target.stat().st_uid, target.stat().st_gid)
             os.chmod(name, mode)

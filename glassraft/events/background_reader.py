@@ -7,13 +7,13 @@ import contextlib
 import multiprocessing
 from collections.abc import Iterator
 from itertools import islice
-from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from glassraft.events.merge import EventMergeFunction, read_all
 from glassraft.events.reader import Event
 from glassraft.events.rotating_log_files import find_event_files
+from glassraft.util.pipe_connection import Connection
 
 MIN_LOG_BYTES_FOR_CHILD_PROCESS: Final = 20_000_000
 """Minimum size of the logs for using a child process. Smaller logs are read faster than a process starts."""

@@ -7,9 +7,6 @@ import sys
 from glassraft.config import Config
 from glassraft.util.non_raising_logging import log_warning
 
-if sys.platform != "win32":
-    import resource
-
 RESERVED_FILE_DESCRIPTORS = 256
 """File descriptors reserved for everything but client connections: peers, databases and log files."""
 
@@ -35,6 +32,8 @@ def raise_open_file_limit(config: Config) -> None:
     """Raise the open file limit to cover `max_connections`, and log a warning if the hard limit is too low."""
     if sys.platform == "win32":
         return
+    import resource  # not available on Windows
+
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     required = config.limits.max_connections + RESERVED_FILE_DESCRIPTORS
     if soft != resource.RLIM_INFINITY and soft < required:

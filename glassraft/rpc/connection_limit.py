@@ -33,8 +33,9 @@ def is_near_open_file_limit(new_descriptor: int) -> bool:
     """Return True if a descriptor is one of the spare ones. POSIX always allocates the lowest free descriptor."""
     if sys.platform == "win32":
         return False
-    limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
-    return limit != resource.RLIM_INFINITY and new_descriptor >= limit - min(SPARE_FILE_DESCRIPTORS, limit // 4)
+    else:
+        limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+        return limit != resource.RLIM_INFINITY and new_descriptor >= limit - min(SPARE_FILE_DESCRIPTORS, limit // 4)
 
 
 class Evictor:

@@ -170,7 +170,7 @@ def shut_down(sock: socket.socket) -> None:
 
 def is_readable(sock: socket.socket, within_s: float = 0.0) -> bool:
     """Return True if data arrives or the other side closes the connection within `within_s` seconds."""
-    if hasattr(select, "poll"):  # `select` cannot handle descriptors above 1023
+    if sys.platform != "win32" and hasattr(select, "poll"):  # `select` cannot handle descriptors above 1023
         poll = select.poll()
         poll.register(sock, select.POLLIN)
         return bool(poll.poll(1000 * within_s))
@@ -178,7 +178,7 @@ def is_readable(sock: socket.socket, within_s: float = 0.0) -> bool:
 
 
 def _is_writable(sock: socket.socket) -> bool:
-    if hasattr(select, "poll"):
+    if sys.platform != "win32" and hasattr(select, "poll"):
         poll = select.poll()
         poll.register(sock, select.POLLOUT)
         return bool(poll.poll(0))
@@ -188,7 +188,7 @@ def _is_writable(sock: socket.socket) -> bool:
 def is_closed_by_peer(sock: socket.socket) -> bool:
     """Return True if the other side has closed the connection. Only Linux detects this while data is unread."""
     try:
-        if hasattr(select, "POLLRDHUP"):
+        if sys.platform == "linux" and hasattr(select, "POLLRDHUP"):
             poll = select.poll()
             poll.register(sock, select.POLLRDHUP)
             return bool(poll.poll(0))

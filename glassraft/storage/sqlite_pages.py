@@ -5,6 +5,7 @@ The `sqlite3` module cannot return a page's bytes, and would serve them from its
 
 import os
 import struct
+import sys
 import threading
 import zlib
 from collections.abc import Iterator
@@ -64,7 +65,7 @@ class RawFile:
 
         A caller that passes consecutive ranges from the start of the file then reads all of them from the disk.
         """
-        if hasattr(os, "posix_fadvise"):
+        if sys.platform not in ("win32", "darwin") and hasattr(os, "posix_fadvise"):
             with self._lock:
                 for start in range(offset + -offset % CACHE_BLOCK_BYTES, offset + size, CACHE_BLOCK_BYTES):
                     os.posix_fadvise(self._file.fileno(), start, CACHE_BLOCK_BYTES, os.POSIX_FADV_DONTNEED)

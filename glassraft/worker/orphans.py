@@ -53,26 +53,28 @@ JOB_PROCESS_GROUPS: Final = JobProcessGroups()
 
 def fork_init_if_pid_1() -> None:
     """If this is PID 1 and has no other threads or children, continue in a child process while PID 1 acts as init."""
-    if sys.platform != "linux" or not adopts_orphans() or threading.active_count() > 1 or _has_children():
-        return
-    forwarded = {signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2}
-    mask = signal.pthread_sigmask(signal.SIG_BLOCK, {*forwarded, signal.SIGCHLD, signal.SIGTTOU})
-    flush_standard_streams()
-    if worker := os.fork():
-        while True:
-            if (number := signal.sigwait({*forwarded, signal.SIGCHLD})) in forwarded:
-                os.kill(worker, number)
-            else:
-                _reap_children(worker)
-    # With a group of its own, the worker does not get a Ctrl-C both from the terminal and from PID 1.
-    os.setpgid(0, 0)
-    with suppress(OSError), open("/dev/tty", "rb", buffering=0) as terminal:
-        if os.tcgetpgrp(terminal.fileno()) == 1:
-            os.tcsetpgrp(terminal.fileno(), os.getpid())
-    signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+    if sys.platform == "linux" and adopts_orphans() and threading.active_count() == 1 and not _has_children():
+        _fork_init()
 
 
 if sys.platform == "linux":
+
+    def _fork_init() -> None:
+        forwarded = {signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2}
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, {*forwarded, signal.SIGCHLD, signal.SIGTTOU})
+        flush_standard_streams()
+        if worker := os.fork():
+            while True:
+                if (number := signal.sigwait({*forwarded, signal.SIGCHLD})) in forwarded:
+                    os.kill(worker, number)
+                else:
+                    _reap_children(worker)
+        # With a group of its own, the worker does not get a Ctrl-C both from the terminal and from PID 1.
+        os.setpgid(0, 0)
+        with suppress(OSError), open("/dev/tty", "rb", buffering=0) as terminal:
+            if os.tcgetpgrp(terminal.fileno()) == 1:
+                os.tcsetpgrp(terminal.fileno(), os.getpid())
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
     def _has_children() -> bool:
         try:

@@ -7,6 +7,7 @@ use. Linux only: memory use is read from /proc.
 
 import argparse
 import os
+import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -78,6 +79,8 @@ def read_resident_memory_mb(pid: int, *, peak: bool = False) -> float:
 
 def read_cpu_time_s(pid: int) -> float:
     """Return the CPU seconds that a process has used: fields 14 and 15 in proc_pid_stat(5)."""
+    if sys.platform == "win32":
+        raise GlassraftError("measuring the CPU time of another process needs Linux")
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 

@@ -118,6 +118,8 @@ def measure_gui_overhead(
     load: ClientLoadProfile, options: Sequence[str], plan: SamplingIntervals, advance: ProgressCallback
 ) -> GuiOverhead:
     """Measure how much the GUI slows down one client load on a new cluster. Raise `GlassraftError` if it fails."""
+    if sys.platform == "win32":
+        raise GlassraftError("this benchmark suspends the window's process, which Windows cannot do")
     latencies_ms: list[float] = []
     with (
         LocalCluster(NODE_COUNT) as cluster,

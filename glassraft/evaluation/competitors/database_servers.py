@@ -3,6 +3,7 @@
 import os
 import shutil
 import subprocess
+import sys
 from contextlib import ExitStack
 from pathlib import Path
 from typing import ClassVar, Final
@@ -53,7 +54,8 @@ class PostgresServer:
         self.connection_string = f"host=127.0.0.1 port={port} user=benchmark dbname=postgres"
         data = directory / "postgres"
         data.mkdir()
-        user = "postgres" if os.geteuid() == 0 else None  # PostgreSQL refuses to run as root.
+        is_root = sys.platform != "win32" and os.geteuid() == 0
+        user = "postgres" if is_root else None  # PostgreSQL refuses to run as root.
         if user:
             directory.chmod(0o711)
             shutil.chown(data, user)

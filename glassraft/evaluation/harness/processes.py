@@ -72,7 +72,7 @@ class ProcessGroup:
 
     def kill(self, *, whole_group: bool = True) -> None:
         """Kill the group or only its first process, and wait for that process to exit."""
-        if whole_group:
+        if whole_group and sys.platform != "win32":
             self._send_signal(signal.SIGKILL)
         self._popen.kill()
         self._popen.wait()
@@ -82,7 +82,7 @@ class ProcessGroup:
         """Wait at most `timeout_s` for the first process to exit, and then kill whatever remains."""
         with contextlib.suppress(subprocess.TimeoutExpired):
             self._popen.wait(timeout_s)
-        self.kill(whole_group=sys.platform != "win32")
+        self.kill()
 
     def stop(self, timeout_s: float = STOP_TIMEOUT_S) -> None:
         """Send SIGTERM to the group, and kill whatever remains after at most `timeout_s`."""
@@ -90,5 +90,8 @@ class ProcessGroup:
         self.wait_or_kill(timeout_s)
 
     def _send_signal(self, number: int) -> None:
-        with contextlib.suppress(ProcessLookupError, PermissionError):  # macOS raises the latter for a zombie.
-            os.killpg(self._popen.pid, number)
+        if sys.platform == "win32":  # Windows cannot signal a group.
+            self._popen.send_signal(number)
+        else:
+            with contextlib.suppress(ProcessLookupError, PermissionError):  # macOS raises the latter for a zombie.
+                os.killpg(self._popen.pid, number)

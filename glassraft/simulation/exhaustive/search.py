@@ -13,7 +13,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from multiprocessing.connection import Connection, wait
+from multiprocessing.connection import wait
 from typing import Any, Final, Protocol
 
 from glassraft.simulation.exhaustive.cluster_model import ClusterModel
@@ -24,6 +24,7 @@ from glassraft.simulation.exhaustive.visited_states_shard import (
     StateSpaceShard,
     shard_index_for_state,
 )
+from glassraft.util.pipe_connection import Connection
 from glassraft.util.progress_bar import Progress
 
 DEFAULT_MAX_STATES: Final = 5_000_000

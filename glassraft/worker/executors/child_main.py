@@ -16,7 +16,7 @@ import warnings
 from collections.abc import Mapping
 from contextlib import suppress
 from itertools import count
-from multiprocessing.connection import Connection, wait
+from multiprocessing.connection import wait
 from typing import Any, Final, NoReturn
 
 from glassraft.tasks import hooks, invocation
@@ -25,6 +25,7 @@ from glassraft.tasks.hooks import JobLifecycleHooks
 from glassraft.tasks.outcomes import JobTimedOut
 from glassraft.util.console import flush_standard_streams
 from glassraft.util.output_errors import ignore_output_errors
+from glassraft.util.pipe_connection import Connection
 from glassraft.util.stop_with_parent import (
     discard_output_on_broken_pipe,
     hangup_signals_to_handle,

@@ -13,12 +13,12 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from multiprocessing.connection import Connection
 from multiprocessing.process import BaseProcess
 from typing import Any, Final
 from weakref import WeakSet
 
 from glassraft.errors import GlassraftError
+from glassraft.util.pipe_connection import Connection
 from glassraft.util.stop_with_parent import block_terminal_signals
 from glassraft.worker.executors import child_main
 from glassraft.worker.orphans import JOB_PROCESS_GROUPS

@@ -57,6 +57,8 @@ NO_RECYCLING: Final = ProcessRecyclePolicy()
 
 def _resident_memory_bytes() -> int:
     """Return this process's resident memory in bytes, or its peak on systems that report only that."""
+    if sys.platform == "win32":
+        raise AssertionError("validate_limits rejects max_memory on Windows")
     if _PROC_STATM_PATH.exists():
         return int(_PROC_STATM_PATH.read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
     import resource  # not available on Windows

@@ -9,8 +9,9 @@ import os
 import pickle
 import select
 import sys
-from multiprocessing.connection import Connection
 from typing import Any, Final
+
+from glassraft.util.pipe_connection import Connection
 
 _HEADER_BYTES: Final = 8
 _FIRST_READ_BYTES: Final = 16 * 1024

@@ -9,12 +9,12 @@ import threading
 import time
 from collections.abc import Mapping
 from contextlib import suppress
-from multiprocessing.connection import Connection
 from multiprocessing.process import BaseProcess
 from typing import Any, Final
 
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.job_handle import Progress
+from glassraft.util.pipe_connection import Connection
 from glassraft.worker.executors import child_main
 from glassraft.worker.executors.base import JobProcessSetup, PickledSetup
 from glassraft.worker.executors.child_processes import (
