@@ -4,7 +4,7 @@ import os
 import select
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -22,6 +22,9 @@ class TerminalProgram:
 
     def type(self, line: str) -> None:
         os.write(self._screen, f"{line}\n".encode())
+
+    def press_ctrl_c(self) -> None:
+        os.write(self._screen, b"\x03")
 
     def read_until(self, wanted: str) -> str:
         """Return the output from the end of the previous match to the end of the next one."""
@@ -48,12 +51,14 @@ class TerminalProgram:
 
 
 @contextmanager
-def run_on_terminal(*arguments: str | Path, directory: Path) -> Iterator[TerminalProgram]:
-    """Run Python with `arguments` in `directory` during the block."""
+def run_on_terminal(
+    *arguments: str | Path, directory: Path, python: Sequence[str | Path] = (sys.executable,)
+) -> Iterator[TerminalProgram]:
+    """Run the command `python` with `arguments` in `directory` during the block."""
     screen, device = os.openpty()
     environment = {**os.environ, "TERM": "dumb", "PYTHONBREAKPOINT": ""}
     process = subprocess.Popen(
-        [sys.executable, *arguments], cwd=directory, env=environment, preexec_fn=lambda: os.login_tty(device)
+        [*python, *arguments], cwd=directory, env=environment, preexec_fn=lambda: os.login_tty(device)
     )
     os.close(device)
     try:
