@@ -4,9 +4,20 @@ import functools
 import json
 import threading
 
+import django
+
 import glassraft
+from glassraft.django.options import TaskWithOptions
 from glassraft.django.tasks_api import task
 from shop.models import Order
+
+
+def task_with_job_options(**options):
+    """Return `task(...)`, or its equivalent in Django 6.0, whose decorator rejects a backend's own keywords."""
+    if django.VERSION[:2] == (6, 0):
+        defaults = {"priority": 0, "backend": "default", "queue_name": "default", "run_after": None}
+        return lambda function: TaskWithOptions(func=function, **defaults, **options)
+    return task(**options)
 
 
 @task
@@ -20,7 +31,7 @@ async def echo_async(value):
     return (value,)
 
 
-@task(takes_context=True, max_attempts=3)
+@task_with_job_options(takes_context=True, max_attempts=3)
 def succeed_second_time(context):
     if context.attempt == 1:
         raise ValueError("not yet")
@@ -43,12 +54,12 @@ def fail_by_name(name):
     }[name]()
 
 
-@task(max_attempts=3, give_up_on=KeyError)
+@task_with_job_options(max_attempts=3, give_up_on=KeyError)
 def give_up():
     raise KeyError("for good")
 
 
-@task(max_attempts=3)
+@task_with_job_options(max_attempts=3)
 def return_by_name(name):
     return {"model": Order(), "integer key": {1: "one"}, "nan": float("nan"), "too large": "x" * 2**20}[name]
 
@@ -64,7 +75,7 @@ def describe_own_result(context):
     return [context.task_result.id, context.task_result.enqueued_at is not None]
 
 
-@task(max_attempts=3)
+@task_with_job_options(max_attempts=3)
 def raise_group(name):
     error = {"snooze": glassraft.Snooze(60), "give up": glassraft.GiveUp("for good")}[name]
     raise ExceptionGroup("requests", [error])
@@ -75,12 +86,12 @@ def read_cents(order_id):
     return Order.objects.get(pk=order_id).cents
 
 
-@task(max_attempts=3)
+@task_with_job_options(max_attempts=3)
 def cancel_itself():
     raise glassraft.Cancel("not needed")
 
 
-@task(timeout=1)
+@task_with_job_options(timeout=1)
 def hang():
     threading.Event().wait()
 
