@@ -2,7 +2,7 @@
 
 Django's `on_commit` has two gaps. If a callback raises, the later ones are discarded. And if autocommit is off,
 callbacks run only when it is turned on again, which may never happen. Django has no signal for either case, so this
-module wraps three methods of each connection object on which it registers a callback. Other callbacks are not affected.
+module wraps three methods of each connection object for which it makes a callback. Other callbacks are not affected.
 """
 
 from collections.abc import Callable
@@ -23,21 +23,19 @@ class _Callback:
             self.on_commit(earlier_error)
 
 
-def call_after_commit(
-    connection: Any, on_commit: Callable[[BaseException | None], None], *, robust: bool = True
-) -> None:
-    """Call `on_commit` once if the connection's current atomic block is committed.
+def make_commit_callback(connection: Any, on_commit: Callable[[BaseException | None], None]) -> Callable[[], None]:
+    """Return a callback to register with Django's `on_commit`, inside an atomic block of `connection`.
 
-    Its argument is None, or the exception of an earlier callback because of which Django skipped this one. `robust`
-    is as in Django's `on_commit`.
+    If the block is committed, `on_commit` is called once. Its argument is None, or the exception of an earlier callback
+    because of which Django skipped this one.
     """
     callback = _Callback(on_commit, is_in_manual_transaction=not connection.commit_on_exit)
-    connection.on_commit(callback.run, robust=robust)
     connection.run_and_clear_commit_hooks = partial(_run_all_callbacks, connection)
     if callback.is_in_manual_transaction:
         connection.commit = partial(_commit, connection)
         if connection.vendor == "sqlite":
             connection.savepoint_commit = partial(_release_sqlite_savepoint, connection)
+    return callback.run
 
 
 def _find_callback(entry: tuple[Any, Any, bool]) -> _Callback | None:

@@ -16,7 +16,7 @@ from django.db import connections
 
 from glassraft.client.client import JobQueue
 from glassraft.django import tasks_api
-from glassraft.django.commit_callbacks import call_after_commit
+from glassraft.django.commit_callbacks import make_commit_callback
 from glassraft.django.error_log import log_error, log_lost_job, log_skipped_job
 from glassraft.django.results import find_job_id
 from glassraft.errors import GlassraftError, NoQuorum, OutcomeUnknown
@@ -116,7 +116,7 @@ class DeferredSubmitter:
         job = _DeferredJob(queue, spec, result_id, on_submitted, len(open_connections), dependencies)
         _deferred_jobs[result_id] = job
         for connection in open_connections:
-            call_after_commit(connection, partial(self._count_commit, job))
+            connection.on_commit(make_commit_callback(connection, partial(self._count_commit, job)), robust=True)
 
     def _count_commit(self, job: _DeferredJob, callback_error: BaseException | None) -> None:
         job.uncommitted_count -= 1

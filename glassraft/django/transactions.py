@@ -8,7 +8,7 @@ from django.db import transaction
 
 from glassraft.django import tasks_api
 from glassraft.django.backend import Backend
-from glassraft.django.commit_callbacks import call_after_commit
+from glassraft.django.commit_callbacks import make_commit_callback
 from glassraft.django.error_log import log_skipped_job
 from glassraft.django.options import task_name
 from glassraft.errors import GlassraftError
@@ -59,6 +59,6 @@ def _submit_after_commit(name: str, submit: Callable[[], object]) -> None:
 
     connection = transaction.get_connection()
     if connection.in_atomic_block:
-        call_after_commit(connection, on_commit, robust=False)
+        transaction.on_commit(make_commit_callback(connection, on_commit))
     else:
         transaction.on_commit(on_commit)  # Django calls it at once, or rejects it if autocommit is off.

@@ -22,7 +22,7 @@ from shop.models import Order
 
 from glassraft import BadArgument, JobFailed, JobQueue, NoQuorum, using
 from glassraft.django import get_queue, submit_on_commit
-from glassraft.django.tasks_api import InvalidTask, TaskResultDoesNotExist, signals, task, task_backends
+from glassraft.django.tasks_api import InvalidTask, TaskResultDoesNotExist, signals, task_backends
 from glassraft.tasks.registry import TASKS
 from glassraft.testing import ManualClock, drain
 
@@ -237,7 +237,7 @@ class Options(QueueTestCase):
         problems = {"max_retries": "unknown job option", "queue": "queue_name", "at": "run_after", "timeout": "timeout"}
         for name, message in problems.items():
             with pytest.raises(InvalidTask, match=f"undecorated: .*{message}"):
-                task(**{name: "x"})(undecorated)
+                tasks.task_with_job_options(**{name: "x"})(undecorated)
         with pytest.raises(InvalidTask, match="pass it to @task"):
             tasks.add.using(retry_on=OSError)
 
@@ -337,6 +337,16 @@ class OnCommit(QueueTestCase):
             values.append(2)
             assert self.queue.list()["jobs"] == []
         assert [job.result() for job in drain()] == [[[1]], [1]]
+
+    def test_patched_on_commit_decides_when_jobs_are_submitted(self):
+        callbacks = []
+        with mock.patch("django.db.transaction.on_commit", callbacks.append):
+            submit_on_commit(tasks.add, 1, 2)
+            submit_on_commit(tasks.native, 4)
+        assert self.queue.list()["jobs"] == []
+        for callback in callbacks:
+            callback()
+        assert len(drain(raise_errors=True)) == 2
 
     def test_nothing_is_submitted_after_a_rollback(self):
         with self.captureOnCommitCallbacks(execute=True), suppress(ZeroDivisionError), transaction.atomic():

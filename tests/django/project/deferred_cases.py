@@ -335,6 +335,33 @@ class ManualTransactions(WithQueue, TransactionTestCase):
                 tasks.add.enqueue(2, 2)
         assert (Order.objects.count(), self.count_jobs()) == (1, 1)
 
+    def test_job_is_submitted_only_after_the_database_has_committed(self):
+        was_in_transaction = []
+
+        def receive(**_):
+            was_in_transaction.append(connection.connection.in_transaction)
+
+        signals.task_enqueued.connect(receive)
+        self.addCleanup(signals.task_enqueued.disconnect, receive)
+        with without_autocommit():
+            for _ in range(2):  # SQLite commits the first block at its end, because nothing precedes it.
+                with transaction.atomic():
+                    tasks.add.enqueue(1, 1)
+                    submit_on_commit(tasks.add, 2, 2)
+                Order.objects.create()
+            transaction.commit()
+        assert was_in_transaction == [False] * 4
+
+    def test_failed_commit_submits_nothing(self):
+        with without_autocommit():
+            Order.objects.create()
+            with transaction.atomic():
+                tasks.add.enqueue(1, 1)
+                submit_on_commit(tasks.add, 2, 2)
+            with mock.patch.object(connection, "_commit", fail), pytest.raises(ZeroDivisionError):
+                transaction.commit()
+        assert self.count_jobs() == 0
+
     def test_job_is_submitted_at_once_without_atomic(self):
         with without_autocommit():
             tasks.add.enqueue(1, 1)
