@@ -8,7 +8,7 @@ from pathlib import Path
 
 from glassraft.jobqueue import backup_file
 from glassraft.jobqueue.machine.backup_restore import RestoreParameters, prepare_queue_from_backup
-from glassraft.storage.expected_tables import TablesDiffer, describe_missing_in_queue
+from glassraft.storage.expected_tables import TablesDiffer, describe_missing_in_queue, describe_missing_indexes
 from glassraft.storage.node_files import restored_queue_path
 from glassraft.storage.node_identity import (
     Identity,
@@ -44,7 +44,7 @@ class PendingBackupRestore:
             with translate_storage_errors(copy), closing(open_sqlite_connection(copy)) as connection:
                 check_database_header(connection, path)
                 backup_file.verify_contents(connection, path)
-                if missing := describe_missing_in_queue(connection):
+                if missing := describe_missing_in_queue(connection) or describe_missing_indexes(connection):
                     raise TablesDiffer(path, missing, "start a new cluster without this backup")
                 self.cluster_id = backup_file.read_backup_metadata(connection, path).cluster_id
         except BaseException:

@@ -1,7 +1,7 @@
 """The comparison of a file's tables with those that the code creates.
 
 They differ after damage to SQLite's schema pages, but also after someone has added a table to the code. Only the
-caller can tell these apart, with the file's checksums. Additional tables and columns in a file are accepted.
+caller can tell these apart, with the file's checksums. Additional tables, columns and indexes are accepted.
 """
 
 import functools
@@ -27,6 +27,7 @@ _COLUMNS_SQL: Final = (
     "SELECT tables.name, columns.name FROM main.sqlite_master AS tables, pragma_table_info(tables.name) AS columns"
     " WHERE tables.type = 'table'"
 )
+_INDEXES_SQL: Final = "SELECT name, sql FROM main.sqlite_master WHERE type = 'index' AND sql IS NOT NULL"
 
 
 class InvalidSchema(StorageError):
@@ -107,3 +108,11 @@ def describe_missing_in_queue(connection: sqlite3.Connection) -> list[str]:
     found, expected = read_tables(connection), expected_queue_tables()
     tables = [f"the table {table}" for table in expected if table not in found]
     return tables + describe_missing_columns(found, expected)
+
+
+def describe_missing_indexes(connection: sqlite3.Connection) -> list[str]:
+    """Describe the indexes that a queue's database lacks or defines differently. Queries name them in `INDEXED BY`."""
+    found = connection.execute(_INDEXES_SQL).fetchall()
+    with closing(sqlite3.connect(":memory:", isolation_level=None)) as new:
+        schema.create(new)
+        return [f"the index {name}" for name, sql in new.execute(_INDEXES_SQL) if (name, sql) not in found]

@@ -10,7 +10,7 @@ from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.payload_checksums import add_and_verify_checksums, verify_checksums
 from glassraft.storage.checksum_file import ChecksumFile, checksum_file_path, delete_checksum_file, read_queue_version
 from glassraft.storage.content_checksum import was_only_maintained
-from glassraft.storage.expected_tables import TablesDiffer, describe_missing_in_queue
+from glassraft.storage.expected_tables import TablesDiffer, describe_missing_in_queue, describe_missing_indexes
 from glassraft.storage.node_identity import (
     DamagedFile,
     DamagedQueueFile,
@@ -162,7 +162,8 @@ class QueueFile:
         check_integrity(self.connection, self.path)
         self.connection.execute("PRAGMA wal_autocheckpoint = 4000")  # The next step may rewrite most of the file.
         add_and_verify_checksums(self.connection)
-        if missing := describe_missing_in_queue(self.connection):  # New checksums would make the file look intact.
+        # New checksums would make an incomplete file look intact.
+        if missing := describe_missing_in_queue(self.connection) or describe_missing_indexes(self.connection):
             problem = f"it lacks {' and '.join(missing)}, and has no checksums that could show it to be intact"
             raise DamagedQueueFile.at(self.path, problem)
         self.connection.execute("DROP TABLE IF EXISTS sqlite_stat1")  # The queries are written for the default plans.

@@ -126,6 +126,31 @@ def test_damaged_schema_without_checksums_is_not_called_intact_at_the_next_start
             used_node.open()
 
 
+def test_missing_index_without_checksums_is_repaired(used_node):
+    with closing(sqlite3.connect(used_node.queue)) as connection:
+        connection.execute("DROP INDEX jobs_leased")
+    checksum_file_path(used_node.queue).unlink()
+    assert list_repairs(used_node) == ["replay"]
+
+
+def test_damaged_index_condition_without_checksums_is_repaired(used_node):
+    flip_bit_in_text(used_node.queue, b"(lease_until_ms, id) WHERE state = 'running")
+    checksum_file_path(used_node.queue).unlink()
+    assert list_repairs(used_node) == ["replay"]
+
+
+def test_intact_file_is_accepted_after_an_index_was_added_to_the_code(used_node, monkeypatch):
+    add_table(monkeypatch, "CREATE INDEX by_size ON jobs (size)")
+    assert list_repairs(used_node) == []
+
+
+def test_additional_index_without_checksums_is_accepted(used_node):
+    with closing(sqlite3.connect(used_node.queue)) as connection:
+        connection.execute("CREATE INDEX by_size ON jobs (size)")
+    checksum_file_path(used_node.queue).unlink()
+    assert list_repairs(used_node) == []
+
+
 def test_damaged_column_name_in_the_raft_file_is_found_when_it_is_opened(used_node):
     flip_bit_in_text(used_node.raft, b"NOT NULL, command")
     with pytest.raises(DamagedRaftFile):
@@ -138,7 +163,13 @@ def test_mistake_in_the_schema_names_its_statement(used_node, monkeypatch):
         list_repairs(used_node)
 
 
-def test_backup_with_other_tables_is_rejected_but_one_without_checksums_is_not(node_dir, tmp_path, monkeypatch):
+@pytest.mark.parametrize(
+    ("statement", "missing"),
+    [("CREATE TABLE kv (key)", "the table kv"), ("CREATE INDEX by_size ON jobs (size)", "the index by_size")],
+)
+def test_backup_with_other_tables_is_rejected_but_one_without_checksums_is_not(
+    node_dir, tmp_path, monkeypatch, statement, missing
+):
     with closing(sqlite3.connect(tmp_path / "old.db", isolation_level=None)) as connection:
         schema.create(connection)
         remove_checksum_columns(connection)
@@ -146,8 +177,8 @@ def test_backup_with_other_tables_is_rejected_but_one_without_checksums_is_not(n
     content = (tmp_path / "old.db").read_bytes()
     backup = backup_file.write(tmp_path / "backup", [content], hashlib.sha256(content).hexdigest(), 0, "0.1.0")
     PendingBackupRestore(backup.path, node_dir.raft, node_dir.queue)
-    add_table(monkeypatch)
-    with pytest.raises(TablesDiffer, match=r"lacks the table kv, .* without this backup"):
+    add_table(monkeypatch, statement)
+    with pytest.raises(TablesDiffer, match=f"lacks {missing}, .* without this backup"):
         PendingBackupRestore(backup.path, node_dir.raft, node_dir.queue)
 
 
