@@ -1,4 +1,4 @@
-"""Subclasses written for earlier releases still take effect, although the methods that they override were renamed."""
+"""Subclasses written for earlier releases still take effect, although the methods that they override have changed."""
 
 import runpy
 import zipfile
@@ -7,6 +7,7 @@ from unittest.mock import patch
 
 import pytest
 
+from glassraft.events import Fold, ReplayedNode
 from glassraft.raft import election
 from glassraft.raft.inputs import TransferLeadership
 from glassraft.raft.messages import AppendEntries, LogPosition, RequestVote
@@ -89,6 +90,21 @@ def test_override_receives_a_renamed_keyword_under_its_old_name():
 
     with Echo("127.0.0.1", 0, vital=["Ping"]) as server:
         assert server.execute_call(b"call", synchronous=True) == (b"call", True)
+
+
+def test_override_of_a_replayed_nodes_apply_receives_a_dictionary():
+    seen = []
+
+    class Recording(ReplayedNode):
+        def apply(self, event):
+            seen.append(event)
+            super().apply(event)
+
+    event = {"ts": 1.0, "mono": 1.0, "clock": 1, "node": 1, "seq": 1, "event": "term", "term": 2, "was": 0}
+    fold = Fold()
+    fold.nodes[1] = Recording(1)
+    fold.apply(event)
+    assert (seen, fold.nodes[1].term) == ([event], 2)
 
 
 def test_pre_vote_is_true_only_while_one_is_running():
