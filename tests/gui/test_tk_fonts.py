@@ -23,13 +23,24 @@ scale = canvas.display_scale(second)
 print(scale, fonts.WindowFonts(second, scale).measure_text_width("n1 is the leader", "title"))
 """
 
+FONTCONFIG_TEMPLATE = """<fontconfig>
+<include>/etc/fonts/fonts.conf</include>
+<match target="pattern"><edit name="dpi" mode="assign"><double>{dpi}</double></edit></match>
+</fontconfig>
+"""
 
-def test_text_and_layout_follow_the_resolution_of_xft(display, tmp_path):
-    resources = tmp_path / "resources"
-    environment = {**os.environ, "DISPLAY": display, "XENVIRONMENT": str(resources)}
+
+@pytest.mark.parametrize(
+    ("variable", "template"),
+    [("XENVIRONMENT", "Xft.dpi: {dpi}\n"), ("FONTCONFIG_FILE", FONTCONFIG_TEMPLATE)],
+    ids=["X resource", "fontconfig"],
+)
+def test_text_and_layout_follow_the_resolution_of_xft(display, tmp_path, variable, template):
+    settings = tmp_path / "settings"
+    environment = {**os.environ, "DISPLAY": display, variable: str(settings)}
     widths = []
     for dpi in (96, 144, 192):
-        resources.write_text(f"Xft.dpi: {dpi}\n")
+        settings.write_text(template.format(dpi=dpi))
         command = [sys.executable, "-c", MEASURING_SCRIPT]
         result = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=True)
         if fonts.BITMAP_FONTS_WARNING in result.stderr:
@@ -40,9 +51,9 @@ def test_text_and_layout_follow_the_resolution_of_xft(display, tmp_path):
     assert max(widths) < 1.05 * min(widths)
 
 
-@pytest.mark.parametrize("resource", [b"", b"large", b"0", b"-96", b"nan", b"9600", OSError("no Xlib")])
-def test_missing_or_implausible_resolution_is_ignored(monkeypatch, resource):
-    monkeypatch.setattr(fonts, "_read_xft_dpi", Mock(side_effect=[resource]))
+@pytest.mark.parametrize("dpi", [0.0, -96.0, float("nan"), 9600.0, OSError("no Xft")])
+def test_missing_or_implausible_resolution_is_ignored(monkeypatch, dpi):
+    monkeypatch.setattr(fonts, "_read_xft_dpi", Mock(side_effect=[dpi]))
     root = Mock(winfo_fpixels=lambda distance: 96.0)
     fonts._adopt_xft_resolution(root)
     root.tk.call.assert_not_called()

@@ -29,6 +29,8 @@ BITMAP_FONTS_WARNING: Final = (
 PLAUSIBLE_DPI: Final = (48, 480)
 """The resolutions of desktops that are scaled to 50% and to 500%."""
 
+_FC_MATCH_PATTERN: Final = 0
+
 
 def prepare_fonts(root: tkinter.Misc) -> None:
     """Make text scale with the layout, or print a warning if it cannot."""
@@ -57,33 +59,36 @@ def _warn_once_about_bitmap_fonts() -> None:
 def _adopt_xft_resolution(root: tkinter.Misc) -> None:
     """Set Tk's pixels per point to those of Xft.
 
-    Tk converts a font's pixels to points at the X server's resolution, and Xft converts them back at `Xft.dpi`.
-    A scaled desktop raises only the latter, which would enlarge the text and nothing else.
+    Tk converts a font's pixels to points at the X server's resolution, and Xft converts them back at its own, which is
+    set in fontconfig or by `Xft.dpi`. A scaled desktop raises only the latter, which would enlarge just the text.
     """
     try:
-        dpi = float(_read_xft_dpi(root.winfo_screen()))
-    except (OSError, ValueError):  # Without this resource, Xft also uses the X server's resolution.
+        dpi = _read_xft_dpi(root.winfo_screen())
+    except OSError:
         return
     lowest, highest = PLAUSIBLE_DPI
     if lowest <= dpi <= highest and not math.isclose(dpi, root.winfo_fpixels("1i"), rel_tol=0.02):
         root.tk.call("tk", "scaling", dpi / 72)
 
 
-def _read_xft_dpi(screen: str) -> bytes:
-    """Return the X resource `Xft.dpi`, which is empty if it is not set. Raises `OSError` if Xlib cannot be loaded.
+def _read_xft_dpi(screen: str) -> float:
+    """Return the size in pixels that Xft gives a font of 72 points. Raises `OSError` if Xft or the display is missing.
 
     Tk has no command for this. Font metrics do not reveal it either, because Tk 9.1 discards a font's size in pixels.
     """
-    xlib = ctypes.CDLL("libX11.so.6")
-    xlib.XOpenDisplay.restype = ctypes.c_void_p
-    xlib.XGetDefault.restype = ctypes.c_char_p
-    display = ctypes.c_void_p(xlib.XOpenDisplay(screen.encode()))
+    xft = ctypes.CDLL("libXft.so.2")  # It also provides the functions of Xlib and fontconfig, on which it depends.
+    xft.XOpenDisplay.restype = xft.FcNameParse.restype = ctypes.c_void_p
+    display = ctypes.c_void_p(xft.XOpenDisplay(screen.encode()))
     if not display:
-        return b""
-    try:
-        return xlib.XGetDefault(display, b"Xft", b"dpi") or b""
-    finally:
-        xlib.XCloseDisplay(display)
+        raise OSError(f"cannot open the display {screen}")
+    pattern = ctypes.c_void_p(xft.FcNameParse(b"sans-72"))
+    pixels = ctypes.c_double()
+    xft.FcConfigSubstitute(None, pattern, _FC_MATCH_PATTERN)
+    xft.XftDefaultSubstitute(display, xft.XDefaultScreen(display), pattern)
+    xft.FcPatternGetDouble(pattern, b"pixelsize", 0, ctypes.byref(pixels))
+    xft.FcPatternDestroy(pattern)
+    xft.XCloseDisplay(display)
+    return pixels.value
 
 
 class WindowFonts:
