@@ -129,12 +129,15 @@ def _add_user(user: _User) -> None:
 
 
 def _has_other_debugger() -> bool:
-    """Return True if the user has chosen what Python's own hook does, or runs the program under pdb."""
+    """Return True if the user has chosen what Python's own hook does, or debugs the program with pdb."""
     if os.environ.get("PYTHONBREAKPOINT") and not sys.flags.ignore_environment:
         return True
     if sys.orig_argv[1:3] == ["-m", "pdb"]:
         return True
     pdb = sys.modules.get("pdb")
+    last_debugger = getattr(getattr(pdb, "Pdb", None), "_last_pdb_instance", None)
+    if isinstance(last_debugger, getattr(pdb, "_PdbServer", ())):  # `python -m pdb -p`, which has no public sign
+        return True
     set_trace = getattr(pdb, "set_trace", None)
     return set_trace is not None and set_trace.__module__ != "pdb"  # pytest replaces this function
 

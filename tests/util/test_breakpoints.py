@@ -60,6 +60,25 @@ def test_program_under_pdb_stops_even_without_a_terminal(tmp_path):
     assert "42" in run("-m", "pdb", script, typed="c\np x * 7\nc\nq\n").stdout
 
 
+@pytest.mark.skipif(sys.version_info < (3, 14), reason="pdb can attach to a process since Python 3.14")
+def test_attached_pdb_gets_breakpoints_until_it_detaches():
+    """The program connects as `python -m pdb -p` would make it, which needs no permission to trace a process."""
+    source = """
+import json, pdb, socket
+with socket.create_server(("127.0.0.1", 0)) as server:
+    options = {"version": pdb._PdbServer.protocol_version(), "signal_raising_thread": False, "colorize": False}
+    pdb._connect(host="127.0.0.1", port=server.getsockname()[1], frame=sys._getframe(), commands="continue", **options)
+    client, _ = server.accept()
+client.sendall(json.dumps({"reply": "quit"}).encode() + b"\\n")
+breakpoint()
+breakpoint()
+"""
+    done = run("-c", IMPORTS + INSTALL + source + "print('end')")
+    assert done.stdout.endswith("end\n")
+    [warning] = done.stderr.splitlines()
+    assert "skipped breakpoint() at <string>:11" in warning
+
+
 def test_hook_remains_until_the_last_of_overlapping_blocks_ends():
     source = """
 first, second = (temporarily_handled_breakpoints('do this', print) for _ in range(2))
