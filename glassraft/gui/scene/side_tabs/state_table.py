@@ -42,6 +42,9 @@ def _format_row(context: RenderContext, node: ReplayedNode, leader: ReplayedNode
     ]
     if not node.last_seq:
         return f"n{node.id}", "", "", "", "", *progress
+    if node.has_missed_events:
+        status = "unknown" if node in context.model.nodes_in_gap else "down"
+        return f"n{node.id}", status, str(node.term), "", "", *progress
     role = node.role if context.model.node_availability(node.id) in ("running", "paused") else "down"
     vote = f"n{node.voted_for}" if node.voted_for else "none"
     return f"n{node.id}", role, str(node.term), vote, str(node.commit_index), *progress
