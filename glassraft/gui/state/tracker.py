@@ -10,7 +10,6 @@ and its decorator whether `context.node` is the state before or after the event:
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from types import MethodType
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from glassraft.events import EventRecord, EventsMissed, ReplayedNode
@@ -52,12 +51,13 @@ class Handlers(NamedTuple):
 
 
 def find_handlers(trackers: Sequence[Tracker], record_type: type[EventRecord]) -> Handlers:
-    """Return the methods of `trackers` that receive a type of record."""
+    """Return the methods of `trackers` that receive a type of record. Handlers are inherited and can be overridden."""
     handlers = Handlers([], [])
     for tracker in trackers:
         if record_type is EventsMissed:
             handlers.before_replay.append(cast(Handler, tracker.record_gap))
-        methods = vars(type(tracker))
+        members = [member for cls in type(tracker).__mro__ for member in vars(cls).values()]
         for found, table in zip(handlers, (_BEFORE_REPLAY, _AFTER_REPLAY), strict=True):
-            found += [MethodType(each, tracker) for each in table[record_type] if methods.get(each.__name__) is each]
+            names = dict.fromkeys(each.__name__ for each in table[record_type] if each in members)
+            found += [getattr(tracker, name) for name in names]
     return handlers
