@@ -53,6 +53,8 @@ class Record:
     FIELDS: ClassVar[Mapping[str, Field]] = {}
     """The declared and inherited fields, by their names in the file."""
     REQUIRED_FIELDS: ClassVar[frozenset[str]] = frozenset()
+    _KEYS_BY_NAME: ClassVar[Mapping[str, str]] = {}
+    """The names in the file of the fields that are declared with `StoredAs`."""
 
     def __init_subclass__(cls) -> None:
         fields = {
@@ -65,7 +67,7 @@ class Record:
         cls.REQUIRED_FIELDS = frozenset(key for key, field in fields.items() if not field.optional)
 
     def __init__(self, **fields: object) -> None:
-        self.__dict__ = fields
+        self.__dict__ = {self._KEYS_BY_NAME.get(name, name): value for name, value in fields.items()}
 
     @classmethod
     def wrap(cls, fields: dict[str, Any]) -> Self:
@@ -81,9 +83,13 @@ class Record:
         return f"{type(self).__name__}({vars(self)})"
 
 
-def _declare_field(cls: type, name: str, annotation: object, help: str, option: object = None) -> dict[str, Field]:
+def _declare_field(
+    cls: type[Record], name: str, annotation: object, help: str, option: object = None
+) -> dict[str, Field]:
     """Return the schema of a field. Add a property to `cls` if the file has another name or representation for it."""
     key = option.key if isinstance(option, StoredAs) else name
+    if key != name:
+        cls._KEYS_BY_NAME = {**cls._KEYS_BY_NAME, name: key}
     has_default = name in vars(cls)
     is_optional = has_default and option is not REQUIRED
     default = vars(cls).get(name)

@@ -104,3 +104,9 @@ def test_public_replay_needs_only_the_fields_that_change_the_state():
     assert (fold.nodes[1].term, fold.nodes[1].leader_id) == (2, 3)
     with pytest.raises(KeyError, match="index"):
         fold.apply({"event": "commit", "node": 1})
+
+
+def test_constructor_stores_a_renamed_field_under_its_name_in_the_file():
+    truncate = records.Truncate(first=1, last=2)
+    assert (truncate.first, vars(truncate)) == (1, {"from": 1, "last": 2})
+    assert vars(records.AppliedRange(first=1)) == {"first": 1}
