@@ -8,12 +8,15 @@ from collections.abc import Awaitable, Iterator
 from contextlib import contextmanager, suppress
 from enum import IntEnum, auto
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
-from glassraft.tasks.outcomes import Cancel, Snooze
+from glassraft.tasks.outcomes import Cancel, GiveUp, Snooze
 
 if TYPE_CHECKING:
     from glassraft.tasks.registry import Task
+
+INTERRUPTION_MESSAGE: Final = "the worker has interrupted the job"
+"""The message with which a worker cancels an async job. A `TaskGroup` repeats the cancellation without it."""
 
 
 class _Finality(IntEnum):
@@ -70,14 +73,19 @@ async def await_despite_repeated_cancellation(task: "Task[..., Any]", call: Awai
 
 
 def _find_replaced_group(task: "Task[..., Any]", cancellation: BaseException) -> BaseException | None:
-    """Return the group that a cancellation replaced, if the group's decisive exception answered an earlier one."""
+    """Return the group that a repeated cancellation replaced, if it holds the task's answer to the first one.
+
+    An ordinary error is no such answer. The task may have caught it, because the exception's context is the same in an
+    `except` block as in a `finally` block.
+    """
     import asyncio
 
     group = cancellation.__context__
-    if not isinstance(group, BaseExceptionGroup):
+    if INTERRUPTION_MESSAGE in cancellation.args or not isinstance(group, BaseExceptionGroup):
         return None
-    answered = find_decisive_error(task, group).__context__
-    return group if isinstance(answered, asyncio.CancelledError) else None
+    decisive = find_decisive_error(task, group)
+    is_chosen_outcome = isinstance(decisive, GiveUp | Snooze | Cancel)
+    return group if is_chosen_outcome and isinstance(decisive.__context__, asyncio.CancelledError) else None
 
 
 async def _receive_pending_cancellation() -> None:

@@ -6,6 +6,7 @@ from contextlib import AsyncExitStack
 import pytest
 
 from glassraft import Cancel, GiveUp, JobQueue, Snooze, task
+from glassraft.tasks.exception_groups import INTERRUPTION_MESSAGE
 from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks
 from glassraft.tasks.invocation import run_task, run_task_async
 from glassraft.tasks.registry import TASKS
@@ -129,7 +130,7 @@ def interrupt(function, hooks=NO_HOOKS):
 
         job = asyncio.create_task(run_task_async(claim_job(interrupted), hooks=hooks))
         await has_started.wait()
-        job.cancel()
+        job.cancel(INTERRUPTION_MESSAGE)
         return await job
 
     return asyncio.run(run())
@@ -198,3 +199,35 @@ def test_interruption_during_the_handling_of_an_earlier_group_stays_an_interrupt
             await asyncio.Event().wait()
 
     assert "CancelledError" in interrupt(handles_group).error
+
+
+async def time_out():
+    await asyncio.wait_for(asyncio.Event().wait(), 0.001)
+
+
+async def give_up_when_a_sibling_fails():
+    async with asyncio.TaskGroup() as children:
+        children.create_task(raise_when_cancelled(GiveUp("half sent"), asyncio.Event()))
+        children.create_task(time_out())
+
+
+@pytest.mark.parametrize("fail", [lambda: in_task_group(time_out()), give_up_when_a_sibling_fails])
+def test_error_caught_before_the_interruption_does_not_decide_the_outcome(fail):
+    async def falls_back(has_started):
+        try:
+            await fail()
+        except* (TimeoutError, GiveUp):
+            has_started.set()
+            await asyncio.Event().wait()
+
+    assert "CancelledError" in interrupt(falls_back).error
+
+
+def test_error_caught_after_the_interruption_does_not_decide_the_outcome():
+    async def falls_back(has_started):
+        try:
+            await in_task_group(raise_when_cancelled(OSError("half sent"), has_started))
+        except* OSError:
+            await asyncio.sleep(0)  # From Python 3.13, this is cancelled.
+
+    assert "OSError" not in interrupt(falls_back).error

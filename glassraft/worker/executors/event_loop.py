@@ -18,6 +18,7 @@ import glassraft
 from glassraft.tasks import invocation
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.current_job_context import WorkerChannel
+from glassraft.tasks.exception_groups import INTERRUPTION_MESSAGE
 from glassraft.tasks.hooks import JobLifecycleHooks, start_process, stop_process
 from glassraft.worker.executors.execution import Execution
 from glassraft.worker.executors.loop_thread_pool import HungThread, LoopThreadPool
@@ -105,7 +106,7 @@ class EventLoopThread:
 
     def _cancel_job_task(self, run_id: int) -> None:
         if run_id in self._tasks:
-            self._tasks[run_id].cancel()
+            self._tasks[run_id].cancel(INTERRUPTION_MESSAGE)
 
     def _on_job_task_done(self, run_id: int, task: "asyncio.Task[AttemptOutcome]") -> None:
         del self._tasks[run_id]
