@@ -12,7 +12,7 @@ import atexit
 import threading
 from collections.abc import Awaitable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, suppress
 from contextvars import Context, ContextVar, copy_context
 from typing import Any, Final
 
@@ -119,7 +119,7 @@ class SharedEventLoop:
                     if call.is_done:
                         return
                     self._running_for = call
-                loop.run_forever()
+                run_despite_exits(loop)
             finally:
                 with self._changed:
                     if self._running_for is call:
@@ -138,6 +138,20 @@ class SharedEventLoop:
             self._changed.notify_all()
             if self._running_for is call:
                 loop.stop()
+
+
+def run_despite_exits(loop: asyncio.AbstractEventLoop) -> None:
+    """Run a loop that several jobs share until it is stopped, even if one of its asyncio tasks calls `sys.exit`.
+
+    asyncio raises such an exception both from the loop and in the code that awaits the task, which is enough to fail
+    the right job. In the main thread it must propagate, because it may come from a signal.
+    """
+    is_main_thread = threading.current_thread() is threading.main_thread()
+    ignored = () if is_main_thread else (SystemExit, KeyboardInterrupt)
+    while True:
+        with suppress(*ignored):
+            loop.run_forever()
+            return
 
 
 def _wait_in_new_loop(awaitable: Awaitable[Any], context: Context) -> Any:

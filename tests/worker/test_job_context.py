@@ -6,7 +6,9 @@ import re
 import sys
 import threading
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
+from contextvars import Context
 from datetime import timedelta
 from typing import Any
 
@@ -17,6 +19,7 @@ from glassraft.tasks import invocation, registry
 from glassraft.tasks.current_job_context import CurrentJob, JobLogFilter
 from glassraft.tasks.hooks import JobLifecycleHooks
 from glassraft.tasks.job_handle import Progress
+from glassraft.tasks.shared_event_loop import SharedEventLoop
 from glassraft.worker import Worker
 from glassraft.worker.core import claims
 from tests.support.in_memory_queue import InMemoryQueue
@@ -254,3 +257,47 @@ def test_async_tasks_share_one_event_loop(queue: InMemoryQueue) -> None:
         jobs = [queue.submit("meets") for _ in range(2)]
         assert [queue.wait_until_finished(job)["state"] for job in jobs] == ["succeeded"] * 2
     assert loop_ids[0] == loop_ids[1]
+
+
+async def exit_in_gather(error: BaseException) -> None:
+    async def exits() -> None:
+        raise error
+
+    await asyncio.gather(exits())
+
+
+@pytest.mark.parametrize("error", [SystemExit(2), KeyboardInterrupt()], ids=repr)
+def test_exit_in_a_subtask_fails_only_its_own_job(queue: InMemoryQueue, error: BaseException) -> None:
+    has_started, may_finish = threading.Event(), threading.Event()
+
+    async def neighbour() -> None:
+        has_started.set()
+        await asyncio.to_thread(may_finish.wait, 30)
+
+    async def exits() -> None:
+        await exit_in_gather(error)
+
+    with running_worker(queue, neighbour=neighbour, exits=exits):
+        innocent = queue.submit("neighbour", max_attempts=1)
+        assert has_started.wait(30)
+        failed = queue.wait_until_finished(queue.submit("exits", max_attempts=1))
+        may_finish.set()
+        assert type(error).__name__ in failed["error"]
+        for job in (innocent, queue.submit("neighbour", max_attempts=1)):
+            assert queue.wait_until_finished(job)["state"] == "succeeded"
+
+
+def test_exit_in_a_subtask_spares_the_thread_that_runs_the_shared_loop() -> None:
+    has_started, may_finish = threading.Event(), threading.Event()
+
+    async def neighbour() -> bool:
+        has_started.set()
+        return await asyncio.to_thread(may_finish.wait, 30)
+
+    with closing(SharedEventLoop()) as loop, ThreadPoolExecutor(2) as threads:
+        innocent = threads.submit(loop.wait_for, neighbour(), Context())
+        assert has_started.wait(30)
+        error = threads.submit(loop.wait_for, exit_in_gather(SystemExit(2)), Context()).exception()
+        may_finish.set()
+        assert isinstance(error, SystemExit)
+        assert innocent.exception() is None

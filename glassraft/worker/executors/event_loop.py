@@ -96,8 +96,10 @@ class EventLoopThread:
     # Called in the loop's thread
 
     def _run_loop(self) -> None:
+        from glassraft.tasks.shared_event_loop import run_despite_exits  # Importing it registers exit handlers.
+
         with asyncio.Runner(loop_factory=lambda: self._loop):  # leaving the block cancels tasks and closes the loop
-            self._loop.run_forever()
+            run_despite_exits(self._loop)
 
     def _start_job_task(self, run_id: int, job: Mapping[str, Any], channel: WorkerChannel) -> None:
         task = self._loop.create_task(invocation.run_task_async(job, channel, self._hooks))
