@@ -126,7 +126,7 @@ class WaitMixin:
         while waiting:
             remaining_s = max(0.0, deadline - time.monotonic())
             polled = [rotation.popleft() for _ in range(min(MAX_JOBS_PER_WAIT_REQUEST, len(rotation)))]
-            # Use half of the remaining time, because a leader change may repeat the whole long poll.
+            # Use half of the remaining time, which leaves the other half for a leader change.
             wait_s = remaining_s if remaining_s <= MIN_POLL_TIMEOUT_S else remaining_s / 2
             if rotation:
                 wait_s = min(wait_s, POLL_ALL_JOBS_INTERVAL_S * len(polled) / len(waiting))
@@ -166,7 +166,7 @@ class WaitMixin:
     def _poll_outcomes(self, jobs: Sequence[str], wait_s: float, remaining_s: float) -> Sequence[JobOutcome]:
         """Send one Wait request, and return the outcomes of as many finished jobs as fit into the response.
 
-        The call's timeout lets a new leader repeat the full `wait_s`, even if that exceeds `remaining_s`.
+        The call has at least another `wait_s` to find a leader that responds, even if that exceeds `remaining_s`.
         """
         timeout_s = max(min(self._transport.timeout_s, remaining_s - wait_s), wait_s, MIN_POLL_TIMEOUT_S)
         response = self._transport.call(

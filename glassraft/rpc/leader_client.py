@@ -42,8 +42,8 @@ LEADER_CHECK_TIMEOUT_S = 0.25
 MEMBER_REFRESH_INTERVAL_S = 10.0
 """Seconds between an active client's requests for the current member list."""
 
-TAKE_WAIT_INDEX = 7
-"""Position of `wait_ms` among the parameters of Take."""
+WAIT_INDEX_BY_LONG_POLL = {"Take": 7, "Wait": 1}
+"""Position of the milliseconds to wait among the parameters of each long poll."""
 
 
 class LeaderClient:
@@ -102,14 +102,15 @@ class LeaderClient:
                     search.raise_if_busy(now)  # Its caller backs off for longer, which leaves the node to other calls.
                 time.sleep(search.start_next_round(now))
                 continue
-            if method == "Take" and wait_s and search.has_found_busy_node:
-                params = _shorten_claim_wait(params, remaining_s=started_at + wait_s - now)
+            block_s = wait_s
+            if method in WAIT_INDEX_BY_LONG_POLL and wait_s and search.is_retrying:
+                block_s = max(0.0, started_at + wait_s - now)  # A whole poll may no longer fit before the deadline.
+                params = _replace_wait(method, params, block_s)
             remaining_s = search.deadline - now
             attempt_timeout_s = min(max(remaining_s, MIN_ATTEMPT_TIMEOUT_S), self.try_timeout_s + wait_s)
             try:
-                silence = KeepWaitingPolicy(
-                    CHECK_FOR_NEW_LEADER_AFTER_S + wait_s, LEADER_CHECK_INTERVAL_S, partial(self._is_still_leader, node)
-                )
+                delay_s = CHECK_FOR_NEW_LEADER_AFTER_S + block_s
+                silence = KeepWaitingPolicy(delay_s, LEADER_CHECK_INTERVAL_S, partial(self._is_still_leader, node))
                 value = self.connection(node).call(
                     method, *params, timeout_s=attempt_timeout_s, max_duration_s=remaining_s, silence=silence
                 )
@@ -186,13 +187,13 @@ class LeaderClient:
             connections.close()
 
 
-def _shorten_claim_wait(params: tuple[Any, ...], remaining_s: float) -> tuple[Any, ...]:
-    """Return the parameters of a Take with only the rest of its wait, since a full node may end every long poll early.
+def _replace_wait(method: str, params: tuple[Any, ...], wait_s: float) -> tuple[Any, ...]:
+    """Return the parameters of a long poll with another wait.
 
-    The wait is not part of the logged command, so the session still recognises the retry.
+    A Take's wait is not part of the logged command, so the session still recognises the retry.
     """
-    wait_ms = max(0, round(1000 * remaining_s))
-    return (*params[:TAKE_WAIT_INDEX], wait_ms, *params[TAKE_WAIT_INDEX + 1 :])
+    index = WAIT_INDEX_BY_LONG_POLL[method]
+    return (*params[:index], round(1000 * wait_s), *params[index + 1 :])
 
 
 def _add_node_upgrade_hint(fault: Fault, method: str) -> Fault:

@@ -265,8 +265,8 @@ class LeaderSearch:
     # Reporting failure
 
     @property
-    def has_found_busy_node(self) -> bool:
-        return bool(self._busy_message)
+    def is_retrying(self) -> bool:
+        return bool(self._responded)
 
     def raise_if_busy(self, now: float) -> None:
         """Raise `ClusterBusy` if a node has had no room for this read, or has recently evicted any of the threads."""

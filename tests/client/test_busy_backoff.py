@@ -126,11 +126,9 @@ def test_refusal_by_other_nodes_does_not_end_overload(full: FullCluster) -> None
     assert full.queue.result(JOB) == 42
 
 
-@pytest.mark.parametrize(
-    ("error", "expected_waits_s"), [(EVICTED, [10, 4, 0]), (REJECTED, [10, 4, 0]), (REFUSED, [10, 10, 10])]
-)
-def test_claim_at_full_node_is_retried_with_rest_of_its_wait(
-    full: FullCluster, monkeypatch: pytest.MonkeyPatch, error: Exception, expected_waits_s: list[int]
+@pytest.mark.parametrize("error", [EVICTED, REJECTED, REFUSED, SILENT])
+def test_claim_is_retried_with_rest_of_its_wait(
+    full: FullCluster, monkeypatch: pytest.MonkeyPatch, error: Exception
 ) -> None:
     calls: list[tuple[Any, ...]] = []
 
@@ -145,8 +143,27 @@ def test_claim_at_full_node_is_retried_with_rest_of_its_wait(
     monkeypatch.setattr(full, "call", call)
     queue = JobQueue([("127.0.0.1", port) for port in (1, 2, 3)], timeout_s=600)
     assert not queue.take("worker", ["default"], 2, wait=10)
-    assert [round(params[-1] / 1000) for params in calls] == expected_waits_s
+    assert [round(params[-1] / 1000) for params in calls] == [10, 4, 0]
     assert len({params[:-1] for params in calls}) == 1, "a retry keeps its session and sequence number"
+
+
+@pytest.mark.parametrize("timeout", [None, 30, 1_000])
+def test_wait_outlasts_one_late_response(
+    full: FullCluster, monkeypatch: pytest.MonkeyPatch, timeout: float | None
+) -> None:
+    delays_s = [4.0]
+
+    def call(method: str, *params: Any, timeout_s: float, **_: object) -> dict[str, str]:
+        if method != "Wait":
+            return {}
+        duration_s = params[-1] / 1000 + (delays_s.pop() if delays_s else 0.01)
+        full.sleep(min(duration_s, timeout_s))
+        if duration_s > timeout_s:
+            raise SILENT
+        return {"jobs": json.dumps([{"id": JOB, "state": "succeeded"}] if full.now > 29 else [])}
+
+    monkeypatch.setattr(full, "call", call)
+    assert list(full.queue.wait([JOB], timeout)) == [JOB]
 
 
 def test_closing_client_ends_paused_wait(full: FullCluster) -> None:
