@@ -7,6 +7,7 @@ import asyncio
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, ParamSpec, TypeVar, overload
 
 from glassraft.api_types import BatchDetails, BatchPage, BulkDetails
@@ -69,24 +70,24 @@ class AsyncBatch(str):
     ) -> "AsyncJob[Any]": ...
     async def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> "AsyncJob[Any]":
         """Submit one job to the batch and return the job. See `Batch.submit`."""
-        return self._queue.job(await self._queue.call(lambda: self._batch.submit(task, *args, **kwargs)))
+        return self._queue.job(await self._queue._send(lambda: self._batch.submit(task, *args, **kwargs)))
 
     async def submit_many(self, jobs: Iterable[JobSpec]) -> "list[AsyncJob[Any]]":
         """Submit several jobs to the batch and return them in order. See `Batch.submit_many`."""
-        return _to_async_jobs(self._queue, await self._queue.call(lambda: self._batch.submit_many(jobs)))
+        return _to_async_jobs(self._queue, await self._queue._send(lambda: self._batch.submit_many(jobs)))
 
     async def close(self) -> dict[str, int]:
         """Close the batch to new jobs, so that it can finish, and return its job counts. See `Batch.close`."""
-        return await self._queue.call(self._batch.close)
+        return await self._queue._send(self._batch.close)
 
     async def refresh(self, timeout: float = math.inf) -> BatchDetails:
         """Fetch the batch's current details, including its job counts. See `Batch.refresh`."""
-        return await self._queue.call(lambda: self._batch.refresh(timeout))
+        return await self._queue._send(lambda: self._batch.refresh(timeout))
 
     @property
     async def counts(self) -> dict[str, int]:
         """The number of the batch's jobs in each state, like `Batch.counts`. Use `await batch.counts`."""
-        return await self._queue.call(lambda: self._batch.counts)
+        return await self._queue._send(lambda: self._batch.counts)
 
     async def wait(self, timeout: Duration | None = None) -> dict[str, int]:
         """Wait until the batch is closed and all its jobs have finished; return its job counts. See `Batch.wait`."""
@@ -95,7 +96,7 @@ class AsyncBatch(str):
         with convert_no_quorum_to_timeout(f"batch {self.name} has finished", timeout):
             for call_timeout_s, pause_s in iter_poll_timeouts_and_pauses(timeout):
                 with skip_poll_if_busy(is_last=not pause_s):
-                    status = await self.refresh(call_timeout_s)
+                    status = await self._queue.call(partial(self._batch.refresh, call_timeout_s))
                     if status["is_finished"]:
                         return status["counts"]
                 await self._queue.call(lambda: stall_detector.check([self]))
@@ -124,12 +125,12 @@ class AsyncBulk(str):
 
     async def refresh(self, timeout: float = math.inf) -> BulkDetails:
         """Fetch the bulk operation's current details, including its filter and progress. See `Bulk.refresh`."""
-        return await self._queue.call(lambda: self._bulk.refresh(timeout))
+        return await self._queue._send(lambda: self._bulk.refresh(timeout))
 
     @property
     async def progress(self) -> BulkProgress:
         """The bulk operation's current progress, like `Bulk.progress`. Use `await bulk.progress`."""
-        return await self._queue.call(lambda: self._bulk.progress)
+        return await self._queue._send(lambda: self._bulk.progress)
 
     async def wait(self, timeout: Duration | None = None) -> BulkProgress:
         """Wait for the bulk operation to finish and return its final progress. See `Bulk.wait`."""
@@ -137,7 +138,7 @@ class AsyncBulk(str):
         with convert_no_quorum_to_timeout(f"bulk operation {self} has finished", timeout):
             for call_timeout_s, pause_s in iter_poll_timeouts_and_pauses(timeout):
                 with skip_poll_if_busy(is_last=not pause_s):
-                    status = await self.refresh(call_timeout_s)
+                    status = await self._queue.call(partial(self._bulk.refresh, call_timeout_s))
                     if status["is_done"]:
                         return parse_bulk_progress(status)
                 await asyncio.sleep(pause_s)
@@ -162,22 +163,26 @@ class AsyncBulkOperationsMixin(ABC):
         """Run a blocking function in the client's thread pool and return its result."""
 
     @abstractmethod
+    async def _send(self, request: Callable[[], R], /) -> R:
+        """Run an ordinary request like `call`, but count an outage during its wait for a thread towards its timeout."""
+
+    @abstractmethod
     def job(self, id: str) -> "AsyncJob[Any]":
         """Return an `AsyncJob` handle for a job ID."""
 
     async def cancel_where(self, **wanted: Any) -> AsyncBulk:
         """Start cancelling all existing jobs that match a filter. See `JobQueue.cancel_where`."""
-        return AsyncBulk.of(self, await self.call(lambda: self.sync.cancel_where(**wanted)))
+        return AsyncBulk.of(self, await self._send(lambda: self.sync.cancel_where(**wanted)))
 
     async def retry_where(self, *, attempts: int = 0, dependents: bool = True, **wanted: Any) -> AsyncBulk:
         """Start retrying all dead and cancelled jobs that match a filter. See `JobQueue.retry_where`."""
         return AsyncBulk.of(
-            self, await self.call(lambda: self.sync.retry_where(attempts=attempts, dependents=dependents, **wanted))
+            self, await self._send(lambda: self.sync.retry_where(attempts=attempts, dependents=dependents, **wanted))
         )
 
     async def purge_where(self, **wanted: Any) -> AsyncBulk:
         """Start deleting all finished jobs that match a filter. See `JobQueue.purge_where`."""
-        return AsyncBulk.of(self, await self.call(lambda: self.sync.purge_where(**wanted)))
+        return AsyncBulk.of(self, await self._send(lambda: self.sync.purge_where(**wanted)))
 
     def bulk(self, id: str) -> AsyncBulk:
         """Return a handle for the bulk operation with this ID. Not a coroutine. See `JobQueue.bulk`."""
@@ -185,31 +190,31 @@ class AsyncBulkOperationsMixin(ABC):
 
     async def get_bulk(self, bulk: str) -> BulkDetails:
         """Return a bulk operation's filter and progress, like `JobQueue.get_bulk` but without `timeout`."""
-        return await self.call(lambda: self.sync.get_bulk(bulk))
+        return await self._send(lambda: self.sync.get_bulk(bulk))
 
     async def batch(self, name: str = "") -> AsyncBatch:
         """Open a new batch of jobs, or return the open batch that has the given name. See `JobQueue.batch`."""
-        return AsyncBatch.of(self, await self.call(lambda: self.sync.batch(name)))
+        return AsyncBatch.of(self, await self._send(lambda: self.sync.batch(name)))
 
     async def close_batch(self, name: str) -> dict[str, int]:
         """Close a batch to new jobs, so that it can finish, and return its job counts. See `JobQueue.close_batch`."""
-        return await self.call(lambda: self.sync.close_batch(name))
+        return await self._send(lambda: self.sync.close_batch(name))
 
     async def get_batch(self, name: str, *, stale: bool = False) -> BatchDetails:
         """Return a job batch's status and job counts, like `JobQueue.get_batch` but without `timeout`."""
-        return await self.call(lambda: self.sync.get_batch(name, stale=stale))
+        return await self._send(lambda: self.sync.get_batch(name, stale=stale))
 
     async def list_batches(self, after: str = "", *, stale: bool = False) -> BatchPage:
         """Return one page of up to 1,000 job batches, newest first. See `JobQueue.list_batches`."""
-        return await self.call(lambda: self.sync.list_batches(after, stale=stale))
+        return await self._send(lambda: self.sync.list_batches(after, stale=stale))
 
     async def chain(self, *jobs: JobSpec) -> "Sequence[AsyncJob[Any]]":
         """Submit jobs to this queue that run one after another. See `glassraft.chain`."""
-        return _to_async_jobs(self, await self.call(lambda: workflows.chain(*jobs, queue=self.sync)))
+        return _to_async_jobs(self, await self._send(lambda: workflows.chain(*jobs, queue=self.sync)))
 
     async def group(self, *jobs: JobSpec, then: JobSpec | None = None) -> AsyncGroup:
         """Submit jobs that run in parallel, and optionally one that runs after them. See `glassraft.group`."""
-        submitted = await self.call(lambda: workflows.group(*jobs, then=then, queue=self.sync))
+        submitted = await self._send(lambda: workflows.group(*jobs, then=then, queue=self.sync))
         return AsyncGroup(
             _to_async_jobs(self, submitted.jobs), None if submitted.then is None else self.job(submitted.then)
         )
@@ -218,13 +223,13 @@ class AsyncBulkOperationsMixin(ABC):
         self, task: "Submittable[Any, R]", items: Iterable[Any], *, then: JobSpec | None = None, name: str = ""
     ) -> AsyncGroup:
         """Submit one job per item in a batch, and optionally one that runs after them. See `glassraft.map`."""
-        submitted = await self.call(lambda: workflows.map(task, items, then=then, name=name, queue=self.sync))
+        submitted = await self._send(lambda: workflows.map(task, items, then=then, name=name, queue=self.sync))
         last = None if submitted.then is None else self.job(submitted.then)
         return AsyncGroup(_to_async_jobs(self, submitted.jobs), last, AsyncBatch.of(self, submitted.batch))
 
     async def on_success(self, jobs: str | Iterable[str], then: JobSpec) -> "AsyncJob[Any]":
         """Submit a job that runs after existing jobs or batches have succeeded. See `glassraft.on_success`."""
-        return self.job(await self.call(lambda: workflows.on_success(jobs, then, queue=self.sync)))
+        return self.job(await self._send(lambda: workflows.on_success(jobs, then, queue=self.sync)))
 
 
 def _to_async_jobs(queue: "AsyncBulkOperationsMixin", jobs: Iterable[str]) -> "list[AsyncJob[Any]]":

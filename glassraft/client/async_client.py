@@ -6,6 +6,7 @@ once. A long wait is split into short long polls, so that cancelling it frees it
 
 import asyncio
 import os
+import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
@@ -42,9 +43,10 @@ from glassraft.client.wait_for_jobs import (
 )
 from glassraft.client.worker_admin_api import Workers
 from glassraft.embedded.clock import Clock
-from glassraft.errors import NotFinished
+from glassraft.errors import NoCluster, NoQuorum, NotFinished, OutcomeUnknown
 from glassraft.explanation_types import Answer
 from glassraft.jobqueue import ids
+from glassraft.rpc.leader_client import timeout_cap_s_var
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.job_handle import JobId, Progress, parse_job_progress
 from glassraft.tasks.job_specs import Duration, JobSpec
@@ -129,7 +131,9 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
             job = await queue.submit(primes, 1, 100)
             print(await job.result())
 
-    Calls run in a thread pool. Cancelling a coroutine does not stop a call that has already started.
+    Calls run in a pool of 32 threads. Cancelling a coroutine does not stop a call that has already started. The wait
+    for a thread counts towards `timeout_s` only while the cluster is unavailable, and never for waits, `backup` and
+    `call`. A request that times out before it gets a thread raises `NoQuorum` and is not sent.
 
     Attributes:
         sync: The underlying `JobQueue`. Use it with `call` for methods that have no async version, such as `take`.
@@ -150,11 +154,13 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
         self.sync = nodes if isinstance(nodes, JobQueue) else JobQueue(nodes, **options)
         self._call_pool = ForkSafeThreadPool(THREAD_POOL_SIZE, thread_name_prefix="glassraft-async")
         self._wait_pool = ForkSafeThreadPool(THREAD_POOL_SIZE, thread_name_prefix="glassraft-waits")
+        self._last_served_at = self._last_failed_at = time.monotonic()
+        self._last_failure: NoQuorum | OutcomeUnknown | None = None
         self._waiter_count = 0
         self._is_closed = False
-        self.schedules = AsyncSchedules(self.sync.schedules, self.call)
+        self.schedules = AsyncSchedules(self.sync.schedules, self._send)
         """Asyncio manager for periodic jobs, like `JobQueue.schedules`."""
-        self.workers = AsyncWorkers(self.sync.workers, self.call)
+        self.workers = AsyncWorkers(self.sync.workers, self._send)
         """Asyncio manager for listing, pausing and resuming workers, like `JobQueue.workers`."""
 
     @classmethod
@@ -197,11 +203,11 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
     ) -> AsyncJob[Any]: ...
     async def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> AsyncJob[Any]:
         """Submit one job and return its handle. See `JobQueue.submit`."""
-        return self.job(await self.call(lambda: self.sync.submit(task, *args, **kwargs)))
+        return self.job(await self._send(lambda: self.sync.submit(task, *args, **kwargs)))
 
     async def submit_many(self, jobs: Iterable[JobSpec], *, by: tuple[str, int] | None = None) -> "list[AsyncJob[Any]]":
         """Submit several jobs in as few requests as possible and return them. See `JobQueue.submit_many`."""
-        return [self.job(job) for job in await self.call(lambda: self.sync.submit_many(jobs, by=by))]
+        return [self.job(job) for job in await self._send(lambda: self.sync.submit_many(jobs, by=by))]
 
     # Inspecting jobs
 
@@ -211,11 +217,11 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
 
     async def get(self, job: str, *, stale: bool = False) -> JobDetails:
         """Return a job's details, including its state, arguments, result and history. See `JobQueue.get`."""
-        return await self.call(lambda: self.sync.get(job, stale=stale))
+        return await self._send(lambda: self.sync.get(job, stale=stale))
 
     async def why(self, job: str) -> Answer:
         """Explain why a job is not running yet. See `JobQueue.why`."""
-        return await self.call(lambda: self.sync.why(job))
+        return await self._send(lambda: self.sync.why(job))
 
     @overload
     async def list(self, *, stale: bool = False, full: Literal[True], **wanted: Any) -> FullJobPage: ...
@@ -230,15 +236,15 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
         self, *, stale: bool = False, full: bool = False, whole: bool = alias_of("full"), **wanted: Any
     ) -> JobPage | FullJobPage:
         """Return one page of the jobs that match a filter, newest first. See `JobQueue.list`."""
-        return await self.call(lambda: self.sync.list(stale=stale, full=full, **wanted))
+        return await self._send(lambda: self.sync.list(stale=stale, full=full, **wanted))
 
     async def stats(self, *, stale: bool = False) -> Stats:
         """Return job counts by queue and state, with totals and recent rates. See `JobQueue.stats`."""
-        return await self.call(lambda: self.sync.stats(stale=stale))
+        return await self._send(lambda: self.sync.stats(stale=stale))
 
     async def task_stats(self, task: "str | Submittable[..., Any]" = "", *, stale: bool = False) -> TaskStats:
         """Return job counts and failures by task. See `JobQueue.task_stats`."""
-        return await self.call(lambda: self.sync.task_stats(task, stale=stale))
+        return await self._send(lambda: self.sync.task_stats(task, stale=stale))
 
     @resolve_aliases
     async def wait(
@@ -302,53 +308,53 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
 
     async def cancel(self, job: str) -> str:
         """Cancel a job, or ask it to stop if it is running, and return its state. See `JobQueue.cancel`."""
-        return await self.call(lambda: self.sync.cancel(job))
+        return await self._send(lambda: self.sync.cancel(job))
 
     async def cancel_many(self, jobs: Iterable[str]) -> Sequence[JobActionResult]:
         """Cancel several jobs and return a result for each. See `JobQueue.cancel_many`."""
-        return await self.call(lambda: self.sync.cancel_many(jobs))
+        return await self._send(lambda: self.sync.cancel_many(jobs))
 
     async def retry(self, job: str, attempts: int = 0, *, dependents: bool = True) -> str:
         """Run a dead or cancelled job again and return its new state. See `JobQueue.retry`."""
-        return await self.call(lambda: self.sync.retry(job, attempts, dependents=dependents))
+        return await self._send(lambda: self.sync.retry(job, attempts, dependents=dependents))
 
     async def retry_many(
         self, jobs: Iterable[str], attempts: int = 0, *, dependents: bool = True
     ) -> Sequence[JobActionResult]:
         """Run several dead or cancelled jobs again and return a result for each. See `JobQueue.retry_many`."""
-        return await self.call(lambda: self.sync.retry_many(jobs, attempts, dependents=dependents))
+        return await self._send(lambda: self.sync.retry_many(jobs, attempts, dependents=dependents))
 
     async def purge(self, job: str) -> None:
         """Delete a finished job, including its result and history. See `JobQueue.purge`."""
-        await self.call(lambda: self.sync.purge(job))
+        await self._send(lambda: self.sync.purge(job))
 
     async def purge_many(self, jobs: Iterable[str]) -> Sequence[JobActionResult]:
         """Delete several finished jobs and return a result for each. See `JobQueue.purge_many`."""
-        return await self.call(lambda: self.sync.purge_many(jobs))
+        return await self._send(lambda: self.sync.purge_many(jobs))
 
     async def update(self, job: str, **changes: Any) -> str:
         """Change the arguments, priority, queue or start time of a job that is yet to run. See `JobQueue.update`."""
-        return await self.call(lambda: self.sync.update(job, **changes))
+        return await self._send(lambda: self.sync.update(job, **changes))
 
     async def get_queue(self, queue: str, start: str = "", *, stale: bool = False) -> QueueDetails:
         """Return a queue's job counts, settings and active partitions (tenants). See `JobQueue.get_queue`."""
-        return await self.call(lambda: self.sync.get_queue(queue, start, stale=stale))
+        return await self._send(lambda: self.sync.get_queue(queue, start, stale=stale))
 
     async def drop_queue(self, queue: str) -> None:
         """Delete an empty queue, including its settings and counters. See `JobQueue.drop_queue`."""
-        await self.call(lambda: self.sync.drop_queue(queue))
+        await self._send(lambda: self.sync.drop_queue(queue))
 
     async def set_queue(self, queue: str, **settings: Any) -> QueueSettings:
         """Change the given settings of a queue, such as its limits, and return them all. See `JobQueue.set_queue`."""
-        return await self.call(lambda: self.sync.set_queue(queue, **settings))
+        return await self._send(lambda: self.sync.set_queue(queue, **settings))
 
     async def set_cluster(self, **settings: Any) -> ClusterSettings:
         """Change the given cluster-wide settings and return them all. See `JobQueue.set_cluster`."""
-        return await self.call(lambda: self.sync.set_cluster(**settings))
+        return await self._send(lambda: self.sync.set_cluster(**settings))
 
     async def get_cluster(self, *, stale: bool = False) -> ClusterDetails:
         """Return the cluster's settings, state machine version and node health. See `JobQueue.get_cluster`."""
-        return await self.call(lambda: self.sync.get_cluster(stale=stale))
+        return await self._send(lambda: self.sync.get_cluster(stale=stale))
 
     @resolve_aliases
     async def backup(
@@ -371,6 +377,36 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
             Fault: `shutting_down` if the client is closed.
         """
         return await self._run_in_pool(self._call_pool, call)
+
+    async def _send(self, request: Callable[[], R], /) -> R:
+        queued_at = time.monotonic()
+        return await self.call(lambda: self._run_request(request, queued_at))
+
+    def _run_request(self, request: Callable[[], R], queued_at: float) -> R:
+        """Run a request in a pool thread, with what an outage during its wait has left of its timeout.
+
+        If that wait never counted, requests would queue without bound while the cluster is down. If it always counted,
+        a large burst would fail although the cluster is healthy.
+        """
+        timeout_s = self.sync._transport.timeout_s
+        outage_s = self._last_failed_at - max(queued_at, self._last_served_at)
+        if self._last_failure is not None and outage_s >= timeout_s:
+            kind = NoCluster if isinstance(self._last_failure, NoCluster) else NoQuorum
+            raise kind(f"the cluster was unavailable for {timeout_s:g} s; nothing was sent") from self._last_failure
+        if outage_s > 0:
+            timeout_cap_s_var.set(timeout_s - outage_s)
+        try:
+            result = request()
+        except (NoQuorum, OutcomeUnknown) as failure:
+            self._last_failure = failure
+            self._last_failed_at = time.monotonic()
+            raise
+        except Fault:
+            self._last_served_at = time.monotonic()
+            raise
+        if not (isinstance(result, dict) and "stale_ms" in result):  # A follower serves stale reads in an outage too.
+            self._last_served_at = time.monotonic()
+        return result
 
     async def _run_in_pool(self, pool: ThreadPoolExecutor, call: Callable[[], R]) -> R:
         if self._is_closed:

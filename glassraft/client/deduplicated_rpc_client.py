@@ -12,6 +12,7 @@ from typing import Any, Final
 from glassraft.client.session import Session
 from glassraft.client.transport import Transport
 from glassraft.errors import NoQuorum, OutcomeUnknown
+from glassraft.rpc.leader_client import timeout_cap_s_var
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.util.at_fork import init_now_and_after_fork
 from glassraft.util.thread_local import ThreadLocalValue
@@ -54,7 +55,7 @@ class SessionClient:
 
         With `keeps_number`, a Take that gets no response leaves its number to the thread's next Take.
         """
-        deadline = time.monotonic() + self._transport.timeout_s
+        deadline = time.monotonic() + min(self._transport.timeout_s, timeout_cap_s_var.get())
         while True:
             session = self._session_for_method(method)
             remaining_s = deadline - time.monotonic()

@@ -5,11 +5,13 @@ sessions that make retries idempotent.
 """
 
 import contextlib
+import math
 import random
 import threading
 import time
 import weakref
 from collections.abc import Sequence
+from contextvars import ContextVar
 from functools import partial
 from typing import Any
 
@@ -44,6 +46,9 @@ MEMBER_REFRESH_INTERVAL_S = 10.0
 
 WAIT_INDEX_BY_LONG_POLL = {"Take": 7, "Wait": 1}
 """Position of the milliseconds to wait among the parameters of each long poll."""
+
+timeout_cap_s_var = ContextVar("timeout cap", default=math.inf)
+"""A limit on the timeout of the calls in this context until one succeeds. `AsyncJobQueue` sets it."""
 
 
 class LeaderClient:
@@ -86,7 +91,7 @@ class LeaderClient:
         Raises the leader's `Fault`. If no result arrives within `timeout_s`, raises `OutcomeUnknown` if the call
         may have taken effect, and otherwise `NoQuorum` or `NoCluster`.
         """
-        limit_s = self.timeout_s if timeout_s is None else timeout_s
+        limit_s = min(self.timeout_s if timeout_s is None else timeout_s, timeout_cap_s_var.get())
         close_count = self._close_count
         started_at = time.monotonic()
         deadline = started_at + limit_s + wait_s
@@ -125,6 +130,7 @@ class LeaderClient:
                 search.on_fault(node, time.monotonic(), _add_node_upgrade_hint(fault, method))
             else:
                 search.on_success(node)
+                timeout_cap_s_var.set(math.inf)
                 if time.monotonic() >= self._refresh_members_at:
                     self.refresh_members(node)
                 return value
