@@ -179,6 +179,11 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
         client._is_borrowed = False
         return client
 
+    @property
+    def nodes(self) -> Sequence[tuple[str, int]]:
+        """The known addresses of the nodes, like `JobQueue.nodes`. Raises `BadArgument` if there is no cluster."""
+        return self.sync.nodes
+
     async def __aenter__(self) -> "AsyncJobQueue":
         return self
 

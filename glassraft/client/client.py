@@ -144,8 +144,9 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
                 comma-separated string of `HOST:PORT`, a sequence of such strings, or a sequence of `(host, port)`
                 pairs. A string address can include a scheme and credentials: `https://NAME:SECRET@HOST:PORT`.
                 None uses the `GLASSRAFT_CLUSTER` environment variable, or else the config.json of the Glassraft
-                checkout. If neither exists, each call raises `BadArgument`, as do `nodes` and `cluster`. Another
-                client's `cluster` and a custom `Transport` are also accepted.
+                checkout. If neither exists, a call in a job uses its worker's queue, and any other call raises
+                `BadArgument`, as do `nodes` and `cluster`. Another client's `cluster` and a custom `Transport` are
+                also accepted.
             timeout_s: Seconds that each call may spend finding the leader and getting a response.
             session_ttl_s: Seconds, from 60 to 86,400, after which the cluster expires an idle session. The client
                 then starts a new session automatically.
@@ -323,7 +324,8 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
         """
         [spec] = add_trace_context([build_job_spec(task, args, kwargs)])
         encoded = encode_job_as_json(spec)
-        if self._submit_coalescer is None or not can_coalesce_submission(spec):
+        has_no_cluster = isinstance(self._transport, DefaultClusterTransport) and not self._transport.leader_client
+        if self._submit_coalescer is None or has_no_cluster or not can_coalesce_submission(spec):
             response = self._call_in_session("Submit", encoded)
         else:
             response = self._submit_coalescer.send(encoded, len(encoded))

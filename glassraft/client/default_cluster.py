@@ -13,6 +13,7 @@ from glassraft.client.transport import Transport
 from glassraft.embedded.clock import Clock
 from glassraft.errors import BadArgument
 from glassraft.rpc.leader_client import LeaderClient
+from glassraft.tasks.default_queue import worker_queue
 
 _test_transport: Transport | None = None
 
@@ -37,19 +38,21 @@ class DefaultClusterTransport:
     """A transport to the current test's queue, or outside a test, to the default cluster.
 
     The cluster is looked up at once, so that a later change of the directory or the environment has no effect. During a
-    test, or if no cluster is configured, the lookup waits until the cluster is needed.
+    test, or if no cluster is configured, the lookup waits until the cluster is needed. If it then finds none, a call in
+    a job goes to the worker's queue. That queue is not remembered, because a process can have several workers.
     """
 
     def __init__(self, timeout_s: float) -> None:
         self.timeout_s = timeout_s
-        self._leader_client: LeaderClient | None = None
+        self.leader_client: LeaderClient | None = None
+        """None until the lookup succeeds. Until then, the calls of different threads may go to different queues."""
         if _test_transport is None and _is_cluster_configured():
-            self._get_leader_client()
+            self._look_up_cluster()
 
     @property
     def target(self) -> Transport:
         """The transport that serves calls now. Raises `BadArgument` or `ConfigError` if the lookup fails."""
-        return _test_transport or self._get_leader_client()
+        return _test_transport or self.leader_client or _find_worker_transport() or self._look_up_cluster()
 
     @property
     def manual_clock(self) -> Clock | None:
@@ -60,16 +63,24 @@ class DefaultClusterTransport:
         return self.target.call(method, *params, **options)
 
     def close(self) -> None:
-        """Close the connections to the cluster, but leave a test's queue open."""
-        if self._leader_client is not None:
-            self._leader_client.close()
+        """Close the connections to the cluster, but leave the queue of a test or a worker open."""
+        if self.leader_client is not None:
+            self.leader_client.close()
 
-    def _get_leader_client(self) -> LeaderClient:
+    def _look_up_cluster(self) -> LeaderClient:
         # No lock is needed: if two threads create a client, the spare one closes its connections when it is freed.
-        if self._leader_client is None:
-            cluster = resolve_cluster(None)
-            self._leader_client = LeaderClient(cluster.addresses, timeout_s=self.timeout_s, access=cluster.access)
-        return self._leader_client
+        cluster = resolve_cluster(None)
+        self.leader_client = LeaderClient(cluster.addresses, timeout_s=self.timeout_s, access=cluster.access)
+        return self.leader_client
+
+
+def _find_worker_transport() -> Transport | None:
+    """Return the transport of the current job's worker, unless a cluster is configured."""
+    queue = worker_queue()
+    if queue is None or _is_cluster_configured():
+        return None
+    transport = queue._transport
+    return transport.leader_client if isinstance(transport, DefaultClusterTransport) else transport
 
 
 def _is_cluster_configured() -> bool:

@@ -80,10 +80,14 @@ def configured_queue() -> "JobQueue | None":
     return _configured_queue
 
 
+def worker_queue() -> "JobQueue | None":
+    """Return the queue of the worker for which the calling code runs, or None."""
+    return _worker_queue_client_var.get() or (_fallback_queue_factory() if _fallback_queue_factory else None)
+
+
 def configured_or_worker_queue() -> "JobQueue | None":
     """Return the configured queue, or else the worker's queue, or else None."""
-    queue = _configured_queue or _worker_queue_client_var.get()
-    return queue or (_fallback_queue_factory() if _fallback_queue_factory else None)
+    return _configured_queue or worker_queue()
 
 
 def default_queue() -> "JobQueue":

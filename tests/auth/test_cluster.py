@@ -55,7 +55,12 @@ def test_secrets_and_tls_can_be_enabled_without_losing_calls(make_cluster: MakeC
 
 
 NESTED_TASKS = """
-from glassraft import task
+from pathlib import Path
+from glassraft import JobQueue, task
+from glassraft.client import addresses
+
+addresses.DEFAULT_PATH = Path(__file__).with_name("missing.json")  # Hide the checkout's config.json.
+queue = JobQueue()
 
 @task
 def inner(number: int) -> int:
@@ -63,7 +68,7 @@ def inner(number: int) -> int:
 
 @task
 def outer(number: int) -> int:
-    return inner.submit(number).result(timeout=60)
+    return queue.submit(inner, inner.submit(number).result(timeout=60)).result(timeout=60)
 """
 
 
@@ -76,7 +81,7 @@ def test_worker_subprocesses_use_worker_credentials(make_cluster: MakeCluster, t
     with subprocess.Popen([*command, "--tasks", str(tmp_path / "nested.py")]) as worker:
         try:
             with JobQueue(cluster.config.path) as queue:
-                assert queue.submit("outer", 41).result(timeout=120) == 42
+                assert queue.submit("outer", 40).result(timeout=120) == 42
         finally:
             worker.terminate()
 

@@ -3,6 +3,7 @@
 import asyncio
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -27,6 +28,7 @@ from glassraft.tasks import hooks
 from glassraft.tasks.default_queue import default_queue
 from glassraft.testing import ManualClock, assert_submitted, drain, drain_async, isolated_queue
 from tests.support.scripts import ROOT
+from tests.support.workers import running_workers
 
 pytestmark = pytest.mark.usefixtures("tasks_as_before")
 
@@ -95,6 +97,58 @@ def test_client_without_a_cluster_serves_tests_and_fails_only_at_a_real_call(no_
 def test_worker_without_a_cluster_fails_at_its_start(no_cluster):
     with pytest.raises(BadArgument, match="no cluster is specified"):
         Worker(JobQueue())
+
+
+def test_async_client_reports_a_missing_cluster_only_if_its_nodes_are_read(no_cluster):
+    async def read_nodes(address):
+        async with AsyncJobQueue(address) as client:
+            return client.nodes
+
+    assert asyncio.run(read_nodes("127.0.0.1:1")) == (("127.0.0.1", 1),)
+    with pytest.raises(BadArgument, match="no cluster is specified"):
+        asyncio.run(read_nodes(None))
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_client_without_a_cluster_uses_the_queue_of_each_jobs_worker(no_cluster, is_async):
+    client = JobQueue()
+    configure(client)
+
+    def submits():
+        client.submit("follow_up", queue="later")
+        client.close()
+
+    async def submits_async():
+        async with AsyncJobQueue() as own_client:
+            await own_client.submit("follow_up", queue="later")
+
+    parent = task(submits_async if is_async else submits)
+    with JobQueue.embedded() as one, JobQueue.embedded() as other, ThreadPoolExecutor(1) as pool:
+        workers = [Worker(one, {parent.name: parent}, executor="threads")]
+        workers.append(Worker(other, {parent.name: parent}, executor=pool))
+        with running_workers(*workers):
+            for queue in (one, other):
+                queue.submit(parent.options(max_attempts=1)).result(60)
+                assert count_jobs(queue) == 2
+    with pytest.raises(BadArgument, match="no cluster is specified"):
+        client.submit("outside_a_job")
+
+
+def test_submissions_for_different_workers_are_not_combined(no_cluster, monkeypatch):
+    client = JobQueue()
+    monkeypatch.setattr(client._submit_coalescer, "send", pytest.fail)
+    parent = task(name="parent")(lambda: client.submit("follow_up", queue="later", delay=600))
+    with JobQueue.embedded() as queue:
+        queue.submit(parent)
+        drain(queue, raise_errors=True)
+        assert count_jobs(queue) == 2
+
+
+def test_configured_cluster_takes_precedence_over_the_workers(no_cluster, monkeypatch):
+    client = JobQueue()
+    monkeypatch.setenv("GLASSRAFT_CLUSTER", "127.0.0.1:1")
+    with JobQueue.inline(raise_errors=True) as queue:
+        assert queue.submit(task(name="reads_nodes")(lambda: client.nodes)).result() == [["127.0.0.1", 1]]
 
 
 def test_client_keeps_the_first_cluster_that_it_finds(no_cluster, monkeypatch):

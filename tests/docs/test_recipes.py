@@ -218,6 +218,15 @@ def test_fastapi_tasks_share_the_client_that_a_hook_opens(
     assert "Traceback" not in recipe.stop()
 
 
+def test_fastapi_application_without_a_cluster_fails_at_its_start(recipe: Recipe, tmp_path: Path) -> None:
+    extra_source = HIDE_CHECKOUT_CONFIG + "from fastapi.testclient import TestClient\nwith TestClient(app): pass\n"
+    recipe.load("web-frameworks.md", "fastapi", "httpx", file="api.py", program="uvicorn", extra_source=extra_source)
+    del recipe.environment["GLASSRAFT_CLUSTER"]
+    command = [sys.executable, "api.py"]
+    process = subprocess.run(command, cwd=tmp_path, env=recipe.environment, capture_output=True, text=True)
+    assert "no cluster is specified" in process.stderr
+
+
 @pytest.mark.parametrize("has_cluster", [True, False])
 @pytest.mark.parametrize(
     ("file", "module", "program"), [("shop.py", "flask", "flask"), ("api.py", "fastapi", "uvicorn")]
