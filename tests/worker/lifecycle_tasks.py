@@ -9,7 +9,7 @@ import threading
 import time
 from pathlib import Path
 
-from glassraft import Snooze, current_job, task
+from glassraft import Snooze, current_job, on_process_stop, task
 from glassraft.tasks.outcomes import JobTimedOut
 
 
@@ -114,3 +114,12 @@ def hang_during_first_startup(directory: Path) -> None:
     except FileExistsError:
         return
     hang_during_startup(directory / "first")
+
+
+def migrate_during_first_startup(directory: Path) -> None:
+    try:
+        (directory / "first").mkdir()
+    except FileExistsError:
+        return
+    wait_for_file(str(directory / "migrated"))
+    on_process_stop((directory / "exited").touch)

@@ -104,8 +104,25 @@ def test_hung_start_of_the_only_process_is_replaced_and_killed(queue, task, tmp_
         [pid_file] = tmp_path.glob("first/*")
         monkeypatch.setattr(pending_starts, "HUNG_START_S", 0.5)
         assert queue.submit(task, max_attempts=1).result(60) != int(pid_file.name)
+        monkeypatch.setattr(pending_starts, "MAX_SLOW_START_DELAY_S", 0.0)
         eventually(lambda: int(pid_file.name) not in [each.pid for each in multiprocessing.active_children()], 60)
         eventually(lambda: "problem" not in queue.workers.list()[0], 60)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("task", ["returns_pid", "returns_pid_async"])
+def test_overtaken_start_finishes_its_hook_and_exits_normally(queue, task, tmp_path, monkeypatch):
+    monkeypatch.setattr(pending_starts, "MAX_START_DELAY_S", 0.0)
+    monkeypatch.setattr(pending_starts, "HUNG_START_S", 600.0)
+    initializer = partial(lifecycle_tasks.migrate_during_first_startup, tmp_path)
+    worker = Worker(queue, {task: TASKS[task]}, concurrency=1, executor="processes", initializer=initializer)
+    with running_workers(worker):
+        eventually((tmp_path / "first").exists, 60)
+        monkeypatch.setattr(pending_starts, "HUNG_START_S", 0.5)
+        spare_pid = queue.submit(task, max_attempts=1).result(60)
+        (tmp_path / "migrated").touch()
+        eventually((tmp_path / "exited").exists, 60)
+        assert queue.submit(task, max_attempts=1).result(60) == spare_pid
 
 
 def test_job_that_an_executor_rejects_uses_no_attempt_and_is_not_claimed_until_it_recovers(queue, caplog):

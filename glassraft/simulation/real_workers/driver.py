@@ -11,7 +11,7 @@ from glassraft.simulation.real_workers.executor import Executor
 from glassraft.simulation.real_workers.processes import Defect, Processes
 from glassraft.simulation.real_workers.queue_requests import QueueRequests
 from glassraft.worker.core import actions, events
-from glassraft.worker.core.settings import PoolKind, WorkerSettings
+from glassraft.worker.core.settings import PoolKind, ProcessId, WorkerSettings
 from glassraft.worker.core.worker_core import Phase, WorkerCore
 
 MAX_STOP_S: Final = 5.001
@@ -107,6 +107,9 @@ class RealWorker:
                 self.executor.deliver(action.attempt, action.signal)
             case _:
                 raise NotImplementedError(action)
+
+    def is_surplus(self, process: ProcessId) -> bool:
+        return self._core.slots.readiness.pools[process.pool].is_surplus(process)
 
     def stop(self, *, immediately: bool) -> None:
         def fail() -> None:

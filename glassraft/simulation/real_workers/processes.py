@@ -1,6 +1,7 @@
 """Simulated job processes, which start slowly, fail or hang during faults, or always if their worker is broken.
 
 They keep their own record of which starts have failed or are overdue, against which the core's claims are checked.
+Starts that the core has declared surplus do not count.
 """
 
 import math
@@ -83,12 +84,14 @@ class Processes:
         if process not in self._starting_since:  # It was abandoned.
             return
         del self._starting_since[process]
-        if self.draw_start_failure(process):
-            self.fail(process)
-        else:
+        if not self.draw_start_failure(process):
             self._failing.discard(process.pool)
             self.ready.append(process)
             self._worker.step(events.ProcessReady(process))
+        elif self._worker.is_surplus(process):
+            self._worker.step(events.ProcessFailed(process, "a surplus job process exited"))
+        else:
+            self.fail(process)
 
     def fail(self, process: ProcessId) -> None:
         if process in self.ready:
@@ -108,13 +111,16 @@ class Processes:
 
     @property
     def is_start_pending(self) -> bool:
-        return bool(self._starting_since or self._failing)
+        return bool(self._find_awaited_starts() or self._failing)
+
+    def _find_awaited_starts(self) -> dict[ProcessId, float]:
+        return {each: since for each, since in self._starting_since.items() if not self._worker.is_surplus(each)}
 
     def _list_start_ages_s(self, kind: PoolKind) -> list[float]:
-        return [self._world.time.now - since for process, since in self._starting_since.items() if process.pool is kind]
+        return [self._world.time.now - at for each, at in self._find_awaited_starts().items() if each.pool is kind]
 
     def _count_processes(self, kind: PoolKind) -> int:
-        return sum(process.pool is kind for process in (*self.ready, *self._starting_since))
+        return sum(process.pool is kind for process in (*self.ready, *self._find_awaited_starts()))
 
     def _count_wanted_processes(self, kind: PoolKind) -> int:
         return 1 if kind.is_shared else self._worker.settings.slots

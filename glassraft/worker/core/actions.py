@@ -95,7 +95,7 @@ class StartProcess(Action):
 
 @dataclass
 class AbandonStart(Action):
-    """Kill a process that is starting, or that has only just reported `ProcessReady`. It must get no job."""
+    """Kill a process that is starting. If it has only just reported `ProcessReady`, let it exit without a job."""
 
     process: ProcessId
 

@@ -2,6 +2,8 @@
 
 A hung start looks exactly like a start hook that needs minutes. The pool therefore never gives up on a start only
 because of its age. It starts one *spare* process next to the oldest start, and keeps whichever finishes first.
+
+The other becomes *surplus*. It may still finish, because its hook may hold a lock or be halfway through a migration.
 """
 
 import math
@@ -15,11 +17,11 @@ from glassraft.worker.core.settings import PoolKind, ProcessId
 HUNG_START_S: Final = 30.0
 """Seconds after which a start appears hung, unless the last successful one took over half as long."""
 MAX_SLOW_START_DELAY_S: Final = 600.0
-"""Maximum seconds between retries while a start is unfinished."""
+"""Maximum seconds between retries while a start is unfinished, and for which a surplus start may continue."""
 
 
 class PendingStarts:
-    """The unfinished starts of one pool. The spare is not counted among them, because it takes the place of one."""
+    """The unfinished starts of one pool. Its length counts neither the spare nor the surplus starts."""
 
     def __init__(self, kind: PoolKind, step: Step) -> None:
         self._kind = kind
@@ -30,6 +32,8 @@ class PendingStarts:
         self._spare: ProcessId | None = None
         self._spare_began_at: float | None = None
         """The time at which the oldest start got its latest spare, or None if it has had none."""
+        self.surplus: dict[ProcessId, float] = {}
+        """The starts for which the pool no longer waits, and the time at which each became surplus."""
 
     def __len__(self) -> int:
         return len(self._began_at)
@@ -62,7 +66,8 @@ class PendingStarts:
             return
         message = "a process for %s has not finished starting in %.0f s, so the worker also tries a new one"
         self._step.log(WARNING, message, self._kind.value, self._step.now - self.oldest_began_at)
-        self._abandon_spare()
+        if self._spare is not None:
+            self._step.emit(AbandonStart(self._spare))
         self._spare = start_process()
         self._spare_began_at = self._step.now
         self._step.request_tick(self._find_spare_time())
@@ -74,11 +79,20 @@ class PendingStarts:
         earlier_delays_s = self._spare_began_at - self.oldest_began_at
         return self._spare_began_at + min(earlier_delays_s + HUNG_START_S, MAX_SLOW_START_DELAY_S)
 
-    def on_ready(self, process: ProcessId) -> bool:
+    def kill_overdue_surplus(self) -> None:
+        for process, since in list(self.surplus.items()):
+            if self._step.has_reached(since + MAX_SLOW_START_DELAY_S):
+                del self.surplus[process]
+                self._step.log(WARNING, "the worker kills a process for %s whose start is hung", self._kind.value)
+                self._step.emit(AbandonStart(process))
+
+    def on_ready(self, process: ProcessId, *, has_empty_slot: bool) -> bool:
         """Record a successful start. Return False if the pool no longer wants the process."""
-        began_at = self._abandon_overtaken_starts() if process == self._spare else self._remove(process)
+        if has_empty_slot and self.surplus.pop(process, None) is not None:
+            return True
+        began_at = self._replace_overtaken_starts() if process == self._spare else self._remove(process)
         if began_at is None:
-            self._step.emit(AbandonStart(process))  # An earlier request may still be on its way to the executor.
+            self._step.emit(AbandonStart(process))
             return False
         self._last_duration_s = self._step.now - began_at
         return True
@@ -96,25 +110,23 @@ class PendingStarts:
     def _remove(self, process: ProcessId) -> float | None:
         """Forget a start, and return the time at which it began, or None if it is not pending."""
         if process == next(iter(self._began_at), None):
-            self._abandon_spare()
+            if self._spare is not None:
+                self.surplus[self._spare] = self._step.now
+            self._spare = None
+            self._spare_began_at = None
+        self.surplus.pop(process, None)
         return self._began_at.pop(process, None)
 
-    def _abandon_spare(self) -> None:
-        if self._spare is not None:
-            self._step.emit(AbandonStart(self._spare))
-        self._spare = None
-        self._spare_began_at = None
-
-    def _abandon_overtaken_starts(self) -> float:
-        """Abandon the starts that were already overdue when the spare began, and return that time."""
+    def _replace_overtaken_starts(self) -> float:
+        """Stop waiting for the starts that were already overdue when the spare began, and return that time."""
         spare_began_at = self._spare_began_at
         assert spare_began_at is not None
         self._spare = None
         self._spare_began_at = None
         hung = [process for process, at in self._began_at.items() if at + MAX_START_DELAY_S < spare_began_at]
-        message = "the new process for %s is ready, so the worker kills the hung ones (%d)"
-        self._step.log(WARNING, message, self._kind.value, len(hung))
+        message = "the new process for %s is ready, and the slower ones (%d) have %.0f s to finish starting"
+        self._step.log(WARNING, message, self._kind.value, len(hung), MAX_SLOW_START_DELAY_S)
         for process in hung:
             del self._began_at[process]
-            self._step.emit(AbandonStart(process))
+            self.surplus[process] = self._step.now
         return spare_began_at

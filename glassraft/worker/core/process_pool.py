@@ -66,6 +66,9 @@ class ProcessPool:
     def size(self) -> int:
         return len(self._ready) + len(self._starting)
 
+    def is_surplus(self, process: ProcessId) -> bool:
+        return process in self._starting.surplus
+
     def _has_empty_slot(self) -> bool:
         return self.size < self._full_size + self._lent_slots
 
@@ -131,6 +134,7 @@ class ProcessPool:
 
     def advance(self, waiting: Set[Attempt], *, is_stopping: bool) -> None:
         """Pass queued jobs to ready processes, and make the starts that are due. `waiting` jobs lend their slots."""
+        self._starting.kill_overdue_surplus()
         if not (self.queued or self._starting or self._starts_due or self.failure or self.is_overdue):
             return
         self._lent_slots = 0 if self._is_shared else len(self._in_executor & waiting)
@@ -190,9 +194,8 @@ class ProcessPool:
         self._step.request_tick(self._step.now + MAX_START_DELAY_S)
 
     def on_ready(self, process: ProcessId) -> None:
-        if not self._starting.on_ready(process):
-            return
-        self._ready.add(process)
+        if self._starting.on_ready(process, has_empty_slot=self._has_empty_slot()):
+            self._ready.add(process)
         if self.failure:
             self._step.log(INFO, "the worker can start %s again", self.kind.value)
         self.failure = ""

@@ -134,7 +134,7 @@ class JobRunner(Protocol):
         """Start a process of one of the executor's pools in the background, and report each change of its state."""
 
     def abandon_start(self, process_id: ProcessId) -> None:
-        """Kill a process that has not been given a job yet, without waiting for it to exit."""
+        """Kill a process that is starting, or let one exit that has just become ready. Do not wait for it."""
 
     def run(self, attempt: Execution) -> None:
         """Start running an attempt, without waiting for it to finish. Waiting for it to start can block."""

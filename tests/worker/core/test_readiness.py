@@ -244,23 +244,68 @@ for_one_process = pytest.mark.parametrize(
     "pools", [[PoolSettings(PoolKind.SYNC, {"t"}, 1)], ASYNC], ids=["sync", "async"]
 )
 
+for_each_winner = pytest.mark.parametrize("spare_wins", [False, True])
 
-@for_one_process
-@pytest.mark.parametrize("is_hung", [False, True])
-def test_first_of_a_slow_start_and_its_spare_is_kept(pools, is_hung):
+
+def race_with_spare(pools, spare_wins):
+    """Return a worker with one slot, the process that became ready first, and the one that is still starting."""
     worker = PooledWorker(pools, slots=1)
     [first] = worker.pop_starts()
     worker.wait(30)
     [spare] = worker.pop_starts()
-    winner, loser = (spare, first) if is_hung else (first, spare)
+    winner, loser = (spare, first) if spare_wins else (first, spare)
     worker.step(events.ProcessReady(winner))
-    assert worker.pop_abandoned() == [loser]
+    return worker, winner, loser
+
+
+@for_one_process
+@for_each_winner
+def test_start_that_lost_the_race_is_dismissed_only_once_it_has_finished(pools, spare_wins):
+    worker, _, loser = race_with_spare(pools, spare_wins)
+    worker.wait(599)
+    assert not worker.pop_abandoned()
     worker.step(events.ProcessReady(loser))
     assert worker.pop_abandoned() == [loser]
-    worker.step(events.ProcessFailed(loser, "it was killed"))
     assert worker.start(PLAIN)
     worker.wait(3_600)
     assert not worker.pop_starts()
+    assert not worker.pop_abandoned()
+
+
+@for_one_process
+@for_each_winner
+def test_start_that_lost_the_race_is_killed_after_ten_minutes(pools, spare_wins):
+    worker, winner, loser = race_with_spare(pools, spare_wins)
+    worker.wait(600)
+    assert worker.pop_abandoned() == [loser]
+    worker.step(events.ProcessRetired(winner))
+    worker.step(events.ProcessReady(loser))  # It finished just before the executor could kill it.
+    assert worker.pop_abandoned() == [loser]
+
+
+@for_one_process
+@for_each_winner
+def test_failure_of_a_start_that_lost_the_race_does_not_impair_the_pool(pools, spare_wins):
+    worker, _, loser = race_with_spare(pools, spare_wins)
+    worker.step(events.ProcessFailed(loser, "the hook failed"))
+    assert worker.start(PLAIN)
+    worker.wait(3_600)
+    assert not worker.pop_starts()
+    assert not worker.pop_abandoned()
+
+
+@for_one_process
+def test_spare_is_kept_if_it_finishes_after_the_slow_start_has_failed(pools):
+    worker = PooledWorker(pools, slots=1)
+    [first] = worker.pop_starts()
+    worker.wait(30)
+    [spare] = worker.pop_starts()
+    worker.step(events.ProcessFailed(first, "the hook failed"))
+    worker.step(events.ProcessReady(spare))
+    assert worker.start(PLAIN)
+    worker.wait(3_600)
+    assert not worker.pop_starts()
+    assert not worker.pop_abandoned()
 
 
 @for_one_process
@@ -282,7 +327,21 @@ def test_spare_replaces_all_starts_that_it_has_overtaken():
     hung = worker.pop_starts()
     worker.wait(30)
     worker.finish_starts()
+    worker.wait(600)
+    assert not worker.pop_starts()
     assert worker.pop_abandoned() == hung
+
+
+def test_overtaken_starts_fill_empty_slots_when_they_finish():
+    worker = PooledWorker(SYNC, slots=2)
+    first, second = worker.pop_starts()
+    worker.wait(30)
+    worker.finish_starts()
+    worker.step(events.ProcessReady(first))
+    worker.step(events.ProcessReady(second))
+    assert worker.pop_abandoned() == [second]
+    assert len(worker.start(PLAIN, PLAIN)) == 2
+    assert not worker.pop_starts()
 
 
 def test_spare_that_fails_neither_ends_a_burst_nor_is_retried_sooner():
