@@ -35,6 +35,8 @@ class IdlePeriodTracker:
         self.is_enabled = True
         """False in scripted scenarios, whose transcripts and answers contain the indexes of regular Ticks."""
         self.latest: IdlePeriod | None = None
+        self.stalled_ms = 0
+        """The time for which this leader's loop was stalled, until a Tick has excluded it from the leases' age."""
         self._last_entry = (0, 0)
         self._last_entry_sent_at = 0.0
         self._was_elected_without_report = False
@@ -62,6 +64,7 @@ class IdlePeriodTracker:
         """Return for how many milliseconds the old leader was idle after `last_index`, for a new leader's no-op."""
         self._was_elected_without_report = self.latest is None
         self._tick_until_ms = 0
+        self.stalled_ms = 0  # The no-op counts it as part of the outage.
         if self.latest is None or self.latest.entry_index != last_index:
             return 0
         return self.latest.duration_ms
@@ -70,10 +73,11 @@ class IdlePeriodTracker:
         """Return whether a leader that has applied its no-op must append regular Ticks while jobs run.
 
         It must if older nodes would ignore its reports, or if no other voter could remember them. If it was elected
-        without a report, it must until the first lease that it inherited is due.
+        without a report, it must until the first lease that it inherited is due. After a stall, it must append
+        one, because a report would count the stall as idle time.
         """
         if self._was_elected_without_report:
             self._was_elected_without_report = False
             self._tick_until_ms = machine.next_lease_expiry_ms() or 0
         can_report = machine.active_machine_version >= STATE_MACHINE_V8 and len(server.voters) > 1
-        return not (self.is_enabled and can_report) or machine.now_ms < self._tick_until_ms
+        return not (self.is_enabled and can_report) or machine.now_ms < self._tick_until_ms or self.stalled_ms > 0

@@ -50,7 +50,7 @@ from glassraft.replica.loop_inputs import (
 )
 from glassraft.replica.low_disk_handling import submit_rejection_reason
 from glassraft.replica.peer_status import PeerStatus
-from glassraft.replica.proposals import propose
+from glassraft.replica.proposals import propose, propose_slept_time
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S, Replica
 from glassraft.replica.slow_replication import HOLD_LAPSES_AFTER_S, on_slow_submission_appended
 from glassraft.replica.state_divergence_check import DIVERGENCE_ADVICE_MESSAGE, StateMachineDiverged
@@ -222,6 +222,7 @@ def _handle_membership_change(replica: Replica, item: MembershipChangeRequest, n
         if rejection is not None:
             return item.completion.deliver_result(rejection)
         replica.addresses[item.server] = item.address
+    propose_slept_time(replica, now)
     replica.server.step(ChangeMembership(item.completion, item.change, item.server), now)
 
 

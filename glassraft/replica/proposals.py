@@ -16,19 +16,37 @@ from glassraft.replica.periodic_job_scheduler import add_first_due_time
 from glassraft.replica.replica import Replica
 
 HOST_SUSPEND_MIN_TIME_JUMP_MS: Final = 5_000
-"""Minimum jump in cluster time, in milliseconds, that is treated as the hosts having been suspended.
+"""Minimum jump in cluster time, or stall of the leader's loop, that is treated as the hosts having been suspended.
 
-Such a jump expires no job lease, because workers cannot renew leases while they are suspended.
+Job leases do not age by that time, because workers could not renew them.
 """
+
+LEASE_TIME_PER_STALL_MS: Final = 1_000
+"""The part of a stall by which job leases still age. Otherwise a leader whose every write stalls would expire none."""
+
+
+def detect_stall(replica: Replica, now: float) -> None:
+    """Record a stall if a leader's heartbeat is long overdue, because its disk hung or its process was paused."""
+    stall_ms = int((now - replica.server.heartbeat_due) * 1000)
+    if stall_ms > HOST_SUSPEND_MIN_TIME_JUMP_MS and replica.idle_periods.is_enabled:
+        replica.idle_periods.stalled_ms += max(0, stall_ms - LEASE_TIME_PER_STALL_MS)
+
+
+def propose_slept_time(replica: Replica, now: float) -> int:
+    """Propose a Tick that keeps leases from ageing, if a suspension or stall has occurred. Return the timestamp."""
+    timestamp_ms = replica.cluster_clock.next_timestamp(now, replica.wall_ms_at(now))
+    jump_ms = replica.cluster_clock.last_jump_ms
+    slept_ms = replica.idle_periods.stalled_ms + (jump_ms if jump_ms > HOST_SUSPEND_MIN_TIME_JUMP_MS else 0)
+    if slept_ms and replica.server.accepts_proposals:
+        replica.idle_periods.stalled_ms = 0
+        tick = commands.encode_command("Tick", commands.encode_time_tick_command(slept_ms), timestamp_ms)
+        replica.server.step(Propose(NULL_REQUEST_FUTURE, tick), now)
+    return timestamp_ms
 
 
 def propose(replica: Replica, item: CommandRequest, now: float) -> None:
     """Timestamp a command with the cluster time and propose it to the Raft server."""
-    timestamp_ms = replica.cluster_clock.next_timestamp(now, replica.clock.wall_ms())
-    jump_ms = replica.cluster_clock.last_jump_ms
-    if jump_ms > HOST_SUSPEND_MIN_TIME_JUMP_MS:
-        tick = commands.encode_command("Tick", commands.encode_time_tick_command(jump_ms), timestamp_ms)
-        replica.server.step(Propose(NULL_REQUEST_FUTURE, tick), now)
+    timestamp_ms = propose_slept_time(replica, now)
     replica.server.step(Propose(item.completion, encode_command(item, timestamp_ms, replica.queue.machine)), now)
 
 
@@ -57,7 +75,7 @@ def propose_due_commands(replica: Replica, now: float) -> bool:
     woken = propose_waiting_job_claims(replica, now)
     fired = _propose_due_schedule_runs(replica, now)
     tick_ms = replica.next_time_advance_due_ms()
-    if tick_ms is not None and tick_ms <= replica.cluster_clock.read_ms(now, replica.clock.wall_ms()):
+    if tick_ms is not None and tick_ms <= replica.cluster_clock.read_ms(now, replica.wall_ms_at(now)):
         propose(replica, CommandRequest("Tick", commands.encode_time_tick_command(), NULL_REQUEST_FUTURE), now)
         replica.last_tick_index = replica.server.log.last_index
         return True
@@ -95,7 +113,7 @@ def _propose_due_schedule_runs(replica: Replica, now: float) -> bool:
     machine = replica.queue.machine
     if replica.scheduler.next_schedule_due_ms(machine) is None:
         return False
-    now_ms = replica.cluster_clock.read_ms(now, replica.clock.wall_ms())
+    now_ms = replica.cluster_clock.read_ms(now, replica.wall_ms_at(now))
     due = replica.scheduler.due_schedule_run_commands(machine, now, now_ms, submit_rejection_reason(replica, now))
     for arguments in due:
         propose(replica, CommandRequest("FireSchedule", arguments, NULL_REQUEST_FUTURE), now)

@@ -26,7 +26,7 @@ from glassraft.replica.loop_inputs import (
     ReadConfirmed,
     RequestNotServed,
 )
-from glassraft.replica.proposals import propose_due_commands, propose_waiting_job_claims
+from glassraft.replica.proposals import detect_stall, propose_due_commands, propose_waiting_job_claims
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S, PendingProposal, Replica
 from glassraft.replica.worker_long_polls import JobLongPolls
 
@@ -58,6 +58,7 @@ def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
     """
     now = replica.clock.monotonic()
     if replica.server.role == "leader":
+        detect_stall(replica, now)
         low_disk_handling.handle_low_disk(replica, now)
         transfer_leadership_if_unreachable(replica, now)
     for item in inputs:

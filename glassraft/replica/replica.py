@@ -124,6 +124,10 @@ class Replica:
         """Return this node's estimate of the cluster time, in milliseconds."""
         return self.cluster_clock.read_ms(self.clock.monotonic(), self.clock.wall_ms())
 
+    def wall_ms_at(self, now: float) -> int:
+        """Return the wall clock's reading at the monotonic time `now`, which a slow disk may have left far behind."""
+        return self.clock.wall_ms() - int((self.clock.monotonic() - now) * 1000)
+
     @property
     def next_deadline(self) -> float:
         """The monotonic time of the node's earliest timeout, by which its Raft loop must run again."""
@@ -169,19 +173,20 @@ class Replica:
         return machine.next_time_advance_due_ms(regular_ticks=regular_ticks)
 
     def _make_noop_command(self, now: float) -> str:
-        """Return a new leader's no-op command. Its timestamp continues from the last one in the log."""
+        """Return a new leader's no-op command. Its timestamp continues from the end of the old leader's idle time."""
         last = self.server.log.last_index
+        idle_ms = self.idle_periods.begin_term(last)
         if last >= self.server.log.first_index:
             [newest] = self.server.log.slice(last, max_entries=1, max_bytes=1)
-            self.cluster_clock.resume_from_timestamp(commands.parse_timestamp_ms(newest.command), now)
-        self.cluster_clock.resume_from_timestamp(self.queue.machine.now_ms, now)
+            self.cluster_clock.resume_from_timestamp(commands.parse_timestamp_ms(newest.command) + idle_ms, now)
+        self.cluster_clock.resume_from_timestamp(self.queue.machine.now_ms + idle_ms, now)
         if self.idle_periods.is_enabled:
             self.last_tick_index = last + 1
-        timestamp_ms = self.cluster_clock.next_timestamp(now, self.clock.wall_ms())
-        return commands.encode_noop(timestamp_ms, self.idle_periods.begin_term(last))
+        timestamp_ms = self.cluster_clock.next_timestamp(now, self.wall_ms_at(now))
+        return commands.encode_noop(timestamp_ms, idle_ms)
 
     def _encode_configuration(self, configuration: Configuration, now: float) -> str:
-        timestamp_ms = self.cluster_clock.next_timestamp(now, self.clock.wall_ms())
+        timestamp_ms = self.cluster_clock.next_timestamp(now, self.wall_ms_at(now))
         return encode_configuration(configuration, self.addresses, timestamp_ms)
 
     def status_report_if_due(self, leader: int, now: float) -> PeerStatus | None:

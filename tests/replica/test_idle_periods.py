@@ -145,6 +145,35 @@ def test_lease_expires_despite_frequent_restarts_of_all_nodes(also_fails_over):
         assert LEASE_S < cluster.led_s < LEASE_S + 4.5 + 3 * 1.0
 
 
+@pytest.mark.parametrize("seed", [0, *(pytest.param(each, marks=pytest.mark.thorough) for each in range(1, 8))])
+def test_lease_expires_within_its_duration_after_the_last_leader_change(seed):
+    """The nodes that remember the idle time may all be down."""
+    random = Random(seed)
+    with open_cluster(random.choice([3, 5]), seed) as cluster:
+        nodes = list(cluster.world.nodes.values())
+        cluster.run(random.uniform(1.0, LEASE_S - 2.0))
+        for node in nodes:
+            if node in cluster.world.leaders or random.random() < 0.7:
+                cluster.restart([node], 0.0)
+        for node in random.sample(nodes, len(nodes) // 2):
+            node.stop(power=False)
+        cluster.wait_for_leader()
+        cluster.run(LEASE_S + 0.2)
+        assert not cluster.is_job_running
+
+
+def test_idle_time_counts_although_one_of_the_two_remaining_clocks_is_slow():
+    with open_cluster() as cluster:
+        leader = cluster.world.newest_leader
+        slow, absent = (node for node in cluster.world.nodes.values() if node is not leader)
+        absent.stop(power=False)
+        slow.clock.step_wall_clock(-120_000)
+        cluster.run(8.0)
+        cluster.restart([leader], 3.0)
+        cluster.run(2 * LEASE_S)
+        assert cluster.led_s == pytest.approx(LEASE_S, abs=MAX_LOSS_PER_FAILOVER_S)
+
+
 def test_restart_of_a_single_node_delays_an_expiry_by_at_most_a_tick():
     with open_cluster(1) as cluster:
         cluster.run(8.5)

@@ -347,8 +347,9 @@ def test_job_lease_expires_without_client_request(lone_leader: ReplicaHarness) -
     lone_leader.submit()
     lone_leader.run_once(lone_leader.make_take(wait_s=0)[0])
     assert lone_leader.queue.machine.job_counts_by_state()["running"] == 1
-    lone_leader.advance_clock(30.01)
-    lone_leader.run_once(DeadlineReached())
+    for _ in range(10):
+        lone_leader.advance_clock(3.001)
+        lone_leader.run_once(DeadlineReached())
     assert lone_leader.queue.machine.job_counts_by_state()["ready"] == 1
 
 

@@ -336,7 +336,7 @@ def check_drop_queue_command(queue: Any) -> str:
 
 
 def encode_time_tick_command(slept_ms: int = 0) -> str:
-    """Encode a command that only advances time. Job leases do not age by `slept_ms`, when hosts were suspended."""
+    """Encode a command that only advances time. Job leases do not age by `slept_ms`, a suspension or a stall."""
     return f'{{"slept_ms":{slept_ms}}}' if slept_ms else "{}"
 
 
