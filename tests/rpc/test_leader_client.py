@@ -53,8 +53,11 @@ class FakeCluster:
 
     def not_leader(self, leader: int | None) -> Behaviour:
         def reject() -> str:
-            host, port = self.addresses[leader] if leader is not None else ("", 0)
-            raise Fault.named("not_leader", "n is not the leader", {"leader_id": 1, "host": host, "port": port})
+            detail: dict[str, Any] = {"leader_id": 0}
+            if leader is not None:
+                host, port = self.addresses[leader]
+                detail = {"leader_id": 1, "host": host, "port": port}
+            raise Fault.named("not_leader", "n is not the leader", detail)
 
         return reject
 

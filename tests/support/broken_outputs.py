@@ -1,6 +1,7 @@
 """Destinations that accept no output, for the standard streams of a subprocess."""
 
 import os
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
@@ -16,7 +17,7 @@ def open_broken_output(kind: str) -> Iterator[int]:
     The kinds are "full", "closed" and "stalled". The last one needs POSIX.
     """
     if kind == "full":
-        if not os.path.exists("/dev/full"):
+        if sys.platform != "linux":
             pytest.skip("this system has no /dev/full")
         with open("/dev/full", "wb") as full:
             yield full.fileno()
