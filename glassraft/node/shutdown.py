@@ -125,7 +125,7 @@ def shut_down_after_failure(shutdown: ShutdownRequest, error: BaseException) -> 
 
 @contextlib.contextmanager
 def finish_printing_afterwards(shutdown: ShutdownRequest) -> Iterator[None]:
-    """Wait for `PRINTER` after the block. After a failure, there is no time limit, because its lines give the cause."""
+    """Wait for `PRINTER` after the block. After a failure, wait indefinitely, because its lines give the cause."""
     is_clean_stop = False
     try:
         yield

@@ -31,6 +31,8 @@ def disable_info_logging() -> None:
 def _write_to_stdout(text: str) -> None:
     try:
         _write_lines(text, SYSLOG_INFO, sys.stdout)
+    except BlockingIOError:
+        pass  # Another program has made the terminal non-blocking. Later lines may fit again.
     except OSError:
         redirect_to_devnull(sys.stdout)  # Otherwise the flush at exit would fail too.
 

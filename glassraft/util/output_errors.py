@@ -1,8 +1,9 @@
 """Tolerance of a full disk or a closed pipe under stdout and stderr, for the processes that Glassraft itself starts."""
 
-import errno
 import io
+import os
 import sys
+from contextlib import suppress
 from functools import cache
 from typing import Any
 
@@ -26,25 +27,37 @@ def _ignore_errors_of(buffer: Any) -> None:
     original_write = buffer.write
     original_flush = buffer.flush
 
-    def write(data: Any) -> Any:
+    def write(data: Any) -> int:
+        size = memoryview(data).nbytes
         try:
-            return original_write(data)
+            written = original_write(data) or 0  # With `python -u`, a full non-blocking pipe returns None.
+        except BlockingIOError as error:
+            written = error.characters_written
         except OSError as error:
-            if not _is_broken_destination(error):
+            if error.errno is None:  # A task's signal handler has raised `TimeoutError`.
                 raise
-            return memoryview(data).nbytes
+            return size
+        if written < size:
+            _make_blocking(buffer)
+            write(bytes(data)[written:])
+        return size
 
     def flush() -> None:
         try:
             original_flush()
+        except BlockingIOError:
+            _make_blocking(buffer)
+            flush()
         except OSError as error:
-            if not _is_broken_destination(error):
+            if error.errno is None:
                 raise
 
     buffer.write = write
     buffer.flush = flush
 
 
-def _is_broken_destination(error: OSError) -> bool:
-    """Return False for a `TimeoutError` from a task's signal handler, and for a non-blocking pipe that is only busy."""
-    return error.errno not in (None, errno.EAGAIN)
+def _make_blocking(buffer: Any) -> None:
+    """Make writes wait for the reader again. A task's subprocess, such as Node.js, may have changed the shared pipe."""
+    if sys.platform != "win32" or sys.version_info >= (3, 12):
+        with suppress(OSError):  # Windows supports this only for pipes.
+            os.set_blocking(buffer.fileno(), True)

@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
@@ -57,6 +58,13 @@ def test_log_info_tolerates_missing_stdout_under_journal(monkeypatch: pytest.Mon
     monkeypatch.setenv("JOURNAL_STREAM", "1:2")
     monkeypatch.setattr(sys, "stdout", None)
     log_info("nobody reads this")
+
+
+def test_log_info_continues_after_a_non_blocking_output_was_full(capfd: pytest.CaptureFixture[str]) -> None:
+    with mock.patch.object(sys.stdout, "write", side_effect=BlockingIOError):
+        log_info("lost")
+    log_info("later")
+    assert capfd.readouterr().out == "later\n"
 
 
 def test_logging_to_broken_pipe_does_not_change_exit_status(tmp_path: Path) -> None:

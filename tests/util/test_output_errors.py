@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.broken_outputs import FAILING_OUTPUTS, open_broken_output
+from tests.support.broken_outputs import FAILING_OUTPUTS, fill_pipe, open_broken_output
+from tests.support.live_cluster import eventually
 from tests.support.scripts import ROOT, run_script, start_script
 
 posix_only = pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX descriptors, signals or limits")
@@ -138,14 +139,18 @@ print("last")
 
 
 @posix_only
-def test_busy_non_blocking_pipe_raises_instead_of_losing_output_silently() -> None:
-    source = """
-ignore_output_errors()
-try:
-    print("x" * 100_000)
-except BlockingIOError:
-    os._exit(7)
-"""
-    with open_broken_output("stalled") as output:
-        os.set_blocking(output, False)
-        assert run(source, stdout=output).returncode == 7
+@pytest.mark.parametrize("options", [[], ["-u"]], ids=["buffered", "unbuffered"])
+@pytest.mark.parametrize("length", [1, 100_000])
+def test_full_pipe_that_a_subprocess_made_non_blocking_loses_nothing(options: list[str], length: int) -> None:
+    """Node.js does this to the descriptors that it inherits."""
+    source = f"ignore_output_errors(); print('x' * {length}); print('last')"
+    environment = {name: value for name, value in os.environ.items() if name != "PYTHONUNBUFFERED"}
+    read, write = os.pipe()
+    fill_pipe(write)
+    os.set_blocking(write, False)
+    command = [sys.executable, *options, "-c", IMPORTS + source]
+    with subprocess.Popen(command, stdout=write, cwd=ROOT, env=environment) as process, open(read, "rb") as reader:
+        eventually(lambda: os.get_blocking(write) or process.poll() is not None, 100)
+        os.close(write)
+        assert reader.read().split() == [b"x" * length, b"last"]
+    assert process.returncode == 0
