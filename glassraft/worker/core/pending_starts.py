@@ -88,7 +88,12 @@ class PendingStarts:
 
     def on_ready(self, process: ProcessId, *, has_empty_slot: bool) -> bool:
         """Record a successful start. Return False if the pool no longer wants the process."""
-        if has_empty_slot and self.surplus.pop(process, None) is not None:
+        if process in self.surplus and (has_empty_slot or self._began_at):
+            del self.surplus[process]
+            if not has_empty_slot:  # It has overtaken a later start, whose slot it takes.
+                newest = next(reversed(self._began_at))
+                self._remove(newest)
+                self.surplus[newest] = self._step.now
             return True
         began_at = self._replace_overtaken_starts() if process == self._spare else self._remove(process)
         if began_at is None:

@@ -294,6 +294,18 @@ def test_failure_of_a_start_that_lost_the_race_does_not_impair_the_pool(pools, s
     assert not worker.pop_abandoned()
 
 
+@for_each_winner
+def test_start_that_lost_the_race_takes_a_slot_whose_replacement_is_still_starting(spare_wins):
+    worker, winner, loser = race_with_spare([PoolSettings(PoolKind.SYNC, {"t"}, 1)], spare_wins)
+    worker.step(events.ProcessRetired(winner))
+    [replacement] = worker.pop_starts()
+    worker.step(events.ProcessReady(loser))
+    assert not worker.pop_abandoned()
+    assert worker.start(PLAIN)
+    worker.step(events.ProcessReady(replacement))
+    assert worker.pop_abandoned() == [replacement]
+
+
 @for_one_process
 def test_spare_is_kept_if_it_finishes_after_the_slow_start_has_failed(pools):
     worker = PooledWorker(pools, slots=1)
