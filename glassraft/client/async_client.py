@@ -133,7 +133,7 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
 
     Calls run in a pool of 32 threads. Cancelling a coroutine does not stop a call that has already started. The wait
     for a thread counts towards `timeout_s` only while the cluster is unavailable, and never for waits, `backup` and
-    `call`. A request that times out before it gets a thread raises `NoQuorum` and is not sent.
+    `call`. A request that times out before it gets a thread raises `NoQuorum` or `NoCluster`, and is not sent.
 
     Attributes:
         sync: The underlying `JobQueue`. Use it with `call` for methods that have no async version, such as `take`.
@@ -181,7 +181,7 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
 
     @property
     def nodes(self) -> Sequence[tuple[str, int]]:
-        """The known addresses of the nodes, like `JobQueue.nodes`. Raises `BadArgument` if there is no cluster."""
+        """The known addresses of the nodes, like `JobQueue.nodes`. Raises `BadArgument` without a cluster."""
         return self.sync.nodes
 
     async def __aenter__(self) -> "AsyncJobQueue":
@@ -406,10 +406,12 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
             self._last_failure = failure
             self._last_failed_at = time.monotonic()
             raise
-        except Fault:
-            self._last_served_at = time.monotonic()
+        except Fault as fault:
+            if fault.name != "bad_argument":  # Any node rejects those, even in an outage.
+                self._last_served_at = time.monotonic()
             raise
-        if not (isinstance(result, dict) and "stale_ms" in result):  # A follower serves stale reads in an outage too.
+        is_stale_read = isinstance(result, dict) and "stale_ms" in result
+        if not is_stale_read and result != []:  # A call for an empty list of jobs sends nothing.
             self._last_served_at = time.monotonic()
         return result
 

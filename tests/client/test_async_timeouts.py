@@ -43,6 +43,8 @@ class SlowCluster:
             return {}
         if method == "Stats" and params == (True,):
             return {"stats": "{}", "stale_ms": 40}
+        if method == "Get" and params[0] == "malformed":
+            raise Fault.named("bad_argument", "that is not a job ID")
         if self.now < self.down_until:
             raise ConnectionFailed("no response", sent=self.loses_commands, timed_out=True)
         self.now += RESPONSE_S
@@ -111,6 +113,13 @@ def test_unsent_request_has_a_known_outcome(slow: SlowCluster) -> None:
 def test_stale_read_does_not_hide_an_outage(slow: SlowCluster) -> None:
     _, stats, error = slow.run((0, submit), (1, lambda queue: queue.stats(stale=True)), (2, submit))
     assert (stats, type(error)) == ({"stale_ms": 40}, NoCluster)
+    assert slow.now == pytest.approx(2 + TIMEOUT_S)
+
+
+@pytest.mark.parametrize("request_", [lambda queue: queue.submit_many([]), lambda queue: queue.get("malformed")])
+def test_call_that_needs_no_leader_does_not_hide_an_outage(slow: SlowCluster, request_: Request) -> None:
+    *_, error = slow.run((0, submit), (1, request_), (2, submit))
+    assert type(error) is NoCluster
     assert slow.now == pytest.approx(2 + TIMEOUT_S)
 
 
