@@ -25,7 +25,7 @@ from glassraft import (
 )
 from glassraft.client import addresses, stalled_waits
 from glassraft.tasks import hooks
-from glassraft.tasks.default_queue import default_queue
+from glassraft.tasks.default_queue import configured_queue, default_queue
 from glassraft.testing import ManualClock, assert_submitted, drain, drain_async, isolated_queue
 from tests.support.scripts import ROOT
 from tests.support.workers import running_workers
@@ -109,20 +109,26 @@ def test_async_client_reports_a_missing_cluster_only_if_its_nodes_are_read(no_cl
         asyncio.run(read_nodes(None))
 
 
-@pytest.mark.parametrize("is_async", [False, True])
-def test_client_without_a_cluster_uses_the_queue_of_each_jobs_worker(no_cluster, is_async):
+# These are at module level, because a worker with an executor imports the module that defined a task.
+@task
+def submits_with_configured_client():
+    client = configured_queue()
+    client.submit("follow_up", queue="later")
+    client.close()
+
+
+@task
+async def submits_with_own_async_client():
+    async with AsyncJobQueue() as client:
+        await client.submit("follow_up", queue="later")
+
+
+@pytest.mark.parametrize(
+    "parent", [submits_with_configured_client, submits_with_own_async_client], ids=["sync", "async"]
+)
+def test_client_without_a_cluster_uses_the_queue_of_each_jobs_worker(no_cluster, parent):
     client = JobQueue()
     configure(client)
-
-    def submits():
-        client.submit("follow_up", queue="later")
-        client.close()
-
-    async def submits_async():
-        async with AsyncJobQueue() as own_client:
-            await own_client.submit("follow_up", queue="later")
-
-    parent = task(submits_async if is_async else submits)
     with JobQueue.embedded() as one, JobQueue.embedded() as other, ThreadPoolExecutor(1) as pool:
         workers = [Worker(one, {parent.name: parent}, executor="threads")]
         workers.append(Worker(other, {parent.name: parent}, executor=pool))
