@@ -238,7 +238,8 @@ def convert_no_quorum_to_timeout(condition: str, timeout_s: float | None) -> Ite
     try:
         yield
     except NoQuorum as error:
-        if timeout_s is None or time.monotonic() - started < timeout_s:
+        # A coarse clock, as on Windows, can read exactly the deadline, so allow for a rounding error.
+        if timeout_s is None or time.monotonic() - started < timeout_s - 1e-6:
             raise
         raise NotFinished(f"could not determine within {timeout_s:g} s whether {condition}: {error}") from error
 

@@ -4,13 +4,14 @@ import threading
 import time
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from glassraft.client import wait_for_jobs
 from glassraft.client.batches import Batch, Bulk
 from glassraft.client.client import JobFailed, JobQueue, NotFinished
-from glassraft.errors import BadArgument
+from glassraft.errors import BadArgument, NoQuorum
 from glassraft.jobqueue import ids
 from glassraft.rpc.xmlrpc_faults import Fault
 from tests.client.fake_cluster import TIMEOUT_S, FakeCluster, depose_leader, lose_command
@@ -37,6 +38,13 @@ def test_wait_honours_timeout_if_no_node_responds(
     with pytest.raises(NotFinished, match=rf"could not determine within 0.2 s whether {what}: no node"):
         wait_method(timeout)
     assert time.monotonic() - started < TIMEOUT_S / 2
+
+
+def test_outage_is_a_timeout_if_a_coarse_clock_reads_exactly_the_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
+    """This happens on Windows. In floating point, the difference of these readings is just below 0.2."""
+    monkeypatch.setattr(wait_for_jobs, "time", Mock(monotonic=Mock(side_effect=[1000.1, 1000.3])))
+    with pytest.raises(NotFinished), wait_for_jobs.convert_no_quorum_to_timeout("it has finished", 0.2):
+        raise NoQuorum("no node is reachable")
 
 
 def test_result_is_returned_if_job_finishes_during_final_lookup(
