@@ -169,7 +169,7 @@ def flush_standard_streams() -> None:
         try:
             if output is not None:
                 output.flush()
-        except (OSError, ValueError) as error:
+        except Exception as error:  # A task may have replaced the stream with any object.
             if is_closed_pipe(error):  # Python reports any other error, such as a full disk, at exit and in the status.
                 redirect_to_devnull(output)
 
