@@ -23,6 +23,7 @@ from glassraft.config import Config
 from glassraft.events.types import validate_event
 from glassraft.node.repair_record import RepairStage, read_repair_record, write_repair_record
 from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.storage.node_files import list_queue_files
 from glassraft.storage.repair import list_damaged_copies
 from glassraft.supervisor.scrub_client import scrub_nodes
 from tests.cluster.conftest import MakeConfig
@@ -48,6 +49,12 @@ def flip_bit(path: Path, text: str = PAYLOAD) -> None:
         while (offset := content.find(text.encode(), offset + 1)) >= 0:
             file.seek(offset + len(text) - 1)
             file.write(bytes([ord(text[-1]) ^ 1]))
+
+
+def find_queue_file(config: Config, id: int) -> Path:
+    """Return a node's queue file. Its name changes if the node lags behind a short log and installs a snapshot."""
+    [path] = list_queue_files(config.raft_file(id))
+    return path
 
 
 def destroy_raft_file(config: Config, id: int) -> None:
@@ -182,8 +189,7 @@ def test_leader_with_damaged_queue_hands_over_and_is_rebuilt_in_same_process(
     eventually(lambda: cluster.state(1)["first_log_index"] > 1)
     restart_as_leader(cluster, 1)
     pid = cluster.state(1)["pid"]
-    [queue_file] = cluster.config.folders.data.glob("node-1.queue*.db")
-    flip_bit(queue_file)  # before a submission moves that page into the write-ahead log
+    flip_bit(find_queue_file(cluster.config, 1))  # before a submission moves that page into the write-ahead log
     with (
         submit_continuously(cluster.config.path, lambda queue, number: queue.submit("other", number).id),
         JobQueue(cluster.config.path) as queue,

@@ -9,8 +9,18 @@ import pytest
 from glassraft import JobQueue
 from glassraft.auth.credentials import load_user_credentials
 from glassraft.cli.commands.doctor import check_nodes
+from glassraft.storage.node_files import list_queue_files
 from glassraft.storage.repair import list_damaged_copies
-from tests.cluster.test_repair import PAYLOAD, SHORT_LOG, flip_bit, local_arguments, stop, submit, wait_until_repaired
+from tests.cluster.test_repair import (
+    PAYLOAD,
+    SHORT_LOG,
+    find_queue_file,
+    flip_bit,
+    local_arguments,
+    stop,
+    submit,
+    wait_until_repaired,
+)
 from tests.support.live_cluster import eventually
 
 pytestmark = [
@@ -19,6 +29,18 @@ pytestmark = [
 ]
 
 NODES = (1, 2, 3)
+
+
+def compact_all_logs(cluster):
+    """Submit jobs until every log is compacted, and return the first job. n3 catches up from a snapshot."""
+    cluster.kill(3)
+    job = submit(cluster, 40)
+    eventually(lambda: all(cluster.state(id)["first_log_index"] > 1 for id in (1, 2)))
+    cluster.restart(3)
+    cluster.wait_until_caught_up()
+    eventually(lambda: cluster.state(3)["first_log_index"] > 1)
+    eventually(lambda: all(len(list_queue_files(cluster.config.raft_file(id))) == 1 for id in NODES))
+    return job
 
 
 def restart_all_as_suspects(cluster, stage):
@@ -36,30 +58,34 @@ def advice_of_doctor(config):
     return finding.to_do
 
 
+def find_advised_node(config):
+    return int(advice_of_doctor(config).partition("stop n")[2][0])
+
+
 def vacuum_killed_nodes(cluster):
     for id in NODES:
         cluster.kill(id)
     for id in NODES:
-        with closing(sqlite3.connect(cluster.config.queue_file(id), isolation_level=None)) as connection:
+        with closing(sqlite3.connect(find_queue_file(cluster.config, id), isolation_level=None)) as connection:
             connection.execute("VACUUM")
 
 
 def test_one_accepted_queue_file_repairs_the_other_nodes(make_cluster, run_node):
     cluster = make_cluster(3, limits=SHORT_LOG)
-    job = submit(cluster, 40)
-    eventually(lambda: all(cluster.state(id)["first_log_index"] > 1 for id in NODES))
+    job = compact_all_logs(cluster)
     cluster_id = cluster.state(1)["cluster"]
     vacuum_killed_nodes(cluster)
     restart_all_as_suspects(cluster, "snapshot")
     assert "VACUUM" in cluster.state(1)["repair"]["cause"]
     assert not any(list_damaged_copies(cluster.config.raft_file(id)) for id in NODES)
-    assert "stop n1, which has the best copy" in advice_of_doctor(cluster.config)
-    status, errors = run_node(cluster.config, "--accept-damage", id=1).wait_for_status_and_errors()
-    assert (status, "n1 is running: stop it first" in errors) == (2, True)
+    best = find_advised_node(cluster.config)  # An election between the kills can make any node's log the best.
+    assert f"stop n{best}, which has the best copy" in advice_of_doctor(cluster.config)
+    status, errors = run_node(cluster.config, "--accept-damage", id=best).wait_for_status_and_errors()
+    assert (status, f"n{best} is running: stop it first" in errors) == (2, True)
 
-    stop(cluster, 1)
-    run_node(cluster.config, "--accept-damage", id=1)
-    for id in (2, 3):
+    stop(cluster, best)
+    run_node(cluster.config, "--accept-damage", id=best)
+    for id in set(NODES) - {best}:
         assert wait_until_repaired(cluster, id)["cluster"] == cluster_id
         assert local_arguments(cluster, id, job) == [PAYLOAD]
 
@@ -76,7 +102,7 @@ def test_best_copy_starts_a_new_cluster_if_every_raft_file_is_lost(make_cluster,
     for id in NODES:
         cluster.config.raft_file(id).unlink()
     restart_all_as_suspects(cluster, "waiting")
-    best = int(advice_of_doctor(cluster.config).partition("stop n")[2][0])
+    best = find_advised_node(cluster.config)
     assert best != 1
 
     stop(cluster, 1)
@@ -122,10 +148,9 @@ def test_queue_with_damaged_arguments_is_not_accepted(make_cluster, run_node):
 
 def test_doctor_advises_a_backup_if_no_node_has_a_queue(make_cluster):
     cluster = make_cluster(3, limits=SHORT_LOG)
-    submit(cluster, 40)
-    eventually(lambda: all(cluster.state(id)["first_log_index"] > 1 for id in NODES))
+    compact_all_logs(cluster)
     for id in NODES:
         stop(cluster, id)
-        cluster.config.queue_file(id).unlink()
+        find_queue_file(cluster.config, id).unlink()
     restart_all_as_suspects(cluster, "snapshot")
     assert advice_of_doctor(cluster.config).endswith("restore a backup")
