@@ -106,6 +106,8 @@ class LessonPart:
     steps: Sequence[LessonStep]
     picture: LessonPicture | None = None
     """The picture that the simple view draws instead of the usual one of Raft."""
+    marks_timer_resets: bool = False
+    """Whether the picture marks the election timers that a step resets. The title decides that, before translation."""
 
 
 def parse_lesson_part(lines: Iterable[str]) -> LessonPart:
@@ -131,7 +133,7 @@ def parse_lesson_part(lines: Iterable[str]) -> LessonPart:
     introduction = [each for each in introduction if each not in PICTURES_BY_COMMENT]
     intro_steps = [_parse_lesson_step(introduction, ())] if introduction else []
     steps = [*intro_steps, *(_parse_lesson_step(*each) for each in sections[1:])]
-    return LessonPart(title, setup_lines, steps, picture)
+    return LessonPart(title, setup_lines, steps, picture, marks_timer_resets="timer reset" in title.lower())
 
 
 def _parse_lesson_step(comments: Sequence[str], commands: Sequence[str]) -> LessonStep:
