@@ -36,7 +36,7 @@ _MessageT = TypeVar("_MessageT", bound=Message)
 class ReplayedNode:
     """The state of one node, reconstructed from its events. The field names follow Figure 2.
 
-    `alive` is False before the first event and after a clean stop. It stays True for a killed node, which cannot
+    `alive` is False before the first event and after a `stop` event. It stays True for a killed node, which cannot
     log its own exit. The next `start` event begins a new incarnation.
     """
 
@@ -106,6 +106,8 @@ class ReplayedNode:
     """The reason why the latest slow replication ended, or None if it has not."""
     has_missed_events: bool = False
     """Whether events are missing since the last `start` or `state` event, so that this state is incomplete."""
+    has_failed: bool = False
+    """Whether the node has stopped with an error, which `stop_reason` describes."""
 
     @property
     def last_index(self) -> int:
@@ -183,6 +185,8 @@ class ReplayedNode:
             event = self.decode(event)
         self.last_ts = event.ts
         self.last_seq = event.seq
+        if self._is_state_of_stopped_process(event):
+            return
         if event.omitted:
             self.omits_heartbeats = True
         if event.why == STUDENT_REASON:
@@ -191,6 +195,11 @@ class ReplayedNode:
             handler(self, event)
         if event.has_term:
             self.term = event.term
+
+    def _is_state_of_stopped_process(self, event: EventRecord) -> bool:
+        """Return whether the writer has added a `state` event after the node's `stop`. After an error, it is empty."""
+        has_stopped = not self.alive and not self.has_missed_events and not self.is_simulated
+        return has_stopped and isinstance(event, records.State) and event.pid == self.pid != 0
 
     @_HANDLERS.register
     def _replay_gap(self, event: EventsMissed) -> None:
@@ -216,6 +225,7 @@ class ReplayedNode:
         self.alive, self.is_stopped_for_repair = True, False
         self.has_missed_events = False
         self.stop_reason = ""
+        self.has_failed = False
         self.is_simulated = event.is_simulated
         self.pid = event.pid
         self.members = list(event.members)
@@ -293,6 +303,7 @@ class ReplayedNode:
     def _replay_node_stop_event(self, event: records.Stop) -> None:
         self.alive = self.is_stopped_for_repair = False
         self.stop_reason = event.reason
+        self.has_failed = bool(event.failed)
         self.timer_duration = 0.0
         self._set_role("follower", None)
 

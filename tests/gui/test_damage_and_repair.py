@@ -132,3 +132,34 @@ def test_new_candidate_has_its_own_vote_before_it_logs_the_tally() -> None:
     script.write(1, "role", role="candidate", was="follower", leader_id=None)
     model.load_recorded_events(map(decode_event, script.events), budget_s=60)
     assert drawn_texts(cluster_panel, model)["n1 caption"].text == f"candidate · 1 of {len(MEMBERS)} votes"
+
+
+def write_failure(script: EventScript, node: int) -> None:
+    """Write the last events of a node whose state machine has raised an exception, as a real node does."""
+    script.write(node, "append", entries=[[1, 1, "command", "Put"]])
+    script.write(node, "stop", reason="a bug in the code raised ValueError", failed=True)
+    checking = {"stage": "waiting", "cause": "a bug", "detail": "it is checking its files"}
+    script.write(node, "state", term=0, pid=1000 + node, log=[], members=[], repair=checking)
+
+
+def test_node_that_stopped_with_an_error_keeps_its_log_and_is_neither_killed_nor_damaged() -> None:
+    script, model = EventScript(), ClusterModel(MEMBERS)
+    script.start(*MEMBERS)
+    script.terms[2] = 1
+    write_failure(script, 2)
+    model.load_recorded_events(map(decode_event, script.events), budget_s=60)
+    node, texts = model.node(2), drawn_texts(cluster_panel, model)
+    assert (node.term, node.last_index, node.repair) == (1, 1, None)
+    assert (texts["n2 term"].text, texts["n2 caption"].text) == ("stopped", "error · see node-2.log")
+
+
+@pytest.mark.parametrize("is_start_missing", [False, True])
+def test_node_runs_again_after_an_error_even_with_the_same_process_id(is_start_missing: bool) -> None:
+    script, model = EventScript(), ClusterModel(MEMBERS)
+    script.start(*MEMBERS)
+    write_failure(script, 2)
+    script.start(2)
+    if is_start_missing:
+        del script.events[-3]
+    model.load_recorded_events(map(decode_event, script.events), budget_s=60)
+    assert drawn_texts(cluster_panel, model)["n2 caption"].text == "follower"

@@ -348,6 +348,8 @@ def node_caption_text(context: RenderContext, node: ReplayedNode, state: str, *,
 
     if state == "outside":
         return ""
+    if state == "stopped" and node.has_failed and not node.is_simulated and not _is_starting(context, node.id):
+        return join("error", f"see node-{node.id}.log")
     if state in ("killed", "stopped", "down") and context.does_click_kill_node:
         return "" if _is_starting(context, node.id) else context.word_hint("click to restart")
     if state == "stopped":
