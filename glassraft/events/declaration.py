@@ -26,6 +26,8 @@ class Field:
     type: str
     help: str
     optional: bool = False
+    is_absence_tolerated: bool = False
+    """Whether readers use a default if the field is absent, even if writers must supply it."""
 
 
 REQUIRED: Final = object()
@@ -108,4 +110,4 @@ def _declare_field(
         setattr(cls, name, property(read))
     elif not hasattr(cls, name):
         setattr(cls, name, _MissingField(key))
-    return {key: Field(type_name, help, is_optional)}
+    return {key: Field(type_name, help, is_optional, has_default)}

@@ -3,12 +3,16 @@
 Event files store rows as JSON lists. A row that is read outside this package is decoded into a named tuple.
 """
 
+import functools
+import operator
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, Literal, NamedTuple, get_args, get_origin
 
 RaftRole = Literal["follower", "candidate", "leader"]
 RAFT_ROLES: Final = get_args(RaftRole)
+
+TypeCheck = Callable[[object], bool]
 
 NodeIds = Sequence[int]
 LogIndexes = Collection[int]
@@ -62,32 +66,42 @@ class FieldValueType:
 
     def accepts(self, value: object) -> bool:
         """Return whether a parsed JSON value has this type."""
-        return _has_type(value, self.annotation)
+        return build_type_check(self.annotation)(value)
 
 
-def _has_type(value: object, annotation: Any) -> bool:
+@functools.cache
+def build_type_check(annotation: Any) -> TypeCheck:
+    """Return a function that checks a parsed JSON value. Inspecting the annotation for every value would be slow."""
     origin = get_origin(annotation)
     arguments = get_args(annotation)
     if annotation is ReplayedRepair:
-        return isinstance(value, dict) and set(value) - {"copy"} in (set(), set(ReplayedRepair._fields))
+        return _is_repair
     if origin is tuple or hasattr(annotation, "_fields"):
-        columns = arguments or annotation.__annotations__.values()
-        return isinstance(value, list) and len(value) == len(columns) and all(map(_has_type, value, columns))
+        columns = [build_type_check(each) for each in arguments or annotation.__annotations__.values()]
+        return lambda row: type(row) is list and len(row) == len(columns) and all(map(operator.call, columns, row))
     if origin in (Sequence, Collection):
-        return isinstance(value, list) and all(_has_type(item, *arguments) for item in value)
+        is_item = build_type_check(*arguments)
+        return lambda items: type(items) is list and all(map(is_item, items))
     if origin is Mapping:
-        return isinstance(value, dict) and all(_is_map_item(key, item, *arguments) for key, item in value.items())
+        return functools.partial(_is_map, arguments[0], build_type_check(arguments[1]))
     if origin is Literal:
-        return value in arguments
-    if arguments:  # The annotation is a union.
-        return any(_has_type(value, each) for each in arguments)
-    if isinstance(value, bool):
-        return annotation is bool
-    return isinstance(value, int | float if annotation is float else annotation)
+        return lambda value: value in arguments
+    types = arguments or (annotation,)  # Only a union has arguments here.
+    accepted = {*types, int} if float in types else set(types)
+    return lambda value: type(value) in accepted
 
 
-def _is_map_item(key: object, value: object, key_type: type, value_type: object) -> bool:
-    return isinstance(key, str) and (key_type is str or key.isdecimal()) and _has_type(value, value_type)
+def _is_repair(value: object) -> bool:
+    if not isinstance(value, dict) or not all(isinstance(text, str) for text in value.values()):
+        return False
+    return set(value) - {"copy"} in (set(), set(ReplayedRepair._fields))
+
+
+def _is_map(key_type: type, is_value: TypeCheck, value: object) -> bool:
+    if not isinstance(value, dict):
+        return False
+    has_valid_keys = all(isinstance(key, str) and (key_type is str or key.isdecimal()) for key in value)
+    return has_valid_keys and all(map(is_value, value.values()))
 
 
 FIELD_VALIDATORS_BY_TYPE_NAME: Final[Mapping[str, FieldValueType]] = {

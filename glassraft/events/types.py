@@ -1,10 +1,12 @@
 """The schema of the event log as data, which is derived from records.py, and the validation of events against it."""
 
+import functools
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Any
 
 from glassraft.events.declaration import Field
-from glassraft.events.field_types import FIELD_VALIDATORS_BY_TYPE_NAME
+from glassraft.events.field_types import FIELD_VALIDATORS_BY_TYPE_NAME, TypeCheck, build_type_check
 from glassraft.events.messages import MESSAGE_TYPES
 from glassraft.events.records import RECORD_TYPES, EventRecord
 
@@ -48,6 +50,32 @@ def validate_event(event: Mapping[str, object]) -> list[str]:
     errors += _validate_fields(f"{name}: ", fields, event)
     unknown = [field for field in event if field not in COMMON_EVENT_FIELDS and field not in fields]
     return errors + [f"{name}: unknown field {field!r}" for field in unknown]
+
+
+def find_malformed_field(event: Mapping[str, Any]) -> str | None:
+    """Return the name of a field that readers need but the event lacks, or that has the wrong type.
+
+    Unlike `validate_event`, this accepts unknown event types and fields, and is fast enough for every event of a run.
+    """
+    name, kind = event["event"], str(event.get("kind"))
+    needed, checks = _list_field_checks(name, kind if name in ("send", "receive") else "")
+    if not event.keys() >= needed:
+        return min(needed - event.keys())
+    for key, value in event.items():
+        if key in checks and not checks[key](value):
+            return key
+    return None
+
+
+@functools.lru_cache(maxsize=256)
+def _list_field_checks(name: str, message_kind: str) -> tuple[set[str], Mapping[str, TypeCheck]]:
+    """Return the fields without which an event cannot be read, and the type check of each known field."""
+    fields = {**RECORD_TYPES.get(name, EventRecord).FIELDS, **FIELDS_BY_MESSAGE_KIND.get(message_kind, {})}
+    needed = {key for key, field in fields.items() if not field.is_absence_tolerated}
+    if name == "state":  # The replay keeps the previous value of whatever it omits.
+        needed &= COMMON_EVENT_FIELDS.keys()
+    annotations = {key: FIELD_VALIDATORS_BY_TYPE_NAME[field.type].annotation for key, field in fields.items()}
+    return needed, {key: build_type_check(annotation) for key, annotation in annotations.items()}
 
 
 def _validate_fields(prefix: str, fields: Mapping[str, Field], event: Mapping[str, object]) -> list[str]:

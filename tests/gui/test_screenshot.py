@@ -1,5 +1,6 @@
 """Tests of the export of screenshots to SVG and PNG, which needs no display."""
 
+import json
 import struct
 import sys
 import xml.etree.ElementTree as ElementTree
@@ -70,6 +71,32 @@ def test_missing_events_are_reported_in_svg_and_on_stderr(
     assert capsys.readouterr().err == f"{message}\n"
     assert message in svg_texts(file)
     assert ElementTree.parse(file).findtext(f"{SVG}title", "").endswith(" (incomplete)")
+
+
+@pytest.mark.parametrize(
+    ("name", "field", "value", "problem"),
+    [
+        ("role", "role", None, "lacks the"),
+        ("timer", "term", None, "lacks the"),
+        ("commit", "index", "seven", "has an invalid"),
+        ("append", "entries", [[1, 1]], "has an invalid"),
+        ("send", "prev", 3, "has an invalid"),
+    ],
+)
+def test_malformed_event_is_reported_and_skipped(tmp_path, monkeypatch, capsys, name, field, value, problem):
+    write_logs(tmp_path)
+    logs = tmp_path / "node-1.jsonl"
+    events = [json.loads(line) for line in logs.read_text().splitlines()]
+    event = next(each for each in events if each["event"] == name and field in each)
+    if value is None:
+        del event[field]
+    else:
+        event[field] = value
+    logs.write_text("".join(f"{json.dumps(each)}\n" for each in events))
+    assert run_visualizer(monkeypatch, "--logs", tmp_path, "--svg", tmp_path / "run.svg") == 0
+    culprit = f"event {event['seq']} of n1, which {problem} field {field!r}"
+    assert capsys.readouterr().err == f"not read: 1 malformed event, starting with {culprit}\n"
+    assert "leader · commit 17" in svg_texts(tmp_path / "run.svg")
 
 
 @pytest.mark.thorough

@@ -115,15 +115,15 @@ def test_run_that_the_page_did_not_read_gets_the_desktop_command():
 
 
 @pytest.mark.parametrize(
-    ("fields", "reason"),
+    ("fields", "reason", "view"),
     [
-        ({"event": "role"}, "malformed"),
-        ({"members": list(range(1, 5000))}, "more than 15 nodes"),
-        ({"log": 7}, "malformed"),
+        ({"event": "role"}, "lacks the field 'role'", "playground"),
+        ({"members": list(range(1, 5000))}, "more than 15 nodes", "landing"),
+        ({"log": 7}, "has an invalid field 'log'", "playground"),
     ],
     ids=["missing", "members", "type"],
 )
-def test_events_that_cannot_be_shown_are_explained_once(event_files, fields, reason):
+def test_events_that_cannot_be_shown_are_explained_once(event_files, fields, reason, view):
     events = [json.loads(line) for line in event_files["node-1.jsonl"].splitlines()]
     state = {key: value for key, value in events[-1].items() if key != "role" or "event" not in fields}
     with visit("playground") as visitor:
@@ -131,4 +131,4 @@ def test_events_that_cannot_be_shown_are_explained_once(event_files, fields, rea
         visitor.page.run_frames(lambda: visitor.message)
         visitor.page.run_frames()
         assert reason in visitor.message
-        assert (len(visitor.page.received("message")), visitor.page.last("route")["view"]) == (1, "landing")
+        assert (len(visitor.page.received("message")), visitor.page.last("route")["view"]) == (1, view)

@@ -11,11 +11,11 @@ from pathlib import Path
 from typing import Any, Final, Literal, NamedTuple, Protocol
 
 from glassraft.errors import GlassraftError
-from glassraft.events import EventRecord, decode_event, read_file
+from glassraft.events import EventRecord, read_file
 from glassraft.events.background_reader import read_events_in_background
 from glassraft.events.launcher_log import merge_with_launcher_events
 from glassraft.events.rotating_log_files import find_event_files
-from glassraft.gui.event_sources.recorded_runs import align_send_times, unpack_run_archive
+from glassraft.gui.event_sources.recorded_runs import align_send_times, decode_readable_events, unpack_run_archive
 from glassraft.gui.event_sources.routine_batches import RoutineBatch
 from glassraft.util.non_raising_logging import log_warning
 
@@ -138,7 +138,8 @@ class RecordedEventSource:
         try:
             files = find_event_files(self.directory) if self.directory.is_dir() else {}
             self.ids = tuple(files)
-            if any(next(read_file(path), None) for node_files in files.values() for _age, path in node_files):
+            paths = [path for node_files in files.values() for _age, path in node_files]
+            if any(next(decode_readable_events(read_file(path), []), None) for path in paths):
                 return
             for _ in self.events():  # Yields nothing, but records the reasons in `read_problems`.
                 pass
@@ -159,7 +160,7 @@ class RecordedEventSource:
         self.read_problems = []
         merge = partial(merge_with_launcher_events, self.directory)
         events = read_events_in_background(self.directory, merge, self.read_problems)
-        return align_send_times(map(decode_event, events))
+        return align_send_times(decode_readable_events(events, self.read_problems))
 
     def log_and_return_read_warning(self) -> str:
         """Log a warning about the unreadable parts of the event files. Call this after all events have been read.

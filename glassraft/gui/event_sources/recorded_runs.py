@@ -19,9 +19,13 @@ from typing import Final
 
 from glassraft.errors import GlassraftError
 from glassraft.events import records
+from glassraft.events.decoder import decode_event
 from glassraft.events.heartbeat_filter import MAX_SILENCE_S
+from glassraft.events.reader import Event
 from glassraft.events.records import STUDENT_REASON, EventRecord
 from glassraft.events.rotating_log_files import is_event_file
+from glassraft.events.types import find_malformed_field
+from glassraft.util.plurals import format_count
 
 NODE_DOWN_AFTER_SILENCE_S: Final = 2.0
 """Seconds without events after which a node counts as down. A running node writes events at every heartbeat."""
@@ -37,6 +41,22 @@ if not {"--logs", "--play", "--playground", "--config"} & set(sys.argv):
 sys.exit(visualizer.main())
 """
 """Source of the archive's `__main__.py`, which shows the archived run unless the arguments select another source."""
+
+
+def decode_readable_events(events: Iterable[Event], skipped: list[str]) -> Iterator[EventRecord]:
+    """Yield the records of the events that are not malformed, and add one description of the others to `skipped`."""
+    count, first = 0, ""
+    for event in events:
+        record = decode_event(event)
+        field = find_malformed_field(event)
+        if field is None:
+            yield record
+            continue
+        count += 1
+        problem = "has an invalid" if field in event else "lacks the"
+        first = first or f"event {record.seq:,} of n{record.node}, which {problem} field {field!r}"
+    if count:
+        skipped.append(f"{format_count(count, 'malformed event')}, starting with {first}")
 
 
 def align_send_times(events: Iterable[EventRecord]) -> Iterator[EventRecord]:
