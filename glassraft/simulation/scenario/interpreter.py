@@ -225,6 +225,12 @@ class Scenario:
         """Return the client or worker called `name`, creating it on first use."""
         return self._actors.setdefault(name, ScriptedClient(name))
 
+    def find_worker_with_job(self, name: str) -> ScriptedClient | None:
+        """Return the worker called `name` if it has claimed a job. A node with the same name takes precedence."""
+        worker = self._actors.get(name)
+        is_node = any(name == f"n{id}" for id in self.world.nodes)
+        return worker if worker is not None and worker.claimed_job is not None and not is_node else None
+
     @contextmanager
     def silence(self) -> Iterator[None]:
         """Suppress transcript output for the duration of a `with` block."""

@@ -1,6 +1,6 @@
 """Scenario commands that filter the transcript and print the state of nodes."""
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from glassraft.simulation.scenario.syntax import check_arg_count, parse_choice, parse_positive_int, scenario_command
 
@@ -52,12 +52,13 @@ def print_jobs(scenario: "Scenario", args: list[str]) -> None:
     for node in _named_or_all_nodes(scenario, args):
         if node.replica is not None:
             scenario.world.commit_sqlite_transaction(node)
-            scenario.lines.append(f"n{node.id} holds {', '.join(_format_jobs(node)) or 'no job'}")
+            jobs = ", ".join(f"{job['task']} {job['state']}" for job in list_jobs(node))
+            scenario.lines.append(f"n{node.id} holds {jobs or 'no job'}")
 
 
-def _format_jobs(node: "Node") -> list[str]:
-    page = node.queue_reader.list_jobs(limit=MAX_LISTED_JOBS)
-    return [f"{job['task']} {job['state']}" for job in reversed(page["jobs"])]
+def list_jobs(node: "Node") -> list[dict[str, Any]]:
+    """Return the jobs that a reader of a node's queue sees, oldest first."""
+    return list(reversed(node.queue_reader.list_jobs(limit=MAX_LISTED_JOBS)["jobs"]))
 
 
 @scenario_command("refusals", help="print how often each node rejected AppendEntries in the consistency check")

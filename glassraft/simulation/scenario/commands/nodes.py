@@ -75,13 +75,17 @@ def play_for_seconds(scenario: "Scenario", args: list[str]) -> None:
 
 @scenario_command(
     "crash n1 n2",
+    "crash w1",
     "crash n1 before send [3]",
-    help="kill nodes now, or one node just before its next (here third) action of a kind, such as send",
+    help="kill nodes or a worker now, or one node just before its next (here third) action of a kind, such as send",
 )
 def crash_nodes(scenario: "Scenario", args: list[str]) -> None:
     check_arg_count(args, 1)
     if "before" in args:
         return _set_crash_point(scenario, args)
+    if len(args) == 1 and (worker := scenario.find_worker_with_job(args[0])):
+        worker.claimed_job = None  # The queue notices nothing until the job's lease expires.
+        return
     for node in scenario.running(args):
         scenario.world.kill_node(node, power=False)
 
