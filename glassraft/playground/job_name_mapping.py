@@ -11,11 +11,13 @@ from glassraft.events.records import Apply, EventRecord
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands, records
 from glassraft.playground.client_responses import ClientResponse
+from glassraft.raft.extensions.reads import has_lease
 from glassraft.raft.messages import Entry
 from glassraft.raft.ready import TraceEvent
 from glassraft.raft.server import Server
-from glassraft.replica.loop_inputs import RequestResult
+from glassraft.replica.loop_inputs import CommandApplied, ReadConfirmed, RequestNotServed, RequestResult
 from glassraft.simulation.scenario import Scenario
+from glassraft.simulation.scenario.commands.inspection import list_jobs
 from glassraft.simulation.transcript_format import classify_client_result
 from glassraft.simulation.world.node import Node
 
@@ -59,7 +61,16 @@ class ScenarioWithJobNames(Scenario):
         self, node: Node, label: str, number: int, result: RequestResult, claims: Sequence[tuple[str, int]]
     ) -> None:
         names = tuple(self._look_up_job_name(node.id, job) for job, _ in claims)
-        self.responses.append(ClientResponse(node.id, label, number, classify_client_result(result), names, self.now))
+        response = ClientResponse(node.id, label, number, classify_client_result(result), names, self.now)
+        match result:
+            case ReadConfirmed():
+                jobs = tuple(job["task"] for job in list_jobs(node))
+                response = response._replace(listed_jobs=jobs, has_lease=has_lease(node.server))
+            case CommandApplied(index, outcome) if outcome.rejection is None and 0 < outcome.executed_index < index:
+                response = response._replace(duplicate_of=outcome.executed_index)
+            case RequestNotServed("not_leader") if node.server.leader_id != node.id:
+                response = response._replace(leader_hint=node.server.leader_id)
+        self.responses.append(response)
 
     def noted(self, node: Node, note: TraceEvent) -> None:
         """Handle a node's trace event. On a commit, record the names of new jobs, because their IDs are then final."""

@@ -88,13 +88,15 @@ def test_nodes_and_jobs_that_a_step_mentions_are_highlighted(runner):
     assert {key for key in draw_shapes(runner, "logs") if key.endswith(" ring")} == {"row 1 2 ring", "row 2 2 ring"}
 
 
+def read_card(shapes, client):
+    return " ".join(shape.text for key, shape in shapes.items() if key.startswith(f"client {client} text"))
+
+
 def test_client_shows_its_request_before_the_step_and_the_response_after_it(runner):
     shapes = draw_shapes(runner, "cluster")
-    assert [shapes[f"client client text {i}"].text for i in range(2)] == ["client → n2: read r", "not sent yet"]
+    assert read_card(shapes, "reader").replace(":", "") == "reader → n2 read the jobs not sent yet"
     runner.run_step_or_go_to_next()
-    assert runner.playground.current.transcript[0].startswith(
-        draw_shapes(runner, "cluster")["client client text 1"].text
-    )
+    assert read_card(draw_shapes(runner, "cluster"), "reader").endswith("n2 rejects the read, not the leader; try n1")
 
 
 @pytest.mark.parametrize(

@@ -7,6 +7,7 @@ read as each change is traced, and is dated when the event of that change is wri
 import json
 import math
 from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -23,7 +24,15 @@ from glassraft.raft.messages import Entry, Message
 from glassraft.raft.ready import TraceEvent
 from glassraft.raft.server import Server
 from glassraft.replica.event_recorder import EventRecorder
-from glassraft.replica.loop_inputs import CommandRequest, JobClaimRequest, RequestResult
+from glassraft.replica.loop_inputs import (
+    CommandRequest,
+    Input,
+    JobClaimRequest,
+    MembershipChangeRequest,
+    ReadRequest,
+    RequestResult,
+    RequestResultCallback,
+)
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.scenario.world import ScenarioWorld
 from glassraft.simulation.world.event_recording import EVENT_RING_SIZE, MAX_EVENT_FILE_BYTES
@@ -282,21 +291,39 @@ class Recorder:
     def _run_raft_loop(self, run: Callable[[Node], None], node: Node) -> None:
         if node.paused:
             return
+        first = len(self.history.requests)
         for position, item in enumerate(node.inbox):
             if isinstance(item, CommandRequest):
                 node.inbox[position] = self._watch_request(node, item)
             elif isinstance(item, JobClaimRequest):
                 item.command = self._watch_request(node, item.command)
+            elif isinstance(item, ReadRequest | MembershipChangeRequest):
+                node.inbox[position] = self._watch_read_or_change(node, item)
         run(node)
+        for request in self.history.requests[first:]:
+            request.is_answered_locally = request.result is not None
 
     def _watch_request(self, node: Node, command: CommandRequest) -> CommandRequest:
         arguments = json.loads(command.arguments)
         request = TrueRequest(node.id, command.op, arguments, _read_time(node), (command.session, command.number))
+        return command._replace(completion=self._watch_response(node, request, command.completion))
+
+    def _watch_read_or_change(self, node: Node, item: ReadRequest | MembershipChangeRequest) -> Input:
+        if isinstance(item, ReadRequest):
+            request = TrueRequest(node.id, "Read", {}, _read_time(node), ("", 0))
+            return ReadRequest(self._watch_response(node, request, item.completion))
+        request = TrueRequest(node.id, "Configuration", {item.change: item.server}, _read_time(node), ("", 0))
+        return replace(item, completion=self._watch_response(node, request, item.completion))
+
+    def _watch_response(
+        self, node: Node, request: TrueRequest, completion: RequestResultCallback
+    ) -> RequestResultForwarder:
         self.history.requests.append(request)
 
         def respond(result: RequestResult) -> None:
             request.answered_at = _read_time(node)
             request.result = result
-            command.completion.deliver_result(result)
+            request.known_leader = node.server.leader_id
+            completion.deliver_result(result)
 
-        return command._replace(completion=RequestResultForwarder(respond))
+        return RequestResultForwarder(respond)

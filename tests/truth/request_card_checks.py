@@ -7,16 +7,23 @@ from glassraft.gui.scene.client_requests import ClientRequest
 from glassraft.gui.scene.cluster_diagram import cluster_panel, request_cards
 from glassraft.gui.scene.cluster_diagram.request_cards import ReplayedRequest
 from glassraft.gui.scene.side_tabs import jobs_tab
-from glassraft.replica.loop_inputs import CommandApplied, NoJobsReady
+from glassraft.replica.loop_inputs import CommandApplied, NoJobsReady, ReadConfirmed
 from glassraft.simulation.transcript_format import OUTCOME_UNKNOWN_REASONS
 from tests.truth.entry_label_checks import find_own_changes
 from tests.truth.registry import check, check_drawn, checks, each_frame
-from tests.truth.state import Truth
+from tests.truth.state import TrueRequest, Truth
+
+CLIENTS_BY_OPERATION = {"Submit": "client", "Cancel": "client", "Retry": "client", "Read": "reader"}
 
 
 def _check_title(request: ClientRequest | ReplayedRequest, operation: str) -> None:
-    assert request.client == ("client" if operation in ("Submit", "Cancel", "Retry") else "worker")
-    assert request.description.split()[0] == ("claim" if operation == "Take" else operation.lower())
+    if operation == "Configuration":
+        assert request.client == "operator"
+        return
+    assert request.client == CLIENTS_BY_OPERATION.get(operation, "worker")
+    assert request.description.replace("resubmit", "submit").split()[0] == (
+        "claim" if operation == "Take" else operation.lower()
+    )
 
 
 @checks(ReplayedRequest)
@@ -56,6 +63,13 @@ def check_client_request(request: ClientRequest, truth: Truth) -> None:
     sent = [each for each in truth.history.requests if (each.node, each.operation) == (request.node, request.operation)]
     if request.is_submission:
         sent = [each for each in sent if each.arguments["jobs"][0]["task"] == request.description.split()[-1]]
+    if request.operation == "Configuration":
+        change, member = request.description.split()
+        sent = [each for each in sent if each.arguments == {change: int(member.removeprefix("n"))}]
+    if request.has_client_crashed:
+        assert request.text == f"{request.client} has crashed"
+        assert f"crash {request.client}" in truth.history.script
+        return
     if not request.number:
         assert request.text == "not sent yet"
         assert not request.is_submission or all(each.arrived_at >= truth.ts for each in sent)
@@ -65,16 +79,39 @@ def check_client_request(request: ClientRequest, truth: Truth) -> None:
         assert actual.answered_at >= truth.ts
         return
     assert actual.answered_at <= truth.ts
+    _check_response(request, actual, truth)
+
+
+def _check_read(text: str, actual: TrueRequest, index: int, truth: Truth) -> None:
+    jobs = [change.task for change in truth.changes_in(1, index) if not change.before]
+    assert text.endswith(f": {', '.join(jobs)}" if jobs else "returns no jobs")
+    assert not jobs or f"returns {len(jobs)} job" in text
+    assert ("holds a lease" in text) == actual.is_answered_locally
+
+
+def _check_response(request: ClientRequest, actual: TrueRequest, truth: Truth) -> None:
     node, verb, subject, *_ = request.text.split()
     assert node == f"n{actual.node}"
     if isinstance(actual.result, NoJobsReady):
         assert request.text.endswith("no job is ready")
         return
+    if isinstance(actual.result, ReadConfirmed):
+        _check_read(request.text, actual, actual.result.index, truth)
+        return
     if not isinstance(actual.result, CommandApplied):
         assert verb == ("reports" if actual.result.reason in OUTCOME_UNKNOWN_REASONS else "rejects")
+        is_redirected = actual.result.reason == "not_leader" and actual.known_leader not in (None, actual.node)
+        assert request.text.partition("; try ")[2] == (f"n{actual.known_leader}" if is_redirected else "")
         return
-    changes = find_own_changes(truth.history.committed[actual.result.index], truth)
-    if actual.operation == "Take" and changes:
+    entry = truth.history.committed[actual.result.index]
+    changes = find_own_changes(entry, truth)
+    if original := request.text.partition(" as a duplicate of entry ")[2]:
+        assert (verb, changes) == ("acknowledges", [])
+        assert truth.history.committed[int(original)].request == entry.request
+        assert find_own_changes(truth.history.committed[int(original)], truth)
+    elif actual.operation == "Configuration":
+        assert verb == "acknowledges"
+    elif actual.operation == "Take" and changes:
         assert (verb, subject) == ("gives", changes[0].task)
         assert request.text.endswith(f"to {changes[0].worker}, token {changes[0].log_index}")
     elif actual.operation != "Take":
@@ -84,8 +121,7 @@ def check_client_request(request: ClientRequest, truth: Truth) -> None:
 def _check_drawn_card(card: request_cards.Card, truth: Truth) -> None:
     request = card.request
     drawn = cluster_panel.draw(replace(truth.context, width=900, height=700, measure=lambda text, font: len(text)))
-    text = f"{request.client} → n{request.node}: {request.description} {card.progress_text or request.text}"
-    check_drawn(drawn.shapes, f"client {request.client} text", text)
+    check_drawn(drawn.shapes, f"client {request.client} text", card.text.replace(" · ", " "))
 
 
 @each_frame

@@ -28,6 +28,13 @@ SCRIPTS = {
     "split vote": "cluster 5; hold * -> *; timeout n1 n2",
     "disruption": "cluster 3 leader=n1; cut n3; run 1.5; heal; heartbeat n1",
     "worker": "cluster 3 leader=n1; propose n1 a; take worker n1; complete worker n1",
+    "crashed worker": (
+        "cluster 3 leader=n1; propose n1 a; take worker n1; crash worker; wait 3; heartbeat n1; take worker n1"
+    ),
+    "reads": "cluster 3 leader=n1; read n1 r; propose n1 a b; read n1 r; read n2 r; cut n1; read n1 r",
+    "lease read": "cluster 3 leader=n1 check_quorum=on leases=on; propose n1 a; heartbeat n1; cut n1; read n1 r",
+    "duplicate": "cluster 3 leader=n1; submit client n1 a; again client n1; again client n2",
+    "rejected change": "cluster 3 leader=n1; remove n2 n3; hold n2 -> * AppendEntries; timeout n2; remove n2 n1",
     "entry of an old term": "cluster 3 leader=n1 batch=1; cut n1; propose n1 a; crash n1; restart n1; heal; timeout n1",
     "two leaders append": (
         "cluster 3 leader=n1; cut n1; hold n2 -> n3 AppendEntries; timeout n2; propose n1 a; wait 0.2; release"

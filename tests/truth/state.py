@@ -108,7 +108,7 @@ class TrueChange(NamedTuple):
 
 @dataclass
 class TrueRequest:
-    """A command that a node received from a client or worker. `result` is known from `answered_at` on."""
+    """A request that a node received from a client, worker or operator. `result` is known from `answered_at` on."""
 
     node: int
     operation: str
@@ -117,6 +117,10 @@ class TrueRequest:
     request: tuple[str, int]
     answered_at: float = math.inf
     result: RequestResult | None = None
+    known_leader: int | None = None
+    """The node's `leader_id` when it responded."""
+    is_answered_locally: bool = False
+    """Whether the node responded before it received anything else."""
 
 
 @dataclass

@@ -1,4 +1,4 @@
-"""The requests of a playground's clients and workers, and their responses.
+"""The requests of a playground's clients, workers and operators, and their responses.
 
 Events record no clients, and name a job only once it is applied, so the requests are read from the playground's
 commands.
@@ -16,7 +16,10 @@ from glassraft.playground.client_responses import ClientResponse
 from glassraft.playground.history_tree import HistoryStep
 
 ANONYMOUS_CLIENT: Final = "client"
-"""The name under which requests without a client session are shown."""
+"""The name under which submissions without a client session are shown."""
+READER: Final = "reader"
+"""The name under which reads are shown. It differs, so that a submission does not take the card of a pending read."""
+OPERATOR: Final = "operator"
 
 _WORKER_OPERATIONS: Final = {
     "take": ("Take", "claim a job"),
@@ -44,13 +47,22 @@ class ClientRequest(Statement):
     """False if the script has suppressed the node's output since the request, as a lesson does for its setup."""
     last_step: HistoryStep | None = field(default=None, repr=False)
     """The step in which the request was sent or, later, received its response."""
+    has_client_crashed: bool = False
+    """Whether the script has crashed the worker, whose last request this was. `last_step` is then that of the crash."""
 
     @property
     def is_submission(self) -> bool:
         return self.operation == "Submit"
 
     @property
+    def is_running_claim(self) -> bool:
+        """Whether this request has given jobs to a worker that has not crashed since."""
+        return self.response is not None and bool(self.response.claimed_jobs) and not self.has_client_crashed
+
+    @property
     def text(self) -> str:
+        if self.has_client_crashed:
+            return f"{self.client} has crashed"
         if self.response is None:
             return "no response" if self.number else "not sent yet"
         return f"n{self.node} {self.outcome}"
@@ -63,8 +75,19 @@ class ClientRequest(Statement):
             return ""
         if response.claimed_jobs:
             return f"gives {'+'.join(response.claimed_jobs)} to {self.client}, token {response.outcome.token}"
-        name = f"{self.client}'s claim" if self.operation == "Take" else self.label
-        return response.outcome.describe(name)
+        if response.outcome.kind == "read":
+            return _describe_served_read(response)
+        if response.duplicate_of is not None:
+            return f"acknowledges {self.label} as a duplicate of entry {response.duplicate_of}"
+        names = {"Take": f"{self.client}'s claim", "Read": "the read", "Configuration": "the change"}
+        redirect = "" if response.leader_hint is None else f"; try n{response.leader_hint}"
+        return response.outcome.describe(names.get(self.operation, self.label)) + redirect
+
+
+def _describe_served_read(response: ClientResponse) -> str:
+    jobs = response.listed_jobs
+    value = f"{len(jobs):,} {'job' if len(jobs) == 1 else 'jobs'}: {', '.join(jobs)}" if jobs else "no jobs"
+    return f"holds a lease, and returns {value}" if response.has_lease else f"returns {value}"
 
 
 class _RequestParser:
@@ -88,9 +111,10 @@ class _RequestParser:
             case ["late", client, node] if client in self._delayed_job:
                 return _make_submission(client, node, self._delayed_job[client])
             case ["read", node, label]:
-                return [
-                    ClientRequest(ANONYMOUS_CLIENT, id, f"read {label}", label, "Read") for id in find_node_ids(node)
-                ]
+                return [ClientRequest(READER, id, "read the jobs", label, "Read") for id in find_node_ids(node)]
+            case ["add" | "remove" as change, node, member]:
+                label = f"{change} {member}"
+                return [ClientRequest(OPERATOR, id, label, label, "Configuration") for id in find_node_ids(node)]
             case [command, worker, node] if command in _WORKER_OPERATIONS:
                 operation, text = _WORKER_OPERATIONS[command]
                 return [
@@ -109,8 +133,18 @@ def find_node_ids(text: str) -> Sequence[int]:
 
 
 def is_request(line: str) -> bool:
-    """Return whether a scenario command sends a new request of a client or worker."""
+    """Return whether a scenario command sends a new request of a client, worker or operator."""
     return bool(_RequestParser().parse(line))
+
+
+def is_about_jobs(lines: Sequence[str]) -> bool:
+    """Return whether a script prints jobs whose state the logs do not show, because it claims or resubmits some."""
+    if not any(line.split()[:1] == ["jobs"] for line in lines):
+        return False
+    parser = _RequestParser()
+    requests = [request for line in lines for request in parser.parse(line)]
+    jobs = [request.label for request in requests if request.is_submission]
+    return len(set(jobs)) < len(jobs) or any(request.operation == "Take" for request in requests)
 
 
 def find_client_requests(last_step: HistoryStep, upcoming_lines: Iterable[str] = ()) -> Sequence[ClientRequest]:
@@ -125,6 +159,8 @@ def find_client_requests(last_step: HistoryStep, upcoming_lines: Iterable[str] =
             if command in ("quiet", "show"):
                 is_quiet, shown = command == "quiet", find_node_ids(arguments)
                 continue
+            if command == "crash":
+                _mark_crashed_worker(requests, arguments.strip(), step)
             for request in parser.parse(line):
                 counts[request.node, request.label] += 1
                 number = counts[request.node, request.label]
@@ -134,9 +170,16 @@ def find_client_requests(last_step: HistoryStep, upcoming_lines: Iterable[str] =
                     requests[key] = replace(request, is_observed=False)
         for response in step.responses:
             key = response.node, response.label, response.number
-            if key in requests:  # The requests of operators have no cards.
+            if key in requests:  # A transfer and an operator's change of the queue have no cards.
                 requests[key] = replace(requests[key], response=response, last_step=step)
     return [*requests.values(), *(request for line in upcoming_lines for request in parser.parse(line))]
+
+
+def _mark_crashed_worker(requests: dict[tuple[int, str, int], ClientRequest], name: str, step: HistoryStep) -> None:
+    """Mark the last request of the worker called `name`. Do nothing if that is the name of a node."""
+    keys = [key for key, request in requests.items() if request.client == name]
+    if keys and not re.fullmatch(r"n\d+", name):
+        requests[keys[-1]] = replace(requests[keys[-1]], has_client_crashed=True, last_step=step)
 
 
 def find_job_names(last_step: HistoryStep) -> Mapping[tuple[int, int], str]:

@@ -17,8 +17,10 @@ from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
 from glassraft.gui.lesson_catalog import EMPTY_WINDOW_LAUNCHERS, WindowLaunchers
 from glassraft.gui.scene import RenderContext
+from glassraft.gui.scene.cluster_diagram import request_cards
 from glassraft.gui.scene.lessons import lesson_logs
 from glassraft.gui.scene.lessons.lesson_queue_facts import find_queue_picture
+from glassraft.gui.scene.simple import queue_panel
 from glassraft.gui.surface import KeyPressed, PointerEvent, PointerPressed, Surface, WindowRequest
 from glassraft.gui.windows.main import MainWindow
 from glassraft.gui.windows.playground import PlaygroundWindow
@@ -94,6 +96,14 @@ class LessonWindowBase(MainWindow, ABC):
         lines = find_queue_picture(context).describe(self.guide.translate)
         if context.lesson_picture == "queues and logs":
             lines += lesson_logs.describe(context, self.guide.translate)
+        return lines
+
+    def describe_requests_and_jobs(self) -> Sequence[str]:
+        """Return the cards of clients and workers, and those of the queue if it is shown, as lines of text."""
+        context = self._make_render_context(self.panels.boxes.get("queue", Box(0, 0, *self.surface.size)))
+        lines = [card.text for card in request_cards.list_cards(context)]
+        if "queue" in self.panels.boxes:
+            lines += [f"{each.card.text} ({each.card.state})" for each in queue_panel.place_cards(context)]
         return lines
 
     def close_after_current_event(self) -> None:

@@ -37,7 +37,10 @@ def describe_lesson_content(window: object) -> Message | None:
         lesson = describe_lesson(
             window.guide, is_playing=window.playback.is_playing, has_next_lesson=window.has_next_lesson
         )
-        panel = "cluster" if window.shows_queues else _find_discussed_panel(lesson)
+        if "queue" in window.panels.boxes:
+            panel = "queue"
+        else:
+            panel = "cluster" if window.shows_queues else _find_discussed_panel(lesson)
         return {**_encode(lesson, window.guide.translate), "panel": panel}
     if isinstance(window, CourseWindow) and (page := _comparison_in(window)):
         return _encode(page.describe(window.texts), window.texts)

@@ -15,9 +15,11 @@ from glassraft.site.app.bridge import Message
 
 
 def describe_picture(window: object) -> Sequence[str]:
-    """Return a line for each node that the window shows."""
+    """Return a line for each node that the window shows and, in a lesson, for each request and job."""
     if isinstance(window, LessonWindowBase) and window.shows_queues:
         return window.describe_queues()
+    if isinstance(window, LessonWindowBase):
+        return [*describe_cluster(window.playback.model), *window.describe_requests_and_jobs()]
     if isinstance(window, MainWindow):
         return describe_cluster(window.playback.model)
     if isinstance(window, CourseWindow) and isinstance(window.page, BrokenRuleComparisonPage):

@@ -62,6 +62,14 @@ class Card(NamedTuple):
     """The place of a travelling request or response, from 0 at the card to 1 at the node."""
     is_sent: bool = True
 
+    @property
+    def text(self) -> str:
+        """All the words of the card, on one line."""
+        request = self.request
+        if isinstance(request, ClientRequest) and request.has_client_crashed:
+            return request.text
+        return f"{request.client} → n{request.node}: {request.description} · {self.progress_text or request.text}"
+
 
 def draw(context: RenderContext, layout: NodeRingLayout) -> Iterator[Shape]:
     """Draw the two clients that were active most recently. A client keeps its corner for as long as both stay."""
@@ -115,7 +123,10 @@ def _animate_response(request: ClientRequest | ReplayedRequest, age_s: float) ->
 
 
 def _find_scripted_cards(context: RenderContext) -> Iterator[Card]:
-    """Yield each client's latest request if it is recent or still has no response, oldest first."""
+    """Yield each client's latest request if it is recent or still has no response, oldest first.
+
+    In a lesson, a claim also stays for as long as its worker runs the job.
+    """
     step, runner, view = context.playground_step, context.lesson_runner, context.view
     assert step is not None
     is_before_step = runner is not None and runner.can_learner_still_answer and context.shows_latest_state
@@ -138,7 +149,7 @@ def _find_scripted_cards(context: RenderContext) -> Iterator[Card]:
         elif not request.response and (request.is_observed or request.last_step is step):
             is_over = context.shows_latest_state  # Otherwise the response may still come in this step.
             yield Card(request, None if is_over else "…")
-        elif request.last_step is step:
+        elif request.last_step is step or (runner is not None and request.is_running_claim):
             yield Card(request)
 
 
@@ -147,6 +158,9 @@ def _draw_card(
 ) -> Iterator[Shape]:
     request = card.request
     theme, key = context.theme, f"client {request.client}"
+    if isinstance(request, ClientRequest) and request.has_client_crashed:
+        yield from _draw_crashed_worker(context, key, request, Box(left, top, left + width, top + 10 + LINE_HEIGHT))
+        return
     parts = [f"{request.client} → n{request.node}", request.description]
     status = card.progress_text or request.text
     if layout.is_narrow and not card.progress_text and request.outcome:
@@ -168,3 +182,12 @@ def _draw_card(
     if card.position is not None:
         x, y = find_point_on_route(route, card.position, layout.timer_arc_radius)
         yield Circle(f"{key} message", x, y, 8, theme.ink, layer=ZOrder.MASKS)
+
+
+def _draw_crashed_worker(context: RenderContext, key: str, request: ClientRequest, box: Box) -> Iterator[Shape]:
+    """Draw a card without a line, because the worker no longer calls any node."""
+    theme = context.theme
+    x = box.x0 + 8
+    y = (box.y0 + box.y1) / 2
+    yield Rect(key, *box, theme.warning, theme.warning, 1, 5, theme.panel)
+    yield Text(f"{key} text 0", x, y, request.text, theme.panel, "strong", max_width=box.width - 16, layer=ZOrder.TEXT)

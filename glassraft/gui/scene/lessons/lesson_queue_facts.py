@@ -185,7 +185,9 @@ def find_workers(requests: Iterable[ClientRequest]) -> Sequence[Caller]:
     for request in requests:
         name = request.client
         response = request.response
-        if request.operation == "Take" and response is None:
+        if request.has_client_crashed:
+            workers[name] = Caller(name)
+        elif request.operation == "Take" and response is None:
             workers[name] = Caller(name, "unanswered" if request.number else "asking", request.node)
         elif response is None:
             continue

@@ -198,7 +198,8 @@ def _draw_card(context: RenderContext, placed: PlacedCard, *, is_about_to_move: 
     room = box.x1 - 6 - left
     details = (card.task,) if is_about_to_move else card.details
     detail = next((each for each in details if context.measure(each, "label") <= room), details[-1])
-    if room > 20 and detail != card.name:  # A script names its jobs after their tasks.
+    is_scripted_name = detail == card.task and (detail == card.name or context.playground_step is not None)
+    if room > 20 and not is_scripted_name:  # A script names its jobs after their tasks.
         yield Text(f"{key} detail", left, y, detail, ink, "label", max_width=room)
     for i, line in enumerate(note_lines):
         y += NOTE_LINE_HEIGHT
