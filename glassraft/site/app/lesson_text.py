@@ -37,10 +37,7 @@ def describe_lesson_content(window: object) -> Message | None:
         lesson = describe_lesson(
             window.guide, is_playing=window.playback.is_playing, has_next_lesson=window.has_next_lesson
         )
-        if "queue" in window.panels.boxes:
-            panel = "queue"
-        else:
-            panel = "cluster" if window.shows_queues else _find_discussed_panel(lesson)
+        panel = _find_discussed_panel(window, lesson)
         return {**_encode(lesson, window.guide.translate), "panel": panel}
     if isinstance(window, CourseWindow) and (page := _comparison_in(window)):
         return _encode(page.describe(window.texts), window.texts)
@@ -80,8 +77,13 @@ def _comparison_in(window: CourseWindow) -> BrokenRuleComparisonPage | None:
     return window.page if isinstance(window.page, BrokenRuleComparisonPage) else None
 
 
-def _find_discussed_panel(lesson: LessonText) -> str:
+def _find_discussed_panel(window: LessonWindowBase, lesson: LessonText) -> str:
     """Return the panel that a phone shows above the text, where there is space for only one."""
+    if "queue" in window.panels.boxes:
+        return "queue"
+    is_about_read = any(line.startswith("read ") for line in window.guide.current_step.lines)
+    if window.shows_queues or is_about_read:  # Only its card shows what a read has returned.
+        return "cluster"
     texts = (lesson.text, lesson.explanation, *(answer.text for answer in lesson.answers))
     return "logs" if any(map(_WORDS_ABOUT_LOGS.search, texts)) else "cluster"
 
