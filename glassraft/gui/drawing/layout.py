@@ -286,9 +286,10 @@ def _simplify_one_column(
     boxes: dict[str, Box], shown: Collection[str], time_height: float, *, is_lesson: bool
 ) -> dict[str, Box]:
     """Stack the simple view's panels. A page shows a lesson's text below them."""
-    order = (
-        ("header", "cluster", "logs", "time") if is_lesson else ("header", "cluster", "tabs", "queue", "time", "logs")
-    )
+    if is_lesson:
+        order: tuple[str, ...] = ("header", "cluster", "queue", "logs", "time")
+    else:
+        order = ("header", "cluster", "tabs", "queue", "time", "logs")
     heights = {name: box.height for name, box in boxes.items()} | {
         "tabs": summary_height(boxes["cluster"].width),
         "queue": PREFERRED_QUEUE_HEIGHT,
@@ -312,9 +313,9 @@ def _simplify_two_columns(
     else:
         text, logs = _split_off_top(right, summary_height(right.width))
     simple = {"header": boxes["header"], "cluster": boxes["cluster"]._replace(y1=bottom), "logs": logs, "tabs": text}
-    has_queue = "queue" in shown and not is_lesson
+    has_queue = "queue" in shown
     spare = logs.height - min_logs_height(nodes)
-    is_queue_above_logs = has_queue and spare >= MIN_QUEUE_HEIGHT + PANEL_GAP
+    is_queue_above_logs = has_queue and not is_lesson and spare >= MIN_QUEUE_HEIGHT + PANEL_GAP
     if is_queue_above_logs:
         spare -= MIN_QUEUE_HEIGHT + PANEL_GAP
     if "time" in shown:

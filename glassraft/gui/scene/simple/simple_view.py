@@ -13,6 +13,7 @@ from typing import Final, NamedTuple, TypedDict
 from glassraft.events import MessageRecord, records
 from glassraft.gui.drawing.layout import PANEL_NAMES
 from glassraft.gui.drawing.shapes import Circle, DisplayList, Polygon, Rect, Shape, Text, ZOrder, wrap_text
+from glassraft.gui.scene.client_requests import is_about_jobs
 from glassraft.gui.scene.glyphs import CHECK_MARK_VERTICES, CROSS_VERTICES, scale_polygon
 from glassraft.gui.scene.log_grid.log_labels import UNKNOWN_OPERATION, find_scripted_names, label_entry
 from glassraft.gui.scene.render_context import RenderContext
@@ -145,7 +146,8 @@ def choose_layout_options(context: RenderContext) -> LayoutOptions:
     else:
         needs_history = not (context.features.is_live and context.shows_latest_state)
     has_jobs = context.features.can_submit or bool(context.latest_cluster_model.metrics.jobs)
-    is_needed = {"logs": context.shows("logs"), "time": needs_history, "queue": runner is None and has_jobs}
+    has_queue = has_jobs if runner is None else _is_part_about_jobs(context)
+    is_needed = {"logs": context.shows("logs"), "time": needs_history, "queue": has_queue}
     if context.lesson_picture:
         is_needed["logs"] = context.lesson_picture == "queues and logs"
     shown = [name for name in PANEL_NAMES if is_needed.get(name, True)]
@@ -153,8 +155,17 @@ def choose_layout_options(context: RenderContext) -> LayoutOptions:
         shown=shown,
         is_lesson=runner is not None,
         has_history=not context.is_simulation_running,
-        is_about_logs=_is_lesson_about_logs(context),
+        is_about_logs=not has_queue and _is_lesson_about_logs(context),
     )
+
+
+def _is_part_about_jobs(context: RenderContext) -> bool:
+    """Return whether the current part of a simulated lesson needs the queue next to the usual picture."""
+    runner = context.lesson_runner
+    if runner is None or context.playground_step is None or context.lesson_picture:
+        return False
+    part = runner.current_part
+    return is_about_jobs([*part.setup_lines, *(line for step in part.steps for line in step.lines)])
 
 
 def _is_lesson_about_logs(context: RenderContext) -> bool:
