@@ -259,7 +259,7 @@ def test_snapshot_chunk_shows_percentage_sent() -> None:
     script.start(1, 2)
     fields = {"last": [1, 9], "snapshot": "s", "size": 400, "done": False, "round": 1}
     script.send_message(1, 2, "InstallSnapshot", received=False, offset=100, count=100, **fields)
-    assert "50%" in texts(draw("cluster", show_messages_in_flight(script)))
+    assert "snapshot 50%" in texts(draw("cluster", show_messages_in_flight(script)))
 
 
 def test_timeout_now_message_is_drawn_with_crown() -> None:

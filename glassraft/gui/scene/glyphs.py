@@ -115,10 +115,12 @@ def draw_append_request(key: str, x: float, y: float, colour: str, ink: str, cou
 
 
 def draw_snapshot_chunk(key: str, x: float, y: float, colour: str, ink: str, progress: float) -> tuple[Shape, ...]:
-    """Draw an InstallSnapshot request as a filled box that shows the percentage of the snapshot sent."""
+    """Draw an InstallSnapshot request as a box named "snapshot". All but the last chunk show the percentage sent."""
+    text = "snapshot" if progress >= 1 else f"snapshot {progress:.0%}"
+    half = 6 + 3.5 * len(text)
     return (
-        Rect(key, x - 18, y - 11, x + 18, y + 11, fill=colour, layer=ZOrder.MESSAGES),
-        Text(f"{key} text", x, y, f"{progress:.0%}", ink, "cell", "center", layer=ZOrder.MESSAGE_TEXT),
+        Rect(key, x - half, y - 11, x + half, y + 11, fill=colour, layer=ZOrder.MESSAGES),
+        Text(f"{key} text", x, y, text, ink, "cell", "center", layer=ZOrder.MESSAGE_TEXT),
     )
 
 
