@@ -185,7 +185,11 @@ def _invariants_label(context: RenderContext) -> str:
     if (verdict := context.latest_cluster_model.verdict) is not None:
         return f"{verdict.check or verdict.file} fails"
     broken = context.violated_invariants
-    return f"{broken[0]} violated" if broken else f"{len(INVARIANTS)} invariants hold"
+    if not broken:
+        return f"{len(INVARIANTS)} invariants hold"
+    explanation = "" if context.lesson_runner is None else context.lesson_runner.current_step.explanation
+    name = next((each for each in broken if each in explanation), broken[0])  # Agree with the lesson's text.
+    return f"{name} violated"
 
 
 def _invariants_badge_width(context: RenderContext) -> float:
