@@ -50,7 +50,7 @@ def test_node_is_marked_and_keeps_its_place_until_it_has_rejoined(playground: Pl
         texts = drawn_texts(cluster_panel, model)
         captions.append((texts["n2 caption"].text, "n2 damage sign" in texts))
         places.add((texts["n2 name"].x, texts["n2 name"].y, texts["n2 name"].colour))
-    assert captions[:2] == [("damaged · awaits removal", True), ("rejoining as a learner", True)]
+    assert captions[:2] == [("damaged · awaits removal", True), ("removed for repair", True)]
     assert captions[2] == ("follower · leader n1", False)
     assert len(places) == 1
     assert not model.violations

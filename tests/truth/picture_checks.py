@@ -32,7 +32,9 @@ def check_that_majority_and_commit_appear_together(truth: Truth) -> None:
 def check_sides_of_partition(truth: Truth) -> None:
     model = truth.context.model
     for side in partition_sides.find_sides(model):
-        assert partition_sides.name_side(model, side) == ("majority" if len(side) >= truth.majority else "minority")
+        configurations = [truth.nodes[id].voters for id in side]
+        has_majority = any(2 * sum(id in side for id in voters) > len(voters) for voters in configurations)
+        assert partition_sides.name_side(model, side) == ("majority" if has_majority else "minority")
 
 
 @each_frame

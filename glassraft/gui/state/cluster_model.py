@@ -218,14 +218,11 @@ class ClusterModel(Tracker):
         return self.fold.nodes.get(id) or ReplayedNode(id)
 
     def node_availability(self, id: int) -> str:
-        """Return a node's state: "running", or a key of `NODE_STATE_LABELS`.
-
-        A node that is removed for its repair is not "outside", because it is about to rejoin.
-        """
+        """Return a node's state: "running", or a key of `NODE_STATE_LABELS`."""
         node, status = self.node(id), self.statuses.get(id)
-        if self._members_term and id not in self._members and node.repair is None:
-            return "outside"
         connection = status.state if status else "running"
+        if self._members_term and id not in self._members and not _still_takes_part(node, connection):
+            return "outside"
         if connection == "silent":
             return "paused"
         if connection == "unreachable":
@@ -680,6 +677,19 @@ class ClusterModel(Tracker):
     def _add_event_descriptions(self, sentences: Iterable[EventSentence]) -> None:
         for sentence in sentences:
             insert_sentence(self.sentences, sentence)
+
+
+def _still_takes_part(node: ReplayedNode, connection: str) -> bool:
+    """Return whether to draw a node like a member, although the newest leader's configuration omits it.
+
+    A node under repair is about to rejoin, and a leader leads until its removal is committed (diss. §4.2.2). A
+    simulation also shows the nodes that have not learned of their removal, because they can still win an election.
+    """
+    if node.repair is not None:
+        return True
+    if connection not in ("running", "silent") or not node.alive or node.has_missed_events:
+        return False
+    return node.role == "leader" or (node.is_simulated and (node.role == "candidate" or node.id in node.members))
 
 
 def _get_known_role(node: ReplayedNode) -> str | None:

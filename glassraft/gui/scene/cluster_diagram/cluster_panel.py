@@ -25,6 +25,7 @@ from glassraft.gui.scene.cluster_diagram import (
     cluster_banner,
     moving_messages,
     network_links,
+    node_badges,
     node_perspective,
     partition_sides,
     request_cards,
@@ -33,6 +34,7 @@ from glassraft.gui.scene.cluster_diagram import (
 from glassraft.gui.scene.history.playback_controls import DISPLAY_LAG_WARNING_S
 from glassraft.gui.scene.lessons.lesson_focus import find_lesson_focus
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.state.configurations import describe_missing_vote
 from glassraft.gui.state.replication_progress import (
     find_confirmed_copies,
     find_request_in_progress,
@@ -82,6 +84,7 @@ def draw(context: RenderContext) -> DisplayList:
         if context.features.can_fault_links:
             ends = *layout.centres[link[0]], *layout.centres[link[1]]
             areas.append(ClickableArea(("link", *link), ClickableSegment(*ends, LINK_CLICK_TOLERANCE_PX)))
+    shapes += node_badges.draw(context, layout)
     shapes += request_cards.draw(context, layout)
     shapes += message_list.shapes
     shapes += network_links.draw_selection_lasso(context, layout)
@@ -230,7 +233,8 @@ def _draw_running_node(
             f"{key} crown", x, y - layout.timer_arc_radius - 11, 13 if not layout.needs_small_fonts else 10, colour
         )
     elif fraction := _remaining_timer_fraction(context, node, paused):
-        colour = theme.ink if context.view.hovered == ("timer", node.id) else theme.timer
+        stands_out = context.view.hovered == ("timer", node.id) or node.id in node_badges.find_reset_timers(context)
+        colour = theme.ink if stands_out else theme.timer
         yield Arc(f"{key} timer", x, y, layout.timer_arc_radius, fraction, colour, 4)
     yield from _draw_node_labels(context, layout, node, x, y, paused)
 
@@ -356,6 +360,8 @@ def node_caption_text(context: RenderContext, node: ReplayedNode, state: str, *,
         return join(f"term {node.term}", f"commit {context.commit_index(node.id):,}")
     if state not in ("running", "waiting"):
         return context.format_last_contact(node.id, is_short=is_short) if context.shows("details") else ""
+    if parts := describe_missing_vote(context.model, node):
+        return join(*parts)
     if node.repair is not None:
         return join(*REPAIR_STAGE_LABELS[node.repair.stage].split(" · "))
     if node.role == "leader" and context.shows("commit index"):

@@ -9,7 +9,7 @@ from glassraft.gui.drawing.popups import expand_box
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Line, Polygon, Shape, ZOrder
 from glassraft.gui.drawing.theme import Theme, blend_colours
 from glassraft.gui.scene import glyphs
-from glassraft.gui.scene.cluster_diagram import network_links, partition_sides
+from glassraft.gui.scene.cluster_diagram import network_links, node_badges, partition_sides
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.message_animation import TRAVEL_FRACTION_ON_ARRIVAL, MessageAnimation
 
@@ -67,8 +67,9 @@ def _draw_delayed_entries(context: RenderContext, ring: NodeRingLayout) -> Itera
 
 
 def find_areas_covered_by_labels(context: RenderContext, ring: NodeRingLayout) -> Sequence[Box]:
-    """Return the rectangles in which a stationary message would overlap a network fault's symbol or label."""
+    """Return the rectangles in which a stationary message would overlap a symbol, a label or a node's badge."""
     boxes = [Box(x - 24, y - 20, x + 24, y + 20) for x, y in network_links.fault_marker_positions(context, ring)]
+    boxes += [expand_box(badge.box, MESSAGE_CLICK_RADIUS_PX) for badge in node_badges.place_badges(context, ring)]
     labels = partition_sides.draw_labels(context, ring, partition_sides.find_sides(context.model))
     return boxes + [Box(label.x - 48, label.y - 16, label.x + 48, label.y + 16) for label in labels]
 

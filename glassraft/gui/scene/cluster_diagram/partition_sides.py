@@ -32,7 +32,10 @@ def find_sides(model: ClusterModel) -> Sequence[Sequence[int]]:
 
 
 def name_side(model: ClusterModel, side: Sequence[int]) -> str:
-    return "majority" if len(set(side).intersection(model.voters)) >= model.majority else "minority"
+    """Return "majority" if a side is a majority of the configuration that one of its own nodes uses."""
+    configurations = [model.node(id).members or model.voters for id in side]
+    has_majority = any(len(set(side).intersection(voters)) > len(voters) / 2 for voters in configurations)
+    return "majority" if has_majority else "minority"
 
 
 def draw(context: RenderContext, layout: NodeRingLayout, sides: Sequence[Sequence[int]]) -> Iterator[Shape]:
