@@ -294,3 +294,11 @@ def test_kill_is_not_invited_if_the_job_in_the_picture_has_already_finished(monk
     assert choose_action(context) == Action.KILL_LEADER_DURING_JOB
     monkeypatch.setattr(type(context), "latest_cluster_model", show(f"{script}; complete w n1").model)
     assert choose_action(context) != Action.KILL_LEADER_DURING_JOB
+
+
+@pytest.mark.parametrize(("width", "is_hint_first"), [(374, True), (580, False)])
+def test_hint_is_above_the_headline_only_in_a_narrow_panel(width, is_hint_first):
+    drawing = simple_view.draw(replace(show(FIVE_NODES), width=width, height=290))
+    shapes = {shape.key: shape for shape in drawing.shapes}
+    assert (shapes["hint 0"].y < shapes["headline"].y) == is_hint_first
+    assert list(find_text_problems(drawing, width, 290)) == []

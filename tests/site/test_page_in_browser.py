@@ -143,6 +143,14 @@ def test_submission_brings_its_steps_into_view_on_a_phone(phone):
         expect(phone.locator(f"canvas[data-panel={panel}]")).to_be_in_viewport(ratio=0.99)
 
 
+def test_playground_shows_its_controls_and_its_instruction_on_the_first_screen_of_a_phone(chromium, site_url):
+    with open_page(chromium, site_url, **PHONE | {"reduced_motion": "no-preference"}) as page:
+        go_to(page, "playground")
+        wait_for(lambda: "Tap “Submit a job”" in texts(page, "tabs"))
+        controls, summary = (page.locator(f"canvas[data-panel={name}]").bounding_box() for name in ("time", "tabs"))
+    assert controls["y"] < summary["y"] < PHONE["viewport"]["height"] - 100
+
+
 def test_wheel_over_the_summary_scrolls_the_landing_page(desktop):
     go_to(desktop, "")
     desktop.locator("canvas[data-panel=tabs]").hover()

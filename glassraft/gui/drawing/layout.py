@@ -289,7 +289,7 @@ def _simplify_one_column(
     if is_lesson:
         order: tuple[str, ...] = ("header", "cluster", "queue", "logs", "time")
     else:
-        order = ("header", "cluster", "tabs", "queue", "time", "logs")
+        order = ("header", "cluster", "time", "tabs", "queue", "logs")
     heights = {name: box.height for name, box in boxes.items()} | {
         "tabs": summary_height(boxes["cluster"].width),
         "queue": PREFERRED_QUEUE_HEIGHT,

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Final, NamedTuple, TypedDict
 
 from glassraft.events import MessageRecord, records
-from glassraft.gui.drawing.layout import PANEL_NAMES
+from glassraft.gui.drawing.layout import NARROW_PANEL_WIDTH, PANEL_NAMES
 from glassraft.gui.drawing.shapes import Circle, DisplayList, Polygon, Rect, Shape, Text, ZOrder, wrap_text
 from glassraft.gui.scene.client_requests import is_about_jobs
 from glassraft.gui.scene.glyphs import CHECK_MARK_VERTICES, CROSS_VERTICES, scale_polygon
@@ -61,6 +61,8 @@ EXPLANATION_ROW: Final = 2.6
 RESERVED_EXPLANATION_LINES: Final = 2
 """The list of steps begins below this many lines, so that it stays in place when the explanation changes."""
 GAP_ROWS: Final = 0.4
+RESERVED_HINT_LINES: Final = 2
+"""A hint above the headline takes at least this many lines, so that the other texts stay in place."""
 
 
 class PanelStatements(NamedTuple):
@@ -79,16 +81,26 @@ class WrappedPanel(NamedTuple):
     explanation: list[str]
     steps: list[tuple[Mark, list[str]]]
     hint: list[str]
+    is_hint_first: bool
+    """Whether the hint is above the headline, because a phone's first screen shows only the top of the panel."""
+
+    @property
+    def top_row(self) -> float:
+        """The row at which the headline's space begins."""
+        return max(len(self.hint), RESERVED_HINT_LINES) if self.is_hint_first else 0
 
     @property
     def first_step_row(self) -> float:
-        return EXPLANATION_ROW + max(len(self.explanation), RESERVED_EXPLANATION_LINES) + GAP_ROWS
+        return self.top_row + EXPLANATION_ROW + max(len(self.explanation), RESERVED_EXPLANATION_LINES) + GAP_ROWS
 
     @property
     def height(self) -> float:
-        step_rows = sum(len(lines) for _, lines in self.steps)
-        hint_row = self.first_step_row + step_rows + GAP_ROWS if self.steps else EXPLANATION_ROW + len(self.explanation)
-        return (hint_row + len(self.hint)) * self.style.line_height
+        rows = self.top_row + EXPLANATION_ROW + len(self.explanation)
+        if self.steps:
+            rows = self.first_step_row + sum(len(lines) for _, lines in self.steps) + GAP_ROWS
+        if not self.is_hint_first:
+            rows += len(self.hint)
+        return rows * self.style.line_height
 
 
 class LayoutOptions(TypedDict):
@@ -186,11 +198,13 @@ def draw(context: RenderContext) -> DisplayList:
     statements = choose_statements(context)
     panel = _fit_panel(context, statements)
     headline_font, font, hint_font, line_height = panel.style
-    top = EXPLANATION_ROW * line_height
-    hint_top = context.height - len(panel.hint) * line_height
+    top = (panel.top_row + EXPLANATION_ROW) * line_height
+    bottom = context.height if panel.is_hint_first else context.height - len(panel.hint) * line_height
+    hint_top = line_height if panel.is_hint_first else bottom
     headline = statements.headline.text
-    shapes: list[Shape] = [Text("headline", PADDING, top / 2, headline, ink, headline_font, max_width=width)]
-    last = max(0, int((hint_top - top) / line_height) - 1)
+    headline_y = top - EXPLANATION_ROW * line_height / 2
+    shapes: list[Shape] = [Text("headline", PADDING, headline_y, headline, ink, headline_font, max_width=width)]
+    last = max(0, int((bottom - top) / line_height) - 1)
     lines = [*panel.explanation[:last], " ".join(panel.explanation[last:])]  # A tooltip shows the rest of the last.
     for i, line in enumerate(lines):
         shapes.append(Text(f"explanation {i}", PADDING, top + i * line_height, line, ink, font, max_width=width))
@@ -205,12 +219,13 @@ def draw(context: RenderContext) -> DisplayList:
 
 
 def _fit_panel(context: RenderContext, statements: PanelStatements) -> WrappedPanel:
-    """Wrap the texts in the largest style that fits. If none does, leave out the steps."""
+    """Wrap the texts in the largest style that fits. If even the smallest is too high, leave out the steps."""
     for shown in (statements, statements._replace(steps=())):
         for style in (LARGE_STYLE, MEDIUM_STYLE, SMALL_STYLE):
             panel = _wrap_panel(context, shown, style)
             headline_width = context.measure(shown.headline.text, style.headline_font)
-            if panel.height <= context.height and headline_width <= context.width - 2 * PADDING:
+            is_narrow_enough = headline_width <= context.width - 2 * PADDING or style is SMALL_STYLE
+            if panel.height <= context.height and is_narrow_enough:
                 return panel
     return panel
 
@@ -221,9 +236,9 @@ def _wrap_panel(context: RenderContext, statements: PanelStatements, style: Text
         return [] if statement is None else wrap_text(statement.text, font, width, context.measure)
 
     steps = [(step.mark, wrap(step, style.font, STEP_INDENT)) for step in statements.steps]
-    return WrappedPanel(
-        style, wrap(statements.explanation, style.font), steps, wrap(statements.hint, style.strong_font)
-    )
+    explanation = wrap(statements.explanation, style.font)
+    hint = wrap(statements.hint, style.strong_font)
+    return WrappedPanel(style, explanation, steps, hint, is_hint_first=context.width < NARROW_PANEL_WIDTH)
 
 
 def _draw_steps(context: RenderContext, panel: WrappedPanel, is_inverted: bool) -> Iterator[Shape]:
