@@ -6,6 +6,7 @@ from itertools import groupby
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.pages.broken_rule_comparison import BrokenRuleComparisonPage
 from glassraft.gui.scene.side_tabs.tabs import TAB_BAR_BOTTOM_Y
+from glassraft.gui.state.configurations import find_voters_to_show
 from glassraft.gui.state.summary import describe_cluster
 from glassraft.gui.windows.course import CourseWindow
 from glassraft.gui.windows.lesson import LessonWindowBase
@@ -19,14 +20,20 @@ def describe_picture(window: object) -> Sequence[str]:
     if isinstance(window, LessonWindowBase) and window.shows_queues:
         return window.describe_queues()
     if isinstance(window, LessonWindowBase):
-        return [*describe_cluster(window.playback.model), *window.describe_requests_and_jobs()]
+        return [*_describe_nodes(window), *window.describe_requests_and_jobs()]
     if isinstance(window, MainWindow):
-        return describe_cluster(window.playback.model)
+        return _describe_nodes(window)
     if isinstance(window, CourseWindow) and isinstance(window.page, BrokenRuleComparisonPage):
         titles = (ui_strings.RUN_WITH_RULE_BROKEN_TITLE, ui_strings.RUN_WITH_RULE_OBEYED_TITLE)
         sides = zip(titles, window.page.displayed_models, strict=True)
         return [line for title, model in sides for line in (f"{title}:", *describe_cluster(model))]
     return []
+
+
+def _describe_nodes(window: MainWindow) -> Sequence[str]:
+    model = window.playback.model
+    views = find_voters_to_show(model, is_lesson=isinstance(window, LessonWindowBase))
+    return [*describe_cluster(model), *(f"n{view.node} counts the {view.text}." for view in views)]
 
 
 def find_picture_language(window: object) -> str:
