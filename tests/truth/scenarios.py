@@ -18,6 +18,7 @@ from glassraft.jobqueue.commands import commands
 from glassraft.playground.playground import Playground
 from tests.truth.header_checks import check_header
 from tests.truth.lecture import open_lecture
+from tests.truth.membership_checks import check_membership
 from tests.truth.recording import Recorder
 from tests.truth.runs import check_frame, check_logs
 from tests.truth.state import History
@@ -59,7 +60,7 @@ SCRIPTS_WITHOUT_FRAME_CHECKS = {
     "lost entries": "cluster 3 leader=n1; copy n2; propose n1 a; crash n2; restore n2; restart n2; heartbeat n1",
     "two votes": "cluster 3 broken=votes-twice; hold * -> *; timeout n1 n3; release n1 -> n2; release n3 -> n2",
 }
-"""The checks of frames assume fixed members, intact disks and a correct Raft. These get only the header's check."""
+"""The checks of frames assume fixed members, intact disks and a correct Raft. These get only the checks that do not."""
 
 
 def check_script(script: str, *, checks_frames: bool) -> None:
@@ -78,6 +79,7 @@ def check_script(script: str, *, checks_frames: bool) -> None:
                     check_frame(context, history)
                 else:
                     check_header(history.shown_in(context))
+                    check_membership(history.shown_in(context))
             check_logs(recorder, display.model)
 
 
