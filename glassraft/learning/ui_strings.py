@@ -37,10 +37,7 @@ COMPARISON_STEP_COUNTER_LABEL: Final = "step {at} of {count} · {length}"
 NEXT_RULE_LESSON_BUTTON: Final = "Another rule"
 
 QUIZ_TITLE: Final = "Quiz"
-QUIZ_DESCRIPTION: Final = (
-    "The quiz from the Raft user study, with simulated runs in place of diagrams. After a one-hour lecture, the"
-    " study's participants averaged 26 of 60 points."
-)
+QUIZ_DESCRIPTION: Final = "The quiz from the Raft user study, with simulated runs in place of diagrams."
 QUIZ_LENGTH_LABEL: Final = "8 questions · 15 min"
 QUIZ_BEST_SCORE_LABEL: Final = "your best: {best} of 60 points"
 START_QUIZ_BUTTON: Final = "Start"
