@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from glassraft.learning.lesson import LessonError, LessonPart, LessonStep, find_correct_choice
 from glassraft.learning.translations import ENGLISH_TRANSLATOR, Translator
+from glassraft.playground.history_tree import HistoryStep
 
 
 @dataclass(slots=True)
@@ -120,6 +121,10 @@ class LessonRunner:
             record.scored_choice == find_correct_choice(record.step.choices, record.transcript or ())
             for record in answered
         ), len(questions)
+
+    def rehearse_current_part(self) -> HistoryStep | None:
+        """Return the step with which the current part's script will end, or None if that cannot be known."""
+        return None
 
     def go_back(self) -> None:
         """Go back to the current step's question, or to the previous step. Chosen answers are retained."""

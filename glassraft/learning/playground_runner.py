@@ -4,6 +4,7 @@ A learner who acts in the playground starts a new branch of its history. `return
 """
 
 from collections.abc import Sequence
+from contextlib import closing, suppress
 from typing import NamedTuple
 
 from glassraft.learning.lesson import LessonPart
@@ -29,6 +30,7 @@ class PlaygroundLessonRunner(LessonRunner):
         super().__init__(parts, translate)
         self._playgrounds: dict[int, Playground] = {}
         self._positions: dict[int, LessonStepUndoRange] = {}
+        self._rehearsals: dict[int, HistoryStep] = {}
         self._prepare_current_step()
 
     @property
@@ -39,6 +41,16 @@ class PlaygroundLessonRunner(LessonRunner):
     @property
     def is_learner_experimenting(self) -> bool:
         return self.playground.current is not self.lesson_position_in_history
+
+    def rehearse_current_part(self) -> HistoryStep:
+        """Return the last step of a separate run of the current part, which ends early if a command fails."""
+        index = self.current_step_with_outcome.part_index
+        if index not in self._rehearsals:
+            with closing(Playground(self.current_part.setup_lines)) as playground, suppress(ScenarioError):
+                for step in self.current_part.steps:
+                    playground.run_step("\n".join(step.lines))
+            self._rehearsals[index] = playground.current
+        return self._rehearsals[index]
 
     # Navigation
 

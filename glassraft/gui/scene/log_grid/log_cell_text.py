@@ -40,6 +40,7 @@ class CellStyle(NamedTuple):
     label_lines: int
     term_width: float
     """The width of the widest term."""
+    marker_width: float
     min_width: float
 
     @property
@@ -54,25 +55,30 @@ class CellStyle(NamedTuple):
         return self.lines * self.line_height + PADDING <= height or (self.lines == 1 and self.font == SIMPLE_FONTS[-1])
 
 
-def list_labelled_styles(context: RenderContext, term: int, labels: Sequence[Sequence[str]]) -> Iterator[CellStyle]:
+def list_labelled_styles(
+    context: RenderContext, term: int, labels: Sequence[Sequence[str]], *, has_markers: bool
+) -> Iterator[CellStyle]:
     """Yield the styles that have room for `term` and for the lines of each of `labels`, largest type first."""
     line_count = max(map(len, labels))
     for font in SIMPLE_FONTS:
-        margins = 2 * PADDING + _marker_width(context, font)
+        marker_width = _find_marker_width(font) if has_markers else 0.0
+        margins = 2 * PADDING + marker_width
         term_width = context.measure(f"t{term}", font)
         line_width = max(context.measure(line, font) for label in labels for line in label)
         joined_width = max(context.measure(" ".join(label), font) for label in labels)
         beside = margins + term_width + TERM_GAP
-        yield CellStyle(font, "above", line_count, term_width, max(margins + term_width, 2 * PADDING + line_width))
-        yield CellStyle(font, "beside", line_count, term_width, beside + line_width)
-        yield CellStyle(font, "beside", 1, term_width, beside + joined_width)
+        above = max(margins + term_width, 2 * PADDING + line_width)
+        yield CellStyle(font, "above", line_count, term_width, marker_width, above)
+        yield CellStyle(font, "beside", line_count, term_width, marker_width, beside + line_width)
+        yield CellStyle(font, "beside", 1, term_width, marker_width, beside + joined_width)
 
 
-def list_term_styles(context: RenderContext, term: int) -> Iterator[CellStyle]:
+def list_term_styles(context: RenderContext, term: int, *, has_markers: bool) -> Iterator[CellStyle]:
     """Yield the styles that show only the term, as in Figure 7 of the paper, largest type first."""
     for font in SIMPLE_FONTS:
         term_width = context.measure(str(term), font)
-        yield CellStyle(font, "alone", 0, term_width, term_width + 2 * PADDING + _marker_width(context, font))
+        marker_width = _find_marker_width(font) if has_markers else 0.0
+        yield CellStyle(font, "alone", 0, term_width, marker_width, term_width + 2 * PADDING + marker_width)
 
 
 def find_marker_scale(font: str) -> float:
@@ -80,8 +86,8 @@ def find_marker_scale(font: str) -> float:
     return max(1.0, FONTS[font].size / 16)
 
 
-def _marker_width(context: RenderContext, font: str) -> float:
-    return MARKER_WIDTH * find_marker_scale(font) if context.shows("progress") else 0.0
+def _find_marker_width(font: str) -> float:
+    return MARKER_WIDTH * find_marker_scale(font)
 
 
 def find_term_y(style: CellStyle, top: float, bottom: float) -> float:
@@ -95,7 +101,7 @@ def draw_simple_text(
     """Draw an entry's term and label. A word that is wider than usual gets smaller type."""
     left = box.x0 + PADDING
     right = box.x1 - PADDING
-    term_right = right - _marker_width(context, style.font)
+    term_right = right - style.marker_width
     term_y = find_term_y(style, box.y0, box.y1)
     middle = (box.y0 + box.y1) / 2
     if style.term_place == "alone":
@@ -163,7 +169,7 @@ def _list_wordings(label: CellText, *, has_two_lines: bool) -> dict[str, Sequenc
     """Return the possible texts for each line of a cell, longest first."""
     action, subject, name = label.action, label.subject, label.short_subject
     if not action:
-        return {"job": [name]}
+        return {"job": [name]} if name else {}
     if not subject:
         return {"command": [action]}
     if has_two_lines:

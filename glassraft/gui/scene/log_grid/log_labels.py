@@ -4,6 +4,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
+from glassraft.events import records
+from glassraft.events.field_types import SameTermEntryRange
 from glassraft.explain import ClusterState
 from glassraft.explain.commit import find_nodes_with_entry
 from glassraft.gui.scene.client_requests import find_job_names
@@ -12,8 +14,11 @@ from glassraft.gui.state.entry_jobs import EntryJobs
 from glassraft.narration.entry_names import BOOKKEEPING_NAMES_AND_MEANINGS, name_operation
 from glassraft.narration.node_and_job_wording import shorten_job_id
 from glassraft.narration.statement import Statement
+from glassraft.playground.history_tree import HistoryStep
 
 UNKNOWN_OPERATION: Final = ""
+GIVEN_OPERATION: Final = "given"
+"""The operation of an entry in the logs with which a lesson starts. Its command is a placeholder and is not shown."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +36,8 @@ class EntryLabel(Statement):
 
     @property
     def action(self) -> str:
+        if self.operation == GIVEN_OPERATION:
+            return ""
         return "earlier" if self.operation == UNKNOWN_OPERATION else name_operation(self.operation)
 
     @property
@@ -40,7 +47,7 @@ class EntryLabel(Statement):
 
     @property
     def subject(self) -> str:
-        if self.operation == UNKNOWN_OPERATION:
+        if self.operation in (UNKNOWN_OPERATION, GIVEN_OPERATION):
             return "entry"
         if self.job:
             return f"job {self.job}"
@@ -66,7 +73,7 @@ class EntryLabel(Statement):
 
     @property
     def text(self) -> str:
-        return f"{self.action} {self.subject}" if self.subject else self.action
+        return f"{self.action} {self.subject}".strip()
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,10 +117,14 @@ class OperationFinder:
     def find(self, index: int, term: int) -> str:
         for node in self._nodes:
             if index in node.recent and node.term_at(index) == term:
-                kind, operation = node.recent[index]
-                return "Noop" if kind == "noop" else operation or "command"
+                return name_entry_operation(*node.recent[index])
         earlier = self._earlier_entries.get((index, term))
         return UNKNOWN_OPERATION if earlier is None else earlier.operation
+
+
+def name_entry_operation(kind: str, operation: str | None) -> str:
+    """Return an entry's operation, given the kind and the operation that its `append` event states."""
+    return "Noop" if kind == "noop" else operation or "command"
 
 
 def is_collapsible(operation: str) -> bool:
@@ -133,10 +144,24 @@ def find_scripted_names(context: RenderContext) -> Mapping[tuple[int, int], str]
     return {} if context.playground_step is None else find_job_names(context.playground_step)
 
 
+def list_given_ranges(step: HistoryStep) -> list[SameTermEntryRange]:
+    """Return the entries that the setup before `step` has put into the nodes' initial logs."""
+    return [run for event in step.path_from_root[0].events if isinstance(event, records.State) for run in event.log]
+
+
+def _is_given_in_lesson(context: RenderContext, index: int, term: int) -> bool:
+    if context.lesson_runner is None or context.playground_step is None:
+        return False
+    ranges = list_given_ranges(context.playground_step)
+    return any(first <= index <= last and range_term == term for first, last, range_term in ranges)
+
+
 def label_entry(context: RenderContext, index: int, term: int, scripted: Mapping[tuple[int, int], str]) -> EntryLabel:
     """Describe an entry as far as it is known. `scripted` has the job names from a playground's script."""
     if job := scripted.get((index, term)):
         return EntryLabel(index, term, "Submit", first_job=job)
+    if _is_given_in_lesson(context, index, term):
+        return EntryLabel(index, term, GIVEN_OPERATION)
     operation = OperationFinder(context).find(index, term)
     if operation == UNKNOWN_OPERATION or operation in BOOKKEEPING_NAMES_AND_MEANINGS:
         return EntryLabel(index, term, operation)
@@ -175,6 +200,8 @@ def count_copies(context: RenderContext, index: int, term: int) -> EntryCopies:
 
 def word_cell(first: EntryLabel, count: int, *, names_only: bool) -> CellText:
     """Describe `count` entries that share a cell, given the label of the first."""
+    if first.operation == GIVEN_OPERATION:
+        return CellText("", "", "", is_bookkeeping=False)
     if count > 1:
         return CellText(first.action, f"+{count - 1:,} more", f"+{count - 1:,}", is_bookkeeping=True)
     action = "" if names_only and first.job else first.action
@@ -185,3 +212,9 @@ def is_scripted(context: RenderContext) -> bool:
     """Return whether the window shows a simulation that follows a script, which names its jobs itself."""
     is_recorded_simulation = any(node.is_simulated for node in context.model.fold.nodes.values())
     return context.playground_step is not None or (is_recorded_simulation and not context.features.is_live)
+
+
+def shows_whole_logs(context: RenderContext) -> bool:
+    """Return whether the window shows a lesson or a recorded scenario, whose text may mention any entry."""
+    is_free_play = context.playground_step is not None and not (context.lesson_runner or context.comparison_title)
+    return is_scripted(context) and not is_free_play

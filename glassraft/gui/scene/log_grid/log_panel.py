@@ -4,8 +4,8 @@ An entry is filled if its node knows that it is committed, and outlined otherwis
 and its job. Bookkeeping entries are pale, so that the entries about jobs stand out. The simple view folds most of
 them into thin gaps.
 
-log_columns.py divides the logs into columns, and visible_logs.py chooses and places those in view. log_labels.py names
-the entries, and log_cell_text.py fits the names into the cells.
+log_columns.py divides the logs into columns, and visible_logs.py chooses and places those in view, in cells that have
+room for what log_extent.py expects. log_labels.py names the entries, and log_cell_text.py fits the names into cells.
 """
 
 from collections.abc import Iterator

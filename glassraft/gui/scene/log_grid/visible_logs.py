@@ -17,7 +17,14 @@ from glassraft.gui.scene.lessons.lesson_focus import LessonFocus, find_lesson_fo
 from glassraft.gui.scene.log_grid import log_columns
 from glassraft.gui.scene.log_grid.log_cell_text import CellStyle, list_labelled_styles, list_term_styles
 from glassraft.gui.scene.log_grid.log_columns import MAX_EXAMINED_ENTRIES, LogColumns
-from glassraft.gui.scene.log_grid.log_labels import EntryLabel, find_scripted_names, is_scripted, label_entry
+from glassraft.gui.scene.log_grid.log_extent import LogExtent, find_log_extent, needs_room_for_markers
+from glassraft.gui.scene.log_grid.log_labels import (
+    EntryLabel,
+    find_scripted_names,
+    is_foldable,
+    label_entry,
+    shows_whole_logs,
+)
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.scene.simple.simple_view import find_discussed_indexes
 
@@ -81,10 +88,11 @@ def find_visible_logs(context: RenderContext) -> VisibleLogs:
 
 
 def _find_detailed_logs(context: RenderContext) -> VisibleLogs:
-    is_whole = _shows_whole_logs(context)
+    extent = find_log_extent(context)
+    is_whole = _is_about_logs(context, extent)
     columns = log_columns.list_every_index(context) if is_whole else log_columns.collapse_bookkeeping(context)
-    longest, term = _find_highest_index_and_term(context)
-    label_width = context.measure(f"job {longest}", "tiny") + context.measure(str(term)[1:], "cell")
+    longest = extent.last_index
+    label_width = context.measure(f"job {longest}", "tiny") + context.measure(str(extent.last_term)[1:], "cell")
     rows = len(context.model.node_ids)
     cells = layout.layout_log_grid(context.width, context.height, rows, longest if is_whole else 0, label_width)
     first = _scroll(context, columns.starts, cells.columns - 1)  # One column is for nextIndex.
@@ -93,40 +101,24 @@ def _find_detailed_logs(context: RenderContext) -> VisibleLogs:
         x = cells.column_x(number)
         placed.append(Column("entries", columns.indexes(first + number), x, x + cells.cell_width))
     labels = _label_cells(context, (column.indexes for column in placed), columns.last_index)
-    return VisibleLogs(cells, placed, labels, find_lesson_focus(context), is_whole and _only_submits(labels))
+    return VisibleLogs(cells, placed, labels, find_lesson_focus(context), is_whole)
 
 
 def _find_simple_logs(context: RenderContext) -> VisibleLogs:
     focus = find_lesson_focus(context)
     discussed = find_discussed_indexes(context) if context.lesson_runner is None else focus.indexes
-    longest, _ = _find_highest_index_and_term(context)
-    samples = [["submit", f"job {'0' * len(str(longest))}"]]
-    shows_names_only = False
-    if _shows_whole_logs(context):
-        columns = log_columns.list_every_index(context)
-        newest = [range(index, index + 1) for index in columns.starts[-layout.MAX_LOG_COLUMNS :]]
-        labels = _label_cells(context, newest, columns.last_index)
-        if shows_names_only := _only_submits(labels):
-            samples = _list_names(labels)
-    else:
-        columns = log_columns.fold_bookkeeping(context, discussed)
-    cells, style = _layout_simple_cells(context, samples)
+    extent = find_log_extent(context)
+    is_whole = _is_about_logs(context, extent)
+    columns = log_columns.list_every_index(context) if is_whole else log_columns.fold_bookkeeping(context, discussed)
+    cells, style = _layout_simple_cells(context, extent)
     placed = _place_simple_columns(context, columns, cells, discussed)
     labels = _label_cells(context, (each.indexes for each in placed if each.kind == "entries"), columns.last_index)
-    return VisibleLogs(cells, placed, labels, focus, shows_names_only, style, discussed)
+    return VisibleLogs(cells, placed, labels, focus, is_whole, style, discussed)
 
 
-def _shows_whole_logs(context: RenderContext) -> bool:
-    """Return whether the window shows a lesson or a recorded scenario, whose text may mention any entry."""
-    is_free_play = context.playground_step is not None and not (context.lesson_runner or context.comparison_title)
-    return is_scripted(context) and not is_free_play
-
-
-def _find_highest_index_and_term(context: RenderContext) -> tuple[int, int]:
-    nodes = [*context.model.fold.nodes.values()]
-    if context.playground_step is not None:  # Size the cells for a step's result, so that they stay while it plays.
-        nodes += context.latest_cluster_model.fold.nodes.values()
-    return max((node.last_index for node in nodes), default=0), max((node.last_term for node in nodes), default=0)
+def _is_about_logs(context: RenderContext, extent: LogExtent) -> bool:
+    """Return whether a script only submits jobs. Every entry then has a column, even if just its term fits."""
+    return shows_whole_logs(context) and not extent.has_job_commands
 
 
 def _label_cells(context: RenderContext, columns: Iterable[range], last: int) -> Labels:
@@ -142,34 +134,37 @@ def _label_cells(context: RenderContext, columns: Iterable[range], last: int) ->
     return labels
 
 
-def _only_submits(labels: Labels) -> bool:
-    return all(each.is_bookkeeping or each.operation == "Submit" for each in labels.values())
-
-
-def _list_names(labels: Labels) -> list[list[str]]:
-    """Return the word of each cell that shows only a name. A job that is named after its term needs none."""
-    if not labels:
+def _list_samples(context: RenderContext, extent: LogExtent) -> list[list[str]]:
+    """Return the lines of text for which the cells need room. A job that is named after its term needs none."""
+    if not _is_about_logs(context, extent):
+        numbered = ["submit", f"job {'0' * len(str(extent.last_index))}"]
+        return [numbered, *(["submit", each.job] for each in extent.entries if each.job)]
+    if not extent.entries:
         return [["no-op"]]
-    return [[each.job or each.action] for each in labels.values() if each.job != f"t{each.term}"]
+    return [[each.job or each.action] for each in extent.entries if each.action and each.job != f"t{each.term}"]
 
 
-def _layout_simple_cells(context: RenderContext, samples: Sequence[Sequence[str]]) -> tuple[LogGrid, CellStyle]:
-    """Choose the largest type in which enough cells fit, if their lines of text are like those of `samples`.
-
-    Whole logs fit even if that leaves room only for their terms.
-    """
+def _layout_simple_cells(context: RenderContext, extent: LogExtent) -> tuple[LogGrid, CellStyle]:
+    """Choose the largest type in which enough cells fit. For a script, that is all of them if possible."""
     rows = layout.layout_simple_log_rows(context.height, len(context.model.node_ids))
-    longest, term = _find_highest_index_and_term(context)
-    term_styles = [each for each in list_term_styles(context, term) if each.fits_height(rows.cell_size)]
-    styles = term_styles
-    if samples:
-        styles = [each for each in list_labelled_styles(context, term, samples) if each.fits_height(rows.cell_size)]
+    has_markers = needs_room_for_markers(context)
+
+    def select_fitting(styles: Iterable[CellStyle]) -> list[CellStyle]:
+        return [style for style in styles if style.fits_height(rows.cell_size)]
+
+    styles = term_styles = select_fitting(list_term_styles(context, extent.last_term, has_markers=has_markers))
+    if samples := _list_samples(context, extent):
+        styles = select_fitting(list_labelled_styles(context, extent.last_term, samples, has_markers=has_markers))
     available = context.width - rows.left - RIGHT_MARGIN - SPARE_WIDTH
     wanted = MIN_ENTRIES_IN_NARROW_VIEW if context.width < layout.NARROW_PANEL_WIDTH else MIN_ENTRIES_IN_VIEW
     candidates = [(style, wanted) for style in styles]
-    if _shows_whole_logs(context):
-        whole = max(wanted, longest + 1)  # Add a column for nextIndex.
+    spare = 1 if has_markers else 0  # The column for nextIndex.
+    if _is_about_logs(context, extent):
+        whole = max(wanted, extent.last_index + spare)
         candidates = [(style, whole) for style in (*styles, *term_styles)] + candidates
+    elif extent.entries:
+        unfolded = {each.log_index for each in extent.entries if each.action and not is_foldable(each.operation)}
+        candidates = [(style, max(wanted, len(unfolded) + spare)) for style in styles] + candidates
 
     def count_cells(style: CellStyle) -> int:
         return int(available // (max(style.min_width + 1, layout.MIN_LOG_CELL_WIDTH) + COLUMN_SPACING))
