@@ -71,7 +71,7 @@ def test_figure_8_a_to_d_old_term_entry_on_majority_is_overwritten() -> None:
     assert list(printed_logs(c).values()) == ["1 2 4", "1 2", "1 2", "1", "1 3"], "(b) is in it: n5 is down"
     assert not any("commits" in line for block in (copied, c) for line in block.outcome), "on a majority"
     assert list(printed_logs(overwritten).values()) == ["1 2 4", "1 3", "1 3", "1 3", "1 3"], "(d): n1 is down"
-    assert list(printed_logs(end).values()) == ["1 3 5"] * 5
+    assert end.outcome == ["n1 down      term=4            log 1 2 4"]
 
 
 def test_figure_8_e_current_term_entry_protects_earlier_entries() -> None:
@@ -80,6 +80,16 @@ def test_figure_8_e_current_term_entry_protects_earlier_entries() -> None:
     assert "n1 commits 3" in e.outcome
     assert not any(line == "n5 becomes leader in term 5" for line in election.outcome)
     assert list(printed_logs(end).values()) == ["1 2 4 6"] * 5
+
+
+# Backtracking
+
+
+def test_backtracking_one_entry_at_a_time_takes_one_rejection_per_entry() -> None:
+    lines = [line for block in run_lesson(10)[1] for line in block.lines]
+    [block] = run_transcript("\n".join([*lines, "release", "refusals", "logs"]))
+    assert "30 rejections: n3 30" in block.outcome
+    assert printed_logs(block)["n3"] == printed_logs(block)["n1"]
 
 
 # All lessons
@@ -100,7 +110,7 @@ EXPECTED_LINES: dict[int, list[list[str]]] = {
     ],
     5: [["6 rejections: n2 1, n3 1, n6 2, n7 2"], ["19 rejections: n2 1, n3 6, n6 5, n7 7"]],
     6: [
-        ["n5 leader    term=5 commit=3   log 1 3 5"],
+        ["n5 leader    term=5 commit=1   log 1 3"],
         ["n1 commits 3", "n2 leader    term=6 commit=4   log 1 2 4 6"],
         ["n1 commits 2", "BROKEN State Machine Safety: index 2 is committed with term 3 and with term 2"],
         ["n2 follower  term=5 commit=2   log 1 1 3", "n4 leader    term=5 commit=4   log 1 1 3 5"],
@@ -121,7 +131,10 @@ EXPECTED_LINES: dict[int, list[list[str]]] = {
         ["n1 leader    term=1 commit=1   log 1"],
         ["n1 leader    term=1 commit=1   log 1"],
     ],
-    10: [["3 rejections: n3 3"], ["30 rejections: n3 30"]],
+    10: [
+        ["3 rejections: n3 3"],
+        ["n1 -> n3 AppendEntries prev=28@5 [29@5 e13, 30@5 e14, 31@5 e15, 32@6 (no-op)] commit=32, held"],
+    ],
     11: [
         [
             "n1 acknowledges f",
