@@ -147,7 +147,10 @@ class SlowReplication:
         return None
 
     def _release_due_followers(self, now: float) -> None:
-        """Release followers in order of ID. If one that was released becomes unavailable, the next takes its place."""
+        """Release followers in order of ID. If one that was released becomes unavailable, the next takes its place.
+
+        A hold releases none, because the unavailable follower's copy still counts towards a majority.
+        """
         extra_silence_s = EXTRA_SILENCE_DURING_HOLD_S if self.is_held else 0.0
         available = _find_available_followers(self._replica, now, extra_silence_s)
         waiting = sorted(available & self.held_followers)
@@ -155,7 +158,7 @@ class SlowReplication:
         for follower in waiting:
             copies += 1
             due_at = self._started_at + self._delay_of_copy_s(copies)
-            if self._schedule_time(now) < due_at:
+            if self.is_held or now < due_at:
                 return self._wait_for_turn(follower, due_at, now)
             self.held_followers.remove(follower)
         self.end("finished" if waiting else "unreachable", now)
@@ -176,7 +179,7 @@ class SlowReplication:
             self.next_deadline = min(due_at, self._started_at + OVERDUE_AFTER_S)
         if self._reported_step != (follower, self.is_held):
             self._reported_step = follower, self.is_held
-            self._record_step(follower, wait_s=round(due_at - self._schedule_time(now), 3))
+            self._record_step(follower, wait_s=round(max(0.0, due_at - self._schedule_time(now)), 3))
 
     def _record_step(self, follower: int, wait_s: float) -> None:
         fields = {"index": self.index, "over": False, "next": follower, "wait_s": wait_s, "held": self.is_held}

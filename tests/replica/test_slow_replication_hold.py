@@ -66,6 +66,19 @@ def test_only_a_long_silence_of_the_last_follower_ends_a_hold(silence_s, endings
     assert leader.endings() == endings
 
 
+def test_no_follower_replaces_one_that_died_with_its_copy_until_the_release():
+    leader = HoldingLeader(5)
+    response = leader.click()
+    leader.run_for(3)
+    leader.down = {2}
+    leader.hold_for(12)
+    assert len(leader.holders(leader.index)) == 2
+    assert response.result is None
+    leader.release()
+    leader.run_for(0.01)
+    assert read_jobs(response)
+
+
 def test_hold_has_an_upper_limit(monkeypatch):
     monkeypatch.setattr("glassraft.replica.slow_replication.MAX_HOLD_S", 10.5)
     leader = HoldingLeader(3)
