@@ -1,7 +1,7 @@
 """The timeline: one horizontal bar per node, coloured by term, and pale except while the node is the leader.
 
-A further lane shows client latency. The timeline always extends to the latest event, and a playhead marks the time
-that the other panels display.
+A further lane shows client latency. A playhead marks the time that the other panels display. The timeline extends to
+the latest event, unless the playhead is too far back in a running cluster's history.
 """
 
 import math
@@ -37,6 +37,10 @@ class TimeScale:
     end: float
     now: float
 
+    @property
+    def drawn_until(self) -> float:
+        return min(self.end, self.now)
+
     def time_to_x(self, time: float) -> float:
         """Return the x coordinate of a timestamp, clamped to the timeline's edges."""
         return self.layout.time_to_x(time, self.start, self.end)
@@ -49,12 +53,14 @@ def draw(context: RenderContext) -> DisplayList:
     shapes: list[Shape] = [Text("title", 20, 22, "Time", context.theme.ink, "panel"), *controls.shapes]
     for row, id in enumerate(ids):
         y = scale.layout.lane_centre_y(row)
-        is_up = context.latest_cluster_model.node_availability(id) in ("running", "paused", "stopped", "waiting")
+        lane = context.latest_cluster_model.timelines.get(id) or RoleTimeline()
+        if scale.now > scale.end:
+            is_up = lane.was_alive_at(scale.end)
+        else:
+            is_up = context.latest_cluster_model.node_availability(id) in ("running", "paused", "stopped", "waiting")
         font = "strong" if scale.layout.row_pitch >= 13 else "cell"
         shapes.append(Text(f"lane {id}", 20, y, f"n{id}", context.theme.ink if is_up else context.theme.faint, font))
-        shapes += _draw_node_role_history(
-            context, scale, context.latest_cluster_model.timelines.get(id) or RoleTimeline(), id, y
-        )
+        shapes += _draw_node_role_history(context, scale, lane, id, y)
     if _shows_client_latency(context):
         shapes += _draw_client_latencies(context, scale, scale.layout.lane_centre_y(len(ids)))
     shapes += _draw_time_axis(context, scale)
@@ -99,10 +105,10 @@ def _draw_node_role_history(
     context: RenderContext, scale: TimeScale, lane: RoleTimeline, id: int, y: float
 ) -> Iterator[Shape]:
     for period in lane.known_spans:
-        if period.start <= scale.now and (period.end is None or period.end >= scale.start):
+        if period.start <= scale.drawn_until and (period.end is None or period.end >= scale.start):
             yield from _draw_role_period(context, scale, period, id, y)
     for mark in lane.markers:
-        if scale.start <= mark.ts <= scale.now:
+        if scale.start <= mark.ts <= scale.drawn_until:
             yield from _draw_event_marker(context, scale, lane, mark, id, y)
 
 
@@ -171,7 +177,7 @@ def _draw_client_latencies(context: RenderContext, scale: TimeScale, y: float) -
                 f"outage {number}", x0, y - half, x1, y + half, fill=blend_colours(theme.muted, theme.panel, 0.3)
             )
     points = [(layout.left, y + half)]
-    for ts, ms in calls.peak_latencies(scale.start, min(scale.end, scale.now), int((layout.right - layout.left) / 3)):
+    for ts, ms in calls.peak_latencies(scale.start, scale.drawn_until, int((layout.right - layout.left) / 3)):
         x, top = scale.time_to_x(ts), y + half - 2 * half * _latency_bar_height(ms)
         points += [(x, y + half), (x, top), (x, y + half)]
     points.append((scale.time_to_x(scale.now), y + half))
