@@ -139,8 +139,7 @@ def _check_survival(job: JobProgress, changes: list[TrueChange], truth: Truth) -
     assert submission.term < leader.term
     assert truth.history.leaders[submission.term] != leader.id
     if job.state == "succeeded":
-        first_entry = next(entry for entry in truth.history.entries.values() if entry.term > submission.term)
-        assert truth.history.at(first_entry.appended_at).applied_index < changes[-1].log_index
+        assert leader.id in truth.holders(truth.history.committed[changes[-1].log_index])
 
 
 def _word_job(job: JobProgress, cause: str | None, attempt: int | None, truth: Truth) -> str:
@@ -150,13 +149,13 @@ def _word_job(job: JobProgress, cause: str | None, attempt: int | None, truth: T
         return f"failed{f' in attempt {attempt}' if attempt else ''}{FAILURES[cause]}. Its retry {retry}."
     safety = _word_safety(job, truth)
     again = f" again, as attempt {attempt}" if attempt and attempt > 1 else ""
-    its = "It outlived the leader that accepted it, and its" if job.new_leader else "Its"
+    done = f"{safety} It is done." if job.new_leader else "is done. Its outcome is committed in the log too."
     return {
         "waiting": f"{safety} It waits for other jobs to finish.",
         "scheduled": f"{safety} It is delayed{after_attempt}, so no worker may claim it yet.",
         "ready": f"{safety} It is in the queue{after_attempt}.",
         "running": f"{safety} A worker is running it{again}.",
-        "succeeded": f"is done. {its} outcome is committed in the log too.",
+        "succeeded": done,
         "dead": f"is dead{after_attempt}{CAUSES_OF_DEATH.get(cause, '')}. It runs again only if a client retries it.",
         "cancelled": "is cancelled. Its outcome is committed in the log too.",
     }[job.state]

@@ -48,9 +48,10 @@ class JobProgress(Statement):
                 return f"{self._safety} A worker is running it again, as attempt {self.attempt}."
             case "running":
                 return f"{self._safety} A worker is running it."
+            case "succeeded" if self.new_leader is not None:
+                return f"{self._safety} It is done."
             case "succeeded":
-                start = "Its" if self.new_leader is None else "It outlived the leader that accepted it, and its"
-                return f"{job} is done. {start} outcome is committed in the log too."
+                return f"{job} is done. Its outcome is committed in the log too."
             case "dead":
                 return f"{job} is dead{after_attempt}{reason}. It runs again only if a client retries it."
             case "cancelled":
@@ -76,10 +77,23 @@ class JobProgress(Statement):
 
 
 def describe_job(model: ClusterModel, job: RecentJob, leader: ReplayedNode) -> JobProgress:
-    new_leader = leader.id if _is_from_earlier_leader(model, job, leader) else None
+    has_survived = _is_from_earlier_leader(model, job, leader) or is_slowed_job_of_previous_leader(model, job, leader)
+    new_leader = leader.id if has_survived else None
     cause = job.interruption or job.cause
     is_replicated = len(model.voters) > 1
     return JobProgress(job.name, job.state, cause, job.attempt, new_leader, is_replicated, _find_origin(model, job))
+
+
+def is_slowed_job_of_previous_leader(model: ClusterModel, job: RecentJob, leader: ReplayedNode) -> bool:
+    """Return whether the user watched the previous leader replicate a job, which has since succeeded.
+
+    Its survival is the outcome of the user's experiment, even if it finished while the window was paused.
+    """
+    submission = model.submissions.find(job.entry_index, job.entry_term)
+    if submission is None or not submission.was_slowed or submission.leader == leader.id or job.state != "succeeded":
+        return False
+    earlier_terms = (term for term in model.leader_changes.leaders_by_term if term < leader.term)
+    return submission.term == max(earlier_terms, default=None)
 
 
 def _find_origin(model: ClusterModel, job: RecentJob) -> Origin | None:

@@ -12,7 +12,7 @@ from glassraft.events import ReplayedNode
 from glassraft.gui.state import leadership_statements as leadership
 from glassraft.gui.state import replication_statements as replication
 from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.job_summary import describe_job
+from glassraft.gui.state.job_summary import describe_job, is_slowed_job_of_previous_leader
 from glassraft.gui.state.replication_progress import (
     find_confirmed_copies,
     find_pending_entry,
@@ -201,6 +201,10 @@ def _explain_latest_change(
     if event is not None and event.ts <= elected_at:
         event = None
     job = model.metrics.latest_job
+    if job is not None and is_slowed_job_of_previous_leader(model, job, leader):
+        later_events = (each for each in reversed(sentences) if each.ts > elected_at and _is_notable(each))
+        if not any(each.is_major_event for each in later_events):  # The followers without the job catch up anyway.
+            return describe_job(model, job, leader)
     is_job_current = job is not None and (job.finished_at is None or job.finished_at > elected_at)
     if job is not None and is_job_current and (job.state == "running" or event is None or event.ts <= job.changed_at):
         return describe_job(model, job, leader)
