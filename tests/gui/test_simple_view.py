@@ -150,17 +150,24 @@ def test_lost_quorum_inverts_the_summary(simple_window):
     assert driver.window.theme.button in [shape.fill for shape in shapes if isinstance(shape, Rect)]
 
 
-def test_pause_shows_the_timeline_without_moving_the_nodes_and_resume_catches_up(simple_window):
+def test_pause_moves_no_panel_and_resume_catches_up(simple_window):
     driver, _ = simple_window
     window = driver.window
-    cluster = window.panels.boxes["cluster"]
+    boxes = dict(window.panels.boxes)
     driver.click("header", ("key", " "))
-    driver.wait_until(lambda: "time" in window.panels.boxes and window.model.now > window.playback.model.now + 5)
-    assert window.panels.boxes["cluster"] == cluster
+    driver.wait_until(lambda: window.model.now > window.playback.model.now + 5)
+    assert window.panels.boxes == boxes
     assert "Resume" in panel_texts(driver, "header")
     driver.click("header", ("key", " "))
     driver.wait_until(lambda: window.playback.model is window.model)
     assert "time" not in window.panels.boxes
+
+
+def test_replay_has_no_timeline_and_names_the_key_that_ends_it(simple_window):
+    driver, _ = simple_window
+    driver.press("[", " ")
+    driver.wait_until(lambda: "Press N to return to the present." in summary_text(driver))
+    assert "time" not in driver.window.panels.boxes
 
 
 @pytest.mark.thorough
@@ -169,7 +176,7 @@ def test_help_for_a_playback_button_overprints_nothing(simple_window, monkeypatc
     driver, _ = simple_window
     window = driver.window
     monkeypatch.setattr(window.surface, "measure_text_width", measure_widest_font)
-    driver.click("header", ("key", " "))
+    driver.press("z", " ")
     driver.wait_until(lambda: "time" in window.panels.boxes and window.model.now > window.playback.model.now + 5)
     driver.screen.move_pointer("time", 1, 1)
     driver.wait_until(lambda: "back to live  N" in panel_texts(driver, "time"))
@@ -184,7 +191,7 @@ def test_help_for_a_playback_button_overprints_nothing(simple_window, monkeypatc
 def test_any_playback_speed_takes_one_click(simple_window):
     driver, _ = simple_window
     driver.screen.resize(1280, 720)
-    driver.press(" ")
+    driver.press("z", " ")
     for index, speed in ((3, 0.01), (1, 1 / 3), (0, 1)):
         driver.click("time", ("speed", index))
         assert driver.window.playback.speed == speed
@@ -380,14 +387,14 @@ def test_summary_gives_the_attempt_and_cause_of_a_failure(state, cause, expected
     assert explain_changes(*start_jobs(["x"]), (["x"], "running", state, cause)).startswith(expected)
 
 
-@pytest.mark.parametrize(("completion_index", "has_outlived"), [(3, False), (5, True), (None, False)])
-def test_job_has_outlived_a_leader_only_if_its_completion_is_of_the_new_term(completion_index, has_outlived):
+@pytest.mark.parametrize(("completion_index", "has_survived"), [(3, False), (5, True), (None, False)])
+def test_job_of_another_client_has_survived_only_if_it_finished_in_the_new_term(completion_index, has_survived):
     model = ClusterModel([1, 2, 3])
     model.leader_changes.leaders_by_term[1] = 1
     model.leader_changes.elected_at = 10.0
     leader = ReplayedNode(2, term=2, log=[[1, 3, 1], [4, 5, 2]])
     job = RecentJob("x", "succeeded", 11.0, entered_at=11.0, entry_index=1, entry_term=1, change_index=completion_index)
-    assert ("outlived" in describe_job(model, job, leader).text) == has_outlived
+    assert ("survived" in describe_job(model, job, leader).text) == has_survived
 
 
 def test_old_delayed_job_does_not_hide_a_burst_that_outlived_no_leader():

@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable
 
 from glassraft.gui.scene.simple.hints import Hint
+from glassraft.gui.scene.simple.simple_view import choose_layout_options
 from glassraft.replica.loop_inputs import CommandApplied
 from tests.truth.leadership_checks import list_leaders
 from tests.truth.registry import checks
@@ -139,16 +140,21 @@ def _can_kill_while_held(truth: Truth) -> bool:
     return _is_paused(truth) and _does_click_kill(truth) and bool(present.leader.paused_followers)
 
 
-def _shows_past(truth: Truth) -> bool:
-    return not (truth.context.features.is_live and truth.context.shows_latest_state)
+def _replays_running_cluster(truth: Truth) -> bool:
+    return truth.context.features.is_live and not truth.context.shows_latest_state
+
+
+def _has_timeline(truth: Truth) -> bool:
+    return "time" in choose_layout_options(truth.context)["shown"]
 
 
 CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Click a message to deliver or drop it": _can_deliver,
     r"Click the ring of a node to fire its timer": _can_fire_timer,
-    r"Paused. Click “Resume”, or the timeline to rewind": _is_paused,
+    r"Paused. Click “Resume” to continue": _is_paused,
     r"The entry is held. Click a node to kill it now, or “Resume”": _can_kill_while_held,
-    r"Click the timeline to go to another moment": _shows_past,
+    r"This is a replay. Press N to return to the present": _replays_running_cluster,
+    r"Click the timeline to go to another moment": _has_timeline,
     r"Watch the election": _is_election_due,
     r"Watch the old leader step down": _has_outdated_leader,
     r"Watch the entry reach a majority": _is_entry_on_its_way,

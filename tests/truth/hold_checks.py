@@ -15,11 +15,13 @@ def collect_end_of_hold(truth: Truth) -> None:
 
 
 @each_frame
-def check_that_held_picture_has_the_present_copies(truth: Truth) -> None:
+def check_that_held_picture_has_the_present_copies_and_jobs(truth: Truth) -> None:
     if truth.context.view.shows_held_entry:
         latest = truth.context.latest_cluster_model
         entry = truth.history.entries[latest.leader.slow_index, latest.leader.term]
-        assert truth.holders(entry) == truth.history.at(latest.now).holders(entry)
+        present = truth.history.at(latest.now)
+        assert truth.holders(entry) == present.holders(entry)
+        assert not present.changes_in(truth.applied_index + 1, present.applied_index)
 
 
 @checks(ClusterMovedOn)

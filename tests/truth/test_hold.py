@@ -2,6 +2,8 @@
 
 import pytest
 
+from glassraft.gui.scene.simple.simple_view import choose_statements
+from glassraft.jobqueue.commands import commands
 from tests.truth.lecture import open_lecture
 from tests.truth.simulated_cluster import SimulatedCluster
 
@@ -18,6 +20,29 @@ def idle_lecture():
 def lecture(idle_lecture):
     idle_lecture.submit()
     return idle_lecture
+
+
+def pause_at_majority_until_job_runs(lecture):
+    """Return a function that completes the job, which the worker would otherwise end at random."""
+    claims = []
+    lecture.world._on_submitted = lambda outcome: None
+    lecture.world._end_attempts = claims.extend
+    lecture.submit({"task": "resize"})
+    lecture.pause_at(3)
+    lecture.wait_until(lambda: claims)
+    lecture.wait(0.5)
+    completion = commands.check_complete_jobs_command([[*claims[0], "resized"]])
+    return lambda: lecture.world.send("Complete", completion)
+
+
+def read_explanation(lecture):
+    explanation = choose_statements(lecture._context).explanation
+    return "" if explanation is None else explanation.text
+
+
+def kill(lecture, id):
+    lecture.window.select_node(id)
+    lecture.window.press_key("k")
 
 
 @pytest.mark.parametrize("copies", [1, 2])
@@ -68,8 +93,7 @@ def test_paused_picture_is_redrawn_as_its_lag_grows(idle_lecture):
 def test_kill_while_paused_acts_on_the_held_entry_and_playback_continues(lecture):
     lecture.pause_at(2)
     lecture.wait(4)
-    lecture.window.select_node(lecture.leader.id)
-    lecture.window.press_key("k")
+    kill(lecture, lecture.leader.id)
     assert lecture.window.playback.is_showing_present
     lecture.wait(1)
     submission = lecture.window.model.submissions.recent[0]
@@ -84,6 +108,70 @@ def test_rewinding_keeps_the_hold_but_forbids_actions(lecture):
     lecture.wait(6)
     assert (lecture.shown_copies, lecture.real_copies) == (1, 2)
     assert not lecture.window.view.shows_held_entry
+
+
+@pytest.mark.parametrize("way_back", ["n", "]]]]]]", " ", "timeline"])
+def test_user_who_looks_back_can_return_to_the_held_entry(lecture, way_back):
+    window = lecture.window
+    lecture.pause_at(2)
+    lecture.wait(3)
+    window._seek_time = window.playback.model.now - 1
+    lecture.wait(3)
+    assert (lecture.shown_copies, window.view.is_looking_back_from_hold) == (1, True)
+    if way_back == "timeline":
+        window._seek_time = window.model.now
+    else:
+        for key in way_back:
+            if not window.view.shows_held_entry:
+                window.press_key(key)
+    lecture.wait(6)
+    assert window.view.shows_held_entry
+    assert lecture.shown_copies == lecture.real_copies == 2
+    window.press_key(" ")
+    lecture.wait(2.75)
+    assert lecture.shown_copies == lecture.real_copies == 3
+
+
+def test_entry_stays_at_two_copies_if_it_is_held_after_the_follower_with_a_copy_was_killed(lecture):
+    lecture.pause_at(2)
+    lecture.wait(1)
+    followers = (node for node in lecture.world.running_nodes if node is not lecture.leader)
+    kill(lecture, next(node.id for node in followers if node.server.log.last_index >= lecture.index))
+    lecture.wait(0.5)
+    lecture.window.press_key(" ")
+    lecture.wait(6)
+    assert lecture.window.view.shows_held_entry
+    assert lecture.leader.server.commit_index < lecture.index
+
+
+def test_job_that_finished_during_a_hold_is_shown_as_done_and_survives_the_leader(idle_lecture):
+    lecture, window = idle_lecture, idle_lecture.window
+    complete_job = pause_at_majority_until_job_runs(lecture)
+    assert window.playback.model.metrics.latest_job.state == "running"
+    complete_job()
+    lecture.wait(2)
+    assert window.playback.model.metrics.latest_job.state == "succeeded"
+    assert window.view.shows_held_entry
+    assert lecture.shown_copies == lecture.real_copies == 3
+    kill(lecture, lecture.leader.id)
+    lecture.wait(1)
+    assert window.view.skipped_events is None
+    lecture.wait(30)
+    assert f"Job {lecture.index} has survived" in read_explanation(lecture)
+    window.press_key("r")
+    lecture.wait(4)
+    assert "survived" not in read_explanation(lecture)
+
+
+def test_resume_after_a_hold_has_ended_reports_the_skip(lecture, monkeypatch):
+    lecture.world._end_attempts = lambda claims: None
+    lecture.pause_at(1)
+    lecture.wait(1)
+    monkeypatch.setattr(SimulatedCluster, "hold_submission", lambda *arguments, is_held: None)
+    lecture.wait_until(lambda: lecture.window.view.moved_on)
+    lecture.window.press_key(" ")
+    lecture.wait(1)
+    assert lecture.window.view.skipped_events.text == "The picture was behind, and has skipped ahead."
 
 
 @pytest.mark.parametrize("ending", ["other_request", "hold_lapsed", "leader_lost", "not_held"])

@@ -1,7 +1,8 @@
 """The hold that keeps a slowly replicated entry at its number of copies while the window is paused.
 
 The frames renew the hold, so it lapses if the window dies or freezes. The picture is slightly behind the cluster, so
-one more copy may already exist when the user pauses. The paused picture then advances to that copy.
+one more copy may already exist when the user pauses. The paused picture then advances to that copy. It also advances
+when a job changes, because a majority that has the entry continues to commit.
 """
 
 from collections.abc import Sequence
@@ -40,7 +41,7 @@ class HeldEntry(NamedTuple):
 
 
 class SubmissionHold:
-    """Holds the entry from a pause of the present until playback continues. Call `update` in every frame."""
+    """Holds the entry from a pause of the present until the user resumes or acts. Call `update` in every frame."""
 
     def __init__(self, controls: HoldControls | None, playback: Playback) -> None:
         self._controls = controls
@@ -50,13 +51,15 @@ class SubmissionHold:
         """The time of the picture that the user paused, or None if playback has continued since."""
         self._entry: HeldEntry | None = None
         self._renewed_at = 0.0
+        self.is_looking_back = False
+        """Whether the entry is held while an earlier time than the paused picture is shown or played."""
         self.moved_on: ClusterMovedOn | None = None
         """The reason why the entry in the paused picture is no longer held."""
 
     @property
     def is_shown(self) -> bool:
         """Whether the paused picture shows the held entry as it is now, so that the user may act on it."""
-        return self._entry is not None and self._is_paused_picture_shown and self._do_copies_agree(self._entry)
+        return self._entry is not None and self._is_paused_picture_shown and self._is_picture_current(self._entry)
 
     def on_playback_moved(self, *, was_shown: bool) -> None:
         """React to the user's playback command. `was_shown` is the value of `is_shown` before it."""
@@ -69,7 +72,9 @@ class SubmissionHold:
 
     def update(self, *, is_acting: bool) -> None:
         """Start, renew or release the hold. While `is_acting`, it is kept so that no copy precedes the user's fault."""
-        if not self._is_paused:
+        self._follow_look_back()
+        is_wanted = self._is_paused or self.is_looking_back
+        if not is_wanted:
             self._paused_at = self.moved_on = None
         self._request_if_replicating_slowly()
         if (entry := self._entry) is None:
@@ -78,10 +83,10 @@ class SubmissionHold:
             if self._is_paused:
                 self.moved_on = ClusterMovedOn(entry.leader, entry.log_index, self._present.now, ending)
             self._release(entry)
-        elif not self._is_paused and not is_acting:
+        elif not is_wanted and not is_acting:
             self._release(entry)
         else:
-            self._show_late_copy(entry)
+            self._update_paused_picture(entry)
             if wall_clock() >= self._renewed_at + RENEWAL_INTERVAL_S:
                 self._send(entry, is_held=True)
 
@@ -93,6 +98,18 @@ class SubmissionHold:
     def _is_paused_picture_shown(self) -> bool:
         """Whether the user has neither resumed nor rewound. Rewinding keeps the hold."""
         return self._is_paused and self._playback.model.now == self._paused_at
+
+    def _follow_look_back(self) -> None:
+        """Note whether the user looks back. Any move to the paused picture or beyond it returns to that picture."""
+        playback = self._playback
+        was_looking_back = self.is_looking_back
+        self.is_looking_back = False
+        if self._entry is None or self._paused_at is None:
+            return
+        if not playback.is_showing_present and playback.model.now < self._paused_at:
+            self.is_looking_back = True
+        elif was_looking_back or (self._is_paused and playback.model.now > self._paused_at):
+            playback.pause_running_cluster_at(self._paused_at)
 
     def _request_if_replicating_slowly(self) -> None:
         present = self._present
@@ -118,15 +135,19 @@ class SubmissionHold:
             return "not_held"
         return None
 
-    def _show_late_copy(self, entry: HeldEntry) -> None:
+    def _update_paused_picture(self, entry: HeldEntry) -> None:
         is_confirmed = self._present.node(entry.leader).slow_held_at is not None
-        if is_confirmed and self._is_paused_picture_shown and not self._do_copies_agree(entry):
+        if is_confirmed and self._is_paused_picture_shown and not self._is_picture_current(entry):
             self._playback.go_to_present()
             self._playback.toggle_pause()
             self._paused_at = self._playback.model.now
 
-    def _do_copies_agree(self, entry: HeldEntry) -> bool:
-        return _describe_copies(self._playback.model, entry) == _describe_copies(self._present, entry)
+    def _is_picture_current(self, entry: HeldEntry) -> bool:
+        """Return whether the entry's copies and all jobs are still as the picture shows them."""
+        shown, present = self._playback.model, self._present
+        if any(shown.now < job.changed_at <= present.now for job in present.metrics.jobs.values()):
+            return False
+        return _describe_copies(shown, entry) == _describe_copies(present, entry)
 
     def _release(self, entry: HeldEntry) -> None:
         self._entry = None

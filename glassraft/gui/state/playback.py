@@ -200,11 +200,15 @@ class Playback:
         elif not self.is_showing_present:
             self._toggle_playing_the_past()
         elif self._live:
-            self.seek(self.present.now)
-            self._is_pause_of_present = True
+            self.pause_running_cluster_at(self.present.now)
         else:
             self.seek(self._history.start_time or self.present.now)
             self.is_playing = True
+
+    def pause_running_cluster_at(self, timestamp: float) -> None:
+        """Pause at a time from which Resume catches up with a running cluster, instead of playing its past."""
+        self.seek(timestamp)
+        self._is_pause_of_present = True
 
     def _toggle_playing_the_past(self) -> None:
         """Pause or play the past. After a pause of a running cluster at normal speed, trail the present again."""
@@ -325,15 +329,14 @@ class Playback:
         is_idle = (milestone or self.present.now) - self.model.now > milestones.MAX_PLAYED_GAP_S
         is_next_copy_live = milestone is None and self.present.is_replicating_slowly  # The user may want to act on it.
         if (is_idle or is_next_copy_live) and not is_lingering:
-            return self._skip_ahead(milestone)
+            has_hold_ended = self.model.is_replicating_slowly and not self.present.is_replicating_slowly
+            return self._skip_ahead(milestone, must_report=has_hold_ended)
         speed = CATCH_UP_SPEED if milestone is None and not is_lingering else 1.0
         self._advance_replay(replay, elapsed_s, speed)
         if replay.has_reached_present:
             self.go_to_present()
         elif self._cannot_make_up_for_pause(replay):
-            seen_at = self.model.now
-            self._skip_ahead(None)
-            self._skipped_events = self._skipped_events or EventsSkipped(seen_at, self.model.now, None, None)
+            self._skip_ahead(None, must_report=True)
 
     def _cannot_make_up_for_pause(self, replay: SlowMotionReplay) -> bool:
         """Return whether the cluster is too busy, or too much has happened. Neither interrupts what is slowed."""
@@ -342,14 +345,20 @@ class Playback:
         is_busy = self.model.now < self.model.rounds.crowded_until
         return is_busy or self.present.now > self._resumed_at + MAX_CATCH_UP_S
 
-    def _skip_ahead(self, milestone: float | None) -> None:
-        """Skip to just before the time `milestone`, or else to the present. Report anything of note in between."""
+    def _skip_ahead(self, milestone: float | None, *, must_report: bool) -> None:
+        """Skip to just before the time `milestone`, or else to the present.
+
+        Anything of note in between is reported. With `must_report`, so is a skip over nothing of note.
+        """
+        seen_at = self.model.now
         seen = SeenMoment(self.model)
         if milestone is None:
             self.go_to_present()
         else:
             self._start_slow_motion(milestone - milestones.LEAD_IN_S, None)
         self._skipped_events = seen.find_skipped_events(self.model)
+        if self._skipped_events is None and must_report:
+            self._skipped_events = EventsSkipped(seen_at, self.model.now, None, None)
 
     def start_missed_election(self) -> None:
         """Play a running cluster's first election from its beginning, if it began before the window opened."""

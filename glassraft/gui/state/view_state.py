@@ -127,6 +127,8 @@ class ViewState:
     skipped_events_until: float = 0.0
     shows_held_entry: bool = False
     """Whether the picture is paused and the leader holds its entry, so that the user can still act on it."""
+    is_looking_back_from_hold: bool = False
+    """Whether the leader holds its entry while an earlier time is shown, so that the user can return to it."""
     moved_on: ClusterMovedOn | None = None
     """The reason why the leader no longer holds the entry of the paused picture."""
     commit_indexes: dict[int, int] = field(default_factory=dict)

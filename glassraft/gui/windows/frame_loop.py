@@ -230,9 +230,9 @@ class ClusterWindowBase(Window):
     def _update_hold(self) -> None:
         hold, view = self._hold, self.view
         hold.update(is_acting=self.runner.is_starting_action)
-        if (view.shows_held_entry, view.moved_on) != (hold.is_shown, hold.moved_on):
-            view.shows_held_entry = hold.is_shown
-            view.moved_on = hold.moved_on
+        state = hold.is_shown, hold.is_looking_back, hold.moved_on
+        if state != (view.shows_held_entry, view.is_looking_back_from_hold, view.moved_on):
+            view.shows_held_entry, view.is_looking_back_from_hold, view.moved_on = state
             self.panels.request_redraw()
 
     def _request_full_rate_polling(self) -> None:

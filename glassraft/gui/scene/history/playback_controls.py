@@ -57,7 +57,7 @@ def draw(context: RenderContext) -> DisplayList:
     status = list(_draw_status_text(context, areas)) if context.width >= MIN_WIDTH_FOR_STATUS_TEXT else []
     right = min((each.x - context.measure(each.text, each.font) for each in status), default=context.width)
     left += context.measure(text, "strong") + 18
-    back = f"{'back to live' if context.features.is_live else 'to the end'}  {BINDINGS_BY_KEY_NAME['n'].label}"
+    back = f"{_name_way_back(context)}  {BINDINGS_BY_KEY_NAME['n'].label}"
     width = context.measure(back, "strong")
     if context.model is not context.latest_cluster_model and left + width < right:  # A button's help can be too wide.
         colour = context.theme.ink if context.view.hovered == ("key", "n") else context.theme.success
@@ -66,6 +66,12 @@ def draw(context: RenderContext) -> DisplayList:
             ClickableArea(("key", "n"), Box(left - 6, CONTROLS_CENTRE_Y - 13, left + width + 6, CONTROLS_CENTRE_Y + 13))
         )
     return DisplayList((*shapes, *status), tuple(areas))
+
+
+def _name_way_back(context: RenderContext) -> str:
+    if context.view.is_looking_back_from_hold:
+        return "back to the held entry"
+    return "back to live" if context.features.is_live else "to the end"
 
 
 def is_playing(context: RenderContext) -> bool:

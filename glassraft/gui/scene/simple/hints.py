@@ -32,7 +32,8 @@ class Action(Enum):
 
     DELIVER = "{click} a message to deliver or drop it."
     FIRE_TIMER = "{click} the ring of a node to fire its timer."
-    RESUME_PLAYBACK = "Paused. {click} “Resume”, or the timeline to rewind."
+    RESUME_PLAYBACK = "Paused. {click} “Resume” to continue."
+    END_REPLAY = "This is a replay. Press N to return to the present."
     KILL_OR_RESUME = "The entry is held. {click} a node to kill it now, or “Resume”."
     SEEK = "{click} the timeline to go to another moment."
     WATCH_ELECTION = "Watch the election."
@@ -84,6 +85,8 @@ def choose_hint(context: RenderContext, summary: Summary, submission: Submission
         return Hint(Action.KILL_OR_RESUME)
     if context.features.is_live and not playback_controls.is_playing(context):
         return Hint(Action.RESUME_PLAYBACK)
+    if context.features.is_live and not context.shows_latest_state:
+        return Hint(Action.END_REPLAY)
     if not context.shows_latest_state or not (context.features.is_live or context.playground_step):
         return Hint(Action.SEEK)
     return _choose_live_hint(context, summary, submission) if context.invites_actions else None

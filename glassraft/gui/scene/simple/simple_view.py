@@ -151,12 +151,9 @@ def _choose_legend_item(message: MessageRecord) -> OptionalPart:
 
 
 def choose_layout_options(context: RenderContext) -> LayoutOptions:
-    """Choose the panels to show. The history appears while there is a reason to move through it."""
+    """Choose the panels to show. A running cluster has its timeline only in the details, so Pause moves nothing."""
     runner = context.lesson_runner
-    if runner is not None:
-        needs_history = runner.is_learner_experimenting
-    else:
-        needs_history = not (context.features.is_live and context.shows_latest_state)
+    needs_history = not context.features.is_live if runner is None else runner.is_learner_experimenting
     has_jobs = context.features.can_submit or bool(context.latest_cluster_model.metrics.jobs)
     has_queue = has_jobs if runner is None else _is_part_about_jobs(context)
     is_needed = {"logs": context.shows("logs"), "time": needs_history, "queue": has_queue}
