@@ -9,7 +9,7 @@ import pytest
 from glassraft.errors import GlassraftError
 from glassraft.gui.windows import real_cluster_lesson
 from glassraft.learning.course import read_lesson_parts
-from glassraft.learning.real_cluster_runner import LessonCommandExecutor, RealClusterLessonRunner
+from glassraft.learning.real_cluster_runner import JOB_LEASE_S, LessonCommandExecutor, RealClusterLessonRunner
 from tests.support.live_cluster import eventually
 
 LESSONS = Path(__file__).parents[2] / "lessons"
@@ -36,6 +36,17 @@ def test_live_lesson_determines_answer_to_every_question(file):
                 assert runner.correct_choice_index is not None, (
                     f"{runner.current_step.text} {runner.current_step_with_outcome.transcript}"
                 )
+
+
+@pytest.mark.thorough
+def test_second_worker_completes_job_even_if_learner_reads_for_longer_than_a_lease():
+    [part] = read_lesson_parts(FILES[18])
+    transcript = []
+    with contextlib.closing(LessonCommandExecutor(part.setup_lines)) as cluster:
+        for step in (step for step in part.steps if step.lines):
+            for line in (f"wait {1.5 * JOB_LEASE_S}", *step.lines):
+                transcript += cluster.run_command(line)
+    assert transcript == ["w1 gets pay", "w2 gets pay", "w2 is done", "w1 is refused: stale_token"]
 
 
 class FakeLessonCluster:
