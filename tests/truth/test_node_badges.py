@@ -12,6 +12,7 @@ from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export.svg import measure_text
 from glassraft.gui.scene import RenderContext, header
 from glassraft.gui.scene.cluster_diagram import cluster_panel
+from glassraft.gui.scene.log_grid import log_panel
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.gui.state.view_state import ViewState
 from glassraft.learning.course import read_lessons_by_id
@@ -57,7 +58,7 @@ def _draw_and_check(runner: PlaygroundLessonRunner, history: History) -> Picture
     truth = history.shown_in(context)
     check_membership(truth)
     check_sides_of_partition(truth)
-    shapes = (*cluster_panel.draw(context).shapes, *header.draw(context).shapes)
+    shapes = (*cluster_panel.draw(context).shapes, *header.draw(context).shapes, *log_panel.draw(context).shapes)
     texts = {shape.key: shape.text for shape in shapes if isinstance(shape, Text)}
     return Picture(truth, texts, {shape.key: shape.fraction for shape in shapes if isinstance(shape, Arc)})
 
@@ -95,6 +96,8 @@ def test_damaged_node_is_drawn_as_removed_before_it_rejoins() -> None:
     *_, removed, repaired = play(85, 1)
     assert (removed.texts["n2 caption"], removed.badges) == ("removed for repair", {1: "voters n1 n3"})
     assert repaired.badges == {1: "voters n1 n2 n3"}
+    cells = [repaired.texts[f"row 1 {column} command"] for column in (3, 4, 5)]
+    assert [cell.removesuffix(" n2") for cell in cells] == ["remove", "learner", "voter"]
 
 
 def test_lesson_on_timers_marks_exactly_the_timers_that_were_reset_and_their_arcs_grow() -> None:
@@ -112,9 +115,9 @@ def test_other_lessons_have_no_badges(lesson_id: int) -> None:
     assert {len(picture.badges) for picture in play(lesson_id, 0)} == {0}
 
 
-def test_snapshot_in_flight_is_named() -> None:
+def test_snapshot_in_flight_and_compacted_entries_are_named() -> None:
     _, _, sent, *_ = play(11, 0)
-    assert "snapshot" in sent.texts.values()
+    assert {"snapshot", "compacted"} <= set(sent.texts.values())
 
 
 def test_search_for_joint_consensus_finds_the_step_that_compares_it() -> None:

@@ -5,6 +5,8 @@ A node uses the newest configuration in its own log, so nodes can disagree about
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import pairwise
+from typing import Literal
 
 from glassraft.events import ReplayedNode
 from glassraft.gui.state.cluster_model import ClusterModel
@@ -26,6 +28,34 @@ class VotersInUse(Statement):
     def wordings(self) -> Sequence[str]:
         """The text and its abbreviations, longest first."""
         return self.text, "voters " + " ".join(map(str, self.voters)), f"voters: {len(self.voters)}"
+
+
+@dataclass(frozen=True, slots=True)
+class ConfigurationChange(Statement):
+    """The effect of a configuration entry on one node: it becomes a learner or a voter, or is removed."""
+
+    log_index: int
+    term: int
+    action: Literal["learner", "voter", "remove"]
+    node: int
+
+    @property
+    def text(self) -> str:
+        return f"{self.action} n{self.node}"
+
+
+def find_configuration_change(model: ClusterModel, index: int, term: int) -> ConfigurationChange | None:
+    """Return what an entry changes, if that is one node's status and some node has the preceding configuration."""
+    holders = (node for node in model.fold.nodes.values() if node.term_at(index) == term)
+    pairs = (pair for node in holders for pair in pairwise(node.configurations))
+    for (_, old_voters, old_learners), (new_index, voters, learners) in pairs:
+        if new_index == index and old_voters:
+            removed = {*old_voters, *old_learners} - {*voters, *learners}
+            changes = [ConfigurationChange(index, term, "remove", id) for id in removed]
+            changes += [ConfigurationChange(index, term, "learner", id) for id in learners if id not in old_learners]
+            changes += [ConfigurationChange(index, term, "voter", id) for id in voters if id not in old_voters]
+            return changes[0] if len(changes) == 1 else None
+    return None
 
 
 def find_voters_to_show(model: ClusterModel, *, is_lesson: bool) -> Sequence[VotersInUse]:

@@ -28,6 +28,7 @@ from glassraft.gui.scene.log_grid.log_cell_text import (
 from glassraft.gui.scene.log_grid.log_labels import count_copies, find_scripted_names, label_entry, word_cell
 from glassraft.gui.scene.log_grid.visible_logs import COLUMN_SPACING, VisibleLogs, find_visible_logs
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.state.configurations import find_configuration_change
 
 HOVER_HINTS = ("point at an entry for details, or click it for an explanation", "point at an entry, or click it")
 
@@ -175,7 +176,10 @@ def _draw_cell(
     """Draw a node's entries at `indexes`, which have the same term."""
     theme, term = context.theme, node.term_at(indexes.start)
     colour = blend_colours(theme.term_colour(term), theme.panel, opacity)
-    label = word_cell(logs.labels[indexes.start, term], len(indexes), names_only=logs.shows_names_only)
+    entry = logs.labels[indexes.start, term]
+    label = word_cell(entry, len(indexes), names_only=logs.shows_names_only)
+    if entry.operation == "Configuration" and (change := find_configuration_change(context.model, indexes.start, term)):
+        label = label._replace(action=change.action, subject=f"n{change.node}", short_subject=f"n{change.node}")
     ink = theme.muted if label.is_bookkeeping else theme.text_colour_on_term_tint(term)
     if node.commit_index < indexes.start:
         yield Rect(key, *box, fill=theme.panel, outline=colour, width=1 if label.is_bookkeeping else 2)
@@ -279,6 +283,8 @@ def _find_marker_y(logs: VisibleLogs, row: int) -> float:
 def _draw_legend(context: RenderContext, logs: VisibleLogs, x: float, y: float) -> Iterator[Shape]:
     """Draw as many items of the legend as fit to the right of `x`."""
     items = ["committed", "uncommitted"]
+    if any(logs.find_column(node.first_log_index) > 0 for node in context.model.fold.nodes.values()):
+        items.append("compacted")
     items += ["matchIndex", "nextIndex"] if context.shows("progress") else []
     items += [] if logs.cells.text_lines == 3 else ["term"]
     theme, colour = context.theme, context.theme.muted
@@ -297,6 +303,7 @@ def _draw_legend(context: RenderContext, logs: VisibleLogs, x: float, y: float) 
             "committed": swatch,
             "uncommitted": replace(swatch, fill="", outline=colour, width=1.5),
             "bookkeeping": replace(swatch, fill=blend_colours(colour, theme.panel, BOOKKEEPING_OPACITY)),
+            "compacted": replace(swatch, y0=y - 2, y1=y + 2, fill=blend_colours(colour, theme.panel, 0.4)),
             "matchIndex": Circle(key, x, y, 3.5, theme.ink),
             "nextIndex": Polygon(key, x, y, glyphs.scale_polygon(glyphs.TRIANGLE_VERTICES, 6), fill=colour),
             "term": Text(key, x + 5, y, term_text, theme.ink, "cell", "e"),
