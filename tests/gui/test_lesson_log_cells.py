@@ -89,7 +89,8 @@ def test_lesson_about_jobs_keeps_their_names_after_many_bookkeeping_entries(open
         window.view.shows_details = shows_details
         list(play(window))
         assert window.model.node(1).last_index > 30
-        assert sum("paint" in text for text in read_texts(find_context(window))) == 3
+        named_cells = sum("paint" in text for text in read_texts(find_context(window)))
+        assert named_cells == (1 if shows_details else 3), "the details fold nothing, and scroll instead"
 
 
 def test_cells_make_room_for_a_learners_longer_log(open_lesson, write_lesson) -> None:

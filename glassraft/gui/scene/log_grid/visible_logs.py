@@ -89,19 +89,21 @@ def find_visible_logs(context: RenderContext) -> VisibleLogs:
 
 def _find_detailed_logs(context: RenderContext) -> VisibleLogs:
     extent = find_log_extent(context)
-    is_whole = _is_about_logs(context, extent)
+    is_whole = shows_whole_logs(context)
+    is_about_logs = _is_about_logs(context, extent)
+    must_fit = is_about_logs or bool(context.comparison_title)  # A comparison cannot be scrolled.
     columns = log_columns.list_every_index(context) if is_whole else log_columns.collapse_bookkeeping(context)
     longest = extent.last_index
     label_width = context.measure(f"job {longest}", "tiny") + context.measure(str(extent.last_term)[1:], "cell")
     rows = len(context.model.node_ids)
-    cells = layout.layout_log_grid(context.width, context.height, rows, longest if is_whole else 0, label_width)
+    cells = layout.layout_log_grid(context.width, context.height, rows, longest if must_fit else 0, label_width)
     first = _scroll(context, columns.starts, cells.columns - 1)  # One column is for nextIndex.
     placed = []
     for number in range(cells.columns):
         x = cells.column_x(number)
         placed.append(Column("entries", columns.indexes(first + number), x, x + cells.cell_width))
     labels = _label_cells(context, (column.indexes for column in placed), columns.last_index)
-    return VisibleLogs(cells, placed, labels, find_lesson_focus(context), is_whole)
+    return VisibleLogs(cells, placed, labels, find_lesson_focus(context), is_about_logs)
 
 
 def _find_simple_logs(context: RenderContext) -> VisibleLogs:
