@@ -48,6 +48,7 @@ def read_panel(window: SimulatedLessonWindow, name: str) -> str:
 @pytest.mark.parametrize(
     ("lesson", "step", "words"),
     [
+        (7, 5, "n1 reports unknown outcome for a, leadership lost"),
         (8, 2, "n1 returns 1 job: old"),
         (8, 10, "n1 holds a lease, and returns 1 job: old"),
         (13, 7, "n2 rejects the change, no entry of its term is committed yet"),
@@ -91,3 +92,9 @@ def test_queue_shows_that_a_poison_job_is_dead(answer_step: AnswerStep) -> None:
 @pytest.mark.parametrize(("lesson", "step"), [(3, 2), (7, 2), (17, 9), (86, 2)])
 def test_queue_is_hidden_if_the_picture_already_shows_the_jobs(answer_step: AnswerStep, lesson: int, step: int) -> None:
     assert "queue" not in answer_step(lesson, step).panels.boxes
+
+
+def test_client_is_hidden_once_its_step_has_cut_off_its_server(answer_step: AnswerStep) -> None:
+    picture = read_panel(answer_step(86, 7), "cluster")
+    assert "majority" in picture
+    assert "submits" not in picture

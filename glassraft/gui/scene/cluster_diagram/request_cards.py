@@ -125,14 +125,18 @@ def _animate_response(request: ClientRequest | ReplayedRequest, age_s: float) ->
 def _find_scripted_cards(context: RenderContext) -> Iterator[Card]:
     """Yield each client's latest request if it is recent or still has no response, oldest first.
 
-    In a lesson, a claim also stays for as long as its worker runs the job.
+    In a lesson, an earlier request takes the card in the step that brings its response, and a claim stays for as long
+    as its worker runs the job.
     """
     step, runner, view = context.playground_step, context.lesson_runner, context.view
     assert step is not None
     is_before_step = runner is not None and runner.can_learner_still_answer and context.shows_latest_state
     upcoming = runner.current_step.lines if runner and is_before_step else view.travelling_commands
     latest: dict[str, ClientRequest] = {}
-    for request in find_client_requests(step, upcoming):
+    requests = find_client_requests(step, upcoming)
+    if runner is not None:
+        requests = sorted(requests, key=lambda each: (each.last_step is None, each.last_step is step))
+    for request in requests:
         latest.pop(request.client, None)
         latest[request.client] = request
     for request in latest.values():

@@ -7,11 +7,12 @@ from abc import abstractmethod
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import dropwhile
 from typing import Final, Literal, NamedTuple
 
 from glassraft.events import records
 from glassraft.events.job_changes import JobChange, decode_apply
-from glassraft.gui.scene.client_requests import ClientRequest, find_client_requests
+from glassraft.gui.scene.client_requests import ClientRequest, find_client_requests, is_request
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.learning import ui_strings
@@ -159,12 +160,21 @@ def find_queue_picture(context: RenderContext) -> QueuePicture:
     in_order = [*requests, *scripted] if is_step_ahead else [*scripted, *requests]  # A sent request replaces its line.
     workers |= {worker.name: worker for worker in find_workers(in_order)}
     callers = list(workers.values())
+    servers = find_queue_copies(context.model, step)
     for client in _find_clients(scripted):
-        callers.insert(len(callers) // 2, client)  # In the middle, it leaves the workers in their places.
+        if not _is_cut_off_after_submission(client, servers, lines):
+            callers.insert(len(callers) // 2, client)  # In the middle, it leaves the workers in their places.
 
     is_handing_out = not context.shows_latest_state and any(each.operation == "Take" for each in scripted)
     outcome = None if is_handing_out else count_runs(requests)
-    return QueuePicture(find_queue_copies(context.model, step), callers, outcome)
+    return QueuePicture(servers, callers, outcome)
+
+
+def _is_cut_off_after_submission(client: Caller, servers: Iterable[QueueCopy], lines: Sequence[str]) -> bool:
+    """Return whether the step has since partitioned the client's server, so that an arrow would suggest a new call."""
+    later_lines = dropwhile(lambda line: not is_request(line), lines)
+    is_cut_off = any(server.node == client.node and server.cut_peers for server in servers)
+    return is_cut_off and any(line.startswith("cut ") for line in later_lines)
 
 
 def _parse_requests(step: HistoryStep, lines: Iterable[str]) -> Sequence[ClientRequest]:
