@@ -286,8 +286,8 @@ def _simplify_one_column(
     boxes: dict[str, Box], shown: Collection[str], time_height: float, *, is_lesson: bool
 ) -> dict[str, Box]:
     """Stack the simple view's panels. A page shows a lesson's text below them."""
-    if is_lesson:
-        order: tuple[str, ...] = ("header", "cluster", "queue", "logs", "time")
+    if is_lesson:  # The cards are at the top of the cluster, so a phone shows them together with the queue.
+        order: tuple[str, ...] = ("header", "queue", "cluster", "logs", "time")
     else:
         order = ("header", "cluster", "time", "tabs", "queue", "logs")
     heights = {name: box.height for name, box in boxes.items()} | {
