@@ -94,6 +94,15 @@ def test_queue_is_hidden_if_the_picture_already_shows_the_jobs(answer_step: Answ
     assert "queue" not in answer_step(lesson, step).panels.boxes
 
 
+def test_count_of_copies_names_its_entry_if_an_older_one_is_uncommitted_too(answer_step: AnswerStep) -> None:
+    assert "1 of 5 copies of entry 3" in read_panel(answer_step(6, 4), "cluster")
+
+
+def test_node_that_awaits_its_removal_has_no_election_timer(answer_step: AnswerStep) -> None:
+    keys = {shape.key for shape in answer_step(85, 5).panels.display_lists["cluster"].shapes}
+    assert keys & {"n2 timer", "n3 timer"} == {"n3 timer"}
+
+
 def test_client_is_hidden_once_its_step_has_cut_off_its_server(answer_step: AnswerStep) -> None:
     picture = read_panel(answer_step(86, 7), "cluster")
     assert "majority" in picture

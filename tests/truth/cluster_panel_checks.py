@@ -36,7 +36,8 @@ def _list_true_details(node: TrueNode, truth: Truth, context: RenderContext) -> 
     if node.role == "leader":
         details = [f"commit {node.commit_index:,}"]
         if index := cluster_panel.find_counted_index(context, context.model.node(node.id)):
-            details.append(f"{len(truth.confirmed_copies(node.id, index))} of {size} copies")
+            count = f"{len(truth.confirmed_copies(node.id, index))} of {size} copies"
+            details += [count, f"{count} of entry {index}"]
         return details
     if node.role == "candidate":
         votes = node.votes | {node.id}  # Its own vote follows in the same step as its change of role.

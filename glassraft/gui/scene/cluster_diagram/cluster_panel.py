@@ -316,6 +316,8 @@ def _is_starting(context: RenderContext, id: int) -> bool:
 def _remaining_timer_fraction(context: RenderContext, node: ReplayedNode, paused: bool) -> float:
     """Return the time left on a node's election timer, as a fraction of the longest timeout seen."""
     model = context.model
+    if node.is_waiting_for_removal and context.lesson_runner is not None:  # In a playground, the ring is a control.
+        return 0.0
     if context.playground_step is not None or (context.playback is not None and context.playback.is_scripted_scenario):
         fraction = context.latest_cluster_model.scripted_timers.remaining_fraction(node.id, model.now)
         fraction = round(fraction / TIMER_ARC_RESOLUTION) * TIMER_ARC_RESOLUTION
@@ -367,8 +369,8 @@ def node_caption_text(context: RenderContext, node: ReplayedNode, state: str, *,
     if node.role == "leader" and context.shows("commit index"):
         return join("leader", f"commit {context.commit_index(node.id):,}")
     if node.role == "leader":
-        copies = _find_copies_to_count(context, node)
-        return join("leader", f"{len(copies)} of {len(node.members)} copies") if copies else "leader"
+        count = _describe_copies(context, node)
+        return join("leader", count) if count else "leader"
     if node.role == "candidate" and not context.shows("details") and context.lesson_runner is None:
         return "candidate"  # The summary counts its votes.
     if node.role == "candidate":
@@ -383,6 +385,16 @@ def node_caption_text(context: RenderContext, node: ReplayedNode, state: str, *,
     if node.leader_id:
         return join("follower", f"leader n{node.leader_id}")
     return "follower"
+
+
+def _describe_copies(context: RenderContext, leader: ReplayedNode) -> str:
+    """Return a leader's count of copies, or "". A lesson names the entry if one of an earlier term is pending too."""
+    copies, index = _find_copies_to_count(context, leader), find_counted_index(context, leader)
+    if not copies or index is None:
+        return ""
+    count = f"{len(copies)} of {len(leader.members)} copies"
+    is_ambiguous = context.lesson_runner is not None and 0 < leader.term_at(leader.commit_index + 1) < leader.term
+    return f"{count} of entry {index}" if is_ambiguous else count
 
 
 def _draw_legend(context: RenderContext) -> Iterator[Shape]:
