@@ -8,6 +8,9 @@
 A task is a function decorated with `@task`, and a job is one call of a task. Its arguments and result must be
 JSON-serializable. It runs in a separate process, on any host where a worker runs this file. Tasks should be
 idempotent: a job runs again if its worker dies before reporting the result.
+
+The queue itself runs in the nodes. It is the state machine in glassraft/jobqueue/machine/state_machine.py, to which
+each node applies the committed entries of its log.
 """
 
 import glassraft.startup_guard  # noqa: F401 - must come first, to report an unsupported Python version

@@ -9,8 +9,14 @@
     python visualizer.py --logs DIR --at 12.5 --svg FILE    save a screenshot; also with --png and --play
     python visualizer.py --logs DIR --pack FILE             pack the run into one file that --logs can open
 
-This script assembles a window from the parts in glassraft/gui/. cluster.py opens the same window through
-`run_window`, and adds controls for its node processes.
+This script assembles a window from the parts in glassraft/gui/. Three of them show how it works:
+
+    glassraft/gui/event_sources/live_cluster.py    polls each node over XML-RPC for its new events
+    glassraft/gui/state/cluster_model.py           builds the cluster's state from those events
+    glassraft/gui/tk/canvas.py                     draws that state with Tk, as shapes from glassraft/gui/scene/
+
+cluster.py opens the same window through `run_window`, and adds controls for its node processes.
+examples/minimal_cluster.py is a much smaller launcher and window in one file.
 """
 
 import glassraft.startup_guard  # noqa: F401  # first, to check that this platform is supported
