@@ -9,8 +9,8 @@ snapshot_adapter.py and snapshot_transfer.py connect a `SnapshotNode` to that se
 
 grader.py runs the checks: handler_checks/ tests single handlers, and runs/ has the scenarios and random seeds. These
 use a small simulator of their own, which takes one message at a time, so that a failure can be shrunk message by
-message. blame.py finds the line to report. commands/ has the command line, and class_grading/
-grades a directory of submissions.
+message. blame.py finds the line to report, and debugging.py runs one check under pdb. commands/ has the command line,
+and class_grading/ grades a directory of submissions.
 """
 
 from glassraft.lab.interface import AppendEntries, AppendEntriesReply, Entry, Node, RequestVote, RequestVoteReply

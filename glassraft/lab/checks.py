@@ -48,7 +48,10 @@ SNAPSHOT_NODE_RULE: Final = "A solution with snapshots defines `class Raft(Snaps
 MAX_OUTPUT_LINES: Final = 40
 
 EXPLANATION_BY_EXCEPTION: Final = {
-    "EOFError": "The code waits for keyboard input. Remove the call of input() or breakpoint(), and use print().",
+    "EOFError": (
+        "The code waits for keyboard input. Remove the call of input() or breakpoint(), and use print(). "
+        "breakpoint() works only if you run a single check in a terminal."
+    ),
     "MemoryError": "The code ran out of memory. Look for a list or a string that grows without limit.",
 }
 
@@ -90,14 +93,17 @@ def find_check(id: str) -> Check:
     raise BadArgument(f"there is no check {id!r}; {hint} To list them: {format_command('lab test --list')}")
 
 
-def run_check(submission: Submission, check: Check, *, shrink: bool = True) -> tuple[Failure | None, History]:
+def run_check(
+    submission: Submission, check: Check, *, shrink: bool = True, is_interactive: bool = False
+) -> tuple[Failure | None, History]:
     """Run a check, and return its failure, if any, and the shortest run found that shows it.
 
     Without `shrink`, a run is not repeated, so its failure has a longer trace and may lack the student's line.
+    With `is_interactive`, the student's code may use standard input and a debugger.
     """
     failure: Failure | None
     history: History = []
-    with isolate_from_process():
+    with isolate_from_process(is_interactive=is_interactive):
         if check.stage == SNAPSHOT_STAGE and not submission.has_snapshots:
             text = "This file does not implement the optional snapshot stage. The handout explains how to begin."
             failure = Failure(check.id, SNAPSHOT_NODE_RULE, "handout", text)
@@ -119,10 +125,11 @@ def run_check(submission: Submission, check: Check, *, shrink: bool = True) -> t
 
 
 @contextmanager
-def isolate_from_process() -> Iterator[None]:
-    """Give the student's code an empty standard input, no debugger and a fixed random state, for a while."""
+def isolate_from_process(*, is_interactive: bool = False) -> Iterator[None]:
+    """Give the student's code a fixed random state and, unless `is_interactive`, no input and no debugger."""
     stdin, hook, state = sys.stdin, sys.breakpointhook, random.getstate()
-    sys.stdin, sys.breakpointhook = io.StringIO(), input  # The website has no pdb, and would ignore breakpoint().
+    if not is_interactive:
+        sys.stdin, sys.breakpointhook = io.StringIO(), input  # The website has no pdb, and would ignore breakpoint().
     random.seed(0)
     try:
         yield

@@ -151,7 +151,8 @@ class StudentModule:
 
     def _print(self, *values: object, **options: Any) -> None:
         self.add_steps(STEPS_PER_PRINT)
-        if self._on_print is None or options.get("file") not in (None, sys.stdout, sys.stderr):
+        is_typed_in_pdb = sys._getframe(1).f_code.co_filename == "<stdin>"
+        if self._on_print is None or is_typed_in_pdb or options.get("file") not in (None, sys.stdout, sys.stderr):
             builtins.print(*values, **{"flush": True, **options})
         else:
             text = io.StringIO()

@@ -49,7 +49,7 @@ class _Hook:
         users = list(self.users)
         if all(user.has_quit for user in users):
             return
-        if _has_usable_terminal():
+        if has_usable_terminal():
             self.has_prompted = True
             self._save_terminal_settings()
             _open_prompt(frame, header, users)
@@ -114,7 +114,7 @@ def restore_terminal() -> None:
 
     A normal exit does this automatically, but `os._exit` does not.
     """
-    if sys.platform != "win32" and _hook.terminal_settings is not None and _has_usable_terminal():
+    if sys.platform != "win32" and _hook.terminal_settings is not None and has_usable_terminal():
         import termios
 
         with suppress(termios.error):
@@ -142,7 +142,8 @@ def _has_other_debugger() -> bool:
     return set_trace is not None and set_trace.__module__ != "pdb"  # pytest replaces this function
 
 
-def _has_usable_terminal() -> bool:
+def has_usable_terminal() -> bool:
+    """Return whether a debugger could prompt on standard input and output."""
     try:
         return _is_terminal(sys.stdin) and _is_terminal(sys.stdout)
     except (AttributeError, OSError, ValueError):  # A stream may be missing, in memory or closed.

@@ -58,6 +58,54 @@ def checkout(edited_checkout):
     shutil.rmtree(edited_checkout / "data", ignore_errors=True)
 
 
+@pytest.fixture
+def solution(checkout):
+    """The reference solution with a breakpoint in `on_election_timeout`, at the path that the page uses."""
+    file = checkout / "lab" / "my_raft.py"
+    file.parent.mkdir(exist_ok=True)
+    shutil.copy(ROOT / "glassraft" / "lab" / "reference.py", file)
+    source, count = re.subn(r"(def on_election_timeout\(.*\n)", r"\1        breakpoint()\n", file.read_text("utf-8"))
+    assert count == 1
+    file.write_text(source, "utf-8")
+    return file
+
+
+def test_single_check_of_the_lab_stops_at_its_breakpoint(checkout, solution):
+    with run_on_terminal(*documented("-m glassraft.lab test"), directory=checkout) as program:
+        assert "on_election_timeout" in program.read_until(PROMPT)
+        program.type("print('role', self.role)")
+        assert "role follower" in program.read_until(PROMPT)
+        program.type("c")
+        program.read_until("elections/start-election passed")
+        assert program.wait() == 0
+
+
+def test_quitting_a_scenario_of_the_lab_skips_its_other_breakpoints(checkout, solution):
+    arguments = "-m", "glassraft.lab", "test", solution, "--check", "elections/seed-1"
+    with run_on_terminal(*arguments, directory=checkout) as program:
+        program.read_until(PROMPT)
+        program.type("q")
+        assert program.wait() == 0
+        assert program.text.count(PROMPT) == 1
+        assert "elections/seed-1 passed" in program.text
+
+
+@pytest.mark.parametrize("options", [("--stage", "elections"), ("--check", "elections/start-election", "--json")])
+def test_other_grading_fails_at_a_breakpoint_even_in_a_terminal(checkout, solution, options):
+    with run_on_terminal("-m", "glassraft.lab", "test", solution, *options, directory=checkout) as program:
+        assert program.wait() == 1
+        assert "waits for keyboard input" in program.text
+
+
+def test_grading_a_class_in_a_terminal_does_not_wait_at_a_breakpoint(checkout, solution, tmp_path):
+    shutil.copy(solution, tmp_path / "student.py")
+    arguments = "-m", "glassraft.lab", "class", tmp_path, "--stage", "elections", "--seeds", "1"
+    with run_on_terminal(*arguments, directory=checkout) as program:
+        assert program.wait() == 0
+        assert PROMPT not in program.text
+    assert "waits for keyboard input" in (checkout / "lab-results.xml").read_text("utf-8")
+
+
 def test_transcript_stops_at_each_voter(checkout):
     [session] = find_examples(PAGE, "text")
     command, output = session.removeprefix(PROMPT).splitlines()

@@ -9,12 +9,14 @@ from typing import Any
 from glassraft.errors import BadArgument
 from glassraft.lab.checks import SCENARIOS, STAGES_WITH_SEEDS, list_checks
 from glassraft.lab.commands.grading_options import add_grading_options, seeds_from_options
+from glassraft.lab.debugging import calls_breakpoint, debug_check
 from glassraft.lab.grader import Update
 from glassraft.lab.handler_checks import CHECKS as HANDLER_CHECKS
 from glassraft.lab.process_grading import grade_file
 from glassraft.lab.report_text import format_failure, format_stage
 from glassraft.lab.verdict import ALL_STAGES, LOAD_CHECK, Progress, Report
 from glassraft.util import progress_bar
+from glassraft.util.breakpoints import has_usable_terminal
 from glassraft.util.suggested_commands import format_command
 
 
@@ -51,6 +53,17 @@ def run(options: argparse.Namespace) -> int:
             f"{options.file} is not a file; to create a skeleton: {format_command('lab new', 'DIRECTORY')}"
         )
 
+    report = debug_check(options.file, options.check[0]) if _wants_debugger(options) else _grade(options)
+    print(json.dumps(report.to_json(), indent=2) if options.json else _format_report(report, options))
+    return 0 if report.passed else 1
+
+
+def _wants_debugger(options: argparse.Namespace) -> bool:
+    is_single_check = options.check is not None and len(options.check) == 1
+    return is_single_check and not options.json and has_usable_terminal() and calls_breakpoint(options.file)
+
+
+def _grade(options: argparse.Namespace) -> Report:
     with ExitStack() as stack:
         bars: list[progress_bar.Progress] = []
 
@@ -71,8 +84,7 @@ def run(options: argparse.Namespace) -> int:
         )
         for bar in bars if report.passed else ():
             bar.set_completed_count(sum(stage.total for stage in report.stages), "checks")
-    print(json.dumps(report.to_json(), indent=2) if options.json else _format_report(report, options))
-    return 0 if report.passed else 1
+    return report
 
 
 def _format_report(report: Report, options: argparse.Namespace) -> str:
