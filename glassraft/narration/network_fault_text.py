@@ -87,9 +87,11 @@ class FaultChangeDescriber:
         """Describe how the network faults around node `id` changed, or return None if that was already described."""
         current = {direction: after.get(direction, NO_LINK_FAULT) for direction in {*before, *after}}
         peers = {
-            next(peer for peer in direction if peer != id)
+            peer
             for direction in current
             if current[direction] != self._described_faults.get(direction, NO_LINK_FAULT)
+            for peer in direction
+            if peer != id
         }
         self._described_faults |= current
         links = tuple(

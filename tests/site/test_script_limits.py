@@ -195,3 +195,8 @@ def test_random_scripts_are_drawn_or_rejected_with_a_message():
             visitor.open(f"playground={encode_steps(steps)}")
             visitor.page.run_frames(lambda: visitor.window.frame_count)
             assert visitor.message == ""
+
+
+def test_fault_on_a_link_from_a_node_to_itself_is_drawn():
+    with visit(f"playground={encode_steps(['cluster 3 leader=n1', 'cut n2 -> n2'])}") as visitor:
+        assert not visitor.message
