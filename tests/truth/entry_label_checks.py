@@ -106,8 +106,9 @@ def check_log_panel(truth: Truth) -> None:
             assert texts[f"row {id} {column} term"] in (str(term), f"t{term}")
             lines = [texts.get(f"row {id} {column} {part}", "") for part in ("command", "job")]
             wordings = [f"{label.action} {subject}".strip()]
-            if truth.history.setting == "recorded":  # Whole logs leave room only for a short name, or only the term.
-                wordings += [label.job, ""]
+            if truth.history.setting == "recorded":  # A script's cells may abbreviate, or show only the term.
+                short_subject = label.job if len(indexes) == 1 else f"+{len(indexes) - 1:,}"
+                wordings += [f"{label.action} {short_subject}", label.job, ""]
             assert " ".join(lines).strip() in wordings
 
 

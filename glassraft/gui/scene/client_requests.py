@@ -83,6 +83,12 @@ class ClientRequest(Statement):
         redirect = "" if response.leader_hint is None else f"; try n{response.leader_hint}"
         return response.outcome.describe(names.get(self.operation, self.label)) + redirect
 
+    @property
+    def short_outcome(self) -> str:
+        """The `outcome` for a narrow card. An unknown outcome omits its reason, which changes nothing for a client."""
+        is_unknown = self.response is not None and self.response.outcome.kind == "unknown"
+        return "reports an unknown outcome" if is_unknown else self.outcome
+
 
 def _describe_served_read(response: ClientResponse) -> str:
     jobs = response.listed_jobs

@@ -170,7 +170,7 @@ def _draw_card(
     if layout.is_narrow and not card.progress_text and request.outcome:
         parts = parts[:1]  # The response needs the space, or the card would grow into the ring of nodes.
         if isinstance(request, ClientRequest):
-            status = request.outcome
+            status = request.short_outcome
     lines = wrap_text(status, "label", width - 16, context.measure)
     lines[MAX_STATUS_LINES - 1 :] = [" ".join(lines[MAX_STATUS_LINES - 1 :])] * (len(lines) >= MAX_STATUS_LINES)
     title = ": ".join(parts)
