@@ -182,6 +182,16 @@ class Server:
                 raise Fault(2, "outcome unknown")  # It may yet be committed, so a client's retry can execute it twice.
             return result
 
+    def status(self) -> dict[str, object]:
+        """Return what the window of minimal_cluster.py draws. `terms[i]` is the term of the entry at index i."""
+        with self.lock:
+            return {
+                "role": self.raft.role,
+                "term": self.raft.current_term,
+                "terms": [entry.term for entry in self.raft.log],
+                "commit_index": self.raft.commit_index,
+            }
+
     # The threads
 
     def run_timers(self) -> None:
@@ -257,6 +267,7 @@ def main() -> None:
         "RequestVote": server.request_vote,
         "AppendEntries": server.append_entries,
         "Execute": server.execute,
+        "Status": server.status,
     }
     for name, method in methods.items():
         rpc.register_function(method, name)
