@@ -25,6 +25,9 @@ LEAK_GRACE_S = 5.0
 MULTIPROCESSING_HELPERS = ("multiprocessing.resource_tracker", "multiprocessing.forkserver")
 """Helper processes of `multiprocessing`, which run until their parent exits and do not count as leaks."""
 
+TEST_TIMEOUT_S = 300
+"""A test that hangs is aborted with a stack dump of every thread. No test normally comes close to this limit."""
+
 GC_THRESHOLD = 20_000
 """Allocations between two runs of the garbage collector. Python's default wastes time on the collected tests."""
 
@@ -37,7 +40,13 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
         pluginmanager.register(missing_packages)
 
 
+@pytest.hookimpl(tryfirst=True)  # pytest-timeout reads its settings in the same hook.
 def pytest_configure(config: pytest.Config) -> None:
+    os.environ.setdefault("PYTEST_TIMEOUT", str(TEST_TIMEOUT_S))
+    configure_hypothesis(config)
+
+
+def configure_hypothesis(config: pytest.Config) -> None:
     """Make property tests deterministic, so that a failure is caused by a change and not by chance.
 
     `python -m tests.property_search` searches for new examples.
@@ -57,9 +66,10 @@ def pytest_sessionstart() -> None:
     gc.set_threshold(GC_THRESHOLD)
 
 
-def pytest_collection_finish() -> None:
-    """Exempt the modules and the collected tests from garbage collection, since they live until the end."""
-    gc.freeze()
+def pytest_collection_finish(session: pytest.Session) -> None:
+    if not missing_packages.may_skip() and not hasattr(session.config.option, "timeout"):
+        raise pytest.UsageError("pytest-timeout is missing, so a test could hang forever; run python -m tests")
+    gc.freeze()  # The modules and the collected tests live until the end, so the garbage collector can skip them.
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -124,7 +124,7 @@ def test_plain_pytest_skips_the_tests_of_missing_packages_and_names_the_remedy_o
 def test_missing_package_or_timeout_plugin_is_an_error_under_the_runner_and_in_ci(variable: str) -> None:
     result = run_pytest_without_packages("tests/raft/test_log.py", **{variable: "1"})
     assert result.returncode != 0
-    assert "Unknown config option: timeout" in result.stderr
+    assert "pytest-timeout is missing" in result.stderr
     assert "1 error" in result.stdout
 
 

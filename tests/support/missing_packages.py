@@ -48,11 +48,6 @@ def skip_if_package_is_missing(report: pytest.CollectReport | pytest.TestReport,
         report.longrepr = (__file__, 1, f"{package} is not installed")  # One location gives one line per package.
 
 
-def pytest_addoption(parser: pytest.Parser) -> None:
-    if find_spec("pytest_timeout") is None:
-        parser.addini("timeout", "ignored, because pytest-timeout is not installed")
-
-
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report() -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
     report = yield
