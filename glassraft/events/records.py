@@ -337,6 +337,16 @@ class Apply(AppliedRange, name="apply"):
     attempts: Annotated[Sequence[AttemptRow] | None, "the attempt of each job that had failed before"] = None
 
 
+class CustomCommand(EventRecord, name="command"):
+    """The node applied a command that a user has added to the state machine. Built-in commands have no such event."""
+
+    index: Annotated[int, "the index of its entry"]
+    op: Annotated[str, "the command's name"]
+    arguments: Annotated[str, "its arguments in Python's notation, shortened to 200 characters"]
+    outcome: Annotated[str, "its response, or the name and message of its rejection, shortened likewise"]
+    rejected: Annotated[bool, "whether the command returned a rejection"]
+
+
 class Schedule(EventRecord, name="schedule"):
     """An applied entry changed or ran a periodic job (schedule)."""
 

@@ -19,6 +19,7 @@ from glassraft.narration.allowance import SUMMARY_INTERVAL_S, Allowance
 from glassraft.narration.entry_narrator import EntryNarrator
 from glassraft.narration.log_filter import kind_of_event
 from glassraft.narration.node_log_line import Line, format_line
+from glassraft.narration.node_log_statements import CustomCommandApplied
 from glassraft.narration.replication_records import PeerReached, PeerUnreachable
 from glassraft.narration.single_event_descriptions import EventDescriber
 from glassraft.util.non_raising_logging import log_warning
@@ -100,6 +101,10 @@ class NodeLog:
 
     def _describe(self, buffered: BufferedEvent) -> None:
         node, event = self._node, decode_buffered_event(self._node.id, buffered)
+        if isinstance(event, records.CustomCommand):
+            applied = CustomCommandApplied(event.index, event.op, event.arguments, event.outcome, event.rejected)
+            self._add(Line(event.ts, node.role, event.term, "command", applied), event)
+            return
         if self._last_timer is not None:
             node.apply(decode_buffered_event(self._node.id, self._last_timer))
             self._last_timer = None

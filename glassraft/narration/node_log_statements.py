@@ -51,3 +51,19 @@ class JobsRemoved(Statement):
     @property
     def text(self) -> str:
         return f"applies {format_entry_range(self.first, self.last)}: {self.count:,} jobs removed"
+
+
+@dataclass(frozen=True, slots=True)
+class CustomCommandApplied(Statement):
+    """A node applied a command that a user has added. `outcome` is its response or its rejection."""
+
+    log_index: int
+    operation: str
+    arguments: str
+    outcome: str
+    is_rejected: bool
+
+    @property
+    def text(self) -> str:
+        verb = "is rejected with" if self.is_rejected else "returns"
+        return f"applies entry {self.log_index}: {self.operation} {self.arguments} {verb} {self.outcome}"

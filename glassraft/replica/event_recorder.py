@@ -28,6 +28,7 @@ from glassraft.raft.messages import (
     TimeoutNowReply,
 )
 from glassraft.raft.ready import TraceEvent
+from glassraft.replica.custom_commands import describe_custom_command
 from glassraft.replica.loop_inputs import MessageMetadata
 from glassraft.util.histogram import Histogram as Histogram
 
@@ -185,7 +186,9 @@ class EventRecorder:
         indexes = f'"first":{entries[0].index},"last":{entries[-1].index}'
         encoded = f'{{{indexes},"jobs":[{jobs}],"causes":[{causes}],"attempts":[{attempts}]}}'
         self.writer.write_encoded("apply", self._term(), encoded)
-        for outcome in outcomes:
+        for entry, outcome in zip(entries, outcomes, strict=True):
+            if command := describe_custom_command(entry, outcome):
+                self.writer.write("command", self._term(), **command)
             for name, due_ms, action, job, reason in outcome.schedule_events:
                 optional: dict[str, Any] = {"due_ms": due_ms, "job": job or None, "reason": reason or None}
                 given = {key: value for key, value in optional.items() if value is not None}

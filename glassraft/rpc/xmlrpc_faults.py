@@ -107,6 +107,12 @@ _FAULT_KINDS = (
     FaultKind(24, "batch_closed", "The batch is closed and accepts no more jobs. The request had no effect.", "batch"),
     FaultKind(25, "cut_off", "The link between the two nodes was cut by fault injection (SetLinks)."),
     FaultKind(
+        26,
+        "rejected",
+        "A command that you added to the state machine returned a rejection whose name is not in this table.",
+        "rejection: that name; the rejection's own details",
+    ),
+    FaultKind(
         22,
         "not_empty",
         "The queue still contains jobs. The request had no effect.",

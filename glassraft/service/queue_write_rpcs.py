@@ -27,6 +27,7 @@ from glassraft.jobqueue.machine.state_machine_versions import (
     STATE_MACHINE_V7,
 )
 from glassraft.jobqueue.validators import LOOSEST_COMMAND_SIZE_LIMITS, SizeLimits, TooLarge
+from glassraft.replica.custom_commands import BUILT_IN_OPERATIONS
 from glassraft.replica.loop_inputs import (
     CommandApplied,
     CommandRequest,
@@ -46,6 +47,7 @@ from glassraft.service.rpc_response_builders import (
     ClaimedJobsFuture,
     CommandFuture,
     ResponseBuilder,
+    build_checked_response,
     build_default_response,
     build_single_job_response,
     build_submit_many_response,
@@ -82,6 +84,8 @@ class QueueWriteRpcHandlers:
         if session and op in ("Submit", "Update"):
             version = self._backend.queue.machine.active_machine_version
             arguments = prepare_for_retries(arguments, may_keep_order=version >= STATE_MACHINE_V4)
+        if op not in BUILT_IN_OPERATIONS:
+            build_response = partial(build_checked_response, build_response)
         completion = CommandFuture(self._backend, build_response)
         request = CommandRequest(op, arguments, completion, session, number, low, slow_in_term)
         return DeferredResponse(completion, start=partial(self._backend.enqueue_loop_input, request))

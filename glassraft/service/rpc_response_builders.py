@@ -7,11 +7,15 @@ from collections.abc import Callable
 from concurrent.futures import InvalidStateError
 from typing import Any
 
+from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import encode_json_without_validation
+from glassraft.jobqueue.machine.store import Rejection
+from glassraft.replica.custom_commands import format_value
 from glassraft.replica.loop_inputs import CommandApplied, Completion, RequestResult
+from glassraft.rpc.codec import encode_reply
 from glassraft.rpc.response_future import ResponseFuture
-from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.rpc.xmlrpc_faults import FAULT_KIND_BY_NAME, Fault
 from glassraft.service.replica_access import QueueBackend
 from glassraft.storage.queue_store import QueueStore
 
@@ -40,7 +44,7 @@ class CommandFuture(ResponseFuture[dict[str, Any]]):
         try:
             index, value = unwrap_command_result(self._backend, result)
             self.event_fields["index"] = index
-            if "jobs" in value:
+            if isinstance(value.get("jobs"), list):
                 self.event_fields["jobs"] = len(value["jobs"])
             response = self._build_response(index, value)
         except Fault as fault:
@@ -79,11 +83,34 @@ def unwrap_command_result(backend: QueueBackend, result: RequestResult | None) -
         raise backend.make_rpc_error_for_unserved_request(result)
     outcome = result.outcome
     if outcome.rejection is not None:
-        raise Fault.named(outcome.rejection.code_name, outcome.rejection.message, outcome.rejection.detail)
+        raise _make_fault(outcome.rejection)
     return outcome.executed_index or result.index, outcome.response or {}
 
 
+def _make_fault(rejection: Rejection) -> Fault:
+    """Return the fault with the rejection's name, or `rejected` if a custom command has chosen a name of its own."""
+    if rejection.code_name in FAULT_KIND_BY_NAME:
+        return Fault.named(rejection.code_name, rejection.message, rejection.detail)
+    fault = Fault.named("rejected", rejection.message, rejection.detail)
+    fault.detail["rejection"] = rejection.code_name
+    return fault
+
+
 # Response builders
+
+
+def build_checked_response(build_response: ResponseBuilder, index: int, result: dict[str, Any]) -> dict[str, Any]:
+    """Build the response to a custom command, and raise a `Fault` if XML-RPC cannot represent it.
+
+    The server would also report that, but cannot tell the caller that the command has taken effect.
+    """
+    try:
+        response = build_response(index, result)
+        encode_reply(response)
+    except (BadArgument, TypeError, ValueError) as error:
+        problem = f"its response {format_value(result)} cannot be sent: {error}"
+        raise Fault.named("internal", f"the command was applied as entry {index}, but {problem}") from None
+    return response
 
 
 def build_default_response(index: int, result: dict[str, Any]) -> dict[str, Any]:

@@ -95,6 +95,22 @@ def test_logs_of_real_nodes_tell_the_elections_and_the_job_without_routine(tmp_p
     assert not any(word in story for story in stories.values() for word in ("(clock)", "(lease)", "heartbeat"))
 
 
+def test_custom_command_is_written_on_one_line_with_its_outcome(node):
+    node.write("command", index=2, op="Lock", arguments="{'owner': 'Ada'}", outcome="{}", rejected=False)
+    node.write("command", index=3, op="Lock", arguments="{}", outcome="locked: A\n\x1b[2J", rejected=True)
+    assert read_messages(node.path) == [
+        "applies entry 2: Lock {'owner': 'Ada'} returns {}",
+        r"applies entry 3: Lock {} is rejected with locked: A\n\x1b[2J",
+    ]
+
+
+def test_flood_of_custom_commands_is_counted(node):
+    for index in range(500):
+        node.write("command", index=index, op="Lock", arguments="{}", outcome="{}", rejected=False)
+    node.idle(11)
+    assert [row["omitted"] for row in read_lines(node.path)] == [None] * 60 + ["439"]
+
+
 def test_entry_is_written_at_once_and_bookkeeping_is_not(node):
     node.replicate("Tick")
     assert not node.path.exists()

@@ -10,6 +10,7 @@ import pytest
 
 from glassraft.events import EventRecord, records
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
+from glassraft.narration.node_log_statements import CustomCommandApplied
 from glassraft.narration.node_records import StartFailed
 from glassraft.narration.replication_records import NoQuorumReturned
 from glassraft.narration.statement import Statement
@@ -24,6 +25,7 @@ QUICK_SEEDS = 4
 QUICK_SCENARIOS = (*SCRIPTS, *SCRIPTS_WITHOUT_FRAME_CHECKS, "by hand", "awaited leader")
 
 NOT_COMPARED = {
+    CustomCommandApplied: "the simulator proposes only built-in commands",
     StartFailed: "only the entry point of a real process writes it",
     NoQuorumReturned: "only the RPC service logs this response, and the simulator does not run that service",
 }
