@@ -18,7 +18,7 @@ from tests.support.live_cluster import eventually, write_config
 from tests.support.scripts import ROOT
 
 PAGE = ROOT / "docs" / "tutorials" / "extending.md"
-EXERCISES = dict(re.findall(r"^## (\d)\. (.*?)(?=^## )", PAGE.read_text("utf-8"), re.DOTALL | re.MULTILINE))
+EXERCISES = dict(re.findall(r"^## (\d)\. (.*?)(?=^## |\Z)", PAGE.read_text("utf-8"), re.DOTALL | re.MULTILINE))
 EDIT = re.compile(
     r"In (?:\[\S+]\(\.\./\.\./(\S+)\)|the same file),\s+(above|replace the line that sets)\s+`([^`]+)`(?:, add)?:"
     r"\n\n```\w+\n(.*?)^```",
@@ -101,9 +101,9 @@ def find_leader_pid(ports):
     return None
 
 
-def test_every_code_block_is_an_edit_or_the_script():
+def test_every_code_block_is_an_edit_the_script_or_the_test():
     edits = [edit for exercise in EXERCISES.values() for edit in EDIT.findall(exercise)]
-    assert len(edits) + 1 == len(find_examples(PAGE) + find_examples(PAGE, "sql"))
+    assert len(edits) + 2 == len(find_examples(PAGE) + find_examples(PAGE, "sql"))
 
 
 def test_exercise_uses_the_next_state_machine_version():
@@ -149,10 +149,22 @@ def test_real_node_greets_and_then_keeps_a_value_when_its_leader_is_killed(check
     with running(checkout, f"{find_start_command('3')} --headless --no-worker"):
         reply_pattern = documented_reply.replace("2", r"(\d+)")
         index = eventually(lambda: re.search(reply_pattern, run(checkout, put).stdout))[1]
-        logged = re.search(r"has a line with `(.*?)`", EXERCISES["3"])[1].replace("2", index)
+        logged = re.search(r"has a line with\s`(.*?)`", EXERCISES["3"])[1].replace("2", index)
         for id in (1, 2, 3):
             log = checkout / "logs" / f"node-{id}.log"
             eventually(lambda log=log: logged in log.read_text("utf-8"))
         os.kill(eventually(lambda: find_leader_pid(node_ports)), getattr(signal, "SIGKILL", signal.SIGTERM))
         eventually(lambda: value in run(checkout, get).stdout.splitlines())
         eventually(lambda: "there is no such key" in run(checkout, "python call.py GetValue size").stdout)
+
+
+@pytest.mark.thorough
+def test_readers_test_passes_without_pytest_plugins(checkout, monkeypatch):
+    apply_exercise(checkout, "3")
+    [test] = [block for block in find_examples(PAGE) if "LocalCluster" in block]
+    command, file = re.search(r"Run it with `(.* (\S+))`", EXERCISES["5"]).groups()
+    (checkout / file).write_text(test, "utf-8")
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    result = run(checkout, command)
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert "1 passed" in result.stdout
