@@ -39,13 +39,22 @@ def test_pre_vote_reduces_downtime_with_narrow_timeout_range() -> None:
     assert downtimes[20] < 0.3 < median_downtime_s(timeouts)
 
 
+@pytest.mark.thorough
+def test_narrow_timeout_range_is_slow_because_of_the_disk_write(monkeypatch: pytest.MonkeyPatch) -> None:
+    timeouts = TimeoutRange(150, 155)
+    with_slow_disk_s = median_downtime_s(timeouts, trials=101)
+    monkeypatch.setattr(simulated_elections, "DISK_WRITE_S", (0.0005, 0.002))
+    assert median_downtime_s(timeouts, trials=101) < with_slow_disk_s / 2
+
+
 def test_command_prints_each_timeout_range_and_rejects_zero_trials(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["simulated-elections", "--trials", "1"]) == 0
     output = capsys.readouterr().out
     assert all(
-        output.count(f"{line} ") == 1 + (line == TimeoutRange(150, 300))
+        output.count(f"\n{line} ") == 1 + (line == TimeoutRange(150, 300))
         for line in simulated_elections.INCREASINGLY_WIDE_TIMEOUT_RANGES
     )
+    assert "split votes make the simulation slower than the paper" in output
     with pytest.raises(SystemExit):
         main(["simulated-elections", "--trials", "0"])
 

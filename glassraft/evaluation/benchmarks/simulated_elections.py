@@ -36,6 +36,11 @@ HEARTBEATS_PER_TIMEOUT: Final = 3
 NETWORK_DELAY_S, DISK_WRITE_S = (0.0005, 0.003), (0.002, 0.008)
 """Ranges in seconds for the one-way network delay and for a synced disk write."""
 
+DIFFERENCE_FROM_PAPER: Final = """\
+At 150-155 ms, split votes make the simulation slower than the paper: all timers start at the same instant and expire
+within 5 ms, but a candidate needs about 7 ms to save its vote and reach the others. The paper's real timers started
+only approximately together, and a few milliseconds change this row severalfold (see docs/performance.md)."""
+
 
 class TimeoutRange(NamedTuple):
     """A range of election timeouts in milliseconds, with the result that the Raft paper reports for it, if any."""
@@ -220,6 +225,9 @@ def run_from_cli(options: argparse.Namespace) -> int:
         console.print_line(title)
         for timeouts, *levels, paper in result_table_rows(each):
             console.print_line(f"{timeouts:<14}{''.join(f'{level:>16}' for level in levels)}   {paper}")
+    console.print_line("")
+    for line in DIFFERENCE_FROM_PAPER.splitlines():
+        console.print_line(line)
     if options.plot is not None:
         plot_experiments(results, options.plot)
         console.print_line(f"wrote {options.plot}")
