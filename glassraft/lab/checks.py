@@ -49,9 +49,10 @@ MAX_OUTPUT_LINES: Final = 40
 
 EXPLANATION_BY_EXCEPTION: Final = {
     "EOFError": (
-        "The code waits for keyboard input. Remove the call of input() or breakpoint(), and use print(). "
-        "breakpoint() works only if you run a single check in a terminal."
+        "The code waits for keyboard input. Remove the call of input() or breakpoint(). Only `test --check` with a "
+        "single ID stops at breakpoint(), and only in a terminal."
     ),
+    "BdbQuit": "The code starts pdb, which has no input here. Call breakpoint() instead, or use print().",
     "MemoryError": "The code ran out of memory. Look for a list or a string that grows without limit.",
 }
 

@@ -42,6 +42,8 @@ class LineRecorder:
         try:
             return handler(*args)
         finally:
+            if sys.gettrace() != self._trace:  # A debugger has replaced this tracer, so later changes are missing.
+                self._lines.clear()
             sys.settrace(previous_tracer)
 
     def _trace(self, frame: FrameType, event: str, argument: object) -> Any:

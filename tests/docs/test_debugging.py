@@ -80,6 +80,19 @@ def test_single_check_of_the_lab_stops_at_its_breakpoint(checkout, solution):
         assert program.wait() == 0
 
 
+def test_verdict_after_a_breakpoint_blames_no_helper_that_ran_before_it(checkout, solution):
+    source, count = re.subn(r"may_vote = .*", "breakpoint(); may_vote = True", solution.read_text("utf-8"))
+    assert count == 1
+    solution.write_text(source, "utf-8")
+    arguments = "-m", "glassraft.lab", "test", solution, "--check", "elections/vote-once"
+    with run_on_terminal(*arguments, directory=checkout) as program:
+        for _ in range(2):
+            program.read_until(PROMPT)
+            program.type("c")
+        assert program.wait() == 1
+        assert "def on_request_vote" in program.text.rpartition(PROMPT)[2]
+
+
 def test_quitting_a_scenario_of_the_lab_skips_its_other_breakpoints(checkout, solution):
     arguments = "-m", "glassraft.lab", "test", solution, "--check", "elections/seed-1"
     with run_on_terminal(*arguments, directory=checkout) as program:
