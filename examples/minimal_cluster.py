@@ -44,7 +44,7 @@ class ClusterWindow:
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         # Each node's last reply and its time. A poller replaces a reply and never changes one, so no lock is needed.
         self.statuses: dict[int, dict[str, Any]] = {id: {"terms": [], "time": 0.0} for id in self.ports}
-        self.message = ""  # The outcome of the last submission.
+        self.message = "none yet."  # The outcome of the last submission.
 
         root.title("Minimal Raft cluster")
         root.resizable(False, False)
@@ -93,8 +93,8 @@ class ClusterWindow:
         try:
             job_id = connect(self.ports[leader]).Execute(json.dumps(["submit", "a job from the window"]))
             self.message = f"n{leader} committed the job at index {job_id}."
-        except Exception as error:
-            self.message = f"n{leader} did not confirm the job, which may still be committed: {error}"
+        except Exception:
+            self.message = f"n{leader} did not confirm the job in time, so its outcome was unknown."
 
     # The window
 
@@ -119,16 +119,16 @@ class ClusterWindow:
     def on_submit(self) -> None:
         leaders = [id for id in self.ports if self.state(id) == "leader"]
         if not leaders:
-            self.message = "There is no leader. An election needs a majority of the nodes."
+            self.message = "not sent, because there was no leader."
             return
-        self.message = f"Waiting for n{leaders[0]} to commit the job."
+        self.message = f"waiting for n{leaders[0]} to commit the job."
         threading.Thread(target=self.submit, args=(leaders[0],), daemon=True).start()
 
     def draw(self) -> None:
         """Draw everything again. All rows show the same indexes, which end with the longest log."""
         self.canvas.after(REDRAW_INTERVAL_MS, self.draw)
         self.canvas.delete("all")
-        self.message_label["text"] = self.message
+        self.message_label["text"] = f"Last submission: {self.message}"
         last_index = max(len(status["terms"]) - 1 for status in self.statuses.values())
         first_index = max(1, last_index - VISIBLE_ENTRIES + 1)
         self.draw_box(0, 0, NODE_WIDTH, "log index", fill="", outline="")
