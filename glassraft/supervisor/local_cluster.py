@@ -1,4 +1,4 @@
-"""A temporary cluster of real processes for measurements, with its own directory and ports.
+"""A temporary cluster of real processes for measurements and tests, with its own directory and ports.
 
 It never touches the user's config.json, data or ports.
 """
@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from types import MappingProxyType
 from typing import Any, Literal, Self
+from xmlrpc.client import Fault
 
 from glassraft.auth.secret_generation import create_secrets_file, make_certificates
 from glassraft.config import Config, load
@@ -31,6 +32,8 @@ EXIT_PORT_IN_USE = 3
 PORT_COLLISION_REPORT_TIMEOUT_S = 5.0
 """Seconds to wait after a node fails to start, to see whether another node reports a port collision as the cause."""
 MAX_START_ATTEMPTS = 3
+FAILURE_EXIT_TIMEOUT_S = 5.0
+"""Seconds to wait for a node's exit if a fault ends the block. After a bug, a node checks its files before it exits."""
 
 EVENT_FILE_LIMITS = {"event_file_bytes": 256 * 1024 * 1024, "event_files_kept": 4}
 """Size and count limits for event log files, high enough that a benchmark loses no events to rotation."""
@@ -100,6 +103,8 @@ class LocalCluster:
         with self._exit_stack:
             if isinstance(error, GlassraftError) and (description := self._describe_unrequested_exit()):
                 raise GlassraftError(f"{error}\n{description}") from error
+            if isinstance(error, Fault) and (description := self._wait_for_unrequested_exit()):
+                error.add_note(description)
 
     @property
     def event_log_directory(self) -> Path:
@@ -143,6 +148,13 @@ class LocalCluster:
         if description := self._describe_unrequested_exit():
             raise GlassraftError(description)
 
+    def _wait_for_unrequested_exit(self) -> str:
+        """Describe the exit of a node that is failing, or return "" if none follows soon."""
+        deadline = time.monotonic() + FAILURE_EXIT_TIMEOUT_S
+        while not (description := self._describe_unrequested_exit()) and time.monotonic() < deadline:
+            time.sleep(STARTUP_POLL_INTERVAL_S)
+        return description
+
     def _describe_unrequested_exit(self) -> str:
         """Describe the first node exit that the supervisor did not request, or return "" if there is none."""
         for node in self.config.members():
@@ -162,9 +174,10 @@ class LocalCluster:
                 exits = [self.supervisor.node(each).last_exit for each in self.config.members()]
                 if any(last_exit is not None and last_exit.returncode == EXIT_PORT_IN_USE for last_exit in exits):
                     return False
+                exited = [each for each in self.config.members() if not self.supervisor.node(each).alive]
                 if time.monotonic() > deadline:
-                    self._raise_start_failure(node)
-                if not self.supervisor.node(node).alive:
+                    self._raise_start_failure(exited[0] if exited else node)
+                if exited:
                     deadline = min(deadline, time.monotonic() + PORT_COLLISION_REPORT_TIMEOUT_S)
                     time.sleep(STARTUP_POLL_INTERVAL_S)
         return True

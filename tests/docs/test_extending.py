@@ -158,13 +158,32 @@ def test_real_node_greets_and_then_keeps_a_value_when_its_leader_is_killed(check
         eventually(lambda: "there is no such key" in run(checkout, "python call.py GetValue size").stdout)
 
 
-@pytest.mark.thorough
-def test_readers_test_passes_without_pytest_plugins(checkout, monkeypatch):
-    apply_exercise(checkout, "3")
+def run_readers_test(checkout):
     [test] = [block for block in find_examples(PAGE) if "LocalCluster" in block]
     command, file = re.search(r"Run it with `(.* (\S+))`", EXERCISES["5"]).groups()
     (checkout / file).write_text(test, "utf-8")
+    return run(checkout, command)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("file", "correct", "mistaken", "cause"),
+    [
+        ("jobqueue/machine/state_machine.py", 'write_rows("put"', 'write_rows("putt"', "putt"),
+        ("service/queue_write_rpcs.py", 'rpc_name("Put")', 'rpc_name("Release")', "both named 'Release'"),
+    ],
+)
+def test_readers_test_shows_why_a_node_has_exited(checkout, file, correct, mistaken, cause):
+    apply_exercise(checkout, "3")
+    path = checkout / "glassraft" / file
+    path.write_text(path.read_text("utf-8").replace(correct, mistaken), "utf-8")
+    assert cause in run_readers_test(checkout).stdout
+
+
+@pytest.mark.thorough
+def test_readers_test_passes_without_pytest_plugins(checkout, monkeypatch):
+    apply_exercise(checkout, "3")
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
-    result = run(checkout, command)
+    result = run_readers_test(checkout)
     assert result.returncode == 0, result.stdout + result.stderr
     assert "1 passed" in result.stdout
