@@ -71,5 +71,9 @@ def save(rows: list[dict[str, float]]) -> None:
 
 
 if __name__ == "__main__":
-    save([measure(value) for value in VALUES])
+    results = []
+    for value in VALUES:
+        results.append(measure(value))
+        print(results[-1])
+        save(results)  # If a later value fails, the earlier rows are kept.
     print(f"Wrote results/{NAME}.csv and results/{NAME}.png")
