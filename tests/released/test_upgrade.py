@@ -25,6 +25,10 @@ from tests.support.requirements import open_commit_or_skip
 
 CURRENT_CHECKOUT = Path(__file__).resolve().parents[2]
 
+OLDER_RELEASES = ["ef30842", "2968de2a", "22dfa11b", "23dd1dc7", "06118482"]
+PREVIOUS_RELEASE = "9b1b9a37"
+"""The release from which continuous integration upgrades."""
+
 
 @pytest.fixture
 def release(tmp_path: Path, commit: str) -> Path:
@@ -107,8 +111,13 @@ def run_admin_commands(queue: JobQueue, id: int) -> None:
     queue.cancel(later)
 
 
-@pytest.mark.lengthy
-@pytest.mark.parametrize("commit", ["ef30842", "2968de2a", "22dfa11b", "23dd1dc7", "06118482", "9b1b9a37"])
+@pytest.mark.parametrize(
+    "commit",
+    [
+        *(pytest.param(commit, marks=pytest.mark.lengthy) for commit in OLDER_RELEASES),
+        pytest.param(PREVIOUS_RELEASE, marks=pytest.mark.thorough),
+    ],
+)
 def test_rolling_upgrade_loses_no_jobs_and_keeps_digests_equal(
     release: Path, tmp_path: Path, ports: PortAllocator
 ) -> None:
