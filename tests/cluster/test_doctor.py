@@ -33,6 +33,7 @@ from glassraft.rpc.server import RpcServer
 from glassraft.rpc.tls import make_server_context
 from glassraft.supervisor.supervisor import SCRIPTS_DIR
 from glassraft.util.console import quote_command
+from glassraft.util.suggested_commands import format_command
 from tests.cluster.conftest import MakeConfig
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import Cluster, eventually
@@ -93,7 +94,7 @@ def test_untrusted_certificate_remedy_is_new_certificate(make_config: MakeConfig
     [[finding], state] = check_node(config, node, load_user_credentials(config))
     server.stop()
     assert "certificate verification failed" in finding.is_so
-    command = quote_command("certs", config.tls, "--node", "1=127.0.0.1", "--config", config.path)
+    command = format_command("certs", config.tls, "--node", "1=127.0.0.1", "--config", config.path)
     assert finding.to_do == f"create a new certificate and restart the node with it: {command}"
     assert state is None
 

@@ -376,7 +376,7 @@ def _format_start_node_remedy(config: Config, node: NodeAddress) -> str:
 
 
 def _format_certificate_remedy(config: Config, node: NodeAddress) -> str:
-    command = quote_command("certs", config.tls, "--node", f"{node.id}={node.host}", "--config", config.path)
+    command = format_command("certs", config.tls, "--node", f"{node.id}={node.host}", "--config", config.path)
     return f"create a new certificate and restart the node with it: {command}"
 
 
