@@ -1,7 +1,7 @@
 """The decoder, which turns parsed lines into the typed records of records.py.
 
-Everything that interprets events reads these records. Only the code that stores, orders and transports events, and the
-public API, use dictionaries.
+The replay, the windows and the logs read these records. The code that stores, orders and transports events uses
+dictionaries, and so do the public API and the measurements in `glassraft.evaluation`.
 """
 
 import json
