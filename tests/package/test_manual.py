@@ -245,6 +245,9 @@ def test_authentication(site: Site) -> None:
     site[2].copy_from(host, ["tls/authority.pem", *certificate_files(2)])
     site[2].run("systemctl restart glassraft@2")
     host.repeat("glassraft doctor")
+
+    host.run(*page.block("both.pem"))
+    assert host.run("cat both.pem").count("BEGIN CERTIFICATE") == 2
     page.check_all_blocks_were_run()
 
 
