@@ -68,6 +68,22 @@ def test_refresh(job_queue):
     assert job.result() == "/products/7"
 """,
 }
+EVENT_LOOP_TEST = """
+import asyncio
+from fastapi.testclient import TestClient
+from api import app
+from glassraft import task
+
+@task
+async def identify_loop():
+    return id(asyncio.get_running_loop())
+
+def test_loop(job_queue):
+    with TestClient(app) as client:
+        identify_loop.submit()
+        [job] = drain_in_application(client)
+        assert job.result() == id(client.portal.call(asyncio.get_running_loop))
+"""
 HIDE_CHECKOUT_CONFIG = """
 from pathlib import Path
 from glassraft.client import addresses
@@ -114,13 +130,23 @@ class Recipe:
             self._processes.append(process)
 
     def post(self, path: str) -> Any:
-        """Return the application's JSON response, waiting for the server to listen."""
+        """Return the application's JSON response, which must report success."""
+        status, body = self.request("POST", path)
+        assert status in (200, 202), body
+        return body
+
+    def request(self, method: str, path: str) -> Any:
+        """Return the status and the JSON of the application's response, waiting for the server to listen."""
+        request = urllib.request.Request(f"http://127.0.0.1:{self._port}{path}", method=method)
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
         def attempt() -> Any:
             try:
-                with opener.open(f"http://127.0.0.1:{self._port}{path}", b"", TIMEOUT_S) as response:
-                    return json.load(response)
+                with opener.open(request, timeout=TIMEOUT_S) as response:
+                    return response.status, json.load(response)
+            except urllib.error.HTTPError as error:
+                with error:
+                    return error.code, json.load(error)
             except urllib.error.URLError as error:
                 if not isinstance(error.reason, ConnectionRefusedError):
                     raise
@@ -216,6 +242,80 @@ def test_fastapi_tasks_share_the_client_that_a_hook_opens(
     jobs = [queue.job(recipe.post(f"/products/{number}/refresh")["job"]) for number in range(3)]
     assert [job.result(TIMEOUT_S) for job in jobs] == [f"/products/{number}" for number in range(3)]
     assert "Traceback" not in recipe.stop()
+
+
+def read_continuation(file: str) -> str:
+    """Return the examples that the page on web frameworks adds to `file`."""
+    examples = find_examples(ROOT / "docs" / "how-to" / "web-frameworks.md")
+    return "".join(each for each in examples if each.startswith(f"# {file}, continued\n"))
+
+
+def test_fastapi_answers_503_without_a_majority_and_the_retry_creates_one_job(
+    recipe: Recipe, ports: PortAllocator, tmp_path: Path
+) -> None:
+    continuation = read_continuation("api.py")
+    recipe.load("web-frameworks.md", "fastapi", "uvicorn", file="api.py", program="uvicorn", extra_source=continuation)
+    # The long timeout keeps the leader in office until the first request arrives, whose outcome is then unknown.
+    config = write_config(tmp_path / "cluster", ports.take(3), election_timeout_ms=(1500, 2500))
+    recipe.environment |= {"GLASSRAFT_CLUSTER": str(config.path), "PRICES_URL": "http://127.0.0.1"}
+    server_command, worker_command = recipe.commands
+
+    def request_until_accepted(order: int) -> str:
+        return str(eventually(lambda: recipe.request("POST", f"/orders/{order}/invoice")[1].get("job"), TIMEOUT_S))
+
+    with closing(Cluster(config)) as cluster, JobQueue(config.path, timeout_s=TIMEOUT_S) as queue:
+        cluster.start()
+        recipe.start(server_command)
+        earlier_job = request_until_accepted(1)
+        followers = cluster.followers(cluster.leader().id)
+        for follower in followers:
+            cluster.kill(follower)
+        status, body = recipe.request("POST", "/orders/7/invoice")
+        assert status == 503
+        assert body["error"] in ("OutcomeUnknown", "NoQuorum")
+        assert recipe.request("GET", f"/jobs/{earlier_job}") == (503, {"error": "NoQuorum"})
+
+        cluster.restart(followers[0])
+        job = request_until_accepted(7)
+        recipe.start(worker_command)
+        queue.job(job).result(TIMEOUT_S)
+        assert request_until_accepted(7) == job
+        assert {each["id"] for each in queue.list()["jobs"]} == {earlier_job, job}
+        assert "Traceback" not in recipe.stop()
+
+
+@pytest.mark.parametrize("error", ["NoQuorum", "OutcomeUnknown"])
+@pytest.mark.parametrize(
+    ("file", "module", "program"), [("shop.py", "flask", "flask"), ("api.py", "fastapi", "uvicorn")]
+)
+def test_both_errors_of_an_outage_give_status_503(
+    recipe: Recipe, file: str, module: str, program: str, error: str
+) -> None:
+    source = read_continuation(file) + f"@app.post('/fail')\ndef fail(): raise {error}('outage')\n"
+    recipe.load("web-frameworks.md", module, program, file=file, program=program, extra_source=source)
+    recipe.start(recipe.commands[0])
+    assert recipe.request("POST", "/fail") == (503, {"error": error})
+
+
+def test_unknown_or_malformed_job_id_gives_status_404(recipe: Recipe, queue: JobQueue) -> None:
+    continuation = read_continuation("api.py")
+    recipe.load("web-frameworks.md", "fastapi", "uvicorn", file="api.py", program="uvicorn", extra_source=continuation)
+    recipe.start(recipe.commands[0])
+    job = queue.submit("later", delay="1d")
+    assert recipe.request("GET", f"/jobs/{job}") == (200, {"state": "scheduled"})
+    for id in ("m2d17bgg7esc00", "7", "%00", "%C3%A9", "x" * 1000):
+        assert recipe.request("GET", f"/jobs/{id}") == (404, {"detail": "no such job"})
+
+
+def test_tasks_are_drained_in_the_event_loop_of_a_test_client(recipe: Recipe, tmp_path: Path) -> None:
+    recipe.load("web-frameworks.md", "fastapi", "httpx", file="api.py", program="uvicorn")
+    recipe.environment["PRICES_URL"] = "http://127.0.0.1"
+    examples = find_examples(ROOT / "docs" / "how-to" / "testing.md")
+    [example] = [each for each in examples if "def drain_in_application" in each]
+    (tmp_path / "test_app.py").write_text(TEST_PREAMBLE + example + EVENT_LOOP_TEST, encoding="utf-8")
+    command = [sys.executable, "-m", "pytest", "test_app.py"]
+    process = subprocess.run(command, cwd=tmp_path, env=recipe.environment, capture_output=True, text=True)
+    assert process.returncode == 0, process.stdout
 
 
 def test_fastapi_application_without_a_cluster_fails_at_its_start(recipe: Recipe, tmp_path: Path) -> None:

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from glassraft import JobQueue, NoQuorum, task, using
+from glassraft import BadArgument, JobQueue, NoQuorum, task, using
 from tests.support.examples import find_examples
 from tests.support.live_cluster import PortAllocator
 from tests.support.scripts import ROOT
@@ -90,6 +90,31 @@ def test_rollback_discards_a_job_that_preceded_every_statement(shop: Shop) -> No
         session.rollback()
         session.commit()
     assert shop.found == {}
+
+
+@pytest.mark.parametrize("args", [(), (object(),), (float("nan"),)], ids=["missing", "object", "nan"])
+def test_bad_arguments_raise_before_the_commit_and_spare_later_jobs(shop: Shop, args: tuple[object, ...]) -> None:
+    with shop.sessions() as session:
+        with pytest.raises((BadArgument, TypeError, ValueError)):
+            shop._submit_on_commit(session, shop._find_order, *args)
+        shop.order(session, 1)
+        session.commit()
+    assert shop.found == {1: True}
+
+
+def test_later_change_of_an_argument_does_not_reach_the_job(shop: Shop) -> None:
+    received: list[int] = []
+
+    @task
+    def collect(ids: list[int]) -> None:
+        received.extend(ids)
+
+    ids = [1]
+    with shop.sessions() as session:
+        shop._submit_on_commit(session, collect, ids)
+        ids.append(2)
+        session.commit()
+    assert received == [1]
 
 
 def test_commit_raises_but_keeps_the_row_if_the_cluster_is_down(shop: Shop, ports: PortAllocator) -> None:
