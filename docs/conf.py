@@ -18,7 +18,7 @@ import glassraft  # noqa: E402
 project = "Glassraft"
 release = glassraft.__version__
 
-extensions = ["myst_parser", "cli_reference", "source_links"]
+extensions = ["myst_parser", "cli_reference", "source_links", "table_labels"]
 
 root_doc = "docs/index"
 include_patterns = ["README.md", "CONTRIBUTING.md", "docs/**.md", "glassraft/**.md", "logs/README.md"]
