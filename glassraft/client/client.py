@@ -143,10 +143,10 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
             nodes: The addresses of one or more nodes, or the path of the cluster's config.json. Addresses are a
                 comma-separated string of `HOST:PORT`, a sequence of such strings, or a sequence of `(host, port)`
                 pairs. A string address can include a scheme and credentials: `https://NAME:SECRET@HOST:PORT`.
-                None uses the `GLASSRAFT_CLUSTER` environment variable, or else the config.json of the Glassraft
-                checkout. If neither exists, a call in a job uses its worker's queue, and any other call raises
-                `BadArgument`, as do `nodes` and `cluster`. Another client's `cluster` and a custom `Transport` are
-                also accepted.
+                None uses the `GLASSRAFT_CLUSTER` environment variable, or else config.json in the current directory
+                (the checkout's, if Glassraft runs from one). If neither exists, a call in a job uses its worker's
+                queue, and any other call raises `BadArgument`, as do `nodes` and `cluster`. Another client's `cluster`
+                and a custom `Transport` are also accepted.
             timeout_s: Seconds that each call may spend finding the leader and getting a response.
             session_ttl_s: Seconds, from 60 to 86,400, after which the cluster expires an idle session. The client
                 then starts a new session automatically.
