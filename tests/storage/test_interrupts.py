@@ -1,5 +1,6 @@
 """Ctrl-C at each function call of a storage operation reaches the caller, and leaves no transaction open."""
 
+import gc
 import inspect
 import re
 import sys
@@ -39,11 +40,13 @@ def interrupt_each_call(operation: Callable[[], object]) -> Iterator[KeyboardInt
     for position in count(1):
         calls_left = position
         try:
+            gc.disable()  # Python ignores an exception in a finalizer or a callback of the garbage collector.
             sys.setprofile(count_down)
             try:
                 operation()
             finally:
                 sys.setprofile(None)
+                gc.enable()
         except KeyboardInterrupt as interrupt:
             yield interrupt
         else:
