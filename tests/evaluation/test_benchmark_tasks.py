@@ -88,7 +88,7 @@ def test_outage_benchmark_reports_job_that_lost_attempt(monkeypatch, capsys):
     assert "c1j00 (succeeded, attempt 2): taken, lease_expired" in capsys.readouterr().out
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_end_to_end_benchmark_prints_its_figures(monkeypatch, capsys):
     monkeypatch.setattr(end_to_end, "JOB_START_DELAY_SAMPLES", 3)
     monkeypatch.setattr(end_to_end, "WARM_UP_ROUNDS", 1)

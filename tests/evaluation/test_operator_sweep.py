@@ -69,7 +69,7 @@ def test_sweep_fails_if_the_documented_command_does_not_restore_service(monkeypa
     assert run_operator_trial(VACUUM_OF_ALL_QUEUES).outcome is OperatorOutcome.FAILED
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_real_cluster_resumes_after_a_vacuum_of_all_queues() -> None:
     result = run_operator_trial(VACUUM_OF_ALL_QUEUES, is_real=True)
     assert result.outcome is OperatorOutcome.RESTORED, result

@@ -19,7 +19,7 @@ def test_summary_compares_last_minute_with_first() -> None:
     ]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux reports memory usage in /proc")
 def test_short_soak_samples_throughput_and_memory() -> None:
     samples, (ratio_to_new_cluster,) = soak.run_soak_test(0.1, lambda steps=1, note="": None, workers=1)
