@@ -1,6 +1,6 @@
 """Running one check in the calling process, so that `breakpoint()` in a student's code can use the terminal.
 
-There is no watchdog, because the student may stay at the prompt. The limit on steps still ends an endless loop.
+No watchdog runs, because the student may stay at the prompt. The limit on steps still ends an endless loop.
 """
 
 import ast

@@ -1,4 +1,4 @@
-"""What the cells of the Logs panel need room for.
+"""The extent of the logs for which the cells of the Logs panel need room.
 
 A lesson's script is known in advance. Its cells have room for the whole part from the first step on, so that they keep
 their size and format.
