@@ -93,7 +93,7 @@ def measure_peers(quick: bool) -> Cells:
             "cpu_per_job_ms": "one client: CPU time per submission, ms",
             "small_jobs_per_s": "16 threads, 100 B: jobs/s",
             "large_jobs_per_s": "16 threads, 10 KiB: jobs/s",
-            "memory_mb": "memory per node, MB",
+            "memory_mb": "memory of the largest node afterwards, MiB",
             "failover_gap_s": "failover after `kill -9`, s",
         }
         if is_glassraft:
@@ -152,7 +152,8 @@ def measure_workers(quick: bool) -> Cells:
     rounds, workload = (1, workers.QUICK_WORKLOAD) if quick else (2, workers.Workload(300, 8, idle_jobs=1))
     for row, by_mode in workers.run_benchmark(rounds, workload._replace(backlog_share=0.01), ignore_progress).items():
         if "idle" not in row and "backlog" not in row:
-            yield from ((row, mode.name, values) for mode, values in by_mode.items())
+            label = row.replace(", MB", ", MiB")  # The benchmark counts memory in units of 2**20 bytes.
+            yield from ((label, mode.name, values) for mode, values in by_mode.items())
 
 
 def measure_failover(quick: bool) -> Cells:

@@ -87,7 +87,7 @@ def readme_rows() -> Iterator[tuple[str, str, str]]:
         ("A backlog of mixed jobs", "everyday", "A backlog of mixed", "Celery", "{:,.0f} jobs/s"),
         ("Four producers and a worker", "everyday", "Four producers", "Celery", "{:,.0f} jobs/s"),
         ("CPU time per job at 50 jobs/s", "everyday", "CPU time per job", "Celery", "{:.1f} ms"),
-        ("One durable submission", "peers", "one client: a submission", "etcd", "{:.1f} ms"),
+        ("A single client's durable submission", "peers", "one client: a submission", "etcd", "{:.1f} ms"),
     ):
         cells = {column: values for (label, column), values in read_cells(step).items() if label.startswith(row)}
         [other_values] = (values for column, values in cells.items() if column.startswith(other))
