@@ -33,6 +33,7 @@ CONFLICTS = {
     "23dd1dc7": {},
     "06118482": {},
     "9b1b9a37": {},
+    "3a24e5ab": {},
 }
 """The parameters whose positions differ between the releases. The later release wins, as the upgrade page says."""
 
