@@ -25,7 +25,7 @@ FIRST_PORT = 12_000
 LAST_PORT = 32_000
 """Upper limit of the test ports, below the ephemeral range (from 32768 on Linux and 49152 elsewhere)."""
 PORTS_PER_BLOCK = 50
-RELEASED_BLOCK = 27_400
+RELEASED_PORTS = range(27_400, 27_500)
 """Ports of the stored nodes in tests/released. The allocator skips them, since it holds a block until exit."""
 
 HEARTBEAT_MS = 40
@@ -65,7 +65,7 @@ class PortAllocator:
 
     def _claim_block(self) -> None:
         """Reserve a block by listening on its first port. The reservation ends when the process exits."""
-        starts = [start for start in range(FIRST_PORT, LAST_PORT, PORTS_PER_BLOCK) if start != RELEASED_BLOCK]
+        starts = [start for start in range(FIRST_PORT, LAST_PORT, PORTS_PER_BLOCK) if start not in RELEASED_PORTS]
         random.SystemRandom().shuffle(starts)
         for start in starts:
             held = _try_reserve_block(start)
@@ -78,8 +78,8 @@ class PortAllocator:
 
 
 def reserve_released_block() -> socket.socket:
-    """Wait until `RELEASED_BLOCK` is free, and return a socket that reserves it until the socket is closed."""
-    return eventually(lambda: _try_reserve_block(RELEASED_BLOCK), timeout_s=90)
+    """Wait until `RELEASED_PORTS` are free, and return a socket that reserves them until the socket is closed."""
+    return eventually(lambda: _try_reserve_block(RELEASED_PORTS.start), timeout_s=90)
 
 
 def _bind_port(port: int) -> socket.socket:
