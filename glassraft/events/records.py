@@ -178,7 +178,7 @@ class Remark(EventRecord, name="remark"):
 class Fault(EventRecord, name="fault"):
     """The simulator or the launcher acted on the node, which cannot log that itself.
 
-    It occurs only in recordings of scenarios and in launcher.jsonl.
+    It occurs only in recordings of simulations and in launcher.jsonl.
     """
 
     kind: Annotated[str, '"kill", "pause", "resume" or "damage"']

@@ -175,7 +175,7 @@ class RandomWorld(World):
 
     def wipe_disk(self, node: Node, down_s: float) -> None:
         """Cut the node's power and treat its disk as lost. The old disk is kept, so that checks can consult it."""
-        self._stop_process(node, power=True)
+        self.stop_node_with_wiped_disk(node)
         recovery = self.rejoins[node.id] = DiskWipeRecovery(self, node.id)
         self.admins.append(recovery)
         self.call_later(down_s, recovery.try_next_recovery_step)

@@ -263,7 +263,7 @@ def _make_node_with_sqlite_files(directory: Path, world: World, id: int, clock: 
 
 def _close_nodes(world: RandomWorld) -> None:
     for node in world.nodes.values():
-        node.close()
+        node.finish_run()
 
 
 def _run_fault_schedule_and_verify(world: RandomWorld, schedule: FaultSchedule) -> Failure | None:

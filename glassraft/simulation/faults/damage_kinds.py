@@ -113,6 +113,7 @@ class DamageFile(NodeFault):
                 world.disk_damage.scrub(node)
                 if node.replica is not None and node.incarnation == incarnation:
                     # In real files, the damage may be harmless, or may matter only to SQLite's recovery.
+                    node.record_event("stop", reason="a restart to reopen its files", failed=False)
                     world.stop_node_for_repair(node)
                     node.start()
             world.call_later(self.scrub_interval_s, partial(self._scrub, world, node))

@@ -195,9 +195,7 @@ class Scenario:
         self._record_pending_script_comment()
         if self._world is not None:
             for node in self._world.nodes.values():
-                if self.record is not None and node.replica is not None:
-                    node.event_writer.write_state()
-                node.close()
+                node.finish_run()
 
     def nodes(self, names: Sequence[str]) -> list[Node]:
         """Return the nodes with the given names, whether they are running or down."""

@@ -251,8 +251,14 @@ class Node:
         self.disk.simulate_process_exit(self.random, power=power)
         self.queue.simulate_process_exit(self.random, power=power)
 
+    def finish_run(self) -> None:
+        """Close the node. If it is running, first record its state, from which a reader knows that it was not down."""
+        if self.replica is not None:
+            self.event_writer.write_state()
+        self.close()
+
     def close(self) -> None:
-        """Close the node's event writer and queue database at the end of a run."""
+        """Close the node's event writer and queue database."""
         if self.replica is not None:
             self.event_writer.close()
         self.queue.connection.close()

@@ -247,6 +247,11 @@ class World:
         self.add_transcript_line(f"n{node.id} {'loses power' if power else 'is killed'}")
         self._end_process(node, power)
 
+    def stop_node_with_wiped_disk(self, node: Node) -> None:
+        """Cut a node's power, and record that its files are gone."""
+        self._stop_process(node, power=True)
+        node.record_event("fault", kind="kill", text="its disk was wiped")
+
     def stop_node_for_repair(self, node: Node) -> None:
         """Stop a node that has found damage. Its peers see its connections close, as if it had exited."""
         self._end_process(node, power=False)

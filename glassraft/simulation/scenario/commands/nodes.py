@@ -173,7 +173,7 @@ def unstall_disk(scenario: "Scenario", args: list[str]) -> None:
 def wipe_disk(scenario: "Scenario", args: list[str]) -> None:
     check_arg_count(args, 1, 1)
     [node] = scenario.running(args)
-    scenario.world.kill_node(node, power=True)
+    scenario.world.stop_node_with_wiped_disk(node)
     _start_as_new_node(scenario, node)
 
 
