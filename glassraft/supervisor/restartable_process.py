@@ -46,6 +46,7 @@ class ProcessExit:
         reason: A description such as "killed by signal 9" or "exit status 3: port 7401 is in use".
         last_errors: The last lines of the process's stderr.
         again_s: Seconds until the process is restarted automatically, or None if it is not.
+        was_ready: Whether the process had become ready before it exited.
     """
 
     name: str
@@ -55,6 +56,7 @@ class ProcessExit:
     reason: str
     last_errors: tuple[str, ...]
     again_s: float | None = None
+    was_ready: bool = True
 
 
 class ManagedProcess:
@@ -265,7 +267,7 @@ class ManagedProcess:
                 requested = None  # it exited on its own just before the kill
             errors = child.stderr_tail()
             reason = describe_exit(returncode, requested, errors)
-            exit_info = ProcessExit(self.name, child.pid, returncode, requested, reason, errors)
+            exit_info = ProcessExit(self.name, child.pid, returncode, requested, reason, errors, was_ready=self._ready)
             self.last_exit = exit_info
             if requested == "killed":
                 self._record(child.pid, "kill", self._exit_requested_at, "")

@@ -4,9 +4,10 @@ from collections.abc import Iterable
 from itertools import pairwise
 
 from glassraft.gui.state import leadership_statements as leadership
-from glassraft.gui.state.fault_statements import ConnectionChanged
-from glassraft.gui.state.leader_changes import LeaderDisrupted
+from glassraft.gui.state.fault_statements import ConnectionChanged, ProcessEnded
+from glassraft.gui.state.leader_changes import LeaderDisrupted, LeaderSteppedDown, VotesDeniedForLog
 from glassraft.narration.node_and_job_wording import format_nodes
+from glassraft.raft.messages import RequestVoteReply
 from glassraft.util.plurals import format_count, format_list
 from tests.truth.registry import checks
 from tests.truth.state import TrueNode, Truth
@@ -35,6 +36,12 @@ def _name_fault(truth: Truth, id: int) -> str:
     if process == "killed" and not truth.context.model.node(id).last_seq:
         return "not running"
     return "cut off" if process == "running" else process
+
+
+def _find_latest_step_down(id: int, truth: Truth) -> tuple[TrueNode, TrueNode]:
+    """Return a node's last state as the leader, and its first as a follower."""
+    pairs = [(old, new) for old, new in pairwise(truth.history.states[id]) if new.ts <= truth.ts]
+    return [(old, new) for old, new in pairs if (old.role, new.role) == ("leader", "follower")][-1]
 
 
 def word_faults(truth: Truth, missing: Iterable[int]) -> str:
@@ -66,7 +73,13 @@ def check_voters_missing(statement: leadership.VotersMissing, truth: Truth) -> N
     assert not truth.has_quorum
     assert truth.nodes.keys() - statement.states.keys() in list_groups(truth)
     causes = word_faults(truth, statement.states)
-    effect = f"no {truth.majority} nodes can reach each other. Without such a majority, no election can be won and "
+    effect = f"no {truth.majority} nodes can reach each other"
+    if (id := statement.former_leader) is not None:
+        old, new = _find_latest_step_down(id, truth)
+        assert old.term == new.term
+        assert truth.nodes[id].role != "leader"
+        effect += f", so n{id} has stepped down"
+    effect += ". Without such a majority, no election can be won and "
     assert statement.text == f"With {causes}, {effect if len(truth.nodes) > 1 else ''}no entry can be committed."
 
 
@@ -185,6 +198,50 @@ def check_disruption(statement: LeaderDisrupted, truth: Truth) -> None:
         f"had to step down although it was healthy, because n{statement.disruptor} came back with a higher term; "
         "the lesson on PreVote shows how to avoid this needless election"
     )
+
+
+@checks(LeaderSteppedDown)
+def check_step_down(statement: LeaderSteppedDown, truth: Truth) -> None:
+    assert statement.node == truth.subject
+    old, new = _find_latest_step_down(statement.node, truth)
+    assert (new.term, new.incarnation) == (statement.term, old.incarnation)
+    if (term := statement.followed_term) is not None:
+        assert term > new.term
+        assert (term, truth.history.leaders[term]) in {
+            (each.term, each.leader_id) for each in truth.history.states[new.id]
+        }
+    if new.term == old.term:
+        assert statement.cause == ("no_majority" if new.id in new.voters else "removal")
+    else:
+        assert statement.cause == ("transfer" if old.transfer_target else "higher_term")
+
+
+@checks(leadership.PausedLeaderReplaced)
+def check_paused_leader(statement: leadership.PausedLeaderReplaced, truth: Truth) -> None:
+    node = truth.nodes[statement.node]
+    assert (node.process, node.role, node.term) == ("paused", "leader", statement.term)
+    assert sum(other.term > node.term for other in truth.nodes.values()) >= truth.majority
+
+
+@checks(VotesDeniedForLog)
+def check_denied_votes(statement: VotesDeniedForLog, truth: Truth) -> None:
+    replies = [each for each in truth.history.messages.values() if isinstance(each, RequestVoteReply)]
+    denials = [each for each in replies if not each.vote_granted and each.why == "candidate_log_is_up_to_date"]
+    deniers = {
+        each.sender
+        for each in denials
+        if (each.receiver, each.pre_vote) == (statement.candidate, statement.is_pre_vote)
+        and (each.pre_vote or each.term == statement.term <= truth.nodes[each.sender].term)
+    }
+    assert set() < set(statement.voters) <= deniers
+    assert truth.leader is None or truth.leader.id != statement.candidate
+
+
+@checks(ProcessEnded)
+def check_end_of_process(statement: ProcessEnded, truth: Truth) -> None:
+    assert truth.nodes[truth.subject].process == "killed"
+    assert f"empty n{truth.subject}" in truth.history.script
+    assert statement.text == "is down: its disk was wiped"
 
 
 @checks(ConnectionChanged)

@@ -72,6 +72,10 @@ class Lecture(Viewing):
         self.window.press_key(" ")
 
     @property
+    def steps(self):
+        return choose_statements(self._context).steps
+
+    @property
     def shown_copies(self):
         return len(find_confirmed_copies(self.window.playback.model.node(self.leader.id), self.index))
 

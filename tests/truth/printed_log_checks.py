@@ -59,7 +59,8 @@ def check_follower_catches_up(statement: FollowerCatchesUp, truth: Truth):
 
 @checks(FaultOccurred)
 def check_fault(statement: FaultOccurred, truth: Truth):
-    assert not statement.exit_reason, "no simulated process exits by itself"
+    is_wiped = f"empty n{truth.subject}" in truth.history.script
+    assert statement.exit_reason == ("its disk was wiped" if is_wiped else None)
     if statement.participle == "damaged":
         assert truth.nodes[truth.subject].disk.is_damaged
         return

@@ -13,6 +13,7 @@ from glassraft.gui.export.svg import measure_text
 from glassraft.gui.scene.render_context import RenderContext, WindowCapabilities
 from glassraft.gui.scene.simple.hints import Action
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
+from glassraft.gui.state.user_requests import RequestUnaccepted
 from glassraft.gui.state.view_state import ViewState
 from glassraft.jobqueue.commands import commands
 from glassraft.playground.playground import Playground
@@ -28,6 +29,11 @@ UNSERVED_JOB = {"task": "resize", "queue": "unserved"}
 SCRIPTS = {
     "split vote": "cluster 5; hold * -> *; timeout n1 n2",
     "disruption": "cluster 3 leader=n1; cut n3; run 1.5; heal; heartbeat n1",
+    "denied vote": "cluster 5 leader=n1; cut n1 n2 n3 | n4 n5; propose n1 a; crash n1; heal; timeout n4; timeout n2",
+    "paused leader": "cluster 3 leader=n1; pause n1; timeout n2; resume n1",
+    "long pause": "cluster 3 leader=n1 check_quorum=on; pause n1; hold * -> n1; run 3; resume n1; run 0.1; release",
+    "isolated leader": "cluster 3 leader=n1 check_quorum=on; cut n1; run 3",
+    "leader without followers": "cluster 3 leader=n1 check_quorum=on; crash n2 n3; run 3",
     "worker": "cluster 3 leader=n1; propose n1 a; take worker n1; complete worker n1",
     "crashed worker": (
         "cluster 3 leader=n1; propose n1 a; take worker n1; crash worker; wait 3; heartbeat n1; take worker n1"
@@ -58,6 +64,7 @@ SCRIPTS_WITHOUT_FRAME_CHECKS = {
     "rejoin": "cluster 3 leader=n1; damage n2 raft lost_file; scrub n2; run 2",
     "refused repair": "cluster 1 leader=n1; damage n1 raft lost_file; scrub n1",
     "lost entries": "cluster 3 leader=n1; copy n2; propose n1 a; crash n2; restore n2; restart n2; heartbeat n1",
+    "wiped disk": "cluster 3 leader=n1; empty n2",
     "two votes": "cluster 3 broken=votes-twice; hold * -> *; timeout n1 n3; release n1 -> n2; release n3 -> n2",
 }
 """The checks of frames assume fixed members, intact disks and a correct Raft. These get only the checks that do not."""
@@ -113,6 +120,26 @@ def detect_exit_of_leader() -> None:
         lecture.wait(1)
 
 
+def submit_without_a_majority() -> None:
+    """The waiting request replaces the steps of an earlier job, and gets its own when the majority returns."""
+    with open_lecture("landing") as lecture:
+        window = lecture.window
+        window.submit_job()
+        lecture.wait_until(lambda: [step.mark for step in lecture.steps] == ["done"] * 4)
+        earlier_index = lecture.steps[0].log_index
+        victims = sorted(window.model.node_ids, key=lambda id: id != window.model.leader.id)[:3]
+        for id in victims:
+            window.toggle_node(id)
+        lecture.wait(2)
+        window.submit_job()
+        lecture.wait(12)
+        assert lecture.steps == [RequestUnaccepted("submit", "pending")]
+        window.toggle_node(victims[0])
+        lecture.wait_until(lambda: lecture.steps != [RequestUnaccepted("submit", "pending")])
+        assert lecture.steps[0].log_index > earlier_index
+        lecture.wait_until(lambda: [step.mark for step in lecture.steps] == ["done"] * 4)
+
+
 def fill_disk_of_follower() -> None:
     with open_lecture(size=3) as lecture:
         follower = next(node for node in lecture.world.running_nodes if node.server.role == "follower")
@@ -157,6 +184,7 @@ SCENARIOS: dict[str, Callable[[], None]] = {
     "by hand": control_nodes_by_hand,
     "awaited leader": open_window_before_the_leader_responds,
     "exit of the leader": detect_exit_of_leader,
+    "waiting submission": submit_without_a_majority,
     "full disk": fill_disk_of_follower,
     "purge": purge_jobs,
     "timer ends a hold": partial(hold_entry_until, "timer"),

@@ -1,6 +1,7 @@
 """Checks of the list of a submission's steps."""
 
 from glassraft.gui.state import submission_steps as steps
+from glassraft.gui.state.user_requests import RequestUnaccepted
 from glassraft.replica.loop_inputs import CommandApplied
 from tests.truth.registry import checks
 from tests.truth.state import TrueEntry, TrueNode, TrueRequest, Truth
@@ -139,3 +140,11 @@ def check_retry(step: steps.RetryStep, truth: Truth) -> None:
         assert len(list_attempts(entry, truth)) > 1
         assert list_created_jobs(entry, truth) == [step.job]
         assert step.is_duplicate == _is_committed(entry, truth)
+
+
+@checks(RequestUnaccepted)
+def check_unaccepted_request(step: RequestUnaccepted, truth: Truth) -> None:
+    assert step.kind == "submit", "the simulated user adds no node"
+    clicks = [each.sent_at for each in truth.context.latest_cluster_model.user_requests if each.sent_at <= truth.ts]
+    entries = [each for each in truth.history.entries.values() if each.operation == "Submit"]
+    assert not any(clicks[-1] < each.appended_at < truth.ts for each in entries)

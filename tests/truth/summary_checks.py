@@ -148,6 +148,9 @@ def _word_job(job: JobProgress, cause: str | None, attempt: int | None, truth: T
         retry = "waits for a delay to pass" if job.state == "scheduled" else "has not started yet"
         return f"failed{f' in attempt {attempt}' if attempt else ''}{FAILURES[cause]}. Its retry {retry}."
     safety = _word_safety(job, truth)
+    if job.state == "running" and not job.is_claim_recent:
+        start = "is committed, and a worker holds a lease on it." if safety.startswith("is committed") else safety
+        return f"{start} If its worker has died, it can run again when the lease expires."
     again = f" again, as attempt {attempt}" if attempt and attempt > 1 else ""
     done = f"{safety} It is done." if job.new_leader else "is done. Its outcome is committed in the log too."
     return {

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Literal, NoReturn, Protocol
+from typing import Literal, NoReturn, Protocol, runtime_checkable
 
 from glassraft.errors import GlassraftError
 from glassraft.explanation_types import Answer
@@ -70,6 +70,14 @@ class ClusterControls(Protocol):
 
     def event_log_path(self, id: int) -> Path | None:
         """Return the path of a node's newest event file, or None if it is unknown."""
+
+
+@runtime_checkable
+class LauncherControls(Protocol):
+    """The part of the controls that only a window which starts the nodes' processes has."""
+
+    def take_failed_starts(self) -> Mapping[int, str]:
+        """Return the reason of each node that has failed to start since the last call, by ID, without blocking."""
 
 
 class ReadOnlyClusterControls:

@@ -16,7 +16,9 @@ from glassraft.errors import GlassraftError
 from glassraft.events.network_fault_types import LinkFault
 from glassraft.explanation_types import Answer
 from glassraft.gui.controllers.base import ClusterControls, NodeOperation
+from glassraft.gui.event_sources.base import wall_clock
 from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.state.user_requests import SLOW_ACTION_THRESHOLD_S, RequestKind, begin_request
 from glassraft.narration import node_and_job_wording
 from glassraft.narration.log_printer import write_readable_log
 
@@ -80,9 +82,6 @@ LINK_DELAY_AND_LOSS_ACTIONS = (
 )
 
 SUBMIT_DESCRIPTION = "submit a job"
-
-SLOW_ACTION_THRESHOLD_S = 1.0
-"""Seconds after which a status message reports that an action is still running."""
 
 
 class UserActionRunner:
@@ -236,15 +235,13 @@ class UserActionRunner:
 
     def submit_sample_jobs(self) -> None:
         """Submit a job. Success has no message, which would precede the response in a picture that is behind."""
-        permission = self._controls.can_perform_operation("submit", 0)
-        self._start_change(SUBMIT_DESCRIPTION, permission, self._controls.submit_sample_jobs)
+        self._start_request("submit", SUBMIT_DESCRIPTION, self._controls.submit_sample_jobs)
 
     def submit_many_jobs(self) -> None:
-        permission = self._controls.can_perform_operation("submit", 0)
-        self._start_change("submit jobs", permission, self._controls.submit_many_jobs, "sample jobs were submitted")
+        self._start_request("submit", "submit jobs", self._controls.submit_many_jobs, "sample jobs were submitted")
 
     def add_node(self) -> None:
-        self._start_change("add a node", self._controls.can_perform_operation("add_node", 0), self._controls.add_node)
+        self._start_request("add_node", "add a node", self._controls.add_node)
 
     @property
     def can_explain_waiting_jobs(self) -> bool:
@@ -266,6 +263,15 @@ class UserActionRunner:
         """Return the newly arrived explanations of why the job that the user clicked is waiting, without blocking."""
         found = [self._explanations.get() for _ in range(self._explanations.qsize())]
         return [(job, answer) for job, answer in found if job == self.queried_job]
+
+    def _start_request(
+        self, kind: RequestKind, description: str, send: Callable[[], str | None], done_message: str = ""
+    ) -> None:
+        """Start a change that needs a leader. A running cluster's model records it, so that its wait can be shown."""
+        permission = self._controls.can_perform_operation(kind, 0)
+        if permission[0] and self._model.watched_since is not None:
+            send = partial(_send_request, send, begin_request(self._model, kind, wall_clock))
+        self._start_change(description, permission, send, done_message)
 
     def _start_change(
         self, description: str, permission: tuple[bool, str], callback: Callable[[], str | None], done_message: str = ""
@@ -301,6 +307,16 @@ class UserActionRunner:
             self._notices.put(f"could not {description}: {error}")
         finally:
             self._in_progress.pop(description, None)
+
+
+def _send_request(send: Callable[[], str | None], on_end: Callable[[bool], None]) -> str | None:
+    has_failed = True
+    try:
+        notice = send()
+        has_failed = False
+        return notice
+    finally:
+        on_end(has_failed)
 
 
 def _open_readable_log(event_file: Path | None, id: int) -> str:

@@ -18,7 +18,7 @@ from glassraft.gui.controllers.base import (
 from glassraft.gui.controllers.slow_submitter import SlowSubmitter
 from glassraft.node.preflight import is_port_in_use
 from glassraft.rpc.leader_client import LeaderClient
-from glassraft.supervisor import Supervisor
+from glassraft.supervisor import ProcessExit, Supervisor
 from glassraft.supervisor.admin_client import remove_server, set_network_faults, transfer_leadership
 from glassraft.supervisor.supervisor import NodeProcessAction as ProcessAction
 
@@ -27,6 +27,9 @@ SINGLE_JOB_SLEEP_S = 25
 
 SINGLE_JOB_LEASE_MS = round((MAX_HOLD_S + 30) * 1000)
 """The lease of that job, which outlasts a hold of the next submission. No renewal is committed during a hold."""
+
+NEW_NODE_START_TIMEOUT_S = 120.0
+"""Seconds to wait for a new node to serve. A node that finds no leader exits much earlier."""
 
 SAMPLE_JOB_SPECS = [
     ("primes", [1, 200_000]),
@@ -118,6 +121,7 @@ class NodeProcessControls(AttachedClusterControls):
     def __init__(self, supervisor: Supervisor) -> None:
         super().__init__(supervisor.config)
         self._supervisor = supervisor
+        self._reported_exits: set[ProcessExit] = set()
 
     @property
     def _config(self) -> Config:
@@ -151,7 +155,18 @@ class NodeProcessControls(AttachedClusterControls):
             case "remove":
                 remove_server(self._client, id, USER_ACTION_TIMEOUT_S)
 
+    def take_failed_starts(self) -> Mapping[int, str]:
+        reasons = {}
+        for id in self._supervisor.statuses():
+            process = self._supervisor.node(id)
+            end = None if process.alive else process.last_exit
+            if end is not None and not end.was_ready and end.ending is None and end not in self._reported_exits:
+                self._reported_exits.add(end)
+                reasons[id] = end.reason
+        return reasons
+
     def add_node(self) -> str:
+        """Start a new node, and wait until it serves. Before that, it waits for a leader for a limited time."""
         config = self._config
         running = [id for id, status in self._supervisor.statuses().items() if status == "running"]
         if not running:
@@ -161,4 +176,6 @@ class NodeProcessControls(AttachedClusterControls):
         while config.raft_file(node.id).exists() or is_port_in_use(node):
             node = replace(node, id=node.id + 1, port=node.port + 1)
         self._supervisor.join(node, running[0])
+        if not self._supervisor.wait_ready(node.id, NEW_NODE_START_TIMEOUT_S):
+            raise GlassraftError(f"{node.name} did not start; the terminal shows why")
         return f"{node.name} was started as a learner, and will vote once it has caught up"

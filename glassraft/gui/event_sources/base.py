@@ -52,6 +52,10 @@ class NodeConnectionStatus:
     state: ConnectionState
     since: float
     error: str = ""
+    exit_reason: str = ""
+    """Why the process ended, if the launcher or the simulator knows and it was no ordinary kill."""
+    is_failed_start: bool = False
+    """Whether the process ended before it had begun to serve."""
 
 
 class JobDetails(NamedTuple):

@@ -222,7 +222,8 @@ class _NodeEventPoller(threading.Thread):
                 self._read_unseen_events(self._log_path)
             if state == "refusing" and self._is_restart_expected:
                 return EVENT_POLL_INTERVAL_S
-            self._set_connection_state(state, str(error))
+            # A pause is dated to the unanswered poll. Otherwise it could seem to follow the election that it causes.
+            self._set_connection_state(state, str(error), since=now if state == "silent" else None)
             return POLL_RETRY_INTERVAL_S
         except Fault as fault:
             self._set_connection_state("running" if fault.name in TRANSIENT_RPC_ERRORS else "closed", fault.message)
@@ -309,13 +310,13 @@ class _NodeEventPoller(threading.Thread):
                     is_done = is_done or isinstance(events[-1], records.Stop)
             is_done = is_done or self._is_restart_expected
 
-    def _set_connection_state(self, state: ConnectionState, error: str = "") -> None:
+    def _set_connection_state(self, state: ConnectionState, error: str = "", since: float | None = None) -> None:
         if state != "running":
             self._policy.record_event_bytes(self.node.id, 0)
         if state != self.state:
             self._policy.request_full_rate_polling()
             self.state = state
-            self._items.put(NodeConnectionStatus(self.node.id, state, wall_clock(), error))
+            self._items.put(NodeConnectionStatus(self.node.id, state, since or wall_clock(), error))
 
 
 def _process_exists(pid: int) -> bool:

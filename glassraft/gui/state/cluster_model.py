@@ -32,7 +32,7 @@ from glassraft.gui.event_sources.routine_batches import RoutineBatch, select_eve
 from glassraft.gui.state.client_latency import ClientLatencyTracker
 from glassraft.gui.state.elections import ElectionLog
 from glassraft.gui.state.event_history import position_after_time
-from glassraft.gui.state.fault_statements import ConnectionChanged, DamageInjected
+from glassraft.gui.state.fault_statements import ConnectionChanged, DamageInjected, ProcessEnded
 from glassraft.gui.state.leader_changes import LeaderChanges
 from glassraft.gui.state.message_animation import (
     LOST_MESSAGE_TRAVEL_FRACTION,
@@ -47,6 +47,7 @@ from glassraft.gui.state.scripted_timers import ScriptedTimers
 from glassraft.gui.state.submissions import SubmissionLog
 from glassraft.gui.state.term_colours import TermColours
 from glassraft.gui.state.tracker import EventContext, Handlers, Tracker, after_replay, before_replay, find_handlers
+from glassraft.gui.state.user_requests import MAX_RETAINED_REQUESTS, UserRequest
 from glassraft.narration.history_position import HISTORY_START_POSITION
 from glassraft.narration.narrator import EventSentence, Narrator, insert_sentence
 from glassraft.narration.node_records import NodeStarted
@@ -116,6 +117,8 @@ class ClusterModel(Tracker):
         """The indexes of each node's log entries that a script has damaged, whether or not the node has noticed."""
         self.restart_requests: dict[int, float] = {}
         """The time at which the user last restarted each node. A real process needs a while until it reports."""
+        self.user_requests: deque[UserRequest] = deque(maxlen=MAX_RETAINED_REQUESTS)
+        self._start_failed_at: dict[int, float] = {}
         self.now = self._target_time = self._advanced_at = 0.0
         self.start_time: float | None = None
         self.version = 0
@@ -165,6 +168,16 @@ class ClusterModel(Tracker):
     def leader(self) -> ReplayedNode | None:
         """The running leader with the highest term, or None."""
         return max(self.leaders, key=lambda node: node.term, default=None)
+
+    @property
+    def paused_old_leader(self) -> ReplayedNode | None:
+        """A paused node that regards itself as the leader although a running node leads a later term, or None."""
+        leader = self.leader
+        if leader is None:
+            return None
+        old = (node for node in self.fold.nodes.values() if node.role == "leader" and node.term < leader.term)
+        paused = (node for node in old if self.node_availability(node.id) == "paused" and not node.has_missed_events)
+        return max(paused, key=lambda node: node.term, default=None)
 
     @property
     def may_gap_hide_leader(self) -> bool:
@@ -223,6 +236,8 @@ class ClusterModel(Tracker):
         connection = status.state if status else "running"
         if self._members_term and id not in self._members and not _still_takes_part(node, connection):
             return "outside"
+        if self.has_failed_to_start(id):
+            return "down"
         if connection == "silent":
             return "paused"
         if connection == "unreachable":
@@ -244,6 +259,10 @@ class ClusterModel(Tracker):
         if requested_at is None or status is None:
             return False
         return status.since <= requested_at and shown.now < requested_at + MAX_RESTART_DURATION_S
+
+    def has_failed_to_start(self, id: int) -> bool:
+        """Return whether a node has logged nothing since one of its processes exited without serving."""
+        return id in self._start_failed_at and self._start_failed_at[id] >= self._last_logged_at.get(id, 0.0)
 
     def is_node_running(self, id: int) -> bool:
         return self.node_availability(id) == "running"
@@ -429,6 +448,7 @@ class ClusterModel(Tracker):
         self.traffic, self._narrator = MessageAnimator(), Narrator(shortens_job_ids=True)
         self._buffer, self.scripted_timers = ReorderBuffer(), ScriptedTimers()
         self._handlers = {}
+        self.user_requests = deque()
 
     @property
     def _trackers(self) -> Sequence[Tracker]:
@@ -542,10 +562,19 @@ class ClusterModel(Tracker):
         """Apply a kill, a pause, a resumption or damage at the moment at which a script or the launcher caused it."""
         if state := _STATE_BY_FAULT.get(event.kind):
             self._last_active[event.node] = context.at
-            self._apply_node_connection_status(NodeConnectionStatus(event.node, state, context.at))
+            status = NodeConnectionStatus(
+                event.node, state, context.at, exit_reason=event.text, is_failed_start=self._is_failed_start(event)
+            )
+            self._apply_node_connection_status(status)
         elif event.kind == "damage":
             self.damaged_entries[event.node] = frozenset(event.indexes)
             self._narrate_fault(DamageInjected(event.node, event.text), context.at)
+
+    def _is_failed_start(self, event: records.Fault) -> bool:
+        """Return whether the launcher reports the error of a process that has logged no event."""
+        node = self.node(event.node)
+        was_down = self.node_availability(node.id) in ("killed", "stopped", "down") and not node.has_failed
+        return was_down and bool(event.text) and event.process not in (None, node.pid)
 
     @after_replay
     def _forget_overwritten_damage(self, event: records.Append, context: EventContext) -> None:
@@ -620,7 +649,9 @@ class ClusterModel(Tracker):
         if previous is not None and previous.state == "refusing" and status.state == "silent":
             return  # A dead node cannot be paused. It is still starting, or another program has its port.
         self.statuses[id] = status
-        if (previous.state if previous else None) == status.state:
+        if status.is_failed_start:
+            self._start_failed_at[id] = status.since
+        elif (previous.state if previous else None) == status.state:
             return
         self.version += 1
         self.traffic.end_past_messages(self.now)
@@ -628,7 +659,7 @@ class ClusterModel(Tracker):
             self.leader_changes.forget_side_effects()
         node, timeline = self.node(id), self.timelines.setdefault(id, RoleTimeline())
         last_active = self._last_active.get(id, status.since)
-        change = ConnectionChanged(id, status.state, status.error, node.runs_student_code)
+        change = self._describe_status(status)
         if status.state == "silent" and timeline.current_span is not None:
             timeline.record_role(last_active, node.term, _get_known_role(node), paused=True)
             self._narrate_fault(change, status.since)
@@ -641,10 +672,17 @@ class ClusterModel(Tracker):
             self.submissions.record_exit(id, "killed")
             timeline.end_span(status.since, "killed")
             self._narrate_fault(change, status.since)
-        elif status.state in ("unreachable", "closed"):
+        elif status.state in ("unreachable", "closed") or status.is_failed_start:
             self._narrate_fault(change, status.since)
 
-    def _narrate_fault(self, fault: ConnectionChanged | DamageInjected, at: float) -> None:
+    def _describe_status(self, status: NodeConnectionStatus) -> ConnectionChanged | ProcessEnded:
+        id = status.node
+        if status.exit_reason:
+            return ProcessEnded(id, status.exit_reason, status.is_failed_start)
+        was_damaged = id in self.damaged_entries
+        return ConnectionChanged(id, status.state, status.error, self.node(id).runs_student_code, was_damaged)
+
+    def _narrate_fault(self, fault: ConnectionChanged | ProcessEnded | DamageInjected, at: float) -> None:
         self._add_event_descriptions(self._narrator.report_pending_commits())
         term = self.node(fault.node).term
         sentence = self._narrator.create_sentence(

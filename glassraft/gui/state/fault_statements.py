@@ -19,10 +19,13 @@ class ConnectionChanged(Statement):
     state: ConnectionState
     error: str = ""
     runs_student_code: bool = False
+    was_damaged: bool = False
 
     @property
     def text(self) -> str:
         match self.state:
+            case "refusing" if self.was_damaged:
+                return "was killed"
             case "refusing":
                 return f"was killed; {'only what it persisted' if self.runs_student_code else 'its log'} stays on disk"
             case "silent":
@@ -35,6 +38,19 @@ class ConnectionChanged(Statement):
                 return f"does not provide its events: {self.error}"
             case _:
                 assert_never(self.state)
+
+
+@dataclass(frozen=True, slots=True)
+class ProcessEnded(Statement):
+    """A node's process has ended, for a reason that the launcher or the simulator gives."""
+
+    node: int
+    reason: str
+    is_failed_start: bool
+
+    @property
+    def text(self) -> str:
+        return f"{'failed to start' if self.is_failed_start else 'is down'}: {self.reason}"
 
 
 @dataclass(frozen=True, slots=True)

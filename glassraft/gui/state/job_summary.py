@@ -1,7 +1,7 @@
 """The simple view's sentence about the latest job: its state, any failure, and its survival of a change of leader."""
 
 from dataclasses import dataclass
-from typing import Literal, assert_never
+from typing import Final, Literal, assert_never
 
 from glassraft.events import ReplayedNode
 from glassraft.events.job_changes import FAILURE_CAUSES, JobState
@@ -13,6 +13,9 @@ from glassraft.narration.statement import Statement
 
 Origin = Literal["own leader", "later leader", "retry"]
 """How a job came to be committed: by the leader that accepted it, by a later one, or only after it had been lost."""
+
+RECENT_CLAIM_S: Final = 10.0
+"""Seconds for which a claim is evidence that its worker is alive. After that, the window knows only of the lease."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,6 +30,7 @@ class JobProgress(Statement):
     """The current leader, if another node is known to have accepted the job in an earlier term."""
     is_replicated: bool
     origin: Origin | None = None
+    is_claim_recent: bool = True
 
     @property
     def text(self) -> str:
@@ -44,6 +48,8 @@ class JobProgress(Statement):
                 return f"{self._safety} It is delayed{after_attempt}, so no worker may claim it yet."
             case "ready":
                 return f"{self._safety} It is in the queue{after_attempt}."
+            case "running" if not self.is_claim_recent:
+                return f"{self._lease} If its worker has died, it can run again when the lease expires."
             case "running" if self.attempt is not None and self.attempt > 1:
                 return f"{self._safety} A worker is running it again, as attempt {self.attempt}."
             case "running":
@@ -60,6 +66,13 @@ class JobProgress(Statement):
                 return f"{job} has been removed."
             case _:
                 assert_never(self.state)
+
+    @property
+    def _lease(self) -> str:
+        """The first sentence about a leased job. The outcome of a change of leader has priority."""
+        if self.new_leader is not None or self.origin in ("retry", "later leader"):
+            return self._safety
+        return f"Job {self.name} is committed, and a worker holds a lease on it."
 
     @property
     def _safety(self) -> str:
@@ -81,7 +94,9 @@ def describe_job(model: ClusterModel, job: RecentJob, leader: ReplayedNode) -> J
     new_leader = leader.id if has_survived else None
     cause = job.interruption or job.cause
     is_replicated = len(model.voters) > 1
-    return JobProgress(job.name, job.state, cause, job.attempt, new_leader, is_replicated, _find_origin(model, job))
+    origin = _find_origin(model, job)
+    is_claim_recent = job.entered_at is not None and model.now < job.entered_at + RECENT_CLAIM_S
+    return JobProgress(job.name, job.state, cause, job.attempt, new_leader, is_replicated, origin, is_claim_recent)
 
 
 def is_slowed_job_of_previous_leader(model: ClusterModel, job: RecentJob, leader: ReplayedNode) -> bool:

@@ -1,17 +1,26 @@
 """The facts about recent changes of leader that the nodes' states no longer show, but that the summary explains."""
 
 from collections import Counter
-from dataclasses import dataclass
-from typing import Final, NamedTuple
+from dataclasses import dataclass, replace
+from typing import Final, Literal, NamedTuple, assert_never
 
 from glassraft.events import EventsMissed, Fold, ReplayedNode, records
 from glassraft.gui.state.tracker import EventContext, Tracker, before_replay
+from glassraft.narration.node_and_job_wording import format_nodes
 from glassraft.narration.statement import Statement
 
 MAX_RETAINED_TERMS: Final = 100
 
 DISRUPTION_RULE: Final = "may_grant_pre_vote"
 """The rule that is cited for a needless election, because PreVote would have prevented it."""
+
+StepDownCause = Literal["no_majority", "higher_term", "transfer", "removal"]
+
+STEP_DOWN_CAUSES_BY_RULE: Final[dict[str, StepDownCause]] = {
+    "leads_until": "no_majority",
+    "term_is_newer": "higher_term",
+    "removed_leader_steps_down": "removal",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,9 +39,62 @@ class LeaderDisrupted(Statement):
         )
 
 
-class Disruption(NamedTuple):
+@dataclass(frozen=True, slots=True)
+class LeaderSteppedDown(Statement):
+    """A leader stepped down for another cause than a needless election, and was then in `term`."""
+
+    node: int
+    term: int
+    cause: StepDownCause
+    followed_term: int | None = None
+    """The later term whose leader the node follows by now."""
+
+    @property
+    def text(self) -> str:
+        match self.cause:
+            case "no_majority":
+                start = "stepped down, because no majority had responded within an election timeout."
+                if self.followed_term is None:
+                    return f"{start} A leader without a majority can commit nothing"
+                return f"{start} It then saw the higher term {self.followed_term}, and follows its leader"
+            case "higher_term":
+                return (
+                    f"stepped down, because a message showed it term {self.term}. "
+                    "A leader that sees a higher term than its own always becomes a follower"
+                )
+            case "transfer":
+                return "stepped down in a leadership transfer: it had asked a follower to start an election at once"
+            case "removal":
+                return "stepped down, because its own removal from the cluster was committed"
+            case _:
+                assert_never(self.cause)
+
+
+@dataclass(frozen=True, slots=True)
+class VotesDeniedForLog(Statement):
+    """The election restriction (§5.4.1) made `voters` deny a node its vote, or its PreVote, for `term`."""
+
+    candidate: int
+    term: int
+    voters: tuple[int, ...]
+    is_pre_vote: bool
+
+    @property
+    def text(self) -> str:
+        return (
+            f"{format_nodes(self.voters)} denied n{self.candidate} a {'PreVote' if self.is_pre_vote else 'vote'}, "
+            f"because n{self.candidate}'s log was less up to date. No node that lacks a committed entry can win."
+        )
+
+
+class StepDown(NamedTuple):
     at: float
-    statement: LeaderDisrupted
+    statement: LeaderDisrupted | LeaderSteppedDown
+
+
+class Denial(NamedTuple):
+    at: float
+    statement: VotesDeniedForLog
 
 
 class DeletedRange(NamedTuple):
@@ -50,7 +112,7 @@ class Deletion(NamedTuple):
 
 
 class LeaderChanges(Tracker):
-    """The leaders of recent terms, the latest deletion of entries and the latest needless election.
+    """The leaders of recent terms, and the latest deletion of entries, step-down and denial of a vote.
 
     Times are wall-clock seconds.
     """
@@ -60,7 +122,10 @@ class LeaderChanges(Tracker):
         self.elected_at = 0.0
         """The time of the latest victory in an election, or 0 if the events include none."""
         self.deletion: Deletion | None = None
-        self.disruption: Disruption | None = None
+        self.step_down: StepDown | None = None
+        self.denial: Denial | None = None
+        self._transfer_term = 0
+        """The term of the latest election that a leader has requested."""
         self._disruptors: dict[int, int] = {}
         """The node that timed out while a leader was healthy, by the ID of that leader."""
 
@@ -70,8 +135,16 @@ class LeaderChanges(Tracker):
             self._disruptors.clear()
 
     def forget_side_effects(self) -> None:
-        """Forget the deletion and the needless election, because a later failure needs explaining instead."""
-        self.deletion = self.disruption = None
+        """Forget the deletion, the step-down and the denial, because a later failure needs explaining instead."""
+        self.deletion = self.step_down = self.denial = None
+
+    @before_replay
+    def _forget_step_down(self, event: records.Start | records.Links, context: EventContext) -> None:
+        """Make room for a restart, or for a change in the links of the node that stepped down."""
+        if self.step_down is None or isinstance(self.step_down.statement, LeaderDisrupted):
+            return
+        if isinstance(event, records.Start) or event.node == self.step_down.statement.node:
+            self.step_down = None
 
     @before_replay
     def _record_leader(self, event: records.Role | records.State, context: EventContext) -> None:
@@ -82,6 +155,21 @@ class LeaderChanges(Tracker):
             del self.leaders_by_term[min(self.leaders_by_term)]
         if isinstance(event, records.Role):
             self.elected_at = context.at
+            if self.denial is not None and self.denial.statement.candidate == event.node:
+                self.denial = None
+
+    @before_replay
+    def _record_denial(self, event: records.Vote | records.PreVote, context: EventContext) -> None:
+        if event.granted or event.why != "candidate_log_is_up_to_date":
+            return
+        term = event.for_term if isinstance(event, records.PreVote) else event.term
+        if term <= max(self.leaders_by_term, default=0):
+            return  # That election is over.
+        statement = VotesDeniedForLog(event.candidate, term, (), isinstance(event, records.PreVote))
+        voters = {event.node}
+        if self.denial is not None and replace(self.denial.statement, voters=()) == statement:
+            voters.update(self.denial.statement.voters)
+        self.denial = Denial(context.at, replace(statement, voters=tuple(sorted(voters))))
 
     @before_replay
     def _record_deletion(self, event: records.Truncate, context: EventContext) -> None:
@@ -98,13 +186,20 @@ class LeaderChanges(Tracker):
         self.deletion = Deletion(context.at, nodes, entries)
 
     @before_replay
-    def _record_disruption(self, event: records.Role, context: EventContext) -> None:
+    def _record_step_down(self, event: records.Role, context: EventContext) -> None:
         if context.node.runs_student_code:
             return
+        if event.why == "leader_wants_it":
+            self._transfer_term = event.term
         statement = self._detect_disruption(event, context.node, context.model.fold)
         if statement is not None and context.model.reaches_majority(event.node):
-            self.disruption = Disruption(context.at, statement)
+            self.step_down = StepDown(context.at, statement)
             context.model.add_statement(statement, event, context.at, DISRUPTION_RULE)
+        elif event.was == "leader" and (cause := STEP_DOWN_CAUSES_BY_RULE.get(event.why)):
+            if event.term == self._transfer_term and self.leaders_by_term.get(event.term - 1) == event.node:
+                cause = "transfer"
+            self.step_down = StepDown(context.at, LeaderSteppedDown(event.node, event.term, cause))
+            self.deletion = None  # An earlier deletion would hide it.
 
     def _detect_disruption(self, event: records.Role, node: ReplayedNode, fold: Fold) -> LeaderDisrupted | None:
         if event.role == "candidate" and node.role == "follower":

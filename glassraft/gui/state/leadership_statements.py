@@ -33,6 +33,8 @@ class VotersMissing(Statement):
 
     states: Mapping[int, str]
     majority: int
+    former_leader: int | None = None
+    """The node that has recently stepped down because no majority responded to it."""
 
     @property
     def causes(self) -> str:
@@ -46,8 +48,9 @@ class VotersMissing(Statement):
     def text(self) -> str:
         if self.majority == 1:
             return f"With {self.causes}, no entry can be committed."
+        step_down = "" if self.former_leader is None else f", so n{self.former_leader} has stepped down"
         return (
-            f"With {self.causes}, no {self.majority} nodes can reach each other. "
+            f"With {self.causes}, no {self.majority} nodes can reach each other{step_down}. "
             "Without such a majority, no election can be won and no entry can be committed."
         )
 
@@ -165,6 +168,21 @@ class LeaderOutdated(Statement):
     @property
     def text(self) -> str:
         return f"n{self.leader} steps down as soon as a message shows it the higher term."
+
+
+@dataclass(frozen=True, slots=True)
+class PausedLeaderReplaced(Statement):
+    """A paused node is the leader of `term`, and a running node that of a later term."""
+
+    node: int
+    term: int
+
+    @property
+    def text(self) -> str:
+        return (
+            f"n{self.node} is paused, so it still believes that it leads term {self.term}. "
+            "It can commit no new entry, because a majority is in a later term."
+        )
 
 
 @dataclass(frozen=True, slots=True)

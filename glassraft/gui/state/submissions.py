@@ -103,6 +103,8 @@ class SubmissionLog(Tracker):
         self.recent: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
         self.copy_times: deque[float] = deque(maxlen=MAX_RETAINED_COPY_TIMES)
         """The latest wall-clock times at which any node appended a submission."""
+        self.accepted_at = 0.0
+        """The latest wall-clock time at which a leader appended a submission."""
         self._unsettled: deque[Submission] = deque(maxlen=MAX_RETAINED_SUBMISSIONS)
         self._events_missing_until = 0.0
         self._highest_committed_term = 0
@@ -134,8 +136,10 @@ class SubmissionLog(Tracker):
         if any(entry.operation == "Submit" for entry in event.entries):
             self.copy_times.append(event.ts)
             is_complete = event.ts >= self._events_missing_until and not context.model.nodes_in_gap
-            if context.node.role == "leader" and is_complete:
-                self._record_new_entries(event, context.node)
+            if context.node.role == "leader":
+                self.accepted_at = max(self.accepted_at, event.ts)
+                if is_complete:
+                    self._record_new_entries(event, context.node)
 
     @after_replay
     def _record_commit(self, event: records.Commit, context: EventContext) -> None:

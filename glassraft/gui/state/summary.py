@@ -4,7 +4,7 @@ The summary's headline comes from the displayed state alone, so it is also true 
 """
 
 from collections.abc import Callable, Collection, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import groupby
 from typing import Final, NamedTuple
 
@@ -13,6 +13,7 @@ from glassraft.gui.state import leadership_statements as leadership
 from glassraft.gui.state import replication_statements as replication
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.job_summary import describe_job, is_slowed_job_of_previous_leader
+from glassraft.gui.state.leader_changes import LeaderSteppedDown, StepDown
 from glassraft.gui.state.replication_progress import (
     find_confirmed_copies,
     find_pending_entry,
@@ -26,7 +27,7 @@ from glassraft.narration.node_and_job_wording import NODE_STATE_LABELS
 from glassraft.narration.statement import Statement
 
 SIDE_EFFECT_DISPLAY_S: Final = 20.0
-"""Seconds for which a needless election or a deletion is explained, although it has led to later events."""
+"""Seconds for which a step-down, a denied vote or a deletion is explained, although it has led to later events."""
 
 MAX_ENTRIES_DESCRIBED: Final = 36
 
@@ -73,7 +74,8 @@ def summarise(
     running = [model.node(id) for id in model.node_ids if model.is_node_running(id)]
     if (leader := model.leader) is None:
         summary = _summarise_election(model, running)
-        return Summary(summary.headline, _explain_disruption(model) or summary.explanation)
+        denial = _explain_denial(model, since=model.leader_changes.elected_at)
+        return Summary(summary.headline, denial or _explain_step_down(model) or summary.explanation)
     leaders = leadership.Leaders({node.id: node.term for node in model.leaders})
     if failure := _explain_failing_leader(model, namer):
         return Summary(leaders, failure)
@@ -85,8 +87,9 @@ def summarise(
         return Summary(leaders)  # Any sentence would be about the past.
     explanation = (
         _explain_deletion(model, leader, namer)
-        or _explain_disruption(model)
+        or _explain_step_down(model)
         or _explain_rival(model, leader, running)
+        or _explain_paused_leader(model, sentences)
         or _explain_latest_change(model, leader, sentences)
     )
     return Summary(leaders, explanation)
@@ -170,6 +173,9 @@ def _explain_deletion(model: ClusterModel, leader: ReplayedNode, namer: EntryNam
     first, last, first_term, submission = deletion.entries
     if leader.commit_index < first or leader.term_at(first) in (0, first_term):
         return None  # Until another entry is committed in its place, a deleted entry can return (Figure 8).
+    step_down = _find_recent_step_down(model)
+    if submission is None and step_down is not None and isinstance(step_down.statement, LeaderSteppedDown):
+        return None  # The step-down is the cause, and no job is affected.
     jobs = None if submission is None else namer(*submission) or None
     nodes = tuple(sorted(deletion.nodes))
     attempt = None if submission is None else model.submissions.find(*submission)
@@ -177,19 +183,55 @@ def _explain_deletion(model: ClusterModel, leader: ReplayedNode, namer: EntryNam
     return replication.EntriesOverwritten(nodes, first, last, leader.id, submission is not None, jobs, retried_job)
 
 
-def _explain_disruption(model: ClusterModel) -> Statement | None:
-    disruption = model.leader_changes.disruption
-    if disruption is None or not _is_still_news(model, disruption.at):
+def _find_recent_step_down(model: ClusterModel) -> StepDown | None:
+    step_down = model.leader_changes.step_down
+    return step_down if step_down is not None and _is_still_news(model, step_down.at) else None
+
+
+def _explain_step_down(model: ClusterModel) -> Statement | None:
+    step_down = _find_recent_step_down(model)
+    if step_down is None:
         return None
-    return RecentEvent(disruption.statement.node, disruption.at, disruption.statement)
+    at, statement = step_down
+    node = model.node(statement.node)
+    if (
+        isinstance(statement, LeaderSteppedDown)
+        and node.term > statement.term
+        and node.leader_id not in (None, node.id)
+    ):
+        statement = replace(statement, followed_term=node.term)
+    return RecentEvent(node.id, at, statement)
+
+
+def _explain_denial(model: ClusterModel, since: float = 0.0) -> Statement | None:
+    denial = model.leader_changes.denial
+    if denial is None or denial.at <= since or not _is_still_news(model, denial.at):
+        return None
+    return denial.statement
+
+
+def _explain_paused_leader(model: ClusterModel, sentences: Sequence[EventSentence]) -> Statement | None:
+    """Explain the second crown, until a job or another fault follows the election."""
+    old = model.paused_old_leader
+    elected_at = model.leader_changes.elected_at
+    if old is None or _has_job_since(model, elected_at) or _has_major_event_since(sentences, elected_at):
+        return None
+    return leadership.PausedLeaderReplaced(old.id, old.term)
 
 
 def _is_still_news(model: ClusterModel, at: float) -> bool:
     """Return whether a time is recent, and no job has been submitted since."""
-    if model.now >= at + SIDE_EFFECT_DISPLAY_S:
-        return False
+    return model.now < at + SIDE_EFFECT_DISPLAY_S and not _has_job_since(model, at)
+
+
+def _has_job_since(model: ClusterModel, at: float) -> bool:
     job = model.metrics.latest_job
-    return job is None or (job.submitted_at or job.changed_at) < at
+    return job is not None and (job.submitted_at or job.changed_at) >= at
+
+
+def _has_major_event_since(sentences: Sequence[EventSentence], at: float) -> bool:
+    """Return whether something notable has happened since a time, other than followers catching up."""
+    return any(each.ts > at and each.is_major_event and _is_notable(each) for each in reversed(sentences))
 
 
 def _explain_latest_change(
@@ -201,13 +243,14 @@ def _explain_latest_change(
     if event is not None and event.ts <= elected_at:
         event = None
     job = model.metrics.latest_job
-    if job is not None and is_slowed_job_of_previous_leader(model, job, leader):
-        later_events = (each for each in reversed(sentences) if each.ts > elected_at and _is_notable(each))
-        if not any(each.is_major_event for each in later_events):  # The followers without the job catch up anyway.
-            return describe_job(model, job, leader)
+    is_election_latest = event is None or not _has_major_event_since(sentences, elected_at)
+    if job is not None and is_election_latest and is_slowed_job_of_previous_leader(model, job, leader):
+        return describe_job(model, job, leader)
     is_job_current = job is not None and (job.finished_at is None or job.finished_at > elected_at)
     if job is not None and is_job_current and (job.state == "running" or event is None or event.ts <= job.changed_at):
         return describe_job(model, job, leader)
+    if is_election_latest and (denial := _explain_denial(model)):
+        return denial
     if (index := find_pending_entry(leader)) is not None:
         return replication.EntryPending(replication.NamedEntry(leader.id, index), model.majority)
     if event is not None:
@@ -249,7 +292,11 @@ def compute_quorum_status(model: ClusterModel) -> QuorumStatus:
 
 def _find_missing_voters(model: ClusterModel, status: QuorumStatus) -> leadership.VotersMissing:
     missing = sorted(set(status.voters) - set(status.reachable))
-    return leadership.VotersMissing({id: model.node_availability(id) for id in missing}, model.majority)
+    states = {id: model.node_availability(id) for id in missing}
+    match _find_recent_step_down(model):
+        case StepDown(at, LeaderSteppedDown(node=id, cause="no_majority")) if at > model.leader_changes.elected_at:
+            return leadership.VotersMissing(states, model.majority, id)
+    return leadership.VotersMissing(states, model.majority)
 
 
 def describe_missing_voters(model: ClusterModel, status: QuorumStatus) -> str:

@@ -10,13 +10,19 @@ from typing import Protocol, runtime_checkable
 
 from glassraft.events import EventRecord
 from glassraft.explain import get_peer_knowledge
-from glassraft.gui.controllers.base import ClusterControls
+from glassraft.gui.controllers.base import ClusterControls, LauncherControls
 from glassraft.gui.controllers.node_and_network_actions import UserActionRunner
 from glassraft.gui.controllers.submission_hold import HoldControls, SubmissionHold
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
 from glassraft.gui.event_sources.adaptive_poll_rate import PollPolicy
-from glassraft.gui.event_sources.base import INCOMPLETE_RUN_LABEL_SUFFIX, EventSource, RecordedEventSource, wall_clock
+from glassraft.gui.event_sources.base import (
+    INCOMPLETE_RUN_LABEL_SUFFIX,
+    EventSource,
+    NodeConnectionStatus,
+    RecordedEventSource,
+    wall_clock,
+)
 from glassraft.gui.lesson_catalog import EMPTY_WINDOW_LAUNCHERS, WindowLaunchers
 from glassraft.gui.narration import explanation_popup_text
 from glassraft.gui.scene import RenderContext
@@ -94,6 +100,7 @@ class ClusterWindowBase(Window):
         """
         super().__init__(surface or create_desktop_surface(launchers), title, theme)
         self._members, self._controls, self.view = members, controls, ViewState()
+        self._launcher = controls if isinstance(controls, LauncherControls) else None
         fates = (
             find_message_fates(source.events())
             if autoplay and isinstance(source, RecordedEventSource)
@@ -265,6 +272,11 @@ class ClusterWindowBase(Window):
         if self._polled_source is not None and (successor := self._polled_source.new_source_if_cluster_replaced()):
             self._switch_cluster(successor)
         self.model.enqueue_event_source_items(self._source.take_pending_updates())
+        if self._launcher is not None:
+            self.model.enqueue_event_source_items(
+                NodeConnectionStatus(id, "refusing", wall_clock(), exit_reason=reason, is_failed_start=True)
+                for id, reason in self._launcher.take_failed_starts().items()
+            )
         if self._live:
             self.model.advance_to_wall_time(self._event_replay_target_time())
         elif self._unloaded_events is not None:

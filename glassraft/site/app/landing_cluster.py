@@ -111,10 +111,11 @@ class SelfRunningCluster(ReadOnlyClusterControls):
             return True, ""
         return super().can_perform_operation(action, id)
 
-    def submit_sample_jobs(self) -> str | None:
+    def submit_sample_jobs(self, on_end: Callable[[bool], None] = lambda has_failed: None) -> str | None:
         if self._world.pending_submissions >= MAX_PENDING_SUBMISSIONS:
+            on_end(True)
             return "too many requests are waiting"
-        self._world.submit_job()
+        self._world.submit_job(on_end)
         return "the client waits for a leader" if self._world.newest_leader is None else None
 
     def perform_node_operation(self, operation: NodeOperation, id: int) -> None:

@@ -19,6 +19,7 @@ from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.event_sources.base import wall_clock
 from glassraft.gui.scene import RenderContext
 from glassraft.gui.state.cluster_model import INITIAL_EVENT_BUFFERING_S
+from glassraft.gui.state.user_requests import begin_request
 from glassraft.gui.state.view_state import LEGEND_PARTS
 from glassraft.gui.surface import InputEvent, KeyPressed, PointerMoved, PointerPressed, Surface
 from glassraft.gui.windows.frame_loop import ClusterWindowBase
@@ -98,7 +99,8 @@ class LandingWindow(ClusterWindowBase):
 
     def submit_job(self) -> None:
         self._prepare_for_action()
-        if notice := self.cluster.submit_sample_jobs():
+        on_end = begin_request(self.model, "submit", lambda: self.cluster.now)
+        if notice := self.cluster.submit_sample_jobs(on_end):
             self._show_notice(notice)
 
     def _prepare_for_action(self) -> None:

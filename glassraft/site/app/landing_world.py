@@ -1,5 +1,6 @@
 """The simulation behind the landing page: five nodes, the client of the Submit button, and a worker."""
 
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -60,8 +61,11 @@ class LandingWorld(RandomWorld):
 
     # The client
 
-    def submit_job(self) -> None:
-        """Submit a job that the current leader replicates slowly. A retry with another leader is not slowed."""
+    def submit_job(self, on_end: Callable[[bool], None]) -> None:
+        """Submit a job that the current leader replicates slowly. A retry with another leader is not slowed.
+
+        `on_end` is called with whether the submission has failed.
+        """
         arguments = commands.check_submit_jobs_command([{"task": "nap"}])
         _, make_command = Session(self.client_random).make_numbered_request_factory("Submit", arguments)
         term = 0 if self.newest_leader is None else self.newest_leader.server.current_term
@@ -70,10 +74,11 @@ class LandingWorld(RandomWorld):
             return make_command(node, completion)._replace(slow_in_term=term)
 
         self.pending_submissions += 1
-        ClientCall(self, self._known_nodes, make_request, self._on_submitted, wait_s=RESPONSE_WAIT_S)
+        ClientCall(self, self._known_nodes, make_request, partial(self._on_submitted, on_end), wait_s=RESPONSE_WAIT_S)
 
-    def _on_submitted(self, outcome: CallOutcome) -> None:
+    def _on_submitted(self, on_end: Callable[[bool], None], outcome: CallOutcome) -> None:
         self.pending_submissions -= 1
+        on_end(outcome.value is None)
 
     # The worker. Unlike the simulator's own, it never fails, releases or abandons a job.
 

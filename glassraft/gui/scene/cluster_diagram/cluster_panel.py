@@ -354,12 +354,16 @@ def node_caption_text(context: RenderContext, node: ReplayedNode, state: str, *,
 
     if state == "outside":
         return ""
+    if context.model.has_failed_to_start(node.id) and not _is_starting(context, node.id):
+        return "failed to start · see terminal" if context.features.is_live and not is_short else "failed to start"
     if state == "stopped" and node.has_failed and not node.is_simulated and not _is_starting(context, node.id):
         return join("error", f"see node-{node.id}.log")
     if state in ("killed", "stopped", "down") and context.does_click_kill_node:
         return "" if _is_starting(context, node.id) else context.word_hint("click to restart")
     if state == "stopped":
         return join(f"term {node.term}", f"commit {context.commit_index(node.id):,}")
+    if node is context.model.paused_old_leader and context.invites_actions:
+        return f"leader of old term {node.term}"
     if state not in ("running", "waiting"):
         return context.format_last_contact(node.id, is_short=is_short) if context.shows("details") else ""
     if parts := describe_missing_vote(context.model, node):

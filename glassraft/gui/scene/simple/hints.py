@@ -55,6 +55,7 @@ class Action(Enum):
     OPEN_LESSONS = "{click} “Lessons” to learn Raft's rules step by step."
     RESTART = "{click} {node} to restart it."
     RESTART_OR_KILL = "{click} {node} to restart it, or another node to kill it."
+    READ_START_ERROR = "The terminal shows why {node} failed to start."
     STOP_BY_HAND = "Stop {node} in its terminal to see an election, or submit a job."
     RESTART_BY_HAND = "Start {node} again in its terminal."
     RESUME_NODE = "{click} {node} to resume it."
@@ -197,6 +198,8 @@ def _choose_job_hint(context: RenderContext, leader: ReplayedNode) -> Hint | Non
 def _choose_recovery(context: RenderContext, restart: Action) -> Hint | None:
     model = context.model
     if dead := [id for id in _find_dead_nodes(model) if not context.latest_cluster_model.is_node_starting(id, model)]:
+        if all(map(model.has_failed_to_start, dead)):
+            return Hint(Action.READ_START_ERROR, dead[0])
         action = restart if context.features.can_control_nodes else Action.RESTART_BY_HAND
         return Hint(action, dead[0] if len(dead) == 1 else None)
     if context.features.can_control_nodes and (paused := _find_nodes(model, "paused")):

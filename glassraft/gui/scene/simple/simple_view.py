@@ -29,6 +29,7 @@ from glassraft.gui.state.replication_statements import (
 from glassraft.gui.state.submission_steps import Mark, Step, find_followed_submission, list_steps
 from glassraft.gui.state.submissions import Submission
 from glassraft.gui.state.summary import compute_quorum_status, summarise
+from glassraft.gui.state.user_requests import RequestUnaccepted, find_unaccepted_requests
 from glassraft.gui.state.view_state import OptionalPart
 from glassraft.narration.statement import Statement
 
@@ -70,7 +71,7 @@ class PanelStatements(NamedTuple):
 
     headline: Statement
     explanation: Statement | None
-    steps: Sequence[Step]
+    steps: Sequence[Step | RequestUnaccepted]
     hint: Hint | None
 
 
@@ -266,11 +267,12 @@ def _draw_mark(key: str, y: float, mark: Mark, colour: str, background: str) -> 
 def choose_statements(context: RenderContext) -> PanelStatements:
     """Return what the panel says about the displayed moment. In a played scenario, the script's comments explain it."""
     sentences = context.narrated_events
-    submission = _find_followed_submission(context)
-    steps = () if submission is None else list_steps(context.model, submission)
+    submission, steps = _follow_latest_request(context)
     summary = summarise(context.model, sentences, partial(_name_entry, context), submission)
     comment = next((each.statement for each in reversed(sentences) if not each.node), None)
     explanation = summary.explanation if comment is None or context.playground_step else comment
+    if isinstance(explanation, JobProgress) and RequestUnaccepted("submit", "pending") in steps:
+        explanation = None  # The earlier job would be mistaken for the waiting one.
     hint = choose_hint(context, summary, submission)
     if hint is not None:
         hint = replace(hint, is_touch=context.is_touch)
@@ -280,9 +282,8 @@ def choose_statements(context: RenderContext) -> PanelStatements:
 def find_discussed_indexes(context: RenderContext) -> set[int]:
     """Return the log indexes of the entries that the panel's summary and steps are about."""
     model = context.model
-    submission = _find_followed_submission(context)
-    steps = () if submission is None else list_steps(model, submission)
-    indexes = {step.log_index for step in steps}
+    submission, steps = _follow_latest_request(context)
+    indexes = {step.log_index for step in steps if isinstance(step, Step)}
     for statement in summarise(model, context.narrated_events, submission=submission):
         match statement:
             case CopiesConfirmed(entry=entry) | EntryPending(entry=entry):
@@ -296,10 +297,17 @@ def find_discussed_indexes(context: RenderContext) -> set[int]:
     return indexes
 
 
-def _find_followed_submission(context: RenderContext) -> Submission | None:
+def _follow_latest_request(context: RenderContext) -> tuple[Submission | None, Sequence[Step | RequestUnaccepted]]:
+    """Return the submission to follow, and the steps. A waiting request hides the steps of an earlier submission."""
+    model = context.model
+    present = context.latest_cluster_model
     call = None if context.playback is None else context.playback.client_call
     round = None if call is None else call.round
-    return find_followed_submission(context.model, context.latest_cluster_model, round)
+    submission = find_followed_submission(model, present, round)
+    is_arriving = submission is not None and not submission.holders
+    if not is_arriving and (unaccepted := list(find_unaccepted_requests(model, present.user_requests))):
+        return None, unaccepted
+    return submission, () if submission is None else list_steps(model, submission)
 
 
 def _name_entry(context: RenderContext, index: int, term: int) -> str:
