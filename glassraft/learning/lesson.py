@@ -70,6 +70,12 @@ class LessonStep:
     """A permutation of the indexes of `choices`. It is fixed before translation, so every language has the same."""
     search_questions: Sequence[str] = ()
     """The questions that the step answers, in general terms, because its text speaks of particular nodes and jobs."""
+    translated_from: "LessonStep | None" = field(default=None, compare=False)
+
+    @property
+    def original(self) -> "LessonStep":
+        """The step before translation. Its words determine the picture, so that every language has the same."""
+        return self.translated_from or self
 
     @property
     def displayed_choices(self) -> Sequence[int]:

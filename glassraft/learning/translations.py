@@ -109,7 +109,14 @@ class Translator:
     def _translate_lesson_step(self, step: LessonStep) -> LessonStep:
         choices = [choice._replace(text=self(choice.text)) for choice in step.choices]
         text, explanation, *questions = map(self, (step.text, step.explanation, *step.search_questions))
-        return replace(step, text=text, choices=choices, explanation=explanation, search_questions=tuple(questions))
+        return replace(
+            step,
+            text=text,
+            choices=choices,
+            explanation=explanation,
+            search_questions=tuple(questions),
+            translated_from=step.original,
+        )
 
     def translate_chapter(self, chapter: Chapter) -> Chapter:
         return replace(

@@ -187,7 +187,7 @@ def _invariants_label(context: RenderContext) -> str:
     broken = context.violated_invariants
     if not broken:
         return f"{len(INVARIANTS)} invariants hold"
-    explanation = "" if context.lesson_runner is None else context.lesson_runner.current_step.explanation
+    explanation = "" if context.lesson_runner is None else context.lesson_runner.current_step.original.explanation
     name = next((each for each in broken if each in explanation), broken[0])  # Agree with the lesson's text.
     return f"{name} violated"
 

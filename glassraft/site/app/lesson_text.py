@@ -81,10 +81,15 @@ def _find_discussed_panel(window: LessonWindowBase, lesson: LessonText) -> str:
     """Return the panel that a phone shows above the text, where there is space for only one."""
     if "queue" in window.panels.boxes:
         return "queue"
-    is_about_read = any(line.startswith("read ") for line in window.guide.current_step.lines)
+    if window.guide.is_finished or window.guide.is_learner_experimenting:
+        return "cluster"
+    step = window.guide.current_step.original
+    is_about_read = any(line.startswith("read ") for line in step.lines)
     if window.shows_queues or is_about_read:  # Only its card shows what a read has returned.
         return "cluster"
-    texts = (lesson.text, lesson.explanation, *(answer.text for answer in lesson.answers))
+    texts = [step.text, *(step.choices[answer.choice].text for answer in lesson.answers)]
+    if lesson.explanation:
+        texts.append(step.explanation)
     return "logs" if any(map(_WORDS_ABOUT_LOGS.search, texts)) else "cluster"
 
 

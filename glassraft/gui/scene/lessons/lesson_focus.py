@@ -1,6 +1,6 @@
 """The nodes and log entries that the current lesson step talks about, which the panels highlight.
 
-They are found in the step's text and commands, so lesson files need no markup for them.
+They are found in the step's original text and commands, so lesson files need no markup for them.
 """
 
 import re
@@ -30,7 +30,8 @@ def find_lesson_focus(context: RenderContext) -> LessonFocus:
     runner, history = context.lesson_runner, context.playground_step
     if runner is None or history is None or runner.is_finished or runner.is_learner_experimenting:
         return LessonFocus()
-    step, is_revealed = runner.current_step, runner.has_step_run and context.shows_latest_state
+    step = runner.current_step.original
+    is_revealed = runner.has_step_run and context.shows_latest_state
     text = f"{step.text} {step.explanation}" if is_revealed else step.text
     commands = " ".join(line for line in step.lines if line.partition(" ")[0] not in _OUTPUT_COMMANDS)
     nodes = {*(find_node_ids(step.text) or find_node_ids(commands))}

@@ -57,7 +57,7 @@ def find_log_extent(context: RenderContext) -> LogExtent:
 def needs_room_for_markers(context: RenderContext) -> bool:
     """Return whether the matchIndex and nextIndex markers are shown, or will be before the lesson's part ends."""
     steps = () if context.lesson_runner is None else context.lesson_runner.current_part.steps
-    texts = (f"{step.text} {step.explanation}" for step in steps)
+    texts = (f"{step.original.text} {step.original.explanation}" for step in steps)
     return context.shows("progress") or any(map(PATTERNS_BY_PART["progress"].search, texts))
 
 

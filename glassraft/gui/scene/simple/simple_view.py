@@ -124,7 +124,7 @@ def find_needed_parts(context: RenderContext) -> set[OptionalPart]:
     ):
         parts.add("logs")
     if runner is not None:
-        steps = [record.step for record in runner.records[: runner.step_index + 1]]
+        steps = [record.step.original for record in runner.records[: runner.step_index + 1]]
         texts = [step.text for step in steps] + [
             step.explanation for step in steps[: runner.step_index + runner.has_step_run]
         ]
@@ -183,7 +183,8 @@ def _is_lesson_about_logs(context: RenderContext) -> bool:
     runner = context.lesson_runner
     if runner is None or context.lesson_picture:
         return False
-    texts = [f"{record.step.text} {record.step.explanation}" for record in runner.records]
+    steps = [record.step.original for record in runner.records]
+    texts = [f"{step.text} {step.explanation}" for step in steps]
     mentions = [text for text in texts if PATTERNS_BY_PART["logs"].search(text)]
     return len(mentions) >= 0.75 * len(texts)
 
