@@ -29,6 +29,7 @@ from glassraft.learning.course import read_course, read_lesson
 from glassraft.learning.progress import LearnerProgress, default_progress_file
 from glassraft.learning.translations import load_translators
 from tests.gui.drivers import on_tk
+from tests.gui.text_fit import measure_widest_font
 
 pytestmark = pytest.mark.thorough
 
@@ -474,3 +475,15 @@ def test_live_lesson_inherits_theme_and_zoom(monkeypatch):
     monkeypatch.setattr(real_cluster_lesson, "run_real_cluster_lesson", lambda _, *action: shown.append(action[:2]))
     assert cluster.main() == 0
     assert shown == [(4, theme)]
+
+
+@pytest.mark.parametrize("language", [each.language for each in load_translators(ROOT / "lessons")])
+def test_every_title_fits_on_its_card(window, language, monkeypatch):
+    monkeypatch.setattr(window.surface, "measure_text_width", measure_widest_font)
+    window.activate_element(("language", language))
+    shapes = {shape.key: shape for shape in window.surface.panels["body"].display_list.shapes}
+    for id, lesson in window.course.lessons.items():
+        lines = [shape for key, shape in shapes.items() if key.startswith(f"lesson {id} title")]
+        assert " ".join(line.text for line in lines) == lesson.title
+        for line in lines:
+            assert measure_widest_font(line.text, line.font) <= line.max_width < shapes[f"lesson {id}"].x1 - line.x

@@ -301,8 +301,11 @@ class HomePage(StaticPage):
         )
         yield from _draw_cluster_thumbnail(context, key, lesson, box.x0 + 40, box.y0 + 38)
         yield Text(f"{key} number", box.x0 + 40, box.y0 + 38, str(lesson.position), theme.ink, "node small", "center")
-        for i, line in enumerate(wrap_text(lesson.title, "panel", LESSON_CARD_SIZE[0] - 96, context.measure)[:3]):
-            yield Text(f"{key} title {i}", box.x0 + 82, box.y0 + 20 + i * 17, line, theme.ink, "panel")
+        title_width = box.width - 96
+        for i, line in enumerate(wrap_text(lesson.title, "panel", title_width, context.measure)[:3]):
+            yield Text(
+                f"{key} title {i}", box.x0 + 82, box.y0 + 20 + i * 17, line, theme.ink, "panel", max_width=title_width
+            )
         resume = context.translate(ui_strings.RESUME_LESSON_LABEL)
         width = box.width - 102 - (context.measure(resume, "strong") if in_progress else 12)
         yield Text(f"{key} place", box.x0 + 82, box.y1 - 16, lesson.subtitle, theme.muted, "label", max_width=width)
