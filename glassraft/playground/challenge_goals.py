@@ -4,6 +4,7 @@ Normal behaviour costs no moves: delivering the oldest held message, or firing a
 script declares its goal with the `goal` command.
 """
 
+import re
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
@@ -91,7 +92,8 @@ def script_up_to_goal_command(script: str) -> str:
 
 def evaluate_challenge(current: HistoryStep) -> ChallengeStatus | None:
     """Return the player's progress in the challenge at a playground step, or None if the script sets no challenge."""
-    goal_line = next((line for line in current.path_from_root[0].line.splitlines() if line.startswith("goal ")), "")
+    setup = current.path_from_root[0].line
+    goal_line = next((line for line in setup.splitlines() if line.startswith("goal ")), "")
     if not goal_line:
         return None
     _, name, max_moves = goal_line.partition("#")[0].split()
@@ -109,7 +111,10 @@ def evaluate_challenge(current: HistoryStep) -> ChallengeStatus | None:
             )
     if spent > budget or (spent == budget and goal.has_player_failed):
         return ChallengeStatus(f"{format_count(budget, 'move')} used, and {goal.failure_message}", is_over=True)
-    return ChallengeStatus(f"{goal.instruction}: {budget - spent} of {format_count(budget, 'move')} left")
+    instruction = goal.instruction
+    if broken_rule := re.search(r"^cluster\s[^#\n]*\bbroken=([\w-]+)", setup, re.MULTILINE):
+        instruction += f" (broken rule: {broken_rule[1]})"
+    return ChallengeStatus(f"{instruction}: {budget - spent} of {format_count(budget, 'move')} left")
 
 
 def count_injected_faults(step: HistoryStep) -> int:

@@ -88,6 +88,15 @@ def test_nodes_and_jobs_that_a_step_mentions_are_highlighted(runner):
     assert {key for key in draw_shapes(runner, "logs") if key.endswith(" ring")} == {"row 1 2 ring", "row 2 2 ring"}
 
 
+def test_membership_entry_is_highlighted_only_if_the_step_is_about_members():
+    lines = ["# Removal", "cluster 3 leader=n1", "# n3 is removed.", "remove n1 n3", "# = So.", "# n3 is idle.", "logs"]
+    with closing(PlaygroundLessonRunner([parse_lesson_part(lines)])) as runner:
+        runner.run_step_or_go_to_next()
+        assert "row 1 1 ring" in draw_shapes(runner, "logs")
+        runner.run_step_or_go_to_next()
+        assert "row 1 1 ring" not in draw_shapes(runner, "logs")
+
+
 def read_card(shapes, client):
     return " ".join(shape.text for key, shape in shapes.items() if key.startswith(f"client {client} text"))
 

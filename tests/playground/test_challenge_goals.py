@@ -40,7 +40,11 @@ def leaderless_game() -> Iterator[Playground]:
             "Cause 3 terms in a row without a leader: 6 of 6 moves left",
             "Solved in 6 moves: terms 1 to 3 had no leader",
         ),
-        (2, "Violate an invariant: 3 of 3 moves left", "Solved in 1 move: One vote per term is violated"),
+        (
+            2,
+            "Violate an invariant (broken rule: votes-twice): 3 of 3 moves left",
+            "Solved in 1 move: One vote per term is violated",
+        ),
     ],
 )
 def test_each_part_starts_with_all_moves_and_script_reaches_expected_result(part: int, begins: str, ends: str) -> None:

@@ -26,7 +26,7 @@ CARDS_PER_COLUMN = 5
 STATES_BY_COLUMN = {
     "waiting": {"waiting", "scheduled", "ready"},
     "running on a worker": {"running"},
-    "done": {"succeeded", "dead", "cancelled"},
+    "finished": {"succeeded", "dead", "cancelled"},
 }
 FAILURES = ("failed", "lease_expired", "timed_out")
 WORDS_BY_CAUSE = {
@@ -162,7 +162,7 @@ def check_job_count(count: JobCount, truth: Truth) -> None:
     actual = sum(job.after in count.states for job in truth.jobs.values())
     expected = count.label if count.count is None else f"{count.label}: {actual:,}"
     dead = sum(job.after == "dead" for job in truth.jobs.values())
-    if count.label == "done" and count.count and dead:
+    if count.label == "finished" and count.count and dead:
         expected += f" ({dead:,} dead)"
     assert count.text == expected
 

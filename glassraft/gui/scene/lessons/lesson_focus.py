@@ -13,8 +13,12 @@ from glassraft.gui.scene.render_context import RenderContext
 _OUTPUT_COMMANDS: Final = ("show", "logs", "jobs")
 """The script commands that name nodes only to select the transcript's output."""
 _INDEX_PATTERN: Final = re.compile(r"\b(?:index|entry) (\d+)\b", re.IGNORECASE)
-_WORD_PATTERN: Final = re.compile(r"(?<=[Jj]ob )a\b|(?<=jobs )a\b|(?<![\w'])(?!a\b)\w+")
+_WORD_PATTERN: Final = re.compile(r"(?<=[Jj]ob )a\b|(?<=jobs )a\b|(?<![\w'])(?!a\b|n\d+\b)\w+")
 """Pattern for a word that may be a job's name. "a" counts only after "job", because it is usually the article."""
+_MEMBERSHIP_PATTERN: Final = re.compile(
+    r"\b(?:add|remov|(?:re)?join|voter|learner|configuration|the change)", re.IGNORECASE
+)
+"""Pattern for a text about members. Only there does a node's name highlight the entries that add or remove the node."""
 
 
 class LessonFocus(NamedTuple):
@@ -37,8 +41,9 @@ def find_lesson_focus(context: RenderContext) -> LessonFocus:
     nodes = {*(find_node_ids(step.text) or find_node_ids(commands))}
     requests = find_client_requests(history) if runner.has_step_run else ()
     submitted = {request.label for request in requests if request.is_submission and request.last_step is history}
+    members = [f"n{id}" for id in find_node_ids(text)] if _MEMBERSHIP_PATTERN.search(text) else []
     return LessonFocus(
         () if nodes >= {*context.model.node_ids} else nodes,  # Highlighting every node would single out none.
         {int(index) for index in _INDEX_PATTERN.findall(text)},
-        {*_WORD_PATTERN.findall(text), *submitted},
+        {*_WORD_PATTERN.findall(text), *members, *submitted},
     )

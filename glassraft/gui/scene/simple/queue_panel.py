@@ -31,7 +31,7 @@ class PlacedCard(NamedTuple):
 COLUMNS: Final = (
     _Column("waiting", "waiting", ("waiting", "scheduled", "ready")),
     _Column("running on a worker", "running", ("running",)),
-    _Column("done", "done", ("succeeded", "dead", "cancelled")),
+    _Column("finished", "finished", ("succeeded", "dead", "cancelled")),
 )
 
 MARGIN: Final = 15.0
@@ -121,10 +121,10 @@ def count_jobs(context: RenderContext, card_count: int) -> Sequence[JobCount]:
     counts = context.model.metrics.job_counts_by_state()
     if counts is None or counts.total() <= card_count:
         return [JobCount(column.title, column.states, None) for column in COLUMNS]
-    *unfinished, done = (
+    *unfinished, finished = (
         JobCount(title, states, sum(counts[state] for state in states)) for title, _, states in COLUMNS
     )
-    return [*unfinished, replace(done, dead_count=counts["dead"])]
+    return [*unfinished, replace(finished, dead_count=counts["dead"])]
 
 
 def _find_column(state: JobState) -> int:
