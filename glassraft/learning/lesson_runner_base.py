@@ -22,12 +22,16 @@ class LessonStepWithOutcome:
     """The answer that the learner chose before the step first ran. Only this answer counts for the score."""
     transcript: Sequence[str] | None = None
     """Output lines that the step's commands produced, or None if the step has not run yet."""
+    is_disturbed: bool = False
+    """Whether the learner changed the real cluster before the step ended, so that its output proves no answer."""
 
 
 class LessonRunner:
     """Tracks a learner's current step, answers and score while the learner works through a lesson."""
 
     is_step_running = False
+    is_waiting_for_picture = False
+    """Whether a window hides the result of a step on real processes, because it has not shown the whole step yet."""
 
     def __init__(self, parts: Sequence[LessonPart], translate: Translator = ENGLISH_TRANSLATOR) -> None:
         """Start at the first step. Raise LessonError if a section of the lesson has no step with commands."""
@@ -106,14 +110,15 @@ class LessonRunner:
 
     @property
     def correct_choice_index(self) -> int | None:
-        """Index of the correct answer for the current step, or None until the step has run."""
-        transcript = self.current_step_with_outcome.transcript if self.has_step_run else None
+        """Index of the correct answer for the current step, or None if the step has not run or was disturbed."""
+        record = self.current_step_with_outcome
+        transcript = record.transcript if self.has_step_run and not record.is_disturbed else None
         return None if transcript is None else find_correct_choice(self.current_step.choices, transcript)
 
     @property
     def score(self) -> tuple[int, int]:
-        """The number of questions answered correctly on the first attempt, and the total number of questions."""
-        questions = [record for record in self.records if record.step.choices]
+        """The number of questions answered correctly on the first attempt, and the number of undisturbed questions."""
+        questions = [record for record in self.records if record.step.choices and not record.is_disturbed]
         answered = [
             record for record in questions if record.scored_choice is not None and record.transcript is not None
         ]

@@ -149,7 +149,10 @@ class LessonCommandExecutor:
         if role == "leader":
             return self._leader.id
         statuses = self.cluster.supervisor.statuses()
-        return next(id for id, status in statuses.items() if status == "running" and id != self._leader.id)
+        followers = [id for id, status in statuses.items() if status == "running" and id != self._leader.id]
+        if not followers:
+            raise GlassraftError("no follower is running")
+        return followers[0]
 
     def _find_leader(self, timeout_s: float, other_than: int = 0) -> Leader | None:
         with suppress(GlassraftError):
@@ -192,16 +195,19 @@ class LessonCommandExecutor:
         def submit() -> None:
             with JobQueue(self.config.path, timeout_s=2 * WAIT_FOR_LEADER_TIMEOUT_S) as queue:
                 while not stop.is_set():
-                    queue.submit("measured")
+                    with suppress(GlassraftError):  # A submission that times out counts as a long wait.
+                        queue.submit("measured")
                     response_times.append(time.monotonic())
 
         client = threading.Thread(target=submit, name="client")
         client.start()
-        time.sleep(LOAD_TIME_BEFORE_AND_AFTER_FAULT_S)
-        transcript = self.run_command(" ".join(line))
-        time.sleep(LOAD_TIME_BEFORE_AND_AFTER_FAULT_S)
-        stop.set()
-        client.join()
+        try:
+            time.sleep(LOAD_TIME_BEFORE_AND_AFTER_FAULT_S)
+            transcript = self.run_command(" ".join(line))
+            time.sleep(LOAD_TIME_BEFORE_AND_AFTER_FAULT_S)
+        finally:
+            stop.set()
+            client.join()
         waited_s = max(later - earlier for earlier, later in pairwise(response_times))
         return [
             *transcript,
@@ -237,8 +243,10 @@ class LessonCommandExecutor:
         return [f"{worker} gets {jobs[0]['task']}"]
 
     def _complete_job(self, worker: str) -> Sequence[str]:
+        if worker not in self._claimed_jobs:
+            raise GlassraftError(f"{worker} has not claimed a job")
         try:
-            self._queue.complete(*self._claimed_jobs[worker], None, ())
+            self._queue.complete(*self._claimed_jobs[worker], worker, ())
         except Fault as fault:
             return [f"{worker} is refused: {fault.name}"]
         return [f"{worker} is done"]
@@ -274,6 +282,7 @@ class RealClusterLessonRunner(LessonRunner):
         self._cluster = cluster
         self.error = ""
         """Error message of the last step if it failed, otherwise empty."""
+        self.has_learner_interfered = False
 
     @property
     def is_step_result_final(self) -> bool:
@@ -302,7 +311,10 @@ class RealClusterLessonRunner(LessonRunner):
             for line in self.current_step.lines:
                 transcript += self._cluster.run_command(line)
         except GlassraftError as error:
-            self.error = str(error)
+            if self.has_learner_interfered:  # A retry might never succeed.
+                self._finish_step(transcript)
+            else:
+                self.error = str(error)
         except Exception as error:
             self.error = "this step failed; see the terminal for details"
             log_exception(error)
@@ -313,6 +325,7 @@ class RealClusterLessonRunner(LessonRunner):
 
     def _finish_step(self, transcript: Sequence[str]) -> None:
         self.current_step_with_outcome.transcript = transcript
+        self.current_step_with_outcome.is_disturbed = self.has_learner_interfered
         self.has_step_run = True
         if not self.current_step.pauses_to_show_result:
             self._move_to_next_step()

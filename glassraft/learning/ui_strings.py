@@ -21,6 +21,7 @@ RESUME_LESSON_BUTTON: Final = "Continue lesson {number}"
 CHAPTER_PROGRESS_LABEL: Final = "{done} of {count} done · {minutes} min"
 CHAPTER_COMPLETE_LABEL: Final = "all done"
 REAL_CLUSTER_LESSON_LABEL: Final = "live"
+CLUSTER_STARTING_LABEL: Final = "starting…"
 RESUME_LESSON_LABEL: Final = "resume"
 
 BROKEN_RULES_TITLE: Final = "Break a rule"
@@ -86,6 +87,10 @@ RIGHT_ANSWER_MESSAGE: Final = "That is right."
 OTHER_ANSWER_MESSAGE: Final = "The right answer is {letter}."
 LEARNER_EXPERIMENTING_MESSAGE: Final = (
     "The lesson is paused while you experiment. Your actions form a new branch in the history below."
+)
+LEARNER_INTERFERED_MESSAGE: Final = (
+    "You have changed the cluster, so this step may not have run as described, and no answer is marked."
+    " Reopen the lesson to get a new cluster."
 )
 LESSON_END_MESSAGE: Final = "You have finished. You can go back to any step, or experiment from here."
 LESSON_END_WITH_SCORE_MESSAGE: Final = (

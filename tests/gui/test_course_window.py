@@ -487,3 +487,22 @@ def test_every_title_fits_on_its_card(window, language, monkeypatch):
         assert " ".join(line.text for line in lines) == lesson.title
         for line in lines:
             assert measure_widest_font(line.text, line.font) <= line.max_width < shapes[f"lesson {id}"].x1 - line.x
+
+
+def test_live_button_shows_the_start_and_ignores_clicks_meanwhile(window, screen):
+    window.activate_element(("live", 3))
+    window.activate_element(("live", 3))
+    assert window.surface.texts("body").count("starting…") == 1
+    assert len(window.surface.opened) == 1
+    screen.wait_until(lambda: "starting…" not in window.surface.texts("body"))
+    window.activate_element(("live", 3))
+    assert len(window.surface.opened) == 2
+
+
+def test_live_button_works_again_after_a_failed_start(window):
+    window.activate_element(("live", 3))
+    window.surface.opened.pop().on_error("no room")
+    assert window.notice == "no room"
+    assert "starting…" not in window.surface.texts("body")
+    window.activate_element(("live", 3))
+    assert window.surface.opened

@@ -1,6 +1,7 @@
 """Tests of the lessons that run on real node processes, and of their runner."""
 
 import contextlib
+import threading
 import time
 from pathlib import Path
 
@@ -47,6 +48,25 @@ def test_second_worker_completes_job_even_if_learner_reads_for_longer_than_a_lea
             for line in (f"wait {1.5 * JOB_LEASE_S}", *step.lines):
                 transcript += cluster.run_command(line)
     assert transcript == ["w1 gets pay", "w2 gets pay", "w2 is done", "w1 is refused: stale_token"]
+
+
+@pytest.mark.thorough
+def test_old_leader_rejects_the_job_even_if_the_learner_does_not_pause():
+    [part] = read_lesson_parts(FILES[7])
+    with contextlib.closing(LessonCommandExecutor(part.setup_lines)) as cluster:
+        transcript = [output for step in part.steps[:3] for line in step.lines for output in cluster.run_command(line)]
+    assert transcript[-1] == "pay was rejected"
+
+
+@pytest.mark.thorough
+def test_command_that_an_interference_has_made_impossible_gives_the_reason_and_leaves_no_client():
+    with contextlib.closing(LessonCommandExecutor(["cluster 3"])) as cluster:
+        with pytest.raises(GlassraftError, match="w1 has not claimed a job"):
+            cluster.run_command("complete w1")
+        cluster.cluster.stop()
+        with pytest.raises(GlassraftError, match="no follower is running"):
+            cluster.run_command("while_submitting kill follower")
+        assert "client" not in [thread.name for thread in threading.enumerate()]
 
 
 class FakeLessonCluster:

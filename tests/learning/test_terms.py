@@ -114,11 +114,17 @@ def test_every_raft_term_of_the_glossary_that_the_course_uses_is_in_the_table():
 
 
 @pytest.mark.parametrize("file", sorted((ROOT / "lessons" / "live").glob("*.txt")), ids=lambda file: file.stem)
-def test_live_lesson_uses_only_terms_that_are_taught_up_to_its_simulated_version(file):
+def test_live_lesson_uses_only_terms_that_are_taught_in_it_or_up_to_its_simulated_version(file):
     live = read_lesson(file)
     taught = " ".join(text for lesson, text in STEPS if lesson.position <= COURSE[live.number].position)
     text = " ".join(list_step_texts(live))
-    assert [term for term, teaching in TERMS.items() if uses(text, term) and teaching not in taught] == []
+    assert [term for term, teaching in TERMS.items() if uses(text, term) and teaching not in taught + text] == []
+
+
+def test_first_live_lesson_teaches_the_pre_votes_of_its_cluster():
+    lessons = map(read_lesson, (ROOT / "lessons" / "live").glob("*.txt"))
+    first = min(lessons, key=lambda lesson: COURSE[lesson.number].position)
+    assert TERMS["PreVote"] in list_step_texts(first)[0]
 
 
 def test_no_cluster_sends_pre_votes_before_they_are_taught():

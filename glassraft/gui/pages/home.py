@@ -107,11 +107,16 @@ class HomePage(StaticPage):
         navigator: PageNavigator,
         *,
         live: Collection[int] = (),
+        starting: Collection[int] = (),
         languages: Sequence[str] = (),
     ) -> None:
-        """Create the page. `live` lists lessons that can run on real processes, `languages` the other languages."""
+        """Create the page. `live` lists lessons that can run on real processes, `languages` the other languages.
+
+        `starting` holds the lessons whose clusters are starting. The caller keeps it up to date.
+        """
         self.chapters, self.rules, self._progress = chapters, rules, progress
         self._live_lessons, self._languages, self._navigator = live, languages, navigator
+        self._starting_lessons = starting
 
     # Content, which the website shows as HTML
 
@@ -279,16 +284,9 @@ class HomePage(StaticPage):
                 target, corner = ("live", lesson.number), Box(x + 11, box.y1 - 27, x + 69, box.y1 - 5)
                 ink = theme.ink if context.hovered == target else theme.success
                 middle = (corner.x0 + corner.x1) / 2, (corner.y0 + corner.y1) / 2
-                shapes.append(
-                    Text(
-                        f"live {lesson.number}",
-                        *middle,
-                        translate(ui_strings.REAL_CLUSTER_LESSON_LABEL),
-                        ink,
-                        "strong",
-                        "center",
-                    )
-                )
+                is_starting = lesson.number in self._starting_lessons
+                label = ui_strings.CLUSTER_STARTING_LABEL if is_starting else ui_strings.REAL_CLUSTER_LESSON_LABEL
+                shapes.append(Text(f"live {lesson.number}", *middle, translate(label), ink, "strong", "center"))
                 areas.append(ClickableArea(target, corner))
             areas.append(ClickableArea(("lesson", lesson.number), box))
         rows = math.ceil(len(chapter.lessons) / columns)

@@ -56,7 +56,7 @@ def describe_lesson(runner: "LessonRunner", *, is_playing: bool, has_next_lesson
         runner.translate(ui_strings.BACK_BUTTON),
         runner.translate(_next_button_label(runner, is_playing=is_playing, has_next_lesson=has_next_lesson)),
         _list_answers(runner, is_revealed=is_revealed) if is_on_step else (),
-        runner.current_step.explanation if is_revealed else "",
+        _explain_result(runner) if is_revealed else "",
     )
 
 
@@ -76,6 +76,12 @@ def _list_answers(runner: "LessonRunner", *, is_revealed: bool) -> Sequence[Answ
         for letter, i in zip(ANSWER_LETTERS, step.displayed_choices, strict=False)
         if not is_revealed or i in (chosen, right)
     )
+
+
+def _explain_result(runner: "LessonRunner") -> str:
+    if runner.current_step_with_outcome.is_disturbed:
+        return runner.translate(ui_strings.LEARNER_INTERFERED_MESSAGE)
+    return runner.current_step.explanation
 
 
 def _progress_label(runner: "LessonRunner") -> str:

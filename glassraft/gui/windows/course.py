@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
+from typing import Final
 
 from glassraft.errors import GlassraftError
 from glassraft.gui.drawing.theme import LIGHT_THEME, PROJECTOR_ZOOM_FACTOR, Theme
@@ -29,6 +30,9 @@ from glassraft.learning.broken_rule_comparison import BrokenRuleComparison
 from glassraft.learning.broken_rule_lessons import BrokenRuleLesson, read_broken_rule_lessons
 from glassraft.learning.course import CHALLENGE_LESSON_FILE_STEM, REAL_CLUSTER_LESSONS_SUBDIR, find_invalid_lesson_files
 from glassraft.learning.progress import LearnerProgress
+
+LIVE_LESSON_START_S: Final = 15.0
+"""Seconds for which a live lesson counts as starting. Its process is independent, and does not report its progress."""
 
 
 def find_real_cluster_lessons(directory: Path) -> dict[int, Path]:
@@ -59,6 +63,7 @@ class CourseWindow(PageWindow):
         """
         self._root, self._progress = root, progress
         self._release_page: Callable[[], None] = _do_nothing
+        self._starting_lessons: set[int] = set()
         self.location: ClickTarget = ("home",)
         """The target for which `navigate` opens the current page."""
         self.course = CourseLessons(root / "lessons", progress)
@@ -78,7 +83,15 @@ class CourseWindow(PageWindow):
     def _make_home_page(self) -> HomePage:
         others = [name for name in self.course.languages if name != self.texts.language]
         live = find_real_cluster_lessons(self.course.directory)
-        return HomePage(self.course.chapters, self._rules, self._progress, self, live=live, languages=others)
+        return HomePage(
+            self.course.chapters,
+            self._rules,
+            self._progress,
+            self,
+            live=live,
+            starting=self._starting_lessons,
+            languages=others,
+        )
 
     def _open_home_page(self) -> None:
         """Open the home page, with an error message about any lessons that could not be loaded."""
@@ -161,8 +174,10 @@ class CourseWindow(PageWindow):
                     self._go_to(target, self._make_broken_raft_rules_page())
                 case ("rule", str(name)):
                     self._open_broken_rule_comparison(next(rule for rule in self._rules if rule.name == name))
+                case ("live", int(number)) if self.surface.can_run_processes:
+                    self._start_live_lesson(number)
                 case ("live", int(number)):
-                    self._open_window_on_processes(WindowRequest("real_cluster_lesson", number))
+                    self._show_error(explain_need_for_processes(WindowRequest("real_cluster_lesson", number)))
                 case ("quiz",):
                     self._open_window(WindowRequest("quiz"))
                 case ("plan",):
@@ -176,8 +191,10 @@ class CourseWindow(PageWindow):
                 case ("play", str(file), int(part)):
                     name = Path(file).relative_to(self.course.directory).as_posix()
                     self._open_window(WindowRequest("scenario", file=name, part=part))
+                case ("cluster",) if self.surface.can_run_processes:
+                    self._open_window(WindowRequest("cluster"))
                 case ("cluster",):
-                    self._open_window_on_processes(WindowRequest("cluster"))
+                    self._show_error(explain_need_for_processes(WindowRequest("cluster")))
                 case ("playground",):
                     self._open_window(WindowRequest("playground"))
                 case ("language", str(name)):
@@ -196,12 +213,22 @@ class CourseWindow(PageWindow):
     def _open_window(self, request: WindowRequest) -> None:
         self.surface.open(request, self.theme, self._show_error)
 
-    def _open_window_on_processes(self, request: WindowRequest) -> None:
-        """Open a window that needs real processes, or give its command if the surface cannot run them."""
-        if self.surface.can_run_processes:
-            self._open_window(request)
-        else:
-            self._show_error(explain_need_for_processes(request))
+    def _start_live_lesson(self, number: int) -> None:
+        """Open a lesson on real processes, unless its cluster is already starting."""
+        if number in self._starting_lessons:
+            return
+
+        def reset_button() -> None:
+            self._starting_lessons.discard(number)
+            self.draw()
+
+        def report_failure(message: str) -> None:
+            self.notice = message
+            reset_button()
+
+        self._starting_lessons.add(number)
+        self.surface.call_later(LIVE_LESSON_START_S, reset_button)
+        self.surface.open(WindowRequest("real_cluster_lesson", number), self.theme, report_failure)
 
     def _show_error(self, message: str) -> None:
         self.notice = message

@@ -58,7 +58,7 @@ def draw(context: RenderContext) -> DisplayList:
     runner = context.lesson_runner
     if runner is None or context.view.lesson_text_placement != "drawn":
         return DisplayList(())
-    is_playing = context.playback is not None and context.playback.is_playing
+    is_playing = runner.is_waiting_for_picture or (context.playback is not None and context.playback.is_playing)
     lesson = describe_lesson(runner, is_playing=is_playing, has_next_lesson=context.has_next_lesson)
     return draw_lesson_text(context, lesson, runner.translate)
 

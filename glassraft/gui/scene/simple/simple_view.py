@@ -170,12 +170,15 @@ def choose_layout_options(context: RenderContext) -> LayoutOptions:
 
 
 def _is_part_about_jobs(context: RenderContext) -> bool:
-    """Return whether the current part of a simulated lesson needs the queue next to the usual picture."""
+    """Return whether the current part of a lesson needs the queue next to the usual picture."""
     runner = context.lesson_runner
-    if runner is None or context.playground_step is None or context.lesson_picture:
+    if runner is None or context.lesson_picture:
         return False
     part = runner.current_part
-    return is_about_jobs([*part.setup_lines, *(line for step in part.steps for line in step.lines)])
+    lines = [*part.setup_lines, *(line for step in part.steps for line in step.lines)]
+    if context.playground_step is None:  # A lesson on real processes has its own commands.
+        return any(line.split()[0] == "take" for line in lines)
+    return is_about_jobs(lines)
 
 
 def _is_lesson_about_logs(context: RenderContext) -> bool:
