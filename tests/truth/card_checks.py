@@ -25,7 +25,7 @@ COLUMN_WIDTH = 500
 CARDS_PER_COLUMN = 5
 STATES_BY_COLUMN = {
     "waiting": {"waiting", "scheduled", "ready"},
-    "running on a worker": {"running"},
+    "leased to a worker": {"running"},
     "finished": {"succeeded", "dead", "cancelled"},
 }
 FAILURES = ("failed", "lease_expired", "timed_out")

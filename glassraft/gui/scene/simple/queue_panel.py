@@ -30,7 +30,7 @@ class PlacedCard(NamedTuple):
 
 COLUMNS: Final = (
     _Column("waiting", "waiting", ("waiting", "scheduled", "ready")),
-    _Column("running on a worker", "running", ("running",)),
+    _Column("leased to a worker", "running", ("running",)),
     _Column("finished", "finished", ("succeeded", "dead", "cancelled")),
 )
 
