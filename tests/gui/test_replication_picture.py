@@ -87,7 +87,7 @@ def test_job_moves_through_the_queue_and_the_hints_lead_through_the_kill():
         "Click “Submit a job”",
         "Watch the entry reach a majority",
         "Watch the commit take effect",
-        "Click the leader to kill it while job 2 runs",
+        "Click the leader to kill it before job 2 finishes",
         "Watch the election",
         "Watch job 2 finish anyway",
     ]

@@ -192,7 +192,7 @@ def test_job_is_counted_up_to_a_majority_and_finishes_although_its_leader_is_kil
     assert driver.window.model.node(leader).last_index == 1, "the request is still on its way"
     for count in ("1 of 5", "2 of 5", "Committed"):
         driver.wait_until(lambda count=count: shapes(driver, "tabs")["headline"].text.startswith(count))
-    driver.wait_until(lambda: "Click the leader to kill it while job a runs." in panel_texts(driver, "tabs"))
+    driver.wait_until(lambda: "Click the leader to kill it before job a finishes." in panel_texts(driver, "tabs"))
     driver.click("cluster", ("node", leader))
     wait_for_leader(driver, other_than=leader)
     driver.wait_until(lambda: "result: ok" in panel_texts(driver, "queue"), 60)

@@ -314,7 +314,7 @@ def summarise_script(*lines):
         (["cluster 3 leader=n1", "hold n3 -> n1", "propose n1 x"], "Committed: 2 of 3 copies confirmed$"),
         (
             ["cluster 3 leader=n1", "propose n1 x", "heartbeat n1"],
-            "n1 is the leader .* Job x is committed: .* in the queue",
+            "n1 is the leader .* Job x is committed: .* waits for a free worker",
         ),
         (
             ["cluster 3 leader=n1", "propose n1 x", "take w n1", "crash n1", "timeout n2"],

@@ -74,7 +74,7 @@ def test_steps_stay_through_a_second_election_while_the_client_retries():
 def test_no_reason_is_given_why_a_ready_job_has_not_started():
     """The window knows nothing of paused queues, limits, or the tasks that workers support."""
     explanation = simple_view.choose_statements(show(f"{FIVE_NODES}; propose n1 x; heartbeat n1")).explanation
-    assert explanation.text.endswith("It is in the queue.")
+    assert explanation.text.endswith("It waits for a free worker.")
 
 
 def test_entry_with_one_copy_is_lost_and_the_retry_creates_the_job():

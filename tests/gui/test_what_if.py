@@ -31,6 +31,7 @@ def read_after(context, seconds):
             "denied n4",
         ),
         (f"{FIVE_NODES}; hold * -> *; crash n1; timeout n2", "It asks the other nodes for their votes"),
+        (f"{NO_QUORUM}; crash n4 n5", "A restarted node reads its term, its vote and its log from its disk"),
         (PAUSED, "n1 is paused, so it still believes that it leads term 1."),
         (f"{PAUSED}; crash n3", "n3 was killed"),
         (f"{PAUSED}; propose n2 x; heartbeat n2", "Job x is committed"),
@@ -55,7 +56,7 @@ def test_only_the_lease_is_claimed_once_the_worker_may_have_died():
     context = show(f"{FIVE_NODES}; propose n1 x; take w n1; heartbeat n1")
     assert read_after(context, RECENT_CLAIM_S).explanation.text == (
         "Job x is committed, and a worker holds a lease on it. "
-        "If its worker has died, it can run again when the lease expires."
+        "If its worker dies, it can run again when the lease expires."
     )
 
 

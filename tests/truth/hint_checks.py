@@ -173,7 +173,7 @@ CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Click “Submit a job”, and watch a majority store it": _can_commit,
     r"Right-click n(\d+) to submit a job to the old leader": _is_old_leader,
     r"Click the leader to kill it and see an election, or submit a job": _can_replace_leader,
-    r"Click the leader to kill it while job (\S+) runs": _can_kill_during_job,
+    r"Click the leader to kill it before job (\S+) finishes": _can_kill_during_job,
     r"Click (?:n(\d+)|a grey node) to restart it(, or another node to kill it)?": _can_restart,
     r"Click n(\d+) to resume it": _can_resume,
     r"Stop n(\d+) in its terminal to see an election, or submit a job": _can_stop_by_hand,

@@ -72,6 +72,10 @@ def check_no_quorum(statement: leadership.NoQuorum, truth: Truth) -> None:
 def check_voters_missing(statement: leadership.VotersMissing, truth: Truth) -> None:
     assert not truth.has_quorum
     assert truth.nodes.keys() - statement.states.keys() in list_groups(truth)
+    if statement.are_all_killed and len(truth.nodes) > 1:
+        assert all(node.process == "killed" for node in truth.nodes.values())
+        assert statement.text.startswith("With every node killed, no entry can be committed. ")
+        return
     causes = word_faults(truth, statement.states)
     effect = f"no {truth.majority} nodes can reach each other"
     if (id := statement.former_leader) is not None:

@@ -31,6 +31,7 @@ SCRIPTS = {
     "disruption": "cluster 3 leader=n1; cut n3; run 1.5; heal; heartbeat n1",
     "denied vote": "cluster 5 leader=n1; cut n1 n2 n3 | n4 n5; propose n1 a; crash n1; heal; timeout n4; timeout n2",
     "paused leader": "cluster 3 leader=n1; pause n1; timeout n2; resume n1",
+    "every node killed": "cluster 3 leader=n1; crash n1 n2 n3",
     "long pause": "cluster 3 leader=n1 check_quorum=on; pause n1; hold * -> n1; run 3; resume n1; run 0.1; release",
     "isolated leader": "cluster 3 leader=n1 check_quorum=on; cut n1; run 3",
     "leader without followers": "cluster 3 leader=n1 check_quorum=on; crash n2 n3; run 3",

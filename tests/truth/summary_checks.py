@@ -150,13 +150,13 @@ def _word_job(job: JobProgress, cause: str | None, attempt: int | None, truth: T
     safety = _word_safety(job, truth)
     if job.state == "running" and not job.is_claim_recent:
         start = "is committed, and a worker holds a lease on it." if safety.startswith("is committed") else safety
-        return f"{start} If its worker has died, it can run again when the lease expires."
+        return f"{start} If its worker dies, it can run again when the lease expires."
     again = f" again, as attempt {attempt}" if attempt and attempt > 1 else ""
     done = f"{safety} It is done." if job.new_leader else "is done. Its outcome is committed in the log too."
     return {
         "waiting": f"{safety} It waits for other jobs to finish.",
         "scheduled": f"{safety} It is delayed{after_attempt}, so no worker may claim it yet.",
-        "ready": f"{safety} It is in the queue{after_attempt}.",
+        "ready": f"{safety} It waits for a free worker{after_attempt}.",
         "running": f"{safety} A worker is running it{again}.",
         "succeeded": done,
         "dead": f"is dead{after_attempt}{CAUSES_OF_DEATH.get(cause, '')}. It runs again only if a client retries it.",

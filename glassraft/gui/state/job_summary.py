@@ -47,9 +47,9 @@ class JobProgress(Statement):
             case "scheduled":
                 return f"{self._safety} It is delayed{after_attempt}, so no worker may claim it yet."
             case "ready":
-                return f"{self._safety} It is in the queue{after_attempt}."
+                return f"{self._safety} It waits for a free worker{after_attempt}."
             case "running" if not self.is_claim_recent:
-                return f"{self._lease} If its worker has died, it can run again when the lease expires."
+                return f"{self._lease} If its worker dies, it can run again when the lease expires."
             case "running" if self.attempt is not None and self.attempt > 1:
                 return f"{self._safety} A worker is running it again, as attempt {self.attempt}."
             case "running":

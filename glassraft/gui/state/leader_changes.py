@@ -83,7 +83,7 @@ class VotesDeniedForLog(Statement):
     def text(self) -> str:
         return (
             f"{format_nodes(self.voters)} denied n{self.candidate} a {'PreVote' if self.is_pre_vote else 'vote'}, "
-            f"because n{self.candidate}'s log was less up to date. No node that lacks a committed entry can win."
+            f"because n{self.candidate}'s log was less up to date. This protects entries once they are committed."
         )
 
 

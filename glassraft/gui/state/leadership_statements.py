@@ -35,6 +35,7 @@ class VotersMissing(Statement):
     majority: int
     former_leader: int | None = None
     """The node that has recently stepped down because no majority responded to it."""
+    are_all_killed: bool = False
 
     @property
     def causes(self) -> str:
@@ -48,6 +49,11 @@ class VotersMissing(Statement):
     def text(self) -> str:
         if self.majority == 1:
             return f"With {self.causes}, no entry can be committed."
+        if self.are_all_killed:
+            return (
+                "With every node killed, no entry can be committed. "
+                "A restarted node reads its term, its vote and its log from its disk, so a kill loses no committed job."
+            )
         step_down = "" if self.former_leader is None else f", so n{self.former_leader} has stepped down"
         return (
             f"With {self.causes}, no {self.majority} nodes can reach each other{step_down}. "

@@ -293,6 +293,8 @@ def compute_quorum_status(model: ClusterModel) -> QuorumStatus:
 def _find_missing_voters(model: ClusterModel, status: QuorumStatus) -> leadership.VotersMissing:
     missing = sorted(set(status.voters) - set(status.reachable))
     states = {id: model.node_availability(id) for id in missing}
+    if not status.reachable and set(states.values()) == {"killed"}:
+        return leadership.VotersMissing(states, model.majority, are_all_killed=True)
     match _find_recent_step_down(model):
         case StepDown(at, LeaderSteppedDown(node=id, cause="no_majority")) if at > model.leader_changes.elected_at:
             return leadership.VotersMissing(states, model.majority, id)

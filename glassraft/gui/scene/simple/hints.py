@@ -47,7 +47,7 @@ class Action(Enum):
     SUBMIT = "{click} “Submit a job”, and watch a majority store it."
     SUBMIT_TO_OLD_LEADER = "{right_click} {node} to submit a job to the old leader."
     KILL_LEADER = "{click} the leader to kill it and see an election, or submit a job."
-    KILL_LEADER_DURING_JOB = "{click} the leader to kill it while job {job} runs."
+    KILL_LEADER_DURING_JOB = "{click} the leader to kill it before job {job} finishes."
     SUBMIT_AND_KILL = "Submit another job, and kill the leader at one copy."
     KILL_LEADER_NOW = "{click} {node} now, to kill it before the commit."
     PARTITION = "{right_click} {node} and isolate it, to partition the network."
