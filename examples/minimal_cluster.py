@@ -10,9 +10,11 @@ import signal
 import socket
 import subprocess
 import sys
+import textwrap
 import threading
 import time
 from contextlib import suppress
+from itertools import cycle
 from pathlib import Path
 from typing import Any
 
@@ -27,12 +29,18 @@ NODE_SCRIPT = Path(__file__).with_name("minimal_node.py")
 POLL_INTERVAL_S = 0.1
 REDRAW_INTERVAL_MS = 100
 STALE_AFTER_S = 1.0
-VISIBLE_ENTRIES = 16
-CELL = 40  # The height of a row and the width of a log entry, in pixels. Row 0 holds the indexes, and row N node N.
-NODE_WIDTH = 260
-FONT = ("Helvetica", -14)  # A negative size is in pixels.
+VISIBLE_ENTRIES = 9
+CELL = 64  # The height of a row, in pixels. Row 0 holds the titles, and row N node N.
+NODE_WIDTH = 140
+ENTRY_WIDTH = 80
+QUEUE_X = NODE_WIDTH + VISIBLE_ENTRIES * ENTRY_WIDTH
+QUEUE_WIDTH = 240
+FONT = ("Courier", -14)  # A negative size is in pixels.
+CHARACTER_WIDTH = 9
 ROLE_COLORS = {"follower": "light blue", "candidate": "orange", "leader": "gold"}
-LEGEND = "Click a node to kill or restart it. Each log entry shows its term, and is green once committed."
+LEGEND = "Click a node to kill or restart it. Each log entry is green once that node knows it to be committed."
+JOB_TEXTS = ["wash", "cook", "shop", "mend"]
+NO_STATUS = {"terms": [], "commands": "[]", "time": 0.0}
 
 
 class ClusterWindow:
@@ -43,17 +51,19 @@ class ClusterWindow:
             self.node_options += ["--raft", raft_file]
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         # Each node's last reply and its time. A poller replaces a reply and never changes one, so no lock is needed.
-        self.statuses: dict[int, dict[str, Any]] = {id: {"terms": [], "time": 0.0} for id in self.ports}
-        self.message = "none yet."  # The outcome of the last submission.
+        self.statuses: dict[int, dict[str, Any]] = dict.fromkeys(self.ports, NO_STATUS)
+        self.message = "none yet."  # The outcome of the last command.
+        self.job_texts = cycle(JOB_TEXTS)
+        self.taken_jobs: dict[str, str] = {}  # The window also acts as a worker. These are its unfinished jobs.
 
         root.title("Minimal Raft cluster")
         root.resizable(False, False)
-        width = NODE_WIDTH + VISIBLE_ENTRIES * CELL
-        self.canvas = tk.Canvas(root, width=width, height=(len(ports) + 1) * CELL, background="white")
+        self.canvas = tk.Canvas(root, width=QUEUE_X + QUEUE_WIDTH, height=(len(ports) + 1) * CELL, background="white")
         self.canvas.bind("<Button-1>", self.on_click)
         self.canvas.pack()
         tk.Label(root, text=LEGEND, font=FONT).pack(anchor="w", padx=4, pady=4)
-        tk.Button(root, text="Submit a job", font=FONT, command=self.on_submit).pack(side="left", padx=4, pady=4)
+        for verb, on_press in {"Submit": self.on_submit, "Take": self.on_take, "Finish": self.on_finish}.items():
+            tk.Button(root, text=f"{verb} a job", font=FONT, command=on_press).pack(side="left", padx=4, pady=4)
         self.message_label = tk.Label(root, font=FONT, width=1, anchor="w")  # A long text must not widen the window.
         self.message_label.pack(side="left", fill="x", expand=True)
 
@@ -89,12 +99,17 @@ class ClusterWindow:
                 self.statuses[id] = connect(self.ports[id]).Status() | {"time": time.monotonic()}
             time.sleep(POLL_INTERVAL_S)
 
-    def submit(self, leader: int) -> None:
+    def execute(self, leader: int, words: list[str]) -> None:
         try:
-            job_id = connect(self.ports[leader]).Execute(json.dumps(["submit", "a job from the window"]))
-            self.message = f"n{leader} committed the job at index {job_id}."
+            result = json.loads(connect(self.ports[leader]).Execute(json.dumps(words)))
         except Exception:
-            self.message = f"n{leader} did not confirm the job in time, so its outcome was unknown."
+            self.message = f"n{leader} did not confirm {words[0]}, so its outcome was unknown."
+            return
+        if words[0] == "take" and result:
+            self.taken_jobs.update(result)
+        elif words[0] == "finish":
+            self.taken_jobs.pop(words[1], None)
+        self.message = f"n{leader} committed {words[0]}, and returned {result!r:.40}."
 
     # The window
 
@@ -113,45 +128,84 @@ class ClusterWindow:
         if self.is_running(id):
             self.kill(id)
         else:
-            self.statuses[id] = {"terms": [], "time": 0.0}  # The new process has not replied yet.
+            self.statuses[id] = NO_STATUS  # The new process has not replied yet.
             self.start(id)
 
     def on_submit(self) -> None:
+        self.send(["submit", next(self.job_texts)])
+
+    def on_take(self) -> None:
+        self.send(["take"])
+
+    def on_finish(self) -> None:
+        if job_ids := list(self.taken_jobs):
+            self.send(["finish", job_ids[0]])
+        else:
+            self.message = "not sent. Take a job before you finish it."
+
+    def send(self, words: list[str]) -> None:
         leaders = [id for id in self.ports if self.state(id) == "leader"]
         if not leaders:
             self.message = "not sent, because there was no leader."
             return
-        self.message = f"waiting for n{leaders[0]} to commit the job."
-        threading.Thread(target=self.submit, args=(leaders[0],), daemon=True).start()
+        self.message = f"waiting for n{leaders[0]} to commit {words[0]}."
+        threading.Thread(target=self.execute, args=(leaders[0], words), daemon=True).start()
 
     def draw(self) -> None:
         """Draw everything again. All rows show the same indexes, which end with the longest log."""
         self.canvas.after(REDRAW_INTERVAL_MS, self.draw)
         self.canvas.delete("all")
-        self.message_label["text"] = f"Last submission: {self.message}"
+        self.message_label["text"] = f"Last command: {self.message}"
         last_index = max(len(status["terms"]) - 1 for status in self.statuses.values())
         first_index = max(1, last_index - VISIBLE_ENTRIES + 1)
         self.draw_box(0, 0, NODE_WIDTH, "log index", fill="", outline="")
         for column in range(VISIBLE_ENTRIES):
-            self.draw_box(0, NODE_WIDTH + column * CELL, CELL, str(first_index + column), fill="", outline="")
+            x = NODE_WIDTH + column * ENTRY_WIDTH
+            self.draw_box(0, x, ENTRY_WIDTH, str(first_index + column), fill="", outline="")
+        self.draw_box(0, QUEUE_X, QUEUE_WIDTH, "this node's job queue\n(ID:text, next job first)", fill="", outline="")
         for id in self.ports:
             self.draw_node(id, first_index)
 
     def draw_node(self, id: int, first_index: int) -> None:
         state = self.state(id)
         status = self.statuses[id]
-        text = f"n{id}: {state}"
+        text = f"n{id}\n{state}"
+        queue = "lost with its memory" if state == "down" else "unknown"
         if state in ROLE_COLORS:
-            text += f", term {status['term']}"
+            text += f"\nterm {status['term']}"
+            queue = " ".join(f"{job_id}:{job!s:.16}" for job_id, job in json.loads(status["jobs"]).items()) or "empty"
         self.draw_box(id, 0, NODE_WIDTH, text, fill=ROLE_COLORS.get(state, "light gray"))
-        for column, term in enumerate(status["terms"][first_index:]):
-            color = "pale green" if first_index + column <= status["commit_index"] else "white"
-            self.draw_box(id, NODE_WIDTH + column * CELL, CELL, str(term), fill=color)
+        self.draw_box(id, QUEUE_X, QUEUE_WIDTH, fit(queue, QUEUE_WIDTH, lines=3), fill="light yellow")
+        commands = json.loads(status["commands"])
+        for column, term in enumerate(status["terms"][first_index : first_index + VISIBLE_ENTRIES]):
+            index = first_index + column
+            color = "pale green" if index <= status["commit_index"] else "white"
+            text = f"term {term}\n{describe(commands[index])}"
+            self.draw_box(id, NODE_WIDTH + column * ENTRY_WIDTH, ENTRY_WIDTH, text, fill=color)
 
     def draw_box(self, row: int, x: int, width: int, text: str, fill: str, outline: str = "black") -> None:
         y = row * CELL
         self.canvas.create_rectangle(x + 3, y + 3, x + width - 3, y + CELL - 3, fill=fill, outline=outline)
-        self.canvas.create_text(x + width / 2, y + CELL / 2, text=text, font=FONT, fill="black")
+        self.canvas.create_text(x + width / 2, y + CELL / 2, text=text, font=FONT, fill="black", justify="center")
+
+
+def describe(command: Any) -> str:
+    """Return an entry's command on one line, and its arguments on a second."""
+    try:
+        name, *arguments = map(str, json.loads(command))
+    except (TypeError, ValueError):  # A solution of the lab may append a no-op of its own, such as None.
+        return "no-op"
+    return f"{fit(name, ENTRY_WIDTH)}\n{fit(' '.join(arguments), ENTRY_WIDTH)}"
+
+
+def fit(text: str, width: int, lines: int = 1) -> str:
+    """Wrap a text into a box that is `width` pixels wide, and cut off the rest."""
+    columns = width // CHARACTER_WIDTH
+    printable = "".join(each if each.isprintable() else "?" for each in text[: columns * (lines + 1)])
+    rows = textwrap.wrap(printable, columns)
+    if len(rows) > lines:
+        rows[lines - 1] = rows[lines - 1][: columns - 1] + "…"
+    return "\n".join(rows[:lines])
 
 
 def main() -> None:

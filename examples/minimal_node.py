@@ -36,6 +36,7 @@ ELECTION_TIMEOUT_S = (0.6, 1.2)
 COMMIT_TIMEOUT_S = 2.0
 RPC_TIMEOUT_S = 3.0
 UNKNOWN_COMMAND = "unknown command"
+NOT_LEADER = "not the leader"
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -173,13 +174,13 @@ class Server:
         command = json.dumps([str(word) for word in json.loads(words)])  # Only a list of strings may reach `apply`.
         with self.lock:
             if self.raft.role != "leader":
-                raise Fault(1, "not the leader")
+                raise Fault(1, NOT_LEADER)
             key = (len(self.raft.log), Entry(self.raft.current_term, command))  # What Raft will append.
             self.results[key] = None
             self.handle(self.raft.on_command, command)
             self.lock.wait_for(lambda: self.results[key] is not None, COMMIT_TIMEOUT_S)  # This releases the lock.
             if (result := self.results.pop(key)) is None:
-                raise Fault(2, "outcome unknown")  # It may yet be committed, so a client's retry can execute it twice.
+                raise Fault(2, "outcome unknown")  # It may yet be committed, so a retry could execute it twice.
             return result
 
     def status(self) -> dict[str, object]:
@@ -190,13 +191,19 @@ class Server:
                 "term": self.raft.current_term,
                 "terms": [entry.term for entry in self.raft.log],
                 "commit_index": self.raft.commit_index,
+                "commands": json.dumps([entry.command for entry in self.raft.log]),
+                "jobs": json.dumps(self.queue.jobs),
             }
 
     # The threads
 
     def run_timers(self) -> None:
         while True:
-            time.sleep(HEARTBEAT_S)
+            with self.lock:
+                pause_s = HEARTBEAT_S
+                if self.raft.role != "leader":  # Rounding up to whole heartbeats would make split votes more likely.
+                    pause_s = min(pause_s, self.election_due - time.monotonic())
+            time.sleep(max(pause_s, 0))
             with self.lock:
                 if self.raft.role == "leader":
                     self.handle(self.raft.on_heartbeat_timeout)
@@ -236,6 +243,8 @@ class ThreadedXMLRPCServer(ThreadingMixIn, SimpleXMLRPCServer):
 
 
 class TimeoutTransport(Transport):
+    request = Transport.single_request  # By default, a call is silently sent again if its connection breaks.
+
     def make_connection(self, host: str | tuple[str, dict[str, str]]) -> HTTPConnection:
         connection = super().make_connection(host)
         connection.timeout = RPC_TIMEOUT_S

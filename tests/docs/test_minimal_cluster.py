@@ -19,9 +19,10 @@ from tests.support.scripts import ROOT
 
 LAUNCHER = ROOT / "examples" / "minimal_cluster.py"
 TUTORIAL = ROOT / "docs" / "tutorials" / "minimal-node.md"
-CELL = 40
-NODE_WIDTH = 260
-WIDTH = 900
+CELL = 64
+NODE_WIDTH = 140
+ENTRY_WIDTH = 80
+WIDTH = 860
 COLORS = {"ffd700": "leader", "add8e6": "follower", "d3d3d3": "gray", "98fb98": "committed", "ffffff": "white"}
 
 # Xvfb has no window manager, so SIGUSR1 runs what a click on the close button would run.
@@ -61,7 +62,7 @@ class Window:
         pixels = subprocess.check_output(command, env=self.environment)
         rows = {}
         for id in range(1, self.size + 1):
-            offsets = [3 * ((id * CELL + 7) * WIDTH + x + 7) for x in (0, *range(NODE_WIDTH, WIDTH, CELL))]
+            offsets = [3 * ((id * CELL + 5) * WIDTH + x + 5) for x in (0, *range(NODE_WIDTH, WIDTH, ENTRY_WIDTH))]
             rows[id] = [COLORS.get(pixels[offset : offset + 3].hex()) for offset in offsets]
         return rows
 
@@ -152,11 +153,11 @@ def test_clicks_kill_and_restart_the_leader_and_submit_a_job(open_window: OpenWi
     window.click_node(old_leader)
     eventually(lambda: window.nodes("gray") == [old_leader])
     index = window.submit_until_applied(window.leader())
-    assert window.rows()[old_leader][min(index, 16)] == "white"
+    assert window.rows()[old_leader][min(index, 9)] == "white"
 
     window.click_node(old_leader)
     eventually(lambda: f"applied index={index} " in "".join(re.findall(rf"n{old_leader} .*", window.output())))
-    eventually(lambda: not window.nodes("gray") and window.rows()[old_leader][min(index, 16)] == "committed")
+    eventually(lambda: not window.nodes("gray") and window.rows()[old_leader][min(index, 9)] == "committed")
     window.process.send_signal(signal.SIGUSR1)
     window.assert_exits_cleanly()
 
@@ -198,6 +199,59 @@ def test_crashed_node_restarts_with_the_corrected_file(open_window: OpenWindow, 
     solution.write_text(correct)
     window.click_node(1)
     assert window.leader() == 1
+
+
+QUEUE_SESSION = r"""
+import sys, tkinter
+from minimal_cluster import ClusterWindow, describe
+from tests.support.live_cluster import eventually
+
+root = tkinter.Tk()
+window = ClusterWindow(root, [int(sys.argv[1])], None)
+buttons = {each["text"]: each for each in root.winfo_children() if isinstance(each, tkinter.Button)}
+
+def read_texts():
+    root.update()
+    canvas = window.canvas
+    items = [each for each in canvas.find_all() if canvas.type(each) == "text"]
+    return {" ".join(canvas.itemcget(each, "text").split()) for each in items}
+
+def wait_for(*texts):
+    eventually(lambda: read_texts() >= {*texts} and not window.message.startswith("waiting"))
+
+def press(verb, *texts):
+    buttons[f"{verb} a job"].invoke()
+    wait_for(*texts)
+
+def act():
+    wait_for("term 1 no-op", "empty")
+    press("Finish")
+    assert "Take a job before" in window.message
+    press("Submit", "term 1 submit wash", "2:wash")
+    press("Submit", "2:wash 3:cook")
+    press("Take", "term 1 take", "3:cook 2:wash")
+    press("Finish", "term 1 finish 2", "3:cook")
+    window.kill(1)
+    wait_for("lost with its memory")
+    window.start(1)
+    wait_for("term 2 no-op", "3:cook")
+    for words in (["put", "a", "b"], ["submit", "<\0\ud800\n" + "x" * 10_000]):
+        window.execute(1, words)
+    wait_for("term 2 put a b", "term 2 submit <???xxx\u2026")
+    assert describe(None) == describe("[]") == "no-op"
+
+window.canvas.mainloop = act
+window.run()
+"""
+
+
+@pytest.mark.thorough
+def test_buttons_drive_the_queue_and_any_command_is_drawn(tmp_path: Path, display: str, ports: PortAllocator) -> None:
+    environment = os.environ | {"DISPLAY": display, "PYTHONPATH": os.pathsep.join([str(LAUNCHER.parent), str(ROOT)])}
+    command = [sys.executable, "-c", QUEUE_SESSION, str(ports.take(1)[0])]
+    result = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True)
+    assert result.returncode == 0, result.stderr
+    assert "Traceback" not in result.stderr
 
 
 def test_busy_port_is_reported_in_one_line(tmp_path: Path) -> None:

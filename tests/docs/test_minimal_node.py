@@ -6,6 +6,7 @@ import random
 import re
 import shlex
 import signal
+import socket
 import subprocess
 import sys
 import threading
@@ -14,12 +15,15 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from itertools import count
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 from xmlrpc.client import Fault
 
 import pytest
 
+from examples import minimal_node
 from examples.minimal_node import connect
+from glassraft.lab import reference
 from tests.support.examples import find_examples
 from tests.support.live_cluster import PortAllocator, eventually
 from tests.support.scripts import ROOT
@@ -166,6 +170,56 @@ def test_client_is_not_acknowledged_if_another_leader_replaces_its_entry(minimal
         assert f'applied index={index} command=["submit", "theirs"]' in cluster.output(leader)
         with pytest.raises(Fault, match="outcome unknown"):
             reply.result()
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("kills_leader", [False, True])
+def test_client_reports_an_unknown_outcome_instead_of_retrying(
+    minimal_cluster: MakeCluster, kills_leader: bool
+) -> None:
+    cluster = minimal_cluster(3)
+    cluster.start(2)
+    cluster.start(3)
+    leader = cluster.leader()
+    cluster.kill(5 - leader)
+    with ThreadPoolExecutor() as pool:
+        client = pool.submit(cluster.run, "python examples/minimal_client.py submit once")
+        eventually(lambda: "once" in cluster.state_file(leader).read_text())
+        if kills_leader:
+            cluster.kill(leader)
+    assert client.result().stderr.startswith("The outcome is unknown")
+    assert cluster.state_file(leader).read_text().count("once") == 1
+
+
+@pytest.mark.thorough
+def test_client_passes_over_a_hung_node(minimal_cluster: MakeCluster) -> None:
+    cluster = minimal_cluster(3)
+    with socket.create_server(("127.0.0.1", cluster.ports[1])):
+        cluster.start(2)
+        cluster.start(3)
+        cluster.leader()
+        assert cluster.run("python examples/minimal_client.py list").stdout == "{}\n"
+
+
+def test_election_timeout_is_not_rounded_and_heartbeats_keep_their_interval(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    clock = [0.0]
+    fired_at = []
+
+    def sleep(duration_s: float) -> None:
+        if len(fired_at) == 3:
+            raise TimeoutError
+        clock[0] += duration_s
+
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(minimal_node, "time", SimpleNamespace(monotonic=lambda: clock[0], sleep=sleep))
+    monkeypatch.setattr(minimal_node, "ELECTION_TIMEOUT_S", (0.637, 0.637))
+    server = minimal_node.Server(reference.Raft, 1, {1: 7501})  # It wins, and sends a heartbeat, at its timeout.
+    server.raft.on_heartbeat_timeout = lambda: fired_at.append(clock[0])
+    with pytest.raises(TimeoutError):
+        server.run_timers()
+    assert fired_at == pytest.approx([0.637, 0.737, 0.837])
 
 
 def test_node_exits_without_a_reply_if_it_cannot_persist(minimal_cluster: MakeCluster) -> None:
