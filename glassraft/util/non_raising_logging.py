@@ -43,7 +43,12 @@ def _write_to_stderr(text: str) -> None:
 
 
 def _write_lines(text: str, level: int, output: TextIO) -> None:
-    """Write the text together with its line break, so that another thread's output cannot come in between."""
+    """Write the text together with its line break, so that another thread's output cannot come in between.
+
+    Characters that the output cannot encode are escaped.
+    """
+    if encoding := getattr(output, "encoding", None):  # The stream may be None or in memory.
+        text = text.encode(encoding, "backslashreplace").decode(encoding)
     print(add_systemd_priority_prefix(text, level, output) + "\n", end="", file=output, flush=True)
 
 

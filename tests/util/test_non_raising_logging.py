@@ -1,5 +1,6 @@
 """Tests of diagnostic logging, which must never crash the process."""
 
+import io
 import os
 import subprocess
 import sys
@@ -103,3 +104,11 @@ def test_non_ascii_text_can_be_logged_after_broken_pipe_in_ascii_locale() -> Non
             stderr=subprocess.PIPE,
         )
     assert (process.returncode, process.stderr) == (0, b"")
+
+
+def test_unencodable_text_is_escaped_and_later_lines_appear(monkeypatch: pytest.MonkeyPatch) -> None:
+    terminal = io.TextIOWrapper(io.BytesIO(), encoding="latin-1")
+    monkeypatch.setattr(sys, "stdout", terminal)
+    log_info("é \u0436 \ud800")
+    log_info("later")
+    assert terminal.buffer.getvalue().decode("latin-1").splitlines() == [r"é \u0436 \ud800", "later"]
