@@ -121,6 +121,8 @@ def test_job_list_fits_given_width() -> None:
         (["jobs.py", "list", "--state", "s"], {"scheduled", "succeeded"}),
         (["jobs.py", "list", "--sta"], {"--state", "--stale"}),
         (["jobs.py", "schedules", "add", "--cat"], {"--catch-up"}),
+        (["jobs.py", "cluster", "run", "--hea"], {"--headless"}),
+        (["jobs.py", "lab", "te"], {"test"}),
         (["jobs.py", "completion", "z"], {"zsh"}),
     ],
 )

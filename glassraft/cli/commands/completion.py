@@ -1,17 +1,37 @@
 """The `completion` command, which prints a completion script for bash, zsh or fish.
 
-The script is generated from the argument parser, so it is always complete. It never contacts a cluster.
+The script is generated from the argument parser, and never contacts a cluster. The commands that start other programs
+are listed here instead, because this package may not import those programs. A test checks the lists.
 """
 
 import argparse
 import re
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
 from glassraft.cli.options import CommandRegistry
+
+OPTIONS_BY_PROGRAM: Final[dict[tuple[str, ...], str]] = {
+    ("cluster", "run"): (
+        "--config= --cluster= --headless --nodes --fresh --restore= --new-addresses --lesson --raft= --dark --grey "
+        "--large --keep-animating --tasks= --no-worker"
+    ),
+    ("node",): (
+        "--id --config= --new --from= --recover --accept-damage --join --host --port --new-once --new-addresses "
+        "--raft= --quiet --supervised"
+    ),
+    ("window",): (
+        "--config= --logs= --play= --learn --part --playground= --back --dark --grey --large --keep-animating --svg= "
+        "--png= --at --size --tab --pack="
+    ),
+    ("lab",): "",
+}
+"""The options of each program, apart from its help. Those that end with "=" take a path."""
+
+LAB_COMMANDS: Final = ("new", "test", "replay", "playground", "class")
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,10 +39,17 @@ class CommandCompletions:
     """The words that shell completion offers after one command: its subcommands, options and option values."""
 
     path: tuple[str, ...]
-    commands: dict[str, str]
-    options: dict[str, str]
+    commands: dict[str, str] = field(default_factory=dict)
+    options: dict[str, str] = field(default_factory=dict)
     """The help string of each option, by name."""
-    values: dict[str, Sequence[str]]
+    values: dict[str, Sequence[str]] = field(default_factory=dict)
+    path_options: set[str] = field(default_factory=set)
+    """The options after which the shell offers files."""
+
+    @property
+    def shell_path(self) -> str:
+        """The path as the scripts build it, with a space before each word."""
+        return "".join(f" {command}" for command in self.path)
 
 
 def add_commands(commands: CommandRegistry) -> None:
@@ -41,22 +68,42 @@ def generate_script(shell: str, program: str, parser: argparse.ArgumentParser) -
 
 def collect_completions(parser: argparse.ArgumentParser, path: tuple[str, ...] = ()) -> Iterator[CommandCompletions]:
     """Yield the completions for `parser` and then, recursively, for each of its subcommands."""
-    level = CommandCompletions(path, {}, {}, {})
+    if path in OPTIONS_BY_PROGRAM:
+        yield from _list_program_completions(path)
+        return
+    level = CommandCompletions(path)
     nested: dict[str, argparse.ArgumentParser] = {}
     for action in parser._actions:
         if isinstance(action, argparse._SubParsersAction):
             nested = dict(action.choices)
             level.commands.update({each.dest: each.help or "" for each in action._choices_actions})
+        elif action.help == argparse.SUPPRESS:
+            continue
         elif action.option_strings:
             level.options.update(dict.fromkeys(action.option_strings, action.help or ""))
             if action.choices:
                 values = [str(choice) for choice in action.choices]
                 level.values.update(dict.fromkeys(action.option_strings, values))
+            elif re.search("FILE|DIR|MODULE", str(action.metavar)):
+                level.path_options.update(action.option_strings)
         elif action.choices:
             level.commands.update(dict.fromkeys(map(str, action.choices), ""))
     yield level
     for name, inner in nested.items():
         yield from collect_completions(inner, (*path, name))
+
+
+def _list_program_completions(path: tuple[str, ...]) -> Iterator[CommandCompletions]:
+    words = ["-h", "--help", *OPTIONS_BY_PROGRAM[path].split()]
+    commands = LAB_COMMANDS if path == ("lab",) else ()
+    yield CommandCompletions(
+        path,
+        commands=dict.fromkeys(commands, ""),
+        options={word.removesuffix("="): "" for word in words},
+        path_options={word.removesuffix("=") for word in words if word.endswith("=")},
+    )
+    for command in commands:
+        yield CommandCompletions((*path, command))
 
 
 def _generate_bash_script(program: str, all_levels: Sequence[CommandCompletions]) -> str:
@@ -68,6 +115,7 @@ def _generate_bash_script(program: str, all_levels: Sequence[CommandCompletions]
         case "$path $word" in {"|".join(_subcommand_case_patterns(all_levels))}) path="$path $word";; esac
     done
     case "$path:$previous" in
+        {_path_option_case_pattern(all_levels)}) [[ $current = -* ]] || return 0;;
 {_format_case_branches(all_levels, values=True)}
     esac
     if [ -z "$words" ]; then
@@ -90,6 +138,7 @@ def _generate_zsh_script(program: str, all_levels: Sequence[CommandCompletions])
         case "$path_here $word" in {subcommands}) path_here="$path_here $word";; esac
     done
     case "$path_here:$previous" in
+        {_path_option_case_pattern(all_levels)}) [[ ${{words[CURRENT]}} = -* ]] || {{ _files; return; }};;
 {_format_case_branches(all_levels, values=True, variable="offered")}
     esac
     if [ -z "$offered" ]; then
@@ -119,7 +168,8 @@ def _generate_fish_script(program: str, all_levels: Sequence[CommandCompletions]
         for option, summary in level.options.items():
             flag = f"-l {option[2:]}" if option.startswith("--") else f"-s {option[1:]}"
             values = f" -x -a '{' '.join(level.values[option])}'" if option in level.values else ""
-            lines.append(f"{start} {flag}{values} -d '{_escape_for_fish(summary)}'")
+            files = " -r -F" if option in level.path_options else ""
+            lines.append(f"{start} {flag}{values}{files} -d '{_escape_for_fish(summary)}'")
     return "\n".join(lines)
 
 
@@ -136,14 +186,19 @@ def _shell_function_name(program: str) -> str:
 
 def _subcommand_case_patterns(all_levels: Sequence[CommandCompletions]) -> list[str]:
     """Return each subcommand's full name, such as "queues show", as a quoted shell `case` pattern."""
-    return [f'" {" ".join(level.path)}"' for level in all_levels if level.path]
+    return [f'"{level.shell_path}"' for level in all_levels if level.path]
+
+
+def _path_option_case_pattern(all_levels: Sequence[CommandCompletions]) -> str:
+    """Return a shell `case` pattern that matches each command's options that take a path."""
+    return "|".join(f'"{level.shell_path}:{option}"' for level in all_levels for option in sorted(level.path_options))
 
 
 def _format_case_branches(all_levels: Sequence[CommandCompletions], values: bool, variable: str = "words") -> str:
     """Return the shell `case` branches that list the completions of each command or, with `values`, each option."""
     cases = []
     for level in all_levels:
-        path = "".join(f" {command}" for command in level.path)
+        path = level.shell_path
         if values:
             for option, offered in level.values.items():
                 cases.append(f'        "{path}:{option}") {variable}="{" ".join(offered)}";;')
