@@ -12,6 +12,7 @@ from typing import Any, Final, TypeAlias
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
+from glassraft.util.console import format_exact_duration
 
 SECOND_MS: Final = 1_000
 HOUR_MS: Final = 3_600 * SECOND_MS
@@ -101,10 +102,18 @@ def short_repr(value: object) -> str:
 def int_validator(label: str, minimum: int, maximum: int) -> Callable[[Any], int]:
     def check(value: Any) -> int:
         if type(value) is not int or not minimum <= value <= maximum:
-            raise BadArgument(f"{label} must be an integer from {minimum} to {maximum}, not {short_repr(value)}")
+            message = f"{label} must be an integer from {minimum} to {maximum}, not {short_repr(value)}"
+            if label.endswith("_ms") and maximum <= MAX_DURATION_MS:  # A timestamp has a higher maximum.
+                message += f" (the range is {_format_duration(minimum)} to {_format_duration(maximum)})"
+            raise BadArgument(message)
         return value
 
     return check
+
+
+def _format_duration(duration_ms: int) -> str:
+    """Format a duration as one word that the command line accepts, such as "10min"."""
+    return format_exact_duration(duration_ms / SECOND_MS).replace(" ", "")
 
 
 def bool_validator(label: str) -> Callable[[Any], bool]:
