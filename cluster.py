@@ -209,6 +209,11 @@ def run_admin_command(arguments: argparse.Namespace) -> None:
             mismatch = "" if arguments.id in (0, leader) else f", not n{arguments.id}; run the command again to retry"
             print_status(f"n{leader} is the leader{mismatch}.")
         elif arguments.command == "add":
+            print(
+                f"Waiting for the leader to reach n{arguments.id} at {host_port.format_address(*arguments.address)} "
+                "and bring it up to date. If this takes long, check that the node is running at that address.",
+                file=sys.stderr,
+            )
             add_server(client, arguments.id, arguments.address, MEMBERSHIP_TIMEOUT_S, print_status)
             print_status(f"n{arguments.id} is now a voting member.")
         else:

@@ -101,6 +101,8 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
     )
     exhaustive.add_model_checker_options(parser)
     options = parser.parse_args(arguments)
+    if not options.exhaustive:
+        exhaustive.reject_model_checker_options(parser, arguments)
     if options.shrink and options.seed is None:
         parser.error("--shrink needs a seed to reduce: add --seed N")
     if options.record is not None and (options.shrink or (options.seed is None and options.play is None)):

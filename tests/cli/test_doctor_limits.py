@@ -7,6 +7,7 @@ import pytest
 
 from glassraft import Fault, JobQueue
 from glassraft.cli.commands import doctor
+from glassraft.cli.commands.doctor import parse_version
 from glassraft.rpc.client import ConnectionFailed
 from glassraft.rpc.client_credentials import NO_CREDENTIALS
 from tests.conftest import MakeCluster
@@ -42,3 +43,8 @@ def test_busy_or_stalled_node_is_reported_as_running(
     [finding], _ = doctor.check_node(config, config.node(1), NO_CREDENTIALS)
     assert finding.is_so == doctor.OVERLOADED_STATUS
     assert remedy in finding.to_do
+
+
+def test_versions_are_ordered_by_their_numbers() -> None:
+    versions = ["0.1.0", "0.7.2", "0.7.10", "0.10.0"]
+    assert sorted(["0.7.10", "0.10.0", "0.1.0", "0.7.2"], key=parse_version) == versions

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+import cluster as cluster_script
 from glassraft.cli import main
 from glassraft.cli.commands import launch_programs
 from glassraft.client.addresses import CLUSTER_ENV_VAR
@@ -75,3 +76,13 @@ def test_unsupported_option_is_reported_in_one_line(
 ) -> None:
     assert main(command.split()) == 2
     assert capsys.readouterr().err == f"glassraft: {complaint}\n"
+
+
+def test_adding_a_node_names_its_address_before_the_wait(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    printed = []
+    monkeypatch.setattr(cluster_script, "add_server", lambda *_: printed.append(capsys.readouterr().err))
+    monkeypatch.setattr("sys.argv", ["cluster.py", "--config", "127.0.0.1:7401", "add", "6", "127.0.0.1:7499"])
+    cluster_script.run_admin_command(cluster_script.parse_arguments())
+    assert printed[0].startswith("Waiting for the leader to reach n6 at 127.0.0.1:7499")

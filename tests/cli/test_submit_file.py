@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -399,3 +400,11 @@ def test_killed_submission_resumes_without_losing_or_duplicating_jobs(
     with JobQueue(cluster.config.path) as queue:
         assert queue.stats()["states"]["ready"] == 10_000
         assert queue.get(out.split()[5_432])["args"] == [5_432]
+
+
+def test_file_that_exceeds_the_memory_is_rejected_with_a_remedy(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr("glassraft.util.text_file_decoding.read_bytes", Mock(side_effect=MemoryError))
+    assert main(["submit", "--from", "huge.jsonl"]) == 2
+    assert "huge.jsonl: the jobs do not fit into memory, so none was submitted" in capsys.readouterr().err

@@ -32,7 +32,6 @@ from glassraft.cli.commands.doctor import (
 from glassraft.rpc.server import RpcServer
 from glassraft.rpc.tls import make_server_context
 from glassraft.supervisor.supervisor import SCRIPTS_DIR
-from glassraft.util.console import quote_command
 from glassraft.util.suggested_commands import format_command
 from tests.cluster.conftest import MakeConfig
 from tests.conftest import MakeCluster
@@ -268,7 +267,7 @@ def test_queue_without_active_worker_is_reported() -> None:
         Finding(
             "queue new mail",
             "has 1,200 ready jobs but no active worker; the oldest job has waited 90 s",
-            f"start a worker: {quote_command('worker', '--queues', 'new mail')} --tasks ...",
+            f"start a worker: {format_command('worker --queues', 'new mail')} --tasks ...",
         )
     ]
 

@@ -152,8 +152,7 @@ def measure_workers(quick: bool) -> Cells:
     rounds, workload = (1, workers.QUICK_WORKLOAD) if quick else (2, workers.Workload(300, 8, idle_jobs=1))
     for row, by_mode in workers.run_benchmark(rounds, workload._replace(backlog_share=0.01), ignore_progress).items():
         if "idle" not in row and "backlog" not in row:
-            label = row.replace(", MB", ", MiB")  # The benchmark counts memory in units of 2**20 bytes.
-            yield from ((label, mode.name, values) for mode, values in by_mode.items())
+            yield from ((row, mode.name, values) for mode, values in by_mode.items())
 
 
 def measure_failover(quick: bool) -> Cells:

@@ -7,6 +7,7 @@ function that produces findings, and `run_checks` calls them in troubleshooting 
 
 import argparse
 import contextlib
+import re
 import shutil
 import sys
 import time
@@ -35,7 +36,7 @@ from glassraft.service.repair_status import is_suspect, parse_copy_position
 from glassraft.supervisor.scrub_client import ScrubResult, scrub_nodes
 from glassraft.util import host_port
 from glassraft.util.build_id import compute_build_id
-from glassraft.util.console import escape_to_single_line, quote_command
+from glassraft.util.console import escape_to_single_line
 from glassraft.util.plurals import format_count
 from glassraft.util.suggested_commands import format_command
 
@@ -302,12 +303,17 @@ def check_node(
             )
         )
     elif ping["version"] != __version__:
-        newer = "the nodes first, then the clients" if ping["version"] < __version__ else "this client"
+        is_node_older = parse_version(ping["version"]) < parse_version(__version__)
+        newer = "the nodes first, then the clients" if is_node_older else "this client"
         findings.append(
             Finding(node.name, f"runs version {ping['version']}, but this client is {__version__}", f"upgrade {newer}")
         )
     findings += [*check_repair(node, state), *check_certificate(config, node, access)]
     return [finding for finding in findings if finding.to_do or _has_raft_state(state)], state
+
+
+def parse_version(version: str) -> list[int]:
+    return [int(number) for number in re.findall(r"\d+", version)]
 
 
 def _has_raft_state(state: Mapping[str, Any]) -> bool:
@@ -516,7 +522,7 @@ def check_queues_without_workers(stats: Stats, workers: Sequence[WorkerDetails])
         yield Finding(
             f"queue {queue}",
             f"has {format_count(ready, 'ready job')} but no active worker; the oldest job has waited {seconds:,.0f} s",
-            f"start a worker: {quote_command('worker', '--queues', queue)} --tasks ...",
+            f"start a worker: {format_command('worker --queues', queue)} --tasks ...",
         )
     if not (idle or broken):
         yield Finding("workers", f"{len(workers)} seen recently; no queue is waiting for a worker")

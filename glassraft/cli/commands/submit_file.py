@@ -9,8 +9,8 @@ import hashlib
 import io
 import json
 import sys
-from collections.abc import Mapping, Sequence
-from contextlib import closing
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager
 from itertools import repeat
 from pathlib import Path
 from typing import Any
@@ -43,14 +43,16 @@ def submit_from_file(options: argparse.Namespace, defaults: Mapping[str, Any]) -
     if options.skip is not None and options.skip < 0:
         raise BadArgument(f"--skip must be 0 or more, not {options.skip}")
     load_tasks(options)
-    name, text, lines = _read_jobs(options, defaults)
-    journal_path = _journal_path(options.source, text)
+    with _explain_memory_error(options.source):
+        name, text, lines = _read_jobs(options, defaults)
+        journal_path = _journal_path(options.source, text)
     if not lines:
         print(f"{name} contains no jobs", file=sys.stderr)
     warn_about_unknown_tasks({line.job["task"] for line in lines})
     with args.open_queue(options) as queue:
         limits = SizeLimits(max_payload_bytes=queue.get_cluster()["settings"]["payload_bytes"])
-        jobs = [line.to_json(name, limits) for line in lines]
+        with _explain_memory_error(options.source):
+            jobs = [line.to_json(name, limits) for line in lines]
         with closing(SubmitJournal(journal_path, queue.cluster_id())) as journal:
             ids = _submit_jobs_resumably(queue, journal, jobs, lines, options.skip)
         if options.wait:
@@ -58,6 +60,16 @@ def submit_from_file(options: argparse.Namespace, defaults: Mapping[str, Any]) -
     if ids or options.json:
         print_as_json_or_text(options, ids, "\n".join)
     return 0
+
+
+@contextmanager
+def _explain_memory_error(source: str) -> Iterator[None]:
+    try:
+        yield
+    except MemoryError:
+        raise BadArgument(
+            f"--from {source}: the jobs do not fit into memory, so none was submitted; split them into smaller files"
+        ) from None
 
 
 def _read_jobs(options: argparse.Namespace, defaults: Mapping[str, Any]) -> tuple[str, str, list[JobLine]]:

@@ -106,7 +106,7 @@ def fill_backlog(queue: JobQueue, jobs: int) -> None:
 
 
 def measure_backlog_cost(jobs: int) -> tuple[BacklogResult, BacklogResult, list[float]]:
-    """Return the results for an empty cluster and for one with a backlog, and the latter's memory per node in MB."""
+    """Return the results for an empty cluster and for one with a backlog, and the latter's memory per node in MiB."""
     with (
         LocalCluster(NODE_COUNT) as other,
         LocalCluster(NODE_COUNT) as cluster,
@@ -148,7 +148,7 @@ def format_report(jobs: int, empty: BacklogResult, backlogged: BacklogResult, me
     lines.append(
         f"{'jobs per second':<24}{empty.jobs_per_s:>9,.0f}   {backlogged.jobs_per_s:>19,.0f}      {ratio:.2f}x"
     )
-    lines.append(f"memory per node         {', '.join(f'{each:.0f} MB' for each in memory)}")
+    lines.append(f"memory per node         {', '.join(f'{each:.0f} MiB' for each in memory)}")
     return "\n".join(lines)
 
 

@@ -106,5 +106,5 @@ def run_from_cli(options: argparse.Namespace) -> int:
         print(f"jobs succeeded       {states['succeeded']:>10,}")
         print(f"log entries          {entries:>10,}")
         print(f"startup time         {startup_s:>10.2f} s")
-        print(f"memory               {read_resident_memory_mb(fetch_node_status(cluster.config, 1)['pid']):>10.1f} MB")
+        print(f"memory               {read_resident_memory_mb(fetch_node_status(cluster.config, 1)['pid']):>10.1f} MiB")
     return 0

@@ -176,7 +176,7 @@ def _ratio_or_infinity(later: float, first: float) -> float:
 
 def result_table_rows(samples: Sequence[SoakSample]) -> Sequence[Sequence[str]]:
     """Return a table with a header row and one row per sampling interval of the soak test."""
-    table = [("elapsed", "jobs/s", "CPU ms/job", *(f"n{id}, MB" for id in samples[0].memory_mb))]
+    table = [("elapsed", "jobs/s", "CPU ms/job", *(f"n{id}, MiB" for id in samples[0].memory_mb))]
     for each in samples:
         memory = (f"{mb:.1f}" for mb in each.memory_mb.values())
         table.append(
@@ -199,7 +199,7 @@ def plot_samples(samples: Sequence[SoakSample], path: Path) -> None:
         for id, colour in zip(samples[0].memory_mb, (BLUE, ORANGE, PINK), strict=False):
             sizes = [each.memory_mb[id] for each in samples]
             memory.plot(times, sizes, "o-", color=colour, markersize=4, label=f"n{id}")
-        memory.set_title("Memory per node (MB)")
+        memory.set_title("Memory per node (MiB)")
         memory.set_xlabel("minutes" if is_long else "seconds")
         memory.legend(loc="upper left", bbox_to_anchor=(1.0, 1.0))
         for axes in (rate, memory):

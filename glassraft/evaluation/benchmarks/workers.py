@@ -186,7 +186,7 @@ def run_benchmark(
             advance(1, mode.name)
         for mode in MODES:
             peak_mb = _measure_peak_memory_mb(single[mode], workload)
-            figures["peak memory of the main process with 256 KiB arguments, MB"][mode].append(peak_mb)
+            figures["peak memory of the main process with 256 KiB arguments, MiB"][mode].append(peak_mb)
             advance(1, "memory")
     return figures
 

@@ -52,7 +52,7 @@ RESULT_TABLE_COLUMNS: Final[Mapping[str, Callable[[CompetitorMetrics], float | N
     "16 threads, 10 KiB, jobs/s": lambda figures: figures.large_jobs_per_s,
     "submit, claim, complete, jobs/s": lambda figures: figures.end_to_end_per_s,
     "failover time, s": lambda figures: figures.failover_gap_s,
-    "memory per node, MB": lambda figures: figures.memory_mb,
+    "memory per node, MiB": lambda figures: figures.memory_mb,
 }
 
 
