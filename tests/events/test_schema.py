@@ -7,7 +7,12 @@ import pytest
 
 from glassraft.events import EVENT_TYPES, validate_event
 from glassraft.events.docgen import update_event_schema_tables
-from glassraft.events.types import COMMON_EVENT_FIELDS, FIELD_VALIDATORS_BY_TYPE_NAME, FIELDS_BY_MESSAGE_KIND
+from glassraft.events.types import (
+    COMMON_EVENT_FIELDS,
+    FIELD_VALIDATORS_BY_TYPE_NAME,
+    FIELDS_BY_MESSAGE_KIND,
+    find_malformed_field,
+)
 from tests.support.scripts import ROOT
 
 VALID_EVENT = {
@@ -96,3 +101,10 @@ def test_one_liners_in_logs_readme_work(make_node, tool, expected):
         ["sh", "-c", readme_one_liner(tool)], cwd=node.path.parent, capture_output=True, text=True, timeout=30
     )
     assert expected in result.stdout, result.stderr
+
+
+def test_required_field_may_be_absent_from_a_recorded_run_only_if_readers_have_a_default() -> None:
+    event = {"ts": 1.0, "clock": 1, "node": 1, "seq": 1, "event": "votes", "term": 1, "granted": [1]}
+    assert "votes: refused is missing" in validate_event(event)
+    assert find_malformed_field(event) == "needed"
+    assert find_malformed_field(event | {"needed": 2}) is None

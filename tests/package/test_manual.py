@@ -27,7 +27,7 @@ pytestmark = [
     pytest.mark.skipif(not (shutil.which("openssl") and shutil.which("curl")), reason="openssl or curl is missing"),
 ]
 
-LAST_RELEASE = "56c858f"
+RELEASE_0_1_0 = "56c858f"
 CONFIG = "/etc/glassraft/config.json"
 JOINED = "joined the cluster as a voting member"
 TASKS = """
@@ -149,7 +149,7 @@ def site(bin_dir: Path, tmp_path: Path, ports: PortAllocator) -> Iterator[Site]:
 def released_command(tmp_path: Path) -> Path:
     """The `glassraft` command of the last release, laid out as its wheel is."""
     release = tmp_path / "release"
-    with open_commit_or_skip(LAST_RELEASE) as files:
+    with open_commit_or_skip(RELEASE_0_1_0) as files:
         files.extractall(release, [each for each in files if each.name.endswith(".py")], filter="data")
     (release / "glassraft" / "programs").mkdir()
     for script in release.glob("*.py"):

@@ -237,3 +237,10 @@ def test_simulator_detects_a_wrong_idle_time(monkeypatch, error_ms, invariant):
         monkeypatch.setattr(idle_periods.IdlePeriodTracker, "begin_term", lambda *args: begin_term(*args) + error_ms)
         with pytest.raises(PropertyViolation, match=invariant):
             cluster.restart([cluster.world.newest_leader], 5.0)
+
+
+def test_stall_of_an_earlier_term_is_not_excluded_from_the_leases_a_second_time():
+    tracker = idle_periods.IdlePeriodTracker()
+    tracker.stalled_ms = 8_000
+    tracker.begin_term(last_index=3)
+    assert tracker.stalled_ms == 0
