@@ -1,12 +1,13 @@
 """An experiment to copy: how does packet loss between the nodes affect latency?
 
-Run `python -m examples.packet_loss` in a checkout. docs/tutorials/packet-loss.md shows the result.
+Run `python examples/packet_loss.py` in a checkout. docs/tutorials/packet-loss.md shows the result.
 """
 
 import csv
 import json
 import re
 import statistics
+import sys
 import time
 from pathlib import Path
 from urllib.request import ProxyHandler, build_opener
@@ -14,17 +15,22 @@ from xmlrpc.client import ServerProxy
 
 from matplotlib.figure import Figure
 
+if Path(__file__).parent.name == "examples":  # A copy next to node.py finds Glassraft without this.
+    sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+
 from glassraft import JobQueue
 from glassraft.supervisor.local_cluster import LocalCluster
 
 NAME = "packet-loss"
 VALUES = [0, 10, 30]
-SAMPLES = 200
+DURATION_S = 30
+HEARTBEAT_MS = 100
 
 
 def measure(loss_percent: int) -> dict[str, float]:
     """Submit jobs to a new cluster that drops messages, and return one row of results."""
-    with LocalCluster(3, settings={"allow_faults": True}) as cluster, JobQueue(cluster.config.path) as queue:
+    settings = {"allow_faults": True, "timings": {"heartbeat_ms": HEARTBEAT_MS}}
+    with LocalCluster(3, settings=settings) as cluster, JobQueue(cluster.config.path) as queue:
         urls = {node.id: f"http://{node.host}:{node.port}" for node in cluster.config.nodes}
         queue.submit("noop")  # The first call has to find the leader, so it is not timed.
         for node_id, url in urls.items():
@@ -32,7 +38,10 @@ def measure(loss_percent: int) -> dict[str, float]:
             with ServerProxy(url) as node:
                 node.SetLinks(json.dumps(peers), False, "both", 0, loss_percent)  # No cut and no delay.
         sent_before, lost_before = count_messages(urls, "sent"), count_messages(urls, "lost")
-        latencies_ms = [time_submission_ms(queue) for _ in range(SAMPLES)]
+        latencies_ms: list[float] = []
+        end = time.monotonic() + DURATION_S
+        while time.monotonic() < end or len(latencies_ms) < 2:  # A percentile needs two samples.
+            latencies_ms.append(time_submission_ms(queue))
         sent = count_messages(urls, "sent") - sent_before
         lost = count_messages(urls, "lost") - lost_before
     return {
@@ -40,6 +49,7 @@ def measure(loss_percent: int) -> dict[str, float]:
         "Lost messages, %": round(100 * lost / sent, 1),
         "Median latency, ms": round(statistics.median(latencies_ms), 1),
         "Mean latency, ms": round(statistics.mean(latencies_ms), 1),
+        "99th percentile, ms": round(statistics.quantiles(latencies_ms, n=100, method="inclusive")[98], 1),
     }
 
 

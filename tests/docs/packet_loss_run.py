@@ -1,6 +1,6 @@
-"""Run both experiments of the packet loss tutorial, and replace its tables and its plot.
+"""Run the experiments of the packet loss tutorial, and replace its tables and its plot.
 
-Run `python -m tests.docs.packet_loss_run` on an idle host.
+Run `python -m tests.docs.packet_loss_run` on an idle host. It takes about 15 minutes.
 """
 
 import csv
@@ -18,6 +18,8 @@ from tests.support.examples import find_examples
 from tests.support.scripts import ROOT
 
 PAGE = ROOT / "docs" / "tutorials" / "packet-loss.md"
+RUNS = 3
+HEARTBEATS_MS = (50, 100, 200)
 
 
 def read_experiments() -> dict[str, str]:
@@ -37,10 +39,33 @@ def run_experiment(name: str, source: str, directory: Path) -> list[list[str]]:
         return list(csv.reader(file))
 
 
-def replace_table(name: str, rows: list[list[str]]) -> None:
+def set_constants(source: str, **values: object) -> str:
+    for name, value in values.items():
+        source, count = re.subn(rf"^{name} = .*", f"{name} = {value}", source, flags=re.MULTILINE)
+        assert count == 1
+    return source
+
+
+def vary_heartbeat(source: str, directory: Path) -> list[list[str]]:
+    """Run the example at 30% loss with each heartbeat interval, and return the latencies."""
+    rows = []
+    for heartbeat_ms in HEARTBEATS_MS:
+        header, row = run_experiment(
+            "packet-loss", set_constants(source, VALUES=[30], HEARTBEAT_MS=heartbeat_ms), directory
+        )
+        rows.append([str(heartbeat_ms), *row[2:]])
+    return [["Heartbeat, ms", *header[2:]], *rows]
+
+
+def replace_table(name: str, runs: list[list[list[str]]]) -> None:
+    """Replace a table with the results of several runs, side by side in each cell."""
     host = f"Python {platform.python_version()} on {platform.system()} with {os.cpu_count()} cores"
-    lines = [f"One run of Glassraft {glassraft.__version__}, with {host}:", ""]
-    header, *body = rows
+    lines = [f"Each cell has {len(runs)} runs of Glassraft {glassraft.__version__}, with {host}:", ""]
+    header = runs[0][0]
+    body = []
+    for rows in zip(*(run[1:] for run in runs), strict=True):
+        varied, *measured = zip(*rows, strict=True)
+        body.append([varied[0], *map(" / ".join, measured)])
     lines += [f"| {' | '.join(row)} |" for row in (header, ["---"] * len(header), *body)]
     section = "\n".join(lines)
     pattern = rf"(<!-- {name}: .*? -->\n).*?(<!-- /{name} -->)"
@@ -50,8 +75,10 @@ def replace_table(name: str, rows: list[list[str]]) -> None:
 
 def main() -> None:
     with tempfile.TemporaryDirectory() as directory:
-        for name, source in read_experiments().items():
-            replace_table(name, run_experiment(name, source, Path(directory)))
+        experiments = read_experiments()
+        replace_table("heartbeat", [vary_heartbeat(experiments["packet-loss"], Path(directory)) for _ in range(RUNS)])
+        for name, source in experiments.items():
+            replace_table(name, [run_experiment(name, source, Path(directory)) for _ in range(RUNS)])
         shutil.copyfile(Path(directory, "results", "packet-loss.png"), PAGE.with_suffix(".png"))
 
 
