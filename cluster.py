@@ -210,8 +210,8 @@ def run_admin_command(arguments: argparse.Namespace) -> None:
             print_status(f"n{leader} is the leader{mismatch}.")
         elif arguments.command == "add":
             print(
-                f"Waiting for the leader to reach n{arguments.id} at {host_port.format_address(*arguments.address)} "
-                "and bring it up to date. If this takes long, check that the node is running at that address.",
+                f"Asking the leader to add n{arguments.id} at {host_port.format_address(*arguments.address)}. "
+                "If this keeps waiting, check that the node is running at that address.",
                 file=sys.stderr,
             )
             add_server(client, arguments.id, arguments.address, MEMBERSHIP_TIMEOUT_S, print_status)

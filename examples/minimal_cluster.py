@@ -173,7 +173,8 @@ class ClusterWindow:
         queue = "lost with its memory" if state == "down" else "unknown"
         if state in ROLE_COLORS:
             text += f"\nterm {status['term']}"
-            queue = " ".join(f"{job_id}:{job!s:.16}" for job_id, job in json.loads(status["jobs"]).items()) or "empty"
+            jobs = json.loads(status["jobs"]).items()
+            queue = ", ".join(fit(f"{job_id}:{job}", QUEUE_WIDTH) for job_id, job in jobs) or "empty"
         self.draw_box(id, 0, NODE_WIDTH, text, fill=ROLE_COLORS.get(state, "light gray"))
         self.draw_box(id, QUEUE_X, QUEUE_WIDTH, fit(queue, QUEUE_WIDTH, lines=3), fill="light yellow")
         commands = json.loads(status["commands"])

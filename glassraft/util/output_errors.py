@@ -14,12 +14,17 @@ from glassraft.util.console import enable_line_buffering
 def ignore_output_errors() -> None:
     """Write each line at once, and discard output that a file or pipe rejects. Repeated calls have no effect.
 
-    A write still waits for a slow reader, and a terminal is left as it is. The stream objects stay the same, so this
-    also applies to existing log handlers. Never call this in an application's process.
+    Unencodable text is escaped. A write still waits for a slow reader, and a terminal's errors are raised. The stream
+    objects stay the same, so this also applies to existing log handlers. Never call this in an application's process.
     """
     for stream in (sys.__stdout__, sys.__stderr__):
-        if isinstance(stream, io.TextIOWrapper) and not stream.closed and not stream.isatty():
+        if not isinstance(stream, io.TextIOWrapper) or stream.closed:
+            continue
+        if not stream.isatty():
             _ignore_errors_of(stream.buffer)
+        if stream.errors == "strict":
+            with suppress(OSError):  # This flushes, and the terminal may be gone.
+                stream.reconfigure(errors="backslashreplace")
     enable_line_buffering()
 
 

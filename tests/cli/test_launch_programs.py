@@ -85,4 +85,4 @@ def test_adding_a_node_names_its_address_before_the_wait(
     monkeypatch.setattr(cluster_script, "add_server", lambda *_: printed.append(capsys.readouterr().err))
     monkeypatch.setattr("sys.argv", ["cluster.py", "--config", "127.0.0.1:7401", "add", "6", "127.0.0.1:7499"])
     cluster_script.run_admin_command(cluster_script.parse_arguments())
-    assert printed[0].startswith("Waiting for the leader to reach n6 at 127.0.0.1:7499")
+    assert printed[0].startswith("Asking the leader to add n6 at 127.0.0.1:7499")

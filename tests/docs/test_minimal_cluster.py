@@ -228,8 +228,8 @@ def act():
     press("Finish")
     assert "Take a job before" in window.message
     press("Submit", "term 1 submit wash", "2:wash")
-    press("Submit", "2:wash 3:cook")
-    press("Take", "term 1 take", "3:cook 2:wash")
+    press("Submit", "2:wash, 3:cook")
+    press("Take", "term 1 take", "3:cook, 2:wash")
     press("Finish", "term 1 finish 2", "3:cook")
     window.kill(1)
     wait_for("lost with its memory")

@@ -154,3 +154,10 @@ def test_full_pipe_that_a_subprocess_made_non_blocking_loses_nothing(options: li
         os.close(write)
         assert reader.read().split() == [b"x" * length, b"last"]
     assert process.returncode == 0
+
+
+def test_print_escapes_what_the_output_cannot_encode() -> None:
+    program = r"from glassraft.util.output_errors import *; ignore_output_errors(); print('\xe9\u65e5')"
+    environment = os.environ | {"PYTHONIOENCODING": "latin-1"}
+    output = subprocess.check_output([sys.executable, "-c", program], cwd=ROOT, env=environment, timeout=60)
+    assert output.strip() == b"\xe9\\u65e5"
