@@ -4,6 +4,18 @@ Five Raft servers with logs of different lengths run in simulated time. All have
 the leader crashes before the next one. A round of messages takes about 15 ms, mostly for disk writes. The first
 experiment varies the randomness of the election timeout, and the second its length. Pre-vote and the other
 extensions that the paper's cluster lacked are disabled.
+
+With timeouts of 150 to 155 ms, the result depends on assumptions that the paper does not specify. Each of these edits
+of this file gives the following median, over 1,000 trials:
+
+    none                                                                                   1,177 ms
+    all logs have the same length                                                          1,062 ms
+    the timers start up to 10 ms apart                                                       570 ms
+    the timers start up to 15 ms apart                                                       179 ms
+    a disk write takes 0.5 to 2 ms                                                           407 ms
+    RequestVote is sent before the disk write, and the voter's write takes twice as long     152 ms
+
+The last edit keeps the round's total of 15 ms, so that total alone does not determine the result.
 """
 
 import argparse
