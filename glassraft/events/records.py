@@ -226,7 +226,7 @@ class Stop(EventRecord, name="stop"):
     """The node's process is about to exit."""
 
     reason: Annotated[str, "what requested the shutdown, or the error", REQUIRED] = ""
-    failed: Annotated[bool | None, "whether an error ended the node; absent before version 0.5.0"] = None
+    failed: Annotated[bool | None, "whether an error ended the node"] = None
 
 
 class Role(EventRecord, name="role"):

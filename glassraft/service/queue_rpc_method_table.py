@@ -115,8 +115,8 @@ class WorkerRegistryRpcHandlers:
 
         Call it after claiming a job with an unknown `task` from `queue`, before you release the job. `tasks` is a JSON
         list of at most 10,000 names, which the leader keeps in memory for the worker's `life`. The worker then gets
-        only jobs of these tasks, and once each job that no worker of the queue knows. A worker that never calls this
-        method gets any job.
+        only jobs of these tasks. As an exception, a job whose task no worker of the queue knows is offered once.
+        A worker that never calls this method gets any job.
 
         Returns `{"others", "at_once"}`:
 

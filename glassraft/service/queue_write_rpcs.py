@@ -196,7 +196,7 @@ class QueueWriteRpcHandlers:
         `token`, `queue`, `task`, `args`, `kwargs`, `attempt`, `failures`, `max_attempts` (or the number that a manual
         retry allowed), `releases`, `priority`, `submitted_ms`, `lease_until_ms`, `tags` and `after` (IDs).
         `timeout_ms`, `deadline_ms` and `lease_ms` are null unless the job sets them, and `key` and `trace` are present
-        only if it does. Older nodes omit `key` and `tags`.
+        only if it does. Nodes before version 0.4.0 omit `key` and `tags`.
         `at_ms` is present only if the job became due after its submission. A job with a deadline has `start_within_ms`,
         the time that is left. Release it with `never_started` if you cannot start it by then.
 
@@ -204,26 +204,30 @@ class QueueWriteRpcHandlers:
         returns the same jobs, except those whose token is no longer valid. If none is left, the fault is
         `stale_number`.
 
-        A job has `"suspect": true` if it was lost with a process or a worker. Before you start a suspect job or a last
-        attempt, record the start with `Extend`, unless the job has `"started": true`. With `start`, which requires a
-        `wait_ms` of 0, the claim itself records the starts of last attempts that are not suspect. `complete`,
-        `run_ms` and `progress` are the parameters of a `CompleteMany` that shares the claim's commit. Its responses are
-        returned as `"completed"`; if that is missing, send the completions again.
+        A job has `"suspect": true` if it was lost with a process or a worker. It then also has `losses`, the number of
+        times that it was lost, and `postponed_ms`, the total time that it has waited after delayed releases with
+        `never_started`. Both are derived from its history. Before you start a suspect job or a last attempt, record
+        the start with `Extend`, unless the job has `"started": true`.
 
-        A suspect job also has `losses`, the number of times that it was lost, and `postponed_ms`, the total time that
-        it has waited after delayed releases with `never_started`. Both are derived from its history.
+        The remaining parameters save commits, and a simple worker can omit them:
 
-        A worker can claim ahead, so that a slot need not wait for a commit between two short jobs. If all `count` jobs
-        are granted, up to `prefetch` extra jobs follow in the same order, each with `"prefetched": true`. Their
-        arguments total at most `prefetch_bytes` (1 MiB by default), and a response has at most 1,000 jobs. With
-        `prefetch`, `count` may be 0, and the call then does not wait. The extra jobs end at the first job that must not
-        wait in a buffer, which is one:
+        - `start` makes the claim itself record the starts of last attempts that are not suspect. It requires a
+          `wait_ms` of 0.
+        - `complete` lists completions, like the `items` of `CompleteMany`, which share the claim's commit. Their
+          responses are returned as `"completed"`. If that is missing, send the completions again.
+        - `run_ms` and `progress` describe those completions, as in `CompleteMany`.
+        - `prefetch` asks for up to that many extra jobs, which wait in the worker's buffer so that a slot need not wait
+          for a commit. They follow in the same order if all `count` jobs are granted, each with `"prefetched": true`.
+          A response has at most 1,000 jobs. With `prefetch`, `count` may be 0, and the call then does not wait.
+        - `prefetch_bytes` limits the total size of the extra jobs' arguments, to 1 MiB by default.
+
+        The extra jobs end at the first job that must not wait in a buffer, which is one:
 
         - under a concurrency limit of its queue or partition: it would use the limit without running
         - whose deadline is at most 5 s away: it could start after the deadline
         - that is suspect or on its last attempt: its start must be recorded first
-        - whose previous lease expired unextended, or that was released without `never_started`: it could reach the
-          limit on either in buffers
+        - whose previous lease expired unextended: it is dead after 20 such expiries in a row
+        - that was released without `never_started`: it is dead after 1,000 releases in a row
 
         The leader grants no extra jobs while another worker's `Take` is waiting for them. A prefetched job is `running`
         and has an ordinary lease. Do not extend it before it starts, so that a crash does not use up its attempt. If it
@@ -307,7 +311,8 @@ class QueueWriteRpcHandlers:
     def complete_job(self, job: str, token: int, result: str, submit: str = "[]") -> DeferredResponse[dict[str, Any]]:
         """Report that the attempt succeeded.
 
-        `result` is any JSON of up to 256 KiB. Returns `{"state": "succeeded"}`. The faults `stale_token`, `wrong_state`
+        `result` is any JSON up to the cluster's `payload_bytes`, which is 256 KiB by default and at most 1 MiB.
+        Returns `{"state": "succeeded"}`. The faults `stale_token`, `wrong_state`
         and `not_found` mean that the worker no longer holds the job, and nothing was changed. A retry of `Complete`,
         `Fail` or `Release` gets the original response.
 
@@ -411,7 +416,8 @@ class QueueWriteRpcHandlers:
     def cancel_jobs(self, session: str, number: int, low: int, jobs: str) -> DeferredResponse[dict[str, Any]]:
         """Cancel `jobs`, a JSON list of up to 1,000 IDs or a filter (see `GetBulk`).
 
-        A running job is asked to stop and is ended after 30 s. For IDs, returns `{"jobs": JSON list}` with one of these
+        A running job is asked to stop and is ended after the cluster's `cancel_grace_ms`, 30 s by default.
+        For IDs, returns `{"jobs": JSON list}` with one of these
         items per job:
 
         - `{"job", "ok": true, "state"}`. For a running job, `state` is `"running"` and `"cancel_requested": true` is

@@ -58,11 +58,12 @@ class RaftRpcHandlers:
     ) -> DeferredResponse[dict[str, Any]]:
         """Replicate a leader's log entries, or send a heartbeat if there are none (§5.3).
 
-        `entries` is a JSON string, `[[index, term, kind, command], ...]`, where `kind` is `"noop"`, `"command"` or
-        `"configuration"`. Indexes follow `prevLogIndex` without a gap, and terms never decrease.
+        `entries` is a string that begins with the JSON `[[index, term, kind, length], ...]`, where `kind` is `"noop"`,
+        `"command"` or `"configuration"`. The commands follow that JSON verbatim, which avoids escaping them again, and
+        `length` counts a command's characters. Indexes follow `prevLogIndex` without a gap, and terms never decrease.
 
-        If the receiver supports state machine version 3, the JSON contains each command's length in characters instead
-        of the command. The commands follow the JSON verbatim, which avoids escaping them again.
+        The JSON may instead contain each command in place of its length. A leader uses that form unless the receiver
+        is known to support state machine version 3.
 
         A configuration's command is a JSON object with sorted keys and IDs:
         `{"addresses":{"1":["127.0.0.1",7401]},"learners":[],"t":1700000000000,"voters":[1]}`.

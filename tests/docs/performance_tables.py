@@ -55,8 +55,14 @@ def format_table(headings: Sequence[str], rows: Iterable[Sequence[str]]) -> Sequ
     return [first, "|---" * len(headings) + "|", *rest]
 
 
+def name_other_release(step: str) -> str:
+    """Return a sentence with a step's release, or "" if it is the one that the page names above its first table."""
+    release = read_release(step)
+    return f"Measured with Glassraft {release}. " if step == "host" or release != read_release("host") else ""
+
+
 def step_table(step: str, heading: str, repetitions: str = "") -> Sequence[str]:
-    """Return a step's table below its release. If `repetitions` names what was repeated, they are counted too."""
+    """Return a step's table below its method. If `repetitions` names what was repeated, they are counted too."""
     cells = read_cells(step)
     rows, columns = (list(dict.fromkeys(labels)) for labels in zip(*cells, strict=True))
     shown = {labels: format_median_and_range(values) for labels, values in cells.items()}
@@ -64,15 +70,15 @@ def step_table(step: str, heading: str, repetitions: str = "") -> Sequence[str]:
         [heading, *columns], ([row, *(shown.get((row, each), "") for each in columns)] for row in rows)
     )
     count = max(map(len, cells.values()))
-    method = f", as medians and ranges of {count} {repetitions}" if repetitions else ""
-    return [f"Measured with Glassraft {read_release(step)}{method}.", "", *table]
+    method = name_other_release(step) + (f"Medians and ranges of {count} {repetitions}." if repetitions else "")
+    return [method.strip(), "", *table] if method else table
 
 
 def task_queues_table() -> Sequence[str]:
     section, _ = cli.build_report_sections(read_task_queues())
     omitted = cli.TABLE_HEADINGS.index("Submit, jobs/s")  # The step `peers` gives the time of a submission.
     headings, *rows = ([*row[:omitted], *row[omitted + 1 :]] for row in section.rows)
-    method = f"Measured with Glassraft {read_release('task-queues')}. {section.text}"
+    method = name_other_release("task-queues") + section.text
     return [*textwrap.wrap(method, LINE_LENGTH), "", *format_table(headings, rows)]
 
 

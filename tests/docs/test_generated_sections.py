@@ -77,7 +77,8 @@ def settings_table() -> Sequence[str]:
 
 
 def faults_table() -> Sequence[str]:
-    rows = [f"| {each.code} | `{each.name}` | {each.meaning} | {each.detail} |" for each in FAULT_KIND_BY_NAME.values()]
+    kinds = sorted(FAULT_KIND_BY_NAME.values(), key=lambda each: each.code)
+    rows = [f"| {each.code} | `{each.name}` | {each.meaning} | {each.detail} |" for each in kinds]
     return ["| Code | Name | Meaning | Details |", "|---|---|---|---|", *rows]
 
 
