@@ -194,11 +194,8 @@ def _explain_step_down(model: ClusterModel) -> Statement | None:
         return None
     at, statement = step_down
     node = model.node(statement.node)
-    if (
-        isinstance(statement, LeaderSteppedDown)
-        and node.term > statement.term
-        and node.leader_id not in (None, node.id)
-    ):
+    follows_later_leader = node.term > statement.term and node.leader_id not in (None, node.id)
+    if isinstance(statement, LeaderSteppedDown) and follows_later_leader:
         statement = replace(statement, followed_term=node.term)
     return RecentEvent(node.id, at, statement)
 
