@@ -209,7 +209,8 @@ class QueueWriteRpcHandlers:
         `never_started`. Both are derived from its history. Before you start a suspect job or a last attempt, record
         the start with `Extend`, unless the job has `"started": true`.
 
-        The remaining parameters save commits, and a simple worker can omit them:
+        The remaining parameters save commits, and a simple worker can omit them. To skip `about`, `prefetch`,
+        `prefetch_bytes` or `start` before a later one, pass `"{}"`, 0, 1048576 or false.
 
         - `start` makes the claim itself record the starts of last attempts that are not suspect. It requires a
           `wait_ms` of 0.
@@ -226,8 +227,8 @@ class QueueWriteRpcHandlers:
         - under a concurrency limit of its queue or partition: it would use the limit without running
         - whose deadline is at most 5 s away: it could start after the deadline
         - that is suspect or on its last attempt: its start must be recorded first
-        - whose previous lease expired unextended: it is dead after 20 such expiries in a row
-        - that was released without `never_started`: it is dead after 1,000 releases in a row
+        - whose previous lease expired unextended: in buffers, it could reach the limit of 20 such expiries in a row
+        - that was released without `never_started`: in buffers, it could reach the limit of 1,000 releases in a row
 
         The leader grants no extra jobs while another worker's `Take` is waiting for them. A prefetched job is `running`
         and has an ordinary lease. Do not extend it before it starts, so that a crash does not use up its attempt. If it
