@@ -1,4 +1,4 @@
-"""Rounding of durations and rates for the command line and the dashboard, such that no figure misleads."""
+"""Formatting of durations and rates for errors, the command line and the dashboard, such that no figure misleads."""
 
 from collections.abc import Mapping
 
@@ -9,6 +9,14 @@ def format_duration_ms(ms: int) -> str:
         if ms >= size:
             return f"{round(ms / size, 1 if ms < 10 * size else None)} {unit}".replace(".0 ", " ")
     return f"{ms} ms"
+
+
+def format_exact_duration(seconds: float) -> str:
+    """Format a duration in the largest unit that divides it exactly, such as "90 min", "12 h" or "2.5 s"."""
+    for unit, unit_s in (("d", 86_400), ("h", 3_600), ("min", 60)):
+        if seconds >= unit_s and seconds % unit_s == 0:
+            return f"{seconds / unit_s:.0f} {unit}"
+    return f"{seconds:g} s"
 
 
 def format_percentage(fraction: float) -> str:

@@ -12,7 +12,7 @@ from typing import Any, Final, TypeAlias
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
-from glassraft.util.console import format_exact_duration
+from glassraft.jobqueue.figures import format_exact_duration
 
 SECOND_MS: Final = 1_000
 HOUR_MS: Final = 3_600 * SECOND_MS

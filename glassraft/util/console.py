@@ -81,14 +81,6 @@ def format_duration_ms(ms: int) -> str:
     return f"{ms} ms"
 
 
-def format_exact_duration(seconds: float) -> str:
-    """Format a duration in the largest unit that divides it exactly, such as "90 min", "12 h" or "2.5 s"."""
-    for unit, unit_s in (("d", 86_400), ("h", 3_600), ("min", 60)):
-        if seconds >= unit_s and seconds % unit_s == 0:
-            return f"{seconds / unit_s:.0f} {unit}"
-    return f"{seconds:g} s"
-
-
 def is_closed_pipe(error: Exception) -> bool:
     """Return True if a write failed because the reader of its pipe has exited. Windows reports that as EINVAL."""
     if sys.platform == "win32" and isinstance(error, OSError) and error.errno == errno.EINVAL:

@@ -13,8 +13,8 @@ from glassraft.cli.format.cluster import format_size
 from glassraft.cli.options import build_global_parser
 from glassraft.config import NodeAddress, parse
 from glassraft.jobqueue.commands.job_options import JOB_OPTIONS_BY_NAME, JobOption
+from glassraft.jobqueue.figures import format_exact_duration
 from glassraft.tasks.options import TaskOptions
-from glassraft.util.console import format_exact_duration
 
 FIELDS_THAT_ARE_NOT_KEYS = ("path", "warnings")
 

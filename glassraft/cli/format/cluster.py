@@ -7,7 +7,7 @@ from glassraft.api_types import ClusterDetails, NodeHealth
 from glassraft.cli.format.jobs import format_table
 from glassraft.client.settings_conversion import DURATION_SETTINGS
 from glassraft.jobqueue.commands.cluster_settings import SETTING_DESCRIPTIONS
-from glassraft.util.console import format_exact_duration
+from glassraft.jobqueue.figures import format_exact_duration
 
 BYTE_SIZE_SETTING_NAMES: Final = ("payload_bytes", "max_bytes")
 

@@ -11,12 +11,11 @@ from typing import Any, Final
 
 from glassraft.api_types import JobActionResult, JobDetails, JobOutcome, Stats
 from glassraft.jobqueue import wording
-from glassraft.jobqueue.figures import format_duration_ms, format_percentage
+from glassraft.jobqueue.figures import format_duration_ms, format_exact_duration, format_percentage
 from glassraft.jobqueue.states import READY, RUNNING, STATES
 from glassraft.jobqueue.validators import WORKER_UNRESPONSIVE_AFTER_MS
 from glassraft.jobqueue.wording import format_argument_preview, reword_stored_message
 from glassraft.util import console
-from glassraft.util.console import format_exact_duration
 
 _MAX_CELL_WIDTH: Final = 50
 

@@ -11,6 +11,7 @@ from werkzeug.wrappers import Response
 
 from glassraft.jobqueue import figures, states
 from glassraft.jobqueue.error_patterns.rule_sets import remove_label
+from glassraft.jobqueue.figures import format_exact_duration
 from glassraft.jobqueue.validators import WORKER_UNRESPONSIVE_AFTER_MS
 from glassraft.jobqueue.wording import (
     describe_skipped_runs,
@@ -20,7 +21,6 @@ from glassraft.jobqueue.wording import (
     reword_stored_message,
     summarise_settings,
 )
-from glassraft.util.console import format_exact_duration
 from glassraft.util.plurals import format_count
 from glassraft.web import charts, data, formatting
 
