@@ -101,8 +101,6 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
     )
     exhaustive.add_model_checker_options(parser)
     options = parser.parse_args(arguments)
-    if not options.exhaustive:
-        exhaustive.reject_model_checker_options(parser, arguments)
     if options.shrink and options.seed is None:
         parser.error("--shrink needs a seed to reduce: add --seed N")
     if options.record is not None and (options.shrink or (options.seed is None and options.play is None)):
@@ -112,7 +110,34 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
     flag = "--disk-faults" if options.disk_faults else "--real-workers" if options.real_workers else ""
     if flag and (options.broken or options.play or options.exhaustive or options.shortest):
         parser.error(f"{flag} applies only to --seeds and --seed, without --broken")
+    # The parser applies no default to an attribute that exists, so only the given options replace None.
+    given = parser.parse_args(arguments, argparse.Namespace(**dict.fromkeys(vars(options))))
+    mode, used = _mode_and_used_options(options)
+    for name, value in vars(given).items():
+        if value is not None and name not in used:
+            print(f"warning: --{name.replace('_', '-')} has no effect {mode}", file=sys.stderr)
     return options
+
+
+def _mode_and_used_options(options: argparse.Namespace) -> tuple[str, set[str]]:
+    """Return a phrase for the mode that `main` selects, and the names of the options that this mode reads."""
+    if options.play is not None:
+        return "with --play", {"play", "record"}
+    if options.exhaustive:
+        bounds = {"nodes", "terms", "entries", "crashes", "late", "most_states"}
+        return "with --exhaustive", {"exhaustive", "by_messages", "broken", "jobs", *bounds}
+    if options.shortest in exhaustive.SEARCH_BOUNDS_BY_MUTANT:
+        return "with --shortest", {"shortest", "jobs"}
+    if options.shortest is not None:
+        return f"with --shortest {options.shortest}", {"shortest"}
+    if options.seed is not None:
+        return "with --seed", {"seed", "broken", "shrink", "record", "disk_faults", "real_workers"}
+    if options.broken is not None:
+        return "with --broken", {"broken", "tries", "within", "jobs"}
+    search = {"seeds", "first", "failures", "disk_faults", "real_workers"}
+    if options.executor:
+        return "in a search of seeds on Dask", {"executor", *search}
+    return "in a search of seeds", {"jobs", *search}
 
 
 def run_single_seed(case: SimulationCase, record_dir: Path | None) -> int:

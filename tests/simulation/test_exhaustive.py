@@ -4,7 +4,6 @@ import pytest
 
 from glassraft.raft.inputs import TimerTick
 from glassraft.simulation import __main__ as command
-from glassraft.simulation.__main__ import parse_arguments
 from glassraft.simulation.exhaustive.cluster_model import SearchBounds
 from glassraft.simulation.exhaustive.safety_checks import RAFT_SAFETY_PROPERTIES
 from glassraft.simulation.exhaustive.search import search
@@ -70,11 +69,3 @@ def test_command_prints_shortest_counterexample(capsys: pytest.CaptureFixture[st
 def test_command_reports_depth_reached_at_state_limit(capsys: pytest.CaptureFixture[str]) -> None:
     assert command.main(["--exhaustive", "--most-states", "100"]) == 3
     assert "Stopped early: no property is violated within 2 moves" in capsys.readouterr().out
-
-
-@pytest.mark.parametrize("mode", ["--seed 3", "--seeds 5", "--shortest votes-twice"])
-@pytest.mark.parametrize("bound", ["--nodes 3", "--terms 2", "--late 0", "--by-messages", "--most-states 9"])
-def test_bound_is_rejected_without_model_checking(mode: str, bound: str, capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(SystemExit):
-        parse_arguments(f"{mode} {bound}".split())
-    assert f"{bound.split()[0]} applies only to --exhaustive" in capsys.readouterr().err

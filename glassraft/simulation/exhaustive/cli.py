@@ -80,17 +80,6 @@ def add_model_checker_options(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def reject_model_checker_options(parser: argparse.ArgumentParser, arguments: list[str] | None) -> None:
-    """Exit with a usage error if the arguments include an option that only `--exhaustive` uses."""
-    names = ("nodes", "terms", "entries", "crashes", "late", "by_messages", "most_states")
-    given = parser.parse_args(arguments, argparse.Namespace(**dict.fromkeys(names)))  # These get no defaults.
-    for name in names:
-        if getattr(given, name) is not None:
-            parser.error(
-                f"--{name.replace('_', '-')} applies only to --exhaustive; other runs choose their own settings"
-            )
-
-
 def run_exhaustive_search(options: argparse.Namespace) -> int:
     """Run `--exhaustive` and return the exit status: 1 for a violation, 3 if the search stopped early, else 0."""
     bounds = SearchBounds(options.nodes, options.terms, options.entries, options.crashes, options.late)
