@@ -4,6 +4,7 @@ import argparse
 import json
 import sys
 import time
+from contextlib import suppress
 from xmlrpc.client import Fault
 
 from minimal_node import HEARTBEAT_S, NOT_LEADER, PORTS, UNKNOWN_COMMAND, connect
@@ -19,7 +20,8 @@ def execute(words: list[str], ports: list[int]) -> object:
         for port in ports:
             is_sent = False
             try:
-                connect(port).Status()  # This call is safe to abandon, so a hung node cannot make the outcome unknown.
+                with suppress(Fault):  # Even an error shows that the node responds.
+                    connect(port).Status()  # This is safe to abandon, so a hung node cannot make the outcome unknown.
                 is_sent = True
                 return json.loads(connect(port).Execute(json.dumps(words)))
             except Exception as error:

@@ -192,7 +192,7 @@ class Server:
                 "terms": [entry.term for entry in self.raft.log],
                 "commit_index": self.raft.commit_index,
                 "commands": json.dumps([entry.command for entry in self.raft.log]),
-                "jobs": json.dumps(self.queue.jobs),
+                "jobs": json.dumps(self.queue.jobs, default=str),
             }
 
     # The threads

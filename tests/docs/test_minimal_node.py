@@ -4,6 +4,7 @@ import ast
 import json
 import random
 import re
+import runpy
 import shlex
 import signal
 import socket
@@ -17,6 +18,7 @@ from itertools import count
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 from xmlrpc.client import Fault
 
 import pytest
@@ -199,6 +201,21 @@ def test_client_passes_over_a_hung_node(minimal_cluster: MakeCluster) -> None:
         cluster.start(3)
         cluster.leader()
         assert cluster.run("python examples/minimal_client.py list").stdout == "{}\n"
+
+
+def test_client_works_if_an_edit_has_broken_status(monkeypatch: pytest.MonkeyPatch) -> None:
+    node = SimpleNamespace(Status=Mock(side_effect=Fault(1, "no attribute 'jobs'")), Execute=lambda words: "7")
+    monkeypatch.setattr(minimal_node, "connect", lambda port: node)
+    monkeypatch.setitem(sys.modules, "minimal_node", minimal_node)
+    execute = runpy.run_path(str(NODE.with_name("minimal_client.py")))["execute"]
+    assert execute(["submit", "wash"], [1]) == 7
+
+
+def test_status_shows_jobs_that_are_objects(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    server = minimal_node.Server(reference.Raft, 1, {1: 1})
+    monkeypatch.setattr(server.queue, "jobs", {"2": Path("wash")})
+    assert server.status()["jobs"] == '{"2": "wash"}'
 
 
 def test_election_timeout_is_not_rounded_and_heartbeats_keep_their_interval(
