@@ -34,6 +34,7 @@ CONFLICTS = {
     "06118482": {},
     "9b1b9a37": {},
     "3a24e5ab": {},
+    "0738c962": {},
 }
 """The parameters whose positions differ between the releases. The later release wins, as the upgrade page says."""
 
