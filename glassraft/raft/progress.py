@@ -111,6 +111,8 @@ class Progress:
     """An entry that this voter acknowledged and then lost. The term is 0 if the leader had compacted the entry."""
     wants_snapshot: bool = False
     """Whether the follower has reported that it has no state machine."""
+    created_at: float = 0.0
+    """The time at which the leader began this record. It is also `last_reply_at` until the first reply."""
 
     @property
     def optimistic_match_index(self) -> int:

@@ -211,6 +211,7 @@ class Server(CoreServer):
 
     def new_progress(self) -> Progress:
         progress = super().new_progress()
+        progress.created_at = self.now
         progress.last_reply_at = self.now  # Check-quorum gives a new follower an election timeout to reply.
         return progress
 
