@@ -124,6 +124,16 @@ class SnapshotDamaged:
     snapshot: SnapshotMeta
 
 
+class RequestInTransit(NamedTuple):
+    """A notice that a request to `peer` may travel for longer than an election timeout, because it is large.
+
+    The transport must end it with a reply or with `RequestUndelivered`. Until then, the leader does not resend it.
+    """
+
+    peer: int
+    round: int
+
+
 class RequestUndelivered(NamedTuple):
     """A notice that the transport could not deliver an AppendEntries or InstallSnapshot request to `peer`."""
 
@@ -162,6 +172,7 @@ RaftInput = (
     | SnapshotFailed
     | SnapshotVerified
     | SnapshotDamaged
+    | RequestInTransit
     | RequestUndelivered
     | LeaderGone
     | ShutdownStarted

@@ -21,6 +21,8 @@ class SnapshotTransfer:
     sent_at: float = 0.0
     may_send: bool = False
     """Whether the follower has replied and needs another chunk."""
+    round_without_timeout: int = 0
+    """The sequence number of the last chunk whose reply or loss the transport has promised to report."""
 
 
 @dataclass(slots=True)
@@ -113,6 +115,13 @@ class Progress:
     """Whether the follower has reported that it has no state machine."""
     created_at: float = 0.0
     """The time at which the leader began this record. It is also `last_reply_at` until the first reply."""
+    round_without_timeout: int = 0
+    """The sequence number of the last batch whose reply or loss the transport has promised to report."""
+
+    @property
+    def is_batch_in_transit(self) -> bool:
+        """True if the batch in flight is large, and the transport is still delivering it."""
+        return self.round_in_flight == self.round_without_timeout
 
     @property
     def optimistic_match_index(self) -> int:

@@ -33,7 +33,7 @@ def heartbeat(server: "CoreServer") -> None:
     for _, progress in server.followers():
         progress.must_send = True
         progress.waits_for_heartbeat = False
-        if server.now - progress.sent_at >= server.settings.election_shortest_s:
+        if server.now - progress.sent_at >= server.settings.election_shortest_s and not progress.is_batch_in_transit:
             progress.round_in_flight = None
 
 

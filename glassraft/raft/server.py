@@ -40,6 +40,7 @@ INPUT_HANDLERS: dict[type, dispatch.Handler] = {
     inputs.ChangeMembership: membership.on_change_membership,
     inputs.TransferLeadership: transfer.on_transfer_leadership,
     inputs.PauseReplication: flow_control.on_pause_replication,
+    inputs.RequestInTransit: flow_control.on_request_in_transit,
     inputs.SnapshotNeedReported: state_machine_repair.on_snapshot_need_reported,
     inputs.StateMachineSynced: compaction.on_state_machine_synced,
     inputs.SnapshotMade: snapshots.on_snapshot_made,

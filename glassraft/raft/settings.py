@@ -34,7 +34,7 @@ class Settings:
     compact_entries: int = 1_000
     """The number of entries that one compaction step discards."""
     chunk_bytes: int = 256 * 1024
-    """The size of one snapshot chunk. Even a slow link transfers far more within an election timeout."""
+    """The size of one snapshot chunk."""
     snapshot_again_s: float = 10.0
     """The delay before a snapshot is created again, after a failure or after a follower found it damaged."""
     silent_given_up_s: float = 60.0

@@ -12,7 +12,14 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol
 from glassraft.jobqueue.machine.dispatch.worker_task_matching import SupportedTasks
 from glassraft.jobqueue.machine.state_machine import EntryApplyResult
 from glassraft.raft.configuration import Address
-from glassraft.raft.inputs import LeaderGone, SnapshotDamaged, SnapshotFailed, SnapshotVerified, StateMachineSynced
+from glassraft.raft.inputs import (
+    LeaderGone,
+    RequestInTransit,
+    SnapshotDamaged,
+    SnapshotFailed,
+    SnapshotVerified,
+    StateMachineSynced,
+)
 from glassraft.raft.messages import LogPosition, Message
 from glassraft.replica.idle_periods import IdlePeriod
 from glassraft.replica.peer_status import PeerStatus
@@ -255,6 +262,7 @@ class ShutDown:
 Input = (
     MessageArrived
     | MessageLost
+    | RequestInTransit
     | CommandRequest
     | JobClaimRequest
     | ReadRequest

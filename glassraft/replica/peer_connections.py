@@ -5,21 +5,27 @@ therefore use the control connection, to which the Raft loop writes only what is
 buffer. Large messages use the bulk connection, which has its own thread. All connecting happens on background
 threads, so a paused or unreachable peer never blocks the loop.
 
+On a slow link, only the transport can distinguish a large message that is still moving from a lost one. It therefore
+announces each with `RequestInTransit`, and must then report its reply or its loss.
+
 The control connection does not wait for a response before it sends the next request (HTTP pipelining), and the peer
 serves its requests in order. A leader pipelines only batches that are small enough for it, so they stay in order.
 """
 
 import contextlib
+import math
 import queue
 import threading
 import time
 from collections import deque
 from collections.abc import Callable, Mapping
 from functools import partial
+from typing import TypeGuard
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
 from glassraft.raft.configuration import Address
+from glassraft.raft.inputs import RequestInTransit
 from glassraft.raft.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -55,6 +61,8 @@ REPLY_TIMEOUT_S = 10.0
 """Seconds without a reply after which the heartbeat connection to a peer is closed, since the host may be gone."""
 
 LARGE_MESSAGE_TIMEOUT_S = 30.0
+"""Seconds without progress after which a large message counts as lost. The receiver also enforces a minimum rate."""
+
 PEER_GREETING_METHOD = "RequestVote"
 """The Raft RPC that a node calls without arguments on a connection that may stay idle, so that it counts as a peer's.
 
@@ -116,8 +124,8 @@ class Peer:
         self._in_flight: deque[tuple[Request, str, float]] = deque()
         self._bulk = Connection(host, port, connect_timeout_s=CONNECT_TIMEOUT_S, access=access)
         self._bulk_queue: queue.SimpleQueue[tuple[Request, MessageMetadata] | None] = queue.SimpleQueue()
-        self._bulk_types_in_flight: set[type] = set()
-        """At most one large message of each type is queued, so that entries and snapshot chunks take turns."""
+        self._bulk_terms_by_type: dict[type, int] = {}
+        """The term of each large message in flight. There is at most one per type, so entries and chunks take turns."""
         self._tls_warning = RateLimitedWarning(f"n{id} is reachable again")
         self._rejection_warnings = {
             fault: RateLimitedWarning(f"n{id} accepts this node's requests again")
@@ -156,15 +164,23 @@ class Peer:
         if reason:
             self.discard_and_report_message(message, metadata, reason)
 
+    def announce_if_large(self, message: Request) -> None:
+        """Notify the node's Raft loop that a large request needs no timeout, because its outcome will be reported."""
+        if is_large_message(message):
+            self._enqueue(RequestInTransit(self.id, message.round))
+
     def discard_and_report_message(self, message: Request, metadata: MessageMetadata, reason: str) -> None:
         """Discard a Raft request and report it to the node's Raft loop as lost."""
         self._report_lost_message(message, metadata.id, reason)
 
     def _send_large_message(self, message: Request, metadata: MessageMetadata) -> str:
         """Pass a request to the thread that sends large messages. Return the reason for a failure, or ""."""
-        if type(message) in self._bulk_types_in_flight:
+        earlier_term = self._bulk_terms_by_type.get(type(message))
+        if earlier_term is not None:
+            if earlier_term < message.term:
+                self._bulk.close()  # The earlier message is stale, and must not delay the new term's entries.
             return "an earlier large message is under way"
-        self._bulk_types_in_flight.add(type(message))
+        self._bulk_terms_by_type[type(message)] = message.term
         self._bulk_queue.put((message, metadata))
         return ""
 
@@ -287,7 +303,7 @@ class Peer:
             struct, reason = self._call_on_large_message_connection(
                 *self._encode_call(message, metadata), timeout_s=LARGE_MESSAGE_TIMEOUT_S
             )
-            self._bulk_types_in_flight.discard(type(message))  # first, since the reply may trigger the next one
+            del self._bulk_terms_by_type[type(message)]  # first, since the reply may trigger the next one
             if struct is None:
                 self._report_lost_message(message, metadata.id, reason)
             else:
@@ -308,7 +324,7 @@ class Peer:
         """Make an RPC on the connection for large messages. Return `(reply, "")`, or `(None, reason)` if it fails."""
         try:
             self._bulk.connect()
-            return self._bulk.call(method, *params, timeout_s=timeout_s), ""
+            return self._bulk.call(method, *params, timeout_s=timeout_s, max_duration_s=math.inf), ""
         except ConnectionFailed as error:
             return None, "connection broke" if error.sent else error.reason
         except Fault as fault:
@@ -355,7 +371,7 @@ class Peer:
             self._enqueue(arrived)
 
 
-def is_large_message(message: Request) -> bool:
+def is_large_message(message: Request) -> TypeGuard[AppendEntries | InstallSnapshot]:
     """Return True if a request is too large to share a connection with votes and heartbeats."""
     if isinstance(message, AppendEntries):
         return sum([len(entry.command) for entry in message.entries]) > MAX_SMALL_MESSAGE_BYTES
@@ -413,6 +429,7 @@ class PeerNetwork:
             peer = self._peers.get(message.receiver)
             if peer is None:  # a member without an address is unreachable, which is not fatal
                 return
+            peer.announce_if_large(message)
             outbound = self._links.outbound
             if peer.id in outbound:
                 deliver_with_fault(

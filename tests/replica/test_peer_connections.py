@@ -12,6 +12,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from glassraft.raft.inputs import RequestInTransit
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry, LogPosition, RequestVote
 from glassraft.replica import peer_connections
 from glassraft.replica.loop_inputs import Input, MessageArrived, MessageLost, MessageMetadata
@@ -26,6 +27,7 @@ from glassraft.rpc.xmlrpc_faults import DIFFERENT_CLUSTERS_ADVICE, Fault
 from glassraft.service.raft_rpcs import RaftRpcHandlers
 from tests.raft.test_7_snapshots import DATA, chunk, snapshot_meta
 from tests.replica.fakes import success_reply
+from tests.rpc.test_leader_client import SlowLinkCredentials, SlowSocket
 from tests.support.live_cluster import PortAllocator, eventually
 
 CLUSTER_ID = "c0ffee"
@@ -231,6 +233,39 @@ def test_large_message_does_not_block_small_ones(node: FakeNode, connect: Connec
     send(peer, 3)
     node.hold.set()
     eventually(lambda: sorted(inputs.rounds) == [1, 3])
+
+
+def test_only_large_message_is_announced_as_in_transit(network: PeerNetwork, inputs: RecordedInputs) -> None:
+    network.send(make_append(1), make_metadata(1))
+    network.send(make_append(2, LARGE_COMMAND), make_metadata(2))
+    eventually(lambda: sorted(inputs.rounds) == [1, 2])
+    assert [item for item in inputs if isinstance(item, RequestInTransit)] == [RequestInTransit(peer=2, round=2)]
+
+
+def test_large_message_that_keeps_moving_outlasts_its_timeout(
+    node: FakeNode, inputs: RecordedInputs, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(SlowSocket, "passed_s", 0.0)
+    monkeypatch.setattr("glassraft.rpc.client.time", Mock(monotonic=lambda: 50 * SlowSocket.passed_s))  # 20 kB/s
+    access = SlowLinkCredentials()
+    peer = Peer(2, "127.0.0.1", node.port, node=1, cluster_id=CLUSTER_ID, enqueue=inputs.append, access=access)
+    peer.start()
+    send(peer, 1, "x" * 2_000_000)
+    eventually(lambda: inputs)
+    peer.stop()
+    assert (inputs.rounds, inputs.lost) == ([1], [])
+
+
+def test_large_message_of_earlier_term_is_abandoned(node: FakeNode, connect: Connect, inputs: RecordedInputs) -> None:
+    peer = wait_connected(connect(node.port))
+    node.hold.clear()
+    send(peer, 1, LARGE_COMMAND)
+    eventually(lambda: peer._bulk.pending_calls)
+    peer.send(make_append(2, LARGE_COMMAND)._replace(term=2), make_metadata(2))
+    eventually(lambda: ("n1-1", "connection broke") in inputs.lost)
+    peer.send(make_append(3, LARGE_COMMAND)._replace(term=2), make_metadata(3))
+    node.hold.set()
+    eventually(lambda: inputs.rounds == [3])
 
 
 def test_large_entries_do_not_displace_snapshot_chunk(node: FakeNode, connect: Connect, inputs: RecordedInputs) -> None:

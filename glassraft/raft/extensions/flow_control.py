@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from glassraft.raft import replication
 from glassraft.raft.extensions import membership, pipelining, reads, snapshots
-from glassraft.raft.inputs import PauseReplication
+from glassraft.raft.inputs import PauseReplication, RequestInTransit
 from glassraft.raft.messages import AppendEntries
 from glassraft.raft.progress import Progress
 
@@ -50,6 +50,17 @@ def on_pause_replication(server: "Server", event: PauseReplication) -> None:
     server.flow_control.paused_followers = event.servers
     for peer in event.servers & server.progress.keys():
         server.progress[peer].transfer = server.progress[peer].retain_after = None
+
+
+def on_request_in_transit(server: "Server", event: RequestInTransit) -> None:
+    """Exempt a large batch or chunk from the timeout. On a slow link, its resends would displace the heartbeats."""
+    progress = server.progress_of(event.peer)
+    if progress is None:
+        return
+    if progress.round_in_flight == event.round:
+        progress.round_without_timeout = event.round
+    elif progress.transfer is not None and progress.transfer.round_in_flight == event.round:
+        progress.transfer.round_without_timeout = event.round
 
 
 def send_to_followers(server: "Server") -> None:

@@ -199,7 +199,9 @@ def expire_transfer(server: "Server", progress: "Progress") -> None:
     if server.now - progress.last_reply_at >= server.settings.silent_given_up_s:
         progress.transfer = progress.retain_after = None
     transfer = progress.transfer
-    if transfer and server.now - transfer.sent_at >= server.settings.election_shortest_s:
+    if transfer is None or transfer.round_in_flight == transfer.round_without_timeout:
+        return  # The transport reports the loss of a chunk that is still in transit.
+    if server.now - transfer.sent_at >= server.settings.election_shortest_s:
         transfer.round_in_flight = None
 
 
