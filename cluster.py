@@ -42,7 +42,7 @@ from glassraft.gui import DisplayMissing, require_tk
 from glassraft.gui.display_options import add_display_options, theme_from_arguments
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
 from glassraft.narration import log_command
-from glassraft.node.preflight import run_preflight_checks
+from glassraft.node.preflight import read_voters, run_preflight_checks
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import LeaderWatch, StopSignals, Supervisor
 from glassraft.supervisor.admin_client import add_server, fetch_members, remove_server, transfer_leadership
@@ -266,9 +266,10 @@ def printing_in_background(signals: StopSignals) -> Iterator[None]:
 
 
 def start_nodes(supervisor: Supervisor, reporter: ClusterStatusPrinter, signals: StopSignals) -> bool:
-    """Start the nodes. Return False if a stop signal arrives first or fewer than a majority start."""
+    """Start the nodes. Return False if a stop signal arrives first or no majority of the voters starts."""
     config = supervisor.config
     with_files = config.nodes_with_files()
+    voters = read_voters(config)
     if not sys.dont_write_bytecode:
         import node  # noqa: F401  # In a fresh clone, this compiles the modules once instead of once per node.
     supervisor.start_all(is_new=not with_files)
@@ -280,9 +281,9 @@ def start_nodes(supervisor: Supervisor, reporter: ClusterStatusPrinter, signals:
             deadline = min(deadline, time.monotonic() + FAILED_BOOTSTRAP_TIMEOUT_S + supervisor.copying_s)
     serving = [node_id for node_id, status in supervisor.statuses().items() if status == "running"]
     reporter.report_started(serving)
-    if len(serving) >= config.majority:
+    if len(set(serving) & set(voters)) > len(voters) // 2:
         return True
-    reporter.report_too_few_nodes(serving, with_files)
+    reporter.report_too_few_nodes(serving, with_files, voters)
     return False
 
 

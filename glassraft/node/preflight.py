@@ -12,13 +12,13 @@ import subprocess
 import sys
 from collections.abc import Iterator, Sequence
 
-from glassraft.auth.credentials import load_user_credentials
+from glassraft.auth.credentials import load_peer_credentials, load_server_tls_context, load_user_credentials
 from glassraft.config import Config, NodeAddress, load
 from glassraft.config.reader import apply_node_count_override
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.jobqueue import backup_file
 from glassraft.node.repair_record import find_repair_record
-from glassraft.raft.configuration import Address, parse_addresses
+from glassraft.raft.configuration import Address, parse_addresses, parse_configuration
 from glassraft.storage.address_overrides import load_address_overrides
 from glassraft.storage.node_identity import (
     DiskFailed,
@@ -42,6 +42,11 @@ def run_preflight_checks(arguments: argparse.Namespace, config: Config | None = 
 
     `config` is the configuration that `arguments` selects, if the caller has loaded it.
     """
+    if arguments.new_addresses and (arguments.fresh or arguments.restore):
+        option = "--fresh" if arguments.fresh else "--restore"
+        raise ConfigError(
+            f"--new-addresses moves the existing cluster, but {option} starts a new one: omit one of them"
+        )
     check_sqlite_version()
     check_task_modules_import(arguments.tasks)
     config = config or load(arguments.config)
@@ -54,6 +59,8 @@ def run_preflight_checks(arguments: argparse.Namespace, config: Config | None = 
     check_ports(config.nodes)
     if arguments.restore:
         backup_file.read(arguments.restore).verify()  # before --fresh deletes anything
+    if arguments.fresh:
+        check_node_credentials(config)
     config.make_folders()
     if arguments.fresh and (removed := remove_old_cluster_files(config)):
         print_status(f"Deleted {removed} files of the old cluster.")
@@ -106,6 +113,13 @@ def check_task_modules_import(modules: Sequence[str]) -> None:
         raise ConfigError(result.stderr.strip().removeprefix("jobs.py: "))
 
 
+def check_node_credentials(config: Config) -> None:
+    """Raise `ConfigError` if a node could not load its secret or certificate. A new cluster needs every node."""
+    load_peer_credentials(config)
+    for node_id in config.members():
+        load_server_tls_context(config, node_id)
+
+
 @contextlib.contextmanager
 def ignore_node_file_errors() -> Iterator[None]:
     """Ignore errors in one node's files, as that node reports them when it starts. Disk failures are still raised."""
@@ -128,6 +142,15 @@ def load_stored_membership(config: Config) -> Config | None:
             with ignore_node_file_errors():
                 newest_index, addresses = stored.log_index, stored.load_addresses()
     return config.with_members(_find_nodes_under_repair(config) | addresses) if newest_index else None
+
+
+def read_voters(config: Config) -> tuple[int, ...]:
+    """Return the newest voters in the stopped nodes' files, or all nodes if the membership never changed."""
+    newest = max(_read_intact_memberships(config), key=lambda stored: stored.log_index, default=None)
+    if newest is not None and newest.log_index:
+        with contextlib.suppress(ValueError):  # The node reports the damage when it starts.
+            return parse_configuration(newest.configuration).voters
+    return config.members()
 
 
 def _read_intact_memberships(config: Config) -> list[StoredMembership]:
@@ -211,9 +234,9 @@ def is_port_in_use(node: NodeAddress) -> bool:
 
 def remove_old_cluster_files(config: Config) -> int:
     """Delete only the files that the old cluster's nodes wrote, for `--fresh`, and return their number."""
-    for node_id in config.nodes_with_files():
+    for file in config.raft_files():
         with ignore_node_file_errors():  # damaged or foreign files are deleted too
-            read_identity_from_file(config.raft_file(node_id))
+            read_identity_from_file(file)  # raises if the node is running
     files = config.written_files()
     for file in files:
         try:

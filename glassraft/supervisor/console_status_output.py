@@ -47,13 +47,23 @@ class ClusterStatusPrinter:
         for node_id in serving:
             print_status(f"n{node_id} is listening on {self.config.node(node_id)}")
 
-    def report_too_few_nodes(self, serving: Sequence[int], with_files: Sequence[int]) -> None:
-        """Report that too few nodes started, with recovery instructions if a majority has lost its files."""
+    def report_too_few_nodes(
+        self, serving: Sequence[int], with_files: Sequence[int], voters: Sequence[int] = ()
+    ) -> None:
+        """Report that too few voters started, with recovery instructions if a majority has lost its files.
+
+        By default, every node is a voter.
+        """
         config = self.config
-        lines = [f"{len(serving)} of {len(config.nodes)} nodes started, but a majority is {config.majority}."]
-        if 0 < len(with_files) < config.majority and not config.student_raft:
+        voters = voters or config.members()
+        majority = len(voters) // 2 + 1
+        serving = [id for id in serving if id in voters]
+        with_files = [id for id in with_files if id in voters]
+        noun = "nodes" if len(voters) == len(config.nodes) else "voters"
+        lines = [f"{len(serving)} of {len(voters)} {noun} started, but a majority is {majority}."]
+        if 0 < len(with_files) < majority and not config.student_raft:
             remaining = " and ".join(f"n{id}" for id in with_files)
-            lost = ",".join(str(id) for id in config.members() if id not in with_files)
+            lost = ",".join(str(id) for id in voters if id not in with_files)
             survivor = f"n{with_files[0]}"
             lines[0] += f" Only {remaining} {'has' if len(with_files) == 1 else 'have'} data files."
             lines += [

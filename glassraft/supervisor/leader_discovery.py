@@ -168,10 +168,11 @@ class LeaderWatch:
                     continue
                 poll = _poll_voters(voters.connections.values())
                 polled_at = time.monotonic()
+                if poll.leader is not None:  # Even without a majority, because the silent nodes may be learners.
+                    voters.refresh_from_leader(poll.leader.id)
                 leader = poll.leader if poll.answering >= poll.majority else None
                 if leader is not None:
                     seen_at = time.monotonic()
-                    voters.refresh_from_leader(leader.id)
                     for topic in voters.health_warnings.keys() - reported_topics:
                         self._on_health_warning(voters.health_warnings[topic])
                     reported_topics = voters.health_warnings.keys()

@@ -244,12 +244,12 @@ def test_member_without_contact_to_leader_is_reported_once(make_config: MakeConf
 
 def test_unreachable_leader_is_reported(make_config: MakeConfig) -> None:
     """A majority must follow the leader. With a single follower, the leader may simply be down."""
-    config = make_config(3)
-    following = {"leader_id": 3, "term": 2, "commit_index": 5}
+    config = make_config(4)  # n4 is a learner.
+    following = {"leader_id": 3, "term": 2, "commit_index": 5, "members": [1, 2, 3]}
     assert list(check_client_reaches_leader(config, {1: following, 2: following})) == [
         Finding("n3", "is the leader, but this client cannot reach it", UNREACHABLE_LEADER_REMEDY)
     ]
-    assert not list(check_client_reaches_leader(config, {1: following}))
+    assert not list(check_client_reaches_leader(config, {1: following, 4: following}))
     assert not list(check_client_reaches_leader(config, {2: following, 3: following}))
     assert not list(check_client_reaches_leader(config, {}))
 

@@ -465,7 +465,11 @@ def check_followers_reach_leader(
 
 def check_client_reaches_leader(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Iterator[Finding]:
     """Report a leader that clients cannot reach. Its heartbeats still arrive, so no other node is elected."""
-    leader = _most_up_to_date_node_status(states)["leader_id"] if len(states) >= config.majority else 0
+    if not states:
+        return
+    newest = _most_up_to_date_node_status(states)
+    voters = newest.get("members") or config.members()
+    leader = newest["leader_id"] if len(states.keys() & voters) > len(voters) // 2 else 0
     if leader and leader not in states:
         yield Finding(f"n{leader}", "is the leader, but this client cannot reach it", UNREACHABLE_LEADER_REMEDY)
 

@@ -1,0 +1,102 @@
+"""cluster.py counts only voters in a majority, and `--fresh` deletes nothing if the start must fail."""
+
+import shutil
+import sys
+from contextlib import closing
+from dataclasses import replace
+from queue import SimpleQueue
+from unittest.mock import Mock
+
+import pytest
+
+import cluster
+from glassraft.auth.secret_generation import make_certificates
+from glassraft.errors import ConfigError, GlassraftError
+from glassraft.node.bootstrap import node_identity_from_config
+from glassraft.node.preflight import run_preflight_checks
+from glassraft.raft.configuration import Configuration, encode_configuration
+from glassraft.raft.messages import Entry
+from glassraft.storage import node_files, raft_store
+from glassraft.storage.node_identity import FileInUse
+from glassraft.supervisor import LeaderWatch, leader_discovery
+from glassraft.supervisor.console_status_output import ClusterStatusPrinter
+from tests.support.live_cluster import write_config
+
+
+@pytest.fixture
+def config(ports, tmp_path, monkeypatch):
+    """Four nodes, of which n2 has files. They list n1 to n3 as voters, and n4 as a learner."""
+    monkeypatch.setattr(raft_store, "WAL_CHECKPOINT_THRESHOLD_PAGES", 100)  # saves writing 8 MB
+    config = write_config(tmp_path, ports.take(4))
+    node_files.create(config.raft_file(2), config.queue_file(2), node_identity_from_config(config, 2, "c0ffee"))
+    text = encode_configuration(Configuration((1, 2, 3), (4,)), config.addresses(), 0)
+    with open_n2(config) as files:
+        files.raft.save_hard_state_and_log(None, None, [Entry(1, 1, "configuration", text)])
+    return config
+
+
+def open_n2(config):
+    return closing(node_files.open_files(config.raft_file(2), node_identity_from_config(config, 2, "")))
+
+
+def start(config, running):
+    supervisor = Mock(config=config, copying_s=0, statuses=lambda: dict.fromkeys(running, "running"))
+    return cluster.start_nodes(supervisor, ClusterStatusPrinter(config), Mock())
+
+
+def test_stopped_learner_does_not_prevent_the_start(config):
+    assert start(config, running=[1, 2])
+
+
+def test_running_learner_does_not_replace_a_voter(config, capsys):
+    assert not start(config, running=[2, 4])
+    message = capsys.readouterr().err
+    assert "1 of 3 voters started, but a majority is 2." in message
+    assert "--recover 1,3\n" in message
+
+
+def test_leader_is_reported_while_learners_are_down(config, monkeypatch):
+    def connect(host, port, **options):
+        connection = Mock()
+        connection.receive.return_value = {"id": 1, "role": "leader", "term": 1}
+        connection.call.return_value = {"members": [1], "troubles": {}}
+        if port != config.node(1).port:
+            connection.connect.side_effect = GlassraftError("connection refused")
+        return connection
+
+    monkeypatch.setattr(leader_discovery, "Connection", connect)
+    polls = SimpleQueue()
+    with closing(LeaderWatch(config, polls.put)):
+        poll = polls.get(timeout=10)
+    assert (poll.leader.id, poll.voters) == (1, 1)
+
+
+@pytest.fixture
+def assert_fresh_is_rejected(monkeypatch):
+    def check(config, *options, error=ConfigError, match=None):
+        monkeypatch.setattr(sys, "argv", ["cluster.py", "--fresh", *options])
+        with pytest.raises(error, match=match):
+            run_preflight_checks(cluster.parse_arguments(), config)
+        assert config.raft_file(2).exists()
+
+    return check
+
+
+def test_fresh_with_new_addresses_deletes_nothing(config, assert_fresh_is_rejected):
+    assert_fresh_is_rejected(config, "--new-addresses", match="--new-addresses")
+
+
+def test_fresh_deletes_nothing_while_an_unlisted_node_runs(config, assert_fresh_is_rejected):
+    with open_n2(config):
+        assert_fresh_is_rejected(config, "--nodes", "1", error=FileInUse)
+
+
+def test_fresh_deletes_nothing_if_the_secrets_are_missing(config, assert_fresh_is_rejected, tmp_path):
+    assert_fresh_is_rejected(replace(config, secrets=tmp_path / "missing.json"), match=r"missing\.json")
+
+
+@pytest.mark.thorough
+@pytest.mark.skipif(not shutil.which("openssl"), reason="needs openssl")
+def test_fresh_deletes_nothing_if_a_certificate_is_missing(config, assert_fresh_is_rejected, tmp_path):
+    make_certificates(tmp_path / "tls", config.cluster, {1: "127.0.0.1"})
+    assert_fresh_is_rejected(replace(config, tls=tmp_path / "tls"), match=r"node-2\.pem")
