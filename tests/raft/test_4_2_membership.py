@@ -231,3 +231,34 @@ def test_removal_is_rejected_if_remaining_responsive_voters_lack_majority() -> N
     right = node.step(ChangeMembership("remove 3", "remove", 3))
     assert not right.rejected
     assert node.server.configuration == Configuration((1, 2))
+
+
+def new_leader_with_reply_from_n2() -> ServerHarness:
+    """Return a leader of three that has committed its no-op entry, and has no reply from n3."""
+    node = ServerHarness()
+    node.time_out()
+    node.step(vote_reply(2, term=1))
+    acknowledge(node, 2)
+    return node
+
+
+@pytest.mark.parametrize("id", [1, 2])
+def test_new_leader_never_accepts_removal_that_depends_on_dead_voter(id: int) -> None:
+    node = new_leader_with_reply_from_n2()
+    for why in ("change_under_way", "no_quorum_left"):
+        node.wait(0.6 * node.server.settings.election_longest_s)
+        acknowledge(node, 2)
+        assert node.step(ChangeMembership("remove", "remove", id)).rejected == [RejectedClientRequest("remove", why)]
+
+
+@pytest.mark.parametrize("log_matches", [True, False])
+def test_new_leader_accepts_removal_once_needed_voter_replies(log_matches: bool) -> None:
+    node = new_leader_with_reply_from_n2()
+    node.wait(0.01)
+    round = node.server.round
+    node.step(append_ok(3, 1, 1, round) if log_matches else append_rejection(3, 1, round, conflict=(1, 0)))
+    assert not node.step(ChangeMembership("remove 2", "remove", 2)).rejected
+
+
+def test_new_leader_removes_silent_voter_without_waiting() -> None:
+    assert not new_leader_with_reply_from_n2().step(ChangeMembership("remove 3", "remove", 3)).rejected

@@ -194,11 +194,27 @@ def _reason_not_to_remove(server: "Server", id: int) -> str:
     others = server.configuration.without_member(id).voters
     if not others:
         return "last_voter"
+    return _reason_quorum_is_at_risk(server, others)
+
+
+def _reason_quorum_is_at_risk(server: "Server", voters: tuple[int, ...]) -> str:
+    """Return the reason to doubt that a majority of the remaining `voters` is responding, or "" if there is none."""
     since = server.now - server.settings.election_longest_s
-    heard = [peer for peer, each in server.progress.items() if each.last_reply_at > since and each.lost_entry is None]
-    if id == server.id:  # A voter that cannot lead would block the next election if it had the longest log.
-        heard = [peer for peer in heard if server.rules.may_lead(server.progress[peer].wants_snapshot)]
-    return "" if server.rules.remaining_voters_have_quorum([server.id, *heard], others) else "no_quorum_left"
+    peers = [peer for peer, each in server.progress.items() if each.last_reply_at > since and each.lost_entry is None]
+    if server.id not in voters:  # A voter that cannot lead would block the next election if it had the longest log.
+        peers = [peer for peer in peers if server.rules.may_lead(server.progress[peer].wants_snapshot)]
+    if not server.rules.remaining_voters_have_quorum([server.id, *peers], voters):
+        return "no_quorum_left"
+    if server.log.term_at(server.commit_index) != server.current_term:
+        return ""  # Before the leader's first commit, the rule `term_allows_change` rejects every change.
+    # A new leader presumes for an election timeout that every peer is alive. Wait for the replies that prove it.
+    replied = [peer for peer in peers if _has_replied(server.progress[peer])]
+    return "" if server.rules.remaining_voters_have_quorum([server.id, *replied], voters) else "change_under_way"
+
+
+def _has_replied(progress: "Progress") -> bool:
+    # The times alone would miss an acknowledgement that arrived before the clock advanced.
+    return progress.match_index > 0 or progress.last_reply_at > progress.created_at
 
 
 def _reason_change_cannot_start(server: "Server") -> str:
