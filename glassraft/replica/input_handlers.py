@@ -32,6 +32,7 @@ from glassraft.raft.messages import (
     SnapshotMeta,
 )
 from glassraft.replica import disk_damage
+from glassraft.replica.command_retries import CommandIdentity, identify_command
 from glassraft.replica.loop_inputs import (
     BackgroundWorkFailed,
     CommandRequest,
@@ -76,23 +77,41 @@ def _handle_client_command(replica: Replica, item: CommandRequest, now: float) -
         item.completion.deliver_result(RequestNotServed("not_leader"))
     elif machine.capabilities.required_version(item.op) > machine.active_machine_version:
         item.completion.deliver_result(RequestNotServed("too_new"))
-    elif item.op in COMMANDS_THAT_ADD_JOBS and (reason := _disk_full_rejection_reason(replica, item, now)):
-        item.completion.deliver_result(RequestNotServed("no_room", reason))
     elif replica.slow_replication is not None and replica.slow_replication.must_defer(item.op):
         item.completion.deliver_result(RequestNotServed("held"))
-    elif item.slow_in_term and not replica.server.RUNS_STUDENT_CODE:
-        _propose_slow_submission(replica, item, now)
     else:
-        propose(replica, item, now)
-        if item.op == "Submit" and replica.server.role == "leader":
-            replica.long_polls.record_job_submission(item.arguments, replica.server.log.last_index)
+        _propose_unless_retry(replica, item, now)
+
+
+def _propose_unless_retry(replica: Replica, item: CommandRequest, now: float) -> None:
+    """Let a retry share the entry that this leader has already appended for it, and propose any other command."""
+    server, appended = replica.server, replica.appended_commands
+    may_share_entry = server.role == "leader" and not server.RUNS_STUDENT_CODE and not item.slow_in_term
+    identity = identify_command(item, server.current_term) if may_share_entry else None
+    if identity in appended.unapplied_indexes:
+        server.report_appended(item.completion, appended.unapplied_indexes[identity])
+    elif identity in appended.results:
+        item.completion.deliver_result(appended.results[identity])
+    else:
+        _propose_new_command(replica, item, identity, now)
+
+
+def _propose_new_command(replica: Replica, item: CommandRequest, identity: CommandIdentity | None, now: float) -> None:
+    server = replica.server
+    if item.op in COMMANDS_THAT_ADD_JOBS and (reason := _disk_full_rejection_reason(replica, item, now)):
+        item.completion.deliver_result(RequestNotServed("no_room", reason))
+    elif item.slow_in_term and not server.RUNS_STUDENT_CODE:
+        _propose_slow_submission(replica, item, now)
+    elif propose(replica, item, now):
+        if identity is not None:
+            replica.appended_commands.record_appended(identity, server.log.last_index)
+        if item.op == "Submit":
+            replica.long_polls.record_job_submission(item.arguments, server.log.last_index)
 
 
 def _propose_slow_submission(replica: Replica, item: CommandRequest, now: float) -> None:
     """Propose a submission without announcing it to waiting workers, whose leases would run during the delay."""
-    last_index = replica.server.log.last_index
-    propose(replica, item, now)
-    if replica.server.log.last_index > last_index:
+    if propose(replica, item, now):
         on_slow_submission_appended(replica, item, now)
 
 
@@ -274,7 +293,7 @@ def _run_inspection_callback(replica: Replica, item: InspectReplicaRequest, now:
 def _expire_proposals(replica: Replica, item: DeadlineReached, now: float) -> None:
     overdue = [index for index, pending in replica.pending_proposals.items() if pending.deadline <= now]
     for index in overdue:
-        replica.pending_proposals.pop(index).completion.deliver_result(RequestNotServed("no_quorum"))
+        replica.pending_proposals.pop(index).deliver_result(RequestNotServed("no_quorum"))
 
 
 def _handle_shutdown(replica: Replica, item: ShutDown, now: float) -> None:

@@ -44,10 +44,12 @@ def propose_slept_time(replica: Replica, now: float) -> int:
     return timestamp_ms
 
 
-def propose(replica: Replica, item: CommandRequest, now: float) -> None:
-    """Timestamp a command with the cluster time and propose it to the Raft server."""
+def propose(replica: Replica, item: CommandRequest, now: float) -> bool:
+    """Timestamp a command with the cluster time and propose it to the Raft server. Return True if it was appended."""
     timestamp_ms = propose_slept_time(replica, now)
+    last_index = replica.server.log.last_index
     replica.server.step(Propose(item.completion, encode_command(item, timestamp_ms, replica.queue.machine)), now)
+    return replica.server.log.last_index > last_index
 
 
 def encode_command(item: CommandRequest, timestamp_ms: int, machine: StateMachine) -> str:

@@ -13,8 +13,9 @@ from collections.abc import Iterable, Sequence
 from glassraft.raft.core import APPLY_BATCH_ENTRIES
 from glassraft.raft.inputs import EntriesPartlyApplied, ShutdownStarted, TimerTick
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry, Message, RequestVoteReply
-from glassraft.raft.ready import Ready
+from glassraft.raft.ready import ProposalAppended, Ready
 from glassraft.replica import low_disk_handling
+from glassraft.replica.command_retries import AppendedCommands
 from glassraft.replica.idle_periods import IdlePeriod
 from glassraft.replica.input_handlers import HANDLER_BY_INPUT_TYPE
 from glassraft.replica.loop_inputs import (
@@ -113,7 +114,7 @@ def _process_raft_output(replica: Replica, ready: Ready, now: float) -> bool:
         replica.update_peers(ready.entries)
     _persist_and_send(replica, ready, now)
     for appended in ready.appended:
-        replica.pending_proposals[appended.index] = PendingProposal(appended.completion, now + COMMIT_OR_READ_TIMEOUT_S)
+        _add_pending_proposal(replica, appended, now)
     for rejected in ready.rejected:
         rejected.completion.deliver_result(RequestNotServed(rejected.why))
     all_applied = not ready.committed or _apply_entries(replica, ready.committed, now)
@@ -127,6 +128,15 @@ def _process_raft_output(replica: Replica, ready: Ready, now: float) -> bool:
         transfer.completion.deliver_result(LeadershipTransferResult(transfer.leader_id, transfer.term))
     _handle_compaction(replica, ready)
     return all_applied
+
+
+def _add_pending_proposal(replica: Replica, appended: ProposalAppended, now: float) -> None:
+    pending = replica.pending_proposals.get(appended.index)
+    if pending is None:
+        pending = PendingProposal(appended.completion, now + COMMIT_OR_READ_TIMEOUT_S)
+    else:
+        pending = pending._replace(retries=(*pending.retries, appended.completion))
+    replica.pending_proposals[appended.index] = pending
 
 
 def _persist_and_send(replica: Replica, ready: Ready, now: float) -> None:
@@ -231,9 +241,10 @@ def _apply_entries(replica: Replica, entries: Sequence[Entry], now: float) -> bo
     for entry, outcome in zip(entries, outcomes, strict=True):
         if outcome.limit_reached and replica.server.role == "leader" and entry.term == replica.server.current_term:
             replica.on_limit_reached(outcome.limit_reached)
+        replica.appended_commands.record_applied(entry.index, outcome)
         proposal = replica.pending_proposals.pop(entry.index, None)
         if proposal is not None:
-            proposal.completion.deliver_result(CommandApplied(entry.index, outcome))
+            proposal.deliver_result(CommandApplied(entry.index, outcome))
     events = replica.job_notifier.waiters_for_finished_jobs(outcomes)
     if events:
         _commit_sqlite_transaction(replica)
@@ -255,11 +266,12 @@ def _clear_leader_state(replica: Replica) -> None:
     if replica.server.transfer is None:
         waiting, replica.pending_proposals = replica.pending_proposals, {}
         for pending in waiting.values():
-            pending.completion.deliver_result(RequestNotServed("deposed"))
+            pending.deliver_result(RequestNotServed("deposed"))
         replica.long_polls.reject_all("not_leader")
         replica.has_leader_state = False
     replica.last_tick_index = 0  # a Tick proposed in the old term may be overwritten
     replica.version_upgrade_index = 0
+    replica.appended_commands = AppendedCommands()
     replica.scheduler.forget_proposed_runs()
     replica.peer_statuses.clear()
     replica.digests.clear_all_follower_mismatches()
@@ -272,7 +284,7 @@ def _fail_waiting_requests(replica: Replica, now: float) -> None:
     _resume_postponed_requests(replica, now)
     waiting, replica.pending_proposals = replica.pending_proposals, {}
     for pending in waiting.values():
-        pending.completion.deliver_result(RequestNotServed("shutting_down"))
+        pending.deliver_result(RequestNotServed("shutting_down"))
     replica.long_polls.reject_all("shutting_down")
     _record_trace_events(replica)
     _process_raft_output(replica, replica.server.ready(), now)

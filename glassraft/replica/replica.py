@@ -12,6 +12,7 @@ from glassraft.raft.messages import Entry
 from glassraft.raft.server import Server
 from glassraft.replica.cluster_clock import ClusterClock
 from glassraft.replica.cluster_health import HealthMonitor
+from glassraft.replica.command_retries import AppendedCommands
 from glassraft.replica.disk_space_monitor import DiskSpaceMonitor
 from glassraft.replica.event_recorder import EventRecorder
 from glassraft.replica.idle_periods import IdlePeriodTracker
@@ -23,7 +24,13 @@ from glassraft.replica.io_interfaces import (
     RaftStableStorage,
     SnapshotStorage,
 )
-from glassraft.replica.loop_inputs import CommandRequest, JobClaimRequest, ReadRequest, RequestResultCallback
+from glassraft.replica.loop_inputs import (
+    CommandRequest,
+    JobClaimRequest,
+    ReadRequest,
+    RequestResult,
+    RequestResultCallback,
+)
 from glassraft.replica.peer_status import PeerStatus, PeerStatusTable, StatusReportTimer
 from glassraft.replica.periodic_job_scheduler import PeriodicJobScheduler
 from glassraft.replica.slow_replication import SlowReplication
@@ -43,6 +50,12 @@ class PendingProposal(NamedTuple):
 
     completion: RequestResultCallback
     deadline: float
+    retries: tuple[RequestResultCallback, ...] = ()
+    """The futures of retries that wait for the same entry, until the same deadline."""
+
+    def deliver_result(self, result: RequestResult) -> None:
+        for completion in (self.completion, *self.retries):
+            completion.deliver_result(result)
 
 
 class Replica:
@@ -92,6 +105,7 @@ class Replica:
         """
         self.long_polls = JobLongPolls(queue.machine, self.now_ms)
         self.pending_proposals: dict[int, PendingProposal] = {}
+        self.appended_commands = AppendedCommands()
         self.postponed_requests: list[CommandRequest | JobClaimRequest | ReadRequest] = []
         """Client requests postponed during a leadership transfer, so that they can be redirected to the new leader."""
         self.has_leader_state = False

@@ -182,7 +182,7 @@ class ReplicatedQueueBackend:
         needed = voters // 2 + 1
         return Fault.named(
             name,
-            f"no quorum: n{self.id} got no response from a majority ({needed} of {voters} nodes) within "
+            f"no quorum: n{self.id} got no acknowledgement from a majority ({needed} of {voters} nodes) within "
             f"{COMMIT_OR_READ_TIMEOUT_S:g} s; {consequence}",
             {"needed": needed, **self._membership_detail()},
         )

@@ -613,6 +613,7 @@ NEVER_OVERRIDDEN_CONSTANTS: Final[Mapping[str, str]] = {
         storage.raft_store.SCRUB_SLICE_BYTES storage.raft_store.SCRUB_SLICE_ENTRIES""",
     "the search for a statement's line, for an error message": "storage.expected_tables",
     "the length of a custom command in the logs: the simulation has no such commands": "replica.custom_commands",
+    "the results of large commands: simulated commands are small": "replica.command_retries",
     "the choice between equivalent SQL statements: runs reach both": """
         jobqueue.machine.sql_write_buffer.MIN_ROWS_PER_GROUPED_UPDATE""",
     "durations that the workload both exceeds and stays below": """
