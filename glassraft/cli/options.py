@@ -177,7 +177,7 @@ def build_global_parser(*, has_job_timeout: bool = False, **defaults: Any) -> ar
         dest="patience",
         type=parse_duration,
         metavar="S",
-        help=f"how long each request may wait for a leader (default: {DEFAULT_TIMEOUT_S:g} s)",
+        help=f"how long each request may take (default: {DEFAULT_TIMEOUT_S:g} s)",
     )
     return parser
 

@@ -37,6 +37,9 @@ _MAX_UNCHUNKED_REQUEST_BYTES = 64 * 1024
 _SEND_CHUNK_BYTES = 32 * 1024
 """Bytes of a large request to send at a time. Each chunk that is sent counts as progress and extends the deadline."""
 
+_DELIVERY_CHECK_INTERVAL_S = 0.1
+"""Seconds between checks of whether a full send buffer is draining."""
+
 _FAULT_BY_HTTP_STATUS = {413: "too_large", 503: "busy"}
 
 
@@ -250,11 +253,31 @@ class Connection(xmlrpc.client.Transport):
             yield message
             return
         for start in range(0, len(message), _SEND_CHUNK_BYTES):
-            self._set_socket_timeout()
+            self._wait_for_send_buffer()
             yield memoryview(message)[start : start + _SEND_CHUNK_BYTES]
             self._extend_deadline()
         if self._socket is not None:
             self._undelivered_bytes = sockets.count_undelivered_bytes(self._socket)
+
+    def _wait_for_send_buffer(self) -> None:
+        """Wait until another chunk can be sent, or raise `TimeoutError` if the buffered data has stopped moving.
+
+        Linux wakes a blocked sender only when a third of the buffer is free, which takes seconds on a slow link.
+        """
+        sock = self._socket
+        with contextlib.suppress(ValueError):  # Another thread has closed the socket, which the last line reports.
+            while sock is not None and not sockets.is_writable(sock, _DELIVERY_CHECK_INTERVAL_S):
+                self._extend_deadline_if_delivering(sock)
+                self._set_socket_timeout()
+        self._set_socket_timeout()
+
+    def _extend_deadline_if_delivering(self, sock: socket.socket) -> bool:
+        """Extend the deadline and return True if more of the request has reached the server since the last check."""
+        before, self._undelivered_bytes = self._undelivered_bytes, sockets.count_undelivered_bytes(sock)
+        is_delivering = self._undelivered_bytes < before
+        if is_delivering:
+            self._extend_deadline()
+        return is_delivering
 
     def _extend_deadline(self) -> None:
         """Extend the current call's deadline because bytes were sent or received."""
@@ -366,11 +389,9 @@ class Connection(xmlrpc.client.Transport):
 
     def _should_keep_waiting(self) -> bool:
         """Return True if the client should continue to wait after a read has timed out."""
-        if self._undelivered_bytes and self._socket is not None:
-            before, self._undelivered_bytes = (self._undelivered_bytes, sockets.count_undelivered_bytes(self._socket))
-            if self._undelivered_bytes < before:  # the request is still being delivered
-                self._extend_deadline()
-                return True
+        sock = self._socket
+        if self._undelivered_bytes and sock is not None and self._extend_deadline_if_delivering(sock):
+            return True
         if self._silence_check is None or (self._deadline is not None and time.monotonic() >= self._deadline):
             return False
         self._silence_check = self._silence_check._replace(delay_s=self._silence_check.interval_s)

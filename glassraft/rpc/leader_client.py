@@ -25,7 +25,7 @@ from glassraft.util.thread_local import ThreadLocalValue
 
 ATTEMPT_TIMEOUT_S = 2.5
 """Seconds without progress before a call to one node is abandoned. This is shorter than it takes to forget a paused
-leader, and many times longer than a busy leader needs.
+leader, and many times longer than a busy leader needs. It doubles for each retry of a leader that is only slow.
 """
 
 MIN_ATTEMPT_TIMEOUT_S = 0.25
@@ -98,6 +98,7 @@ class LeaderClient:
         search = LeaderSearch(
             self.known_nodes, method, is_write=changes, now=started_at, deadline=deadline, rng=self._rng
         )
+        timeouts_of_slow_leaders_s: dict[int, float] = {}
         while not search.should_give_up(now := time.monotonic()):
             if self._close_count != close_count:
                 raise search.make_error("the client was closed")
@@ -112,7 +113,8 @@ class LeaderClient:
                 block_s = max(0.0, started_at + wait_s - now)  # A whole poll may no longer fit before the deadline.
                 params = _replace_wait(method, params, block_s)
             remaining_s = search.deadline - now
-            attempt_timeout_s = min(max(remaining_s, MIN_ATTEMPT_TIMEOUT_S), self.try_timeout_s + wait_s)
+            try_timeout_s = timeouts_of_slow_leaders_s.get(node, self.try_timeout_s)
+            attempt_timeout_s = min(max(remaining_s, MIN_ATTEMPT_TIMEOUT_S), try_timeout_s + wait_s)
             try:
                 delay_s = CHECK_FOR_NEW_LEADER_AFTER_S + block_s
                 silence = KeepWaitingPolicy(delay_s, LEADER_CHECK_INTERVAL_S, partial(self._is_still_leader, node))
@@ -120,10 +122,15 @@ class LeaderClient:
                     method, *params, timeout_s=attempt_timeout_s, max_duration_s=remaining_s, silence=silence
                 )
             except ConnectionFailed as failure:
-                now, sent, timed_out = time.monotonic(), failure.sent, failure.timed_out
-                search.on_no_response(
-                    node, now, str(failure), sent=sent, timed_out=timed_out, is_refused=failure.is_refused
-                )
+                failed_at, sent, timed_out = time.monotonic(), failure.sent, failure.timed_out
+                has_attempt_expired = sent and timed_out and now + attempt_timeout_s <= failed_at < search.deadline
+                if has_attempt_expired and self._is_slow_leader(node):
+                    timeouts_of_slow_leaders_s[node] = 2 * try_timeout_s
+                    search.on_slow_leader(node, str(failure))
+                else:
+                    search.on_no_response(
+                        node, failed_at, str(failure), sent=sent, timed_out=timed_out, is_refused=failure.is_refused
+                    )
             except Fault as fault:
                 if self._may_be_wrong_node(node, fault):
                     self.connection(node).close()  # The next connection resolves the name again.
@@ -140,6 +147,16 @@ class LeaderClient:
         """Return True if a fault suggests that a node's name resolved to an old address, which another node now has."""
         redirects_to_itself = fault.name == "not_leader" and self.known_nodes.find_hinted_leader(fault) == node
         return redirects_to_itself or fault.name == "unauthorised"
+
+    def _is_slow_leader(self, node: int) -> bool:
+        """Return True if a node on which a call has timed out is running, and is still the leader."""
+        if not self._is_still_leader(node):
+            return False
+        try:
+            reply = self.connection(node).call("Ping", timeout_s=LEADER_CHECK_TIMEOUT_S)
+        except GlassraftError:
+            return False
+        return bool(reply.get("role") == "leader")
 
     def _is_still_leader(self, silent_node: int) -> bool:
         """Ping the other nodes, and return False if one of them is the leader of the highest term that they report."""

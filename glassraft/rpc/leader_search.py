@@ -40,6 +40,9 @@ NO_EFFECT_FAULTS = frozenset({"not_leader", "no_quorum", "busy"})
 UNKNOWN_OUTCOME_FAULTS = frozenset({"outcome_unknown", "timeout", "shutting_down"})
 """Faults after which the call may still take effect."""
 
+LEADER_TIMEOUT_FAULTS = frozenset({"outcome_unknown", "no_quorum"})
+"""Faults that, with the detail `needed`, come from a leader that is still waiting for a majority."""
+
 FAULTS_AMBIGUOUS_AFTER_RETRY = frozenset(
     {"full", "session_expired", "stale_number"}
     | {"already_member", "not_member", "change_under_way", "not_caught_up"}  # a retry can cause these
@@ -126,6 +129,8 @@ class LeaderSearch:
         self._tried: set[int] = set()  # in the current round
         self._responded: dict[int, bool] = {}  # whether each node responded to its latest attempt
         self._down_nodes: set[int] = set()  # nodes that refused or immediately broke the connection
+        self._slow_nodes: set[int] = set()  # nodes that accepted their latest attempt, but did not complete it
+        self._named_leaders: dict[int, int | None] = {}  # the leader that each node's latest rejection named
         self._first_node = rng.randrange(len(known.nodes))
         self._backoff_s = MIN_BACKOFF_S
         self._last_error = ""
@@ -182,6 +187,16 @@ class LeaderSearch:
         self._known_nodes.leader = node
         self._known_nodes.has_responded = True
 
+    def on_slow_leader(self, node: int, reason: str) -> None:
+        """Record that a running leader needs more time, and retry there. Other nodes could only redirect the call."""
+        self.in_doubt = self.in_doubt or self._is_write
+        self._responded[node] = True
+        self._last_error = reason
+        self._down_nodes.discard(node)
+        self._slow_nodes.add(node)
+        self._known_nodes.has_responded = True
+        self._known_nodes.leader = self._preferred_node = node
+
     def on_no_response(
         self, node: int, now: float, reason: str, *, sent: bool, timed_out: bool, is_refused: bool = True
     ) -> None:
@@ -192,6 +207,11 @@ class LeaderSearch:
         self.in_doubt = self.in_doubt or (sent and self._is_write)
         self._responded[node] = False
         self._last_error = reason
+        self._named_leaders.pop(node, None)
+        if sent and timed_out:
+            self._slow_nodes.add(node)
+        else:
+            self._slow_nodes.discard(node)
         self._connection_errors.pop(node, None)
         if is_refused:
             self._forget_eviction(node)  # The node has stopped, so it is no longer overloaded.
@@ -209,6 +229,7 @@ class LeaderSearch:
         self._responded[node] = True
         self._known_nodes.has_responded = True
         self._last_error = fault.message
+        self._slow_nodes.discard(node)
         self._known_nodes.add_addresses_from_rpc_error(fault)
         if fault.name == "busy":
             self._busy_message = fault.message
@@ -223,6 +244,8 @@ class LeaderSearch:
             self._known_nodes.leader = self._preferred_node = node
             return
         self._record_membership(node, fault.detail)
+        if fault.name in LEADER_TIMEOUT_FAULTS and "needed" in fault.detail:
+            return self.on_slow_leader(node, fault.message)
         if fault.name in UNKNOWN_OUTCOME_FAULTS:
             self.in_doubt = self.in_doubt or self._is_write
         elif fault.name == "full" and self.in_doubt:
@@ -236,7 +259,7 @@ class LeaderSearch:
             self._known_nodes.leader = node
             raise fault
         self._forget_leader(node)
-        hinted = self._known_nodes.find_hinted_leader(fault)
+        hinted = self._named_leaders[node] = self._known_nodes.find_hinted_leader(fault)
         if hinted is not None and hinted not in self._tried and not self._is_node_in_cooldown(hinted, now):
             self._preferred_node = hinted
 
@@ -296,9 +319,21 @@ class LeaderSearch:
         elif self._busy_message:
             return self.make_error(self._busy_message, ClusterBusy)
         else:
-            message = f"no leader: {summary}, but none accepted the request"
+            message = self._describe_failure_with_quorum(reachable, summary)
             message += f" ({self._last_error})" if self._last_error else ""
         return NoCluster(message) if not reachable and not self.in_doubt else self.make_error(message)
+
+    def _describe_failure_with_quorum(self, reachable: Sequence[int], summary: str) -> str:
+        """Return why a call failed although a majority is running."""
+        if slow_nodes := self._slow_nodes.intersection(reachable):
+            address = host_port.format_address(*self._known_nodes.nodes[min(slow_nodes)])
+            return f"timed out: {summary}, but {address} needs longer than timeout_s or --patience allows"
+        named_leaders = {leader for leader in self._named_leaders.values() if leader is not None}
+        if unreachable_leaders := named_leaders.difference(reachable):
+            address = host_port.format_address(*self._known_nodes.nodes[min(unreachable_leaders)])
+            return f"cannot reach the leader: {summary}, but not {address}"
+        problem = "no leader" if self._named_leaders and not named_leaders else "timed out"
+        return f"{problem}: {summary}, but none accepted the request"
 
     def make_error(self, message: str, kind: type[NoQuorum] = NoQuorum) -> GlassraftError:
         """Return `OutcomeUnknown` if the call may have taken effect, and an error of this `kind` otherwise."""

@@ -177,12 +177,13 @@ def is_readable(sock: socket.socket, within_s: float = 0.0) -> bool:
     return bool(select.select([sock], [], [], within_s)[0])
 
 
-def _is_writable(sock: socket.socket) -> bool:
+def is_writable(sock: socket.socket, within_s: float = 0.0) -> bool:
+    """Return True if the send buffer has room, or the connection fails, within `within_s` seconds."""
     if sys.platform != "win32" and hasattr(select, "poll"):
         poll = select.poll()
         poll.register(sock, select.POLLOUT)
-        return bool(poll.poll(0))
-    return bool(select.select([], [sock], [], 0)[1])
+        return bool(poll.poll(1000 * within_s))
+    return bool(select.select([], [sock], [], within_s)[1])
 
 
 def is_closed_by_peer(sock: socket.socket) -> bool:
@@ -223,7 +224,7 @@ def send_nonblocking(sock: socket.socket, message: bytes) -> int:
         if _MSG_DONTWAIT_FLAG:
             return sock.send(message, _MSG_DONTWAIT_FLAG)
         # Otherwise `send` blocks until the whole message is buffered, so send only chunks that are sure to fit.
-        while sent < len(message) and _is_writable(sock):
+        while sent < len(message) and is_writable(sock):
             sent += sock.send(message[sent : sent + _NONBLOCKING_CHUNK_BYTES])
     except (OSError, ValueError):
         pass

@@ -8,6 +8,7 @@ import time
 import xmlrpc.client
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -76,6 +77,19 @@ def test_timeout_does_not_expire_while_request_is_in_transit(served: Any, connec
     connection._socket.setsockopt(socket.SOL_SOCKET, 47, 100_000)  # SO_MAX_PACING_RATE, in bytes per second
     text = "x" * 300_000
     assert connection.call("Echo", text, timeout_s=1.5, max_duration_s=TIMEOUT_S) == text
+
+
+def test_timeout_does_not_expire_while_full_send_buffer_drains(
+    served: Any, connect: Connect, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The buffer stays full for 1,000 simulated seconds, in each of which one byte is delivered."""
+    waits = []
+    monkeypatch.setattr(sockets, "is_writable", lambda sock, within_s=0.0: waits.append(within_s) or len(waits) > 1_000)
+    monkeypatch.setattr(sockets, "count_undelivered_bytes", lambda sock: max(0, 1_000 - len(waits)))
+    monkeypatch.setattr("glassraft.rpc.client.time", SimpleNamespace(monotonic=lambda: len(waits)))
+    text = "x" * 100_000
+    assert connect(served.port).call("Echo", text, timeout_s=TIMEOUT_S, max_duration_s=2_000) == text
+    assert len(waits) > 1_000
 
 
 def test_unresponsive_server_times_out_as_sent(listener: socket.socket, connect: Connect) -> None:

@@ -381,6 +381,19 @@ def test_client_abandons_silent_leader_although_partitioned_node_has_highest_ter
         client.close()
 
 
+def test_slow_leader_is_retried_with_longer_attempts(nodes: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Sending a large request to the followers in between would only occupy the client's link."""
+    monkeypatch.setattr(leader_client, "LEADER_CHECK_TIMEOUT_S", 10.0)
+    nodes.set_leader(0)
+    nodes.ping_fields[0] = {"role": "leader"}
+    nodes.behaviours[0] = lambda: time.sleep(0.15) or "late"
+    with contextlib.closing(make_short_timeout_client(nodes, 20.0, try_timeout_s=0.05)) as client:
+        client.known_nodes.leader = 0
+        client.connection(0).connect()
+        assert client.call("Act") == "late"
+    assert set(nodes.called) == {0}
+
+
 def test_client_does_not_abandon_slow_leader_for_deposed_one(
     nodes: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -430,7 +443,7 @@ def test_wait_s_extends_attempt_timeout(nodes: FakeCluster) -> None:
 
 def test_call_with_zero_timeout_is_not_sent(nodes: FakeCluster, client: LeaderClient) -> None:
     nodes.set_leader(1)
-    with pytest.raises(NoQuorum, match="no leader: 3 of 3 nodes reachable"):
+    with pytest.raises(NoQuorum, match="timed out: 3 of 3 nodes reachable"):
         client.call("Act", timeout_s=0.0)
     assert nodes.called == []
 

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from glassraft.errors import NoQuorum, OutcomeUnknown
 from glassraft.rpc.leader_search import KnownNodes, LeaderSearch
 from glassraft.rpc.xmlrpc_faults import Fault
 
@@ -59,3 +60,40 @@ def test_error_is_no_quorum_if_only_a_removed_node_responds() -> None:
 )
 def test_nodes_that_do_not_identify_themselves_are_counted(detail: dict[str, Any]) -> None:
     assert diagnose({0: detail, 1: detail}).startswith("no quorum: 2 of 5 nodes reachable")
+
+
+def start_search_among_three_nodes() -> LeaderSearch:
+    known = KnownNodes([("127.0.0.1", 7401 + node) for node in range(3)])
+    return LeaderSearch(known, "Submit", is_write=True, now=0.0, deadline=15.0, rng=random.Random(1))
+
+
+REDIRECT = Fault.named("not_leader", "n2 is not the leader", {"host": "127.0.0.1", "port": 7401})
+
+
+def test_error_names_running_leader_that_needed_more_time() -> None:
+    search = start_search_among_three_nodes()
+    search.on_fault(1, 0.0, REDIRECT)
+    search.on_no_response(0, 15.0, "timed out", sent=True, timed_out=True)
+    error = search.diagnose_failure(lambda node: True)
+    assert isinstance(error, OutcomeUnknown)
+    assert "timed out: 3 of 3 nodes reachable, but 127.0.0.1:7401 needs longer than timeout_s" in str(error)
+
+
+def test_error_names_leader_that_only_the_client_cannot_reach() -> None:
+    search = start_search_among_three_nodes()
+    search.on_fault(1, 0.0, REDIRECT)
+    search.on_no_response(0, 1.0, "timed out", sent=False, timed_out=True)
+    error = search.diagnose_failure(lambda node: node != 0)
+    assert isinstance(error, NoQuorum)
+    assert str(error).startswith("cannot reach the leader: 2 of 3 nodes reachable, but not 127.0.0.1:7401")
+
+
+def test_leader_whose_proposal_timed_out_is_retried_until_it_is_deposed() -> None:
+    search = start_search_among_three_nodes()
+    leader = search.next_node(0.0)
+    search.on_fault(leader, 5.0, Fault.named("outcome_unknown", "not committed yet", {"needed": 2}))
+    assert search.in_doubt
+    assert search.next_node(5.0) == leader
+    search.on_fault(leader, 6.0, Fault.named("outcome_unknown", "deposed", {"leader_id": 0}))
+    assert search.next_node(6.0) != leader
+    assert "no leader: 3 of 3" in str(search.diagnose_failure(lambda node: True))
