@@ -42,7 +42,7 @@ class RejectedClientRequest(NamedTuple):
     not_leader           This server is not the leader. Nothing was done.
     full                 Too many entries are uncommitted. Nothing was done.
     term_not_committed   The leader has not committed an entry of its term, so it cannot change the membership.
-    change_under_way     The previous membership change is not committed yet.
+    change_under_way     The previous membership change is not committed yet, or a voter has had no time to reply.
     already_member       The server to add is already a voter.
     not_member           The server to remove is not a member.
     last_voter           The server to remove is the only voter.

@@ -121,8 +121,8 @@ _FAULT_KINDS = (
     FaultKind(
         30,
         "change_under_way",
-        "An earlier membership change, or a new leader's no-op entry, is not committed yet. The request had no "
-        "effect; try again.",
+        "An earlier membership change, or a new leader's no-op entry, is not committed yet, or a voter has not "
+        "responded to the new leader yet. The request had no effect; try again.",
     ),
     FaultKind(
         31,

@@ -26,7 +26,11 @@ MAX_INJECTED_NETWORK_DELAY_MS = 10_000
 
 _MEMBERSHIP_CHANGE_FAULTS: Mapping[str, tuple[str, str]] = {
     "term_not_committed": ("change_under_way", "the new leader has not committed its no-op entry yet; try again"),
-    "change_under_way": ("change_under_way", "the previous membership change is not committed yet; try again"),
+    "change_under_way": (
+        "change_under_way",
+        "the previous membership change is not committed yet, or a voter has not responded to the new leader yet; "
+        "try again",
+    ),
     "not_caught_up": (
         "not_caught_up",
         "n{id} has not caught up: it remains a learner and becomes a voter once it has. Check that it is running at "
