@@ -72,5 +72,15 @@ STATE_MACHINE_V8: Final = 8
 - A no-op can carry the time for which the old leader was idle, by which job leases age (replica/idle_periods.py).
 """
 
-LATEST_STATE_MACHINE_VERSION: Final = STATE_MACHINE_V8
+STATE_MACHINE_V9: Final = 9
+"""State machine version 9, which differs from version 8 as follows:
+
+- A link records whether its dependency succeeded or failed (workflows/dependencies.py).
+- A job is restored only once none of its dependencies is failed, and keeps its start time (workflows/restoration.py).
+- Cancelling a job that a dependency has already cancelled prevents its restoration.
+- A waiting job also waits for a failed dependency that is retried.
+- A Retry handles each listed job after the listed jobs on which it depends (workflows/retry_order.py).
+"""
+
+LATEST_STATE_MACHINE_VERSION: Final = STATE_MACHINE_V9
 """The highest state machine version that this release supports. A leader uses only what all members support."""
