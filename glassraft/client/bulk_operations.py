@@ -151,7 +151,7 @@ class BulkOperationsMixin:
         """Close a batch to new jobs, so that it can finish. Closing it again has no effect.
 
         Args:
-            name: Name of the batch.
+            name: Name or ID of the batch.
 
         Returns:
             The number of the batch's jobs in each state.
@@ -159,7 +159,7 @@ class BulkOperationsMixin:
         Raises:
             Fault: `not_found` if the batch does not exist.
         """
-        counts: dict[str, int] = json.loads(self._call_in_session("CloseBatch", name)["counts"])
+        counts: dict[str, int] = json.loads(self._call_in_session("CloseBatch", str(name))["counts"])
         return counts
 
     def get_batch(self, name: str, *, stale: bool = False, timeout: float = math.inf) -> BatchDetails:

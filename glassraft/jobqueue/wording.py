@@ -20,7 +20,7 @@ FAILED_ATTEMPT_EVENTS: Final = ("failed", "lease_expired", "timed_out")
 
 
 _REWORDINGS: Final = (
-    # Job errors
+    # Job errors. The error filter has its own, versioned copy of this wording (commands/text_conditions.py).
     (r"(^|: )cancelled by hand$", r"\1cancelled on request"),
     (r"(job \w+), which it comes after, is ", r"its dependency, \1, is "),
     (r"a job of (batch .{1,400}?), which it comes after, is ", r"it depends on \1, in which a job is "),

@@ -14,7 +14,7 @@ from typing import Any, Final
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_json_without_validation
 from glassraft.jobqueue.commands import cluster_settings, commands, records, schedule_options
-from glassraft.jobqueue.commands.job_filters import BULK_FILTERS_SINCE_V5
+from glassraft.jobqueue.commands.job_filters import get_required_version
 from glassraft.jobqueue.commands.job_options import is_debounced
 from glassraft.jobqueue.commands.key_order import prepare_for_retries
 from glassraft.jobqueue.commands.queue_options import weighted_shuffle
@@ -23,7 +23,6 @@ from glassraft.jobqueue.machine.state_machine_versions import (
     STATE_MACHINE_V3,
     STATE_MACHINE_V4,
     STATE_MACHINE_V5,
-    STATE_MACHINE_V6,
     STATE_MACHINE_V7,
 )
 from glassraft.jobqueue.validators import LOOSEST_COMMAND_SIZE_LIMITS, SizeLimits, TooLarge
@@ -453,16 +452,14 @@ class QueueWriteRpcHandlers:
     def _parse_job_selection(self, jobs: str) -> Any:
         """Parse a list of job IDs or a filter object, without validating its contents."""
         selection = self._names.resolve_filter(parse_json_param(jobs, "jobs"))
-        if isinstance(selection, dict) and "batch" in selection:
-            self._require_state_machine_version(STATE_MACHINE_V3)
-        if isinstance(selection, dict) and BULK_FILTERS_SINCE_V5.intersection(selection):
-            self._require_state_machine_version(STATE_MACHINE_V5)
-        if isinstance(selection, dict) and "error_pattern" in selection:
-            self._require_support_for_pattern(selection["error_pattern"])
+        if isinstance(selection, dict):
+            if "error_pattern" in selection:
+                self._require_support_for_pattern(selection["error_pattern"])
+            self._require_state_machine_version(get_required_version(selection))
         return selection
 
     def _require_support_for_pattern(self, pattern: Any) -> None:
-        """Raise a fault unless every node can apply an error pattern.
+        """Raise a fault unless every node can apply the rules of an error pattern.
 
         A follower or a new leader may not yet have applied the upgrade after which `TaskStats` made the pattern. It
         raises `not_leader`, so that the client tries again.
@@ -470,8 +467,8 @@ class QueueWriteRpcHandlers:
         term = self._backend.term_if_leader()
         if term is None or self._backend.queue.machine.applied_term < term:
             raise self._backend.make_rpc_error_for_unserved_request(RequestNotServed("not_leader"))
-        has_rules = isinstance(pattern, str) and find_rules(pattern) is not None
-        self._require_state_machine_version(STATE_MACHINE_V7 if has_rules else STATE_MACHINE_V6)
+        if isinstance(pattern, str) and find_rules(pattern) is not None:
+            self._require_state_machine_version(STATE_MACHINE_V7)
 
     @rpc_name("Update")
     def update_jobs(self, session: str, number: int, low: int, changes: str) -> DeferredResponse[dict[str, Any]]:
@@ -582,7 +579,7 @@ class QueueWriteRpcHandlers:
 
     @rpc_name("CloseBatch")
     def close_job_batch(self, session: str, number: int, low: int, name: str) -> DeferredResponse[dict[str, Any]]:
-        """Close a batch to new jobs.
+        """Close a batch to new jobs, given its name or ID.
 
         Closing it again has no effect. Returns `{"batch": id, "counts": JSON object}`. Fault: `not_found`.
         """

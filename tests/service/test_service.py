@@ -9,6 +9,7 @@ import pytest
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
+from glassraft.jobqueue.commands.job_filters import FIRST_VERSION_BY_FILTER
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V2, STATE_MACHINE_V5, STATE_MACHINE_V6
 from glassraft.jobqueue.validators import TooLarge
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition
@@ -102,6 +103,16 @@ def test_retry_by_error_pattern_is_rejected_while_nodes_would_ignore_it(version:
     leader.bench.queue.machine._store.machine_version = version
     with raises_fault("not_yet"):
         leader.call("Retry", SESSION, 1, 1, json.dumps({"error_pattern": pattern}))
+
+
+@pytest.mark.parametrize("method", ["Cancel", "Retry", "Purge"])
+def test_each_filter_key_is_rejected_before_its_first_version(method: str) -> None:
+    leader = ServiceHarness(1)
+    leader.bench.become_leader()
+    for key, version in FIRST_VERSION_BY_FILTER.items():
+        leader.bench.queue.machine._store.machine_version = version - 1
+        with raises_fault("not_yet"):
+            leader.call(method, SESSION, 1, 1, json.dumps({"queue": "default", key: "a"}))
 
 
 def test_node_that_may_lag_behind_upgrade_lets_client_resend_error_pattern(

@@ -364,7 +364,7 @@ def test_bulk_cancel_affects_exactly_matching_jobs() -> None:
 
 @pytest.mark.parametrize("means_it", [False, True], ids=["passes over some", "takes others"])
 def test_filter_matching_too_few_or_too_many_jobs_is_detected(monkeypatch: pytest.MonkeyPatch, means_it: bool) -> None:
-    monkeypatch.setattr(bulk_operations, "build_conditions", lambda _: (" AND ?", [means_it]))
+    monkeypatch.setattr(bulk_operations, "build_conditions", lambda *_: (" AND ?", [means_it]))
     with pytest.raises(PropertyViolation, match=REFERENCE_MODEL_INVARIANT_NAME):
         cancel_by_queue_and_tag(CheckedQueue())
 

@@ -51,6 +51,11 @@ class QueueDriver:
         """Simulate a node restart by creating a new state machine on the same database."""
         self.machine = StateMachine(self.connection)
 
+    def set_version(self, version: int) -> None:
+        """Switch to any state machine version, even a lower one."""
+        self.connection.execute("UPDATE applied SET machine_version = ?", (version,))
+        self.restart()
+
     def pass_time(self, ms: int) -> None:
         """Advance the clock without applying a command, so the state machine does not see the new time yet."""
         self.now_ms += ms

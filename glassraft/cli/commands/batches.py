@@ -15,7 +15,7 @@ def add_commands(commands: CommandRegistry) -> None:
         group.add("list", _list_job_batches_command, "list the newest batches with their job counts")
     )
     parser = group.add("show", _show_job_batch_command, "show a batch, given its name or ID")
-    parser.add_argument("name", metavar="NAME", help="name of the batch")
+    parser.add_argument("name", metavar="NAME", help="name or ID of the batch")
     args.add_stale_read_option(parser)
     parser = group.add(
         "open", _open_job_batch_command, "open a batch, or reuse the open batch with this name, and print its ID"
@@ -26,7 +26,7 @@ def add_commands(commands: CommandRegistry) -> None:
         _close_job_batch_command,
         "close a batch, so that jobs that depend on it can start once its jobs have finished",
     )
-    parser.add_argument("name", metavar="NAME", help="name of the batch")
+    parser.add_argument("name", metavar="NAME", help="name or ID of the batch")
 
 
 def _list_job_batches_command(options: argparse.Namespace) -> None:

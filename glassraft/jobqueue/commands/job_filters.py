@@ -3,13 +3,18 @@
 queries/job_search.py lists the matching jobs, and machine/jobs/bulk_operations.py changes them.
 """
 
-import json
 import re
-import string
 from collections.abc import Mapping
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
+from glassraft.jobqueue.commands.text_conditions import build_arguments_condition, build_error_condition
+from glassraft.jobqueue.machine.state_machine_versions import (
+    STATE_MACHINE_V2,
+    STATE_MACHINE_V3,
+    STATE_MACHINE_V5,
+    STATE_MACHINE_V6,
+)
 from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED_STATES, UNFINISHED_STATES
 from glassraft.jobqueue.validators import (
     MAX_TIMESTAMP_MS,
@@ -43,14 +48,31 @@ FILTER_DESCRIPTIONS: Final[Mapping[str, str]] = {
 """The filters that users enter as text, and the jobs that each selects."""
 TEXT_FILTERS: Final = frozenset({"arguments", "error", "error_pattern"})
 UNINDEXED_FILTERS: Final = TEXT_FILTERS | {"worker"}
-BULK_FILTERS_SINCE_V5: Final = frozenset({"arguments", "error", "worker", "since_ms"})
+
+FIRST_VERSION_BY_FILTER: Final[Mapping[str, int]] = {
+    "state": STATE_MACHINE_V2,
+    "queue": STATE_MACHINE_V2,
+    "task": STATE_MACHINE_V2,
+    "tag": STATE_MACHINE_V2,
+    "partition": STATE_MACHINE_V2,
+    "before_ms": STATE_MACHINE_V2,
+    "batch": STATE_MACHINE_V3,
+    "worker": STATE_MACHINE_V5,
+    "arguments": STATE_MACHINE_V5,
+    "error": STATE_MACHINE_V5,
+    "since_ms": STATE_MACHINE_V5,
+    "error_pattern": STATE_MACHINE_V6,
+}
+"""The state machine version from which a bulk operation may use each key.
+
+A new key needs an unreleased version. An older node would ignore the key, and change more jobs than the leader.
+"""
 
 _CONDITIONS_SQL: Final[Mapping[str, str]] = {
     **{column: f"{column} = ?" for column in ("state", "queue", "task", "batch", "partition", "worker")},
     "since_ms": "submitted_ms >= ?",
     "before_ms": "submitted_ms < ?",
     "tag": "EXISTS (SELECT 1 FROM tags WHERE tag = ? AND tags.id = jobs.id)",
-    "error": "state != 'succeeded' AND error GLOB ?",
 }
 
 
@@ -90,41 +112,31 @@ def check_filter(op: str, criteria: Mapping[str, Any]) -> dict[str, Any]:
     return checked
 
 
+def get_required_version(criteria: Mapping[str, Any]) -> int:
+    """Return the first state machine version that has all keys of a filter. Invalid keys are left to `check_filter`."""
+    versions = [FIRST_VERSION_BY_FILTER[name] for name in criteria if name in FILTER_VALIDATORS]
+    return max(versions, default=STATE_MACHINE_V2)
+
+
 def get_cost_per_character(wanted: Mapping[str, Any]) -> int:
     """Return the relative cost of searching text with a filter. Patterns are computed in Python, which is slower."""
     return 16 if "error_pattern" in wanted else 1
 
 
-def build_conditions(wanted: Mapping[str, Any]) -> tuple[str, list[Any]]:
+def build_conditions(wanted: Mapping[str, Any], version: int) -> tuple[str, list[Any]]:
     """Return " AND ..." conditions on a row of `jobs`, and their parameters. `batch` must be the batch's number.
 
-    For `error_pattern`, they only require an error. The caller must test it with `has_pattern`.
+    They match as in state machine version `version`. For `error_pattern`, they only require an error. The caller must
+    test it with `has_pattern`.
     """
     names = [name for name in _CONDITIONS_SQL if name in wanted]
     conditions = "".join(f" AND {_CONDITIONS_SQL[name]}" for name in names)
-    values = [_to_glob_pattern(wanted[name]) if name == "error" else wanted[name] for name in names]
+    values = [wanted[name] for name in names]
     if "error_pattern" in wanted:
         conditions += " AND state != 'succeeded' AND error IS NOT NULL"
-    if "arguments" in wanted:
-        spellings = _list_json_spellings(wanted["arguments"])
-        contains_one = " OR ".join(["instr(lower(args || kwargs), ?)"] * len(spellings))
-        conditions += f" AND EXISTS (SELECT 1 FROM arguments WHERE job = jobs.id AND ({contains_one}))"
-        values += spellings
+    for name, build_condition in (("error", build_error_condition), ("arguments", build_arguments_condition)):
+        if name in wanted:
+            condition, parameters = build_condition(wanted[name], version)
+            conditions += f" AND {condition}"
+            values += parameters
     return conditions, values
-
-
-def _to_glob_pattern(text: str) -> str:
-    """Return a pattern that finds text with ASCII letters in any case. LIKE would depend on how SQLite was built."""
-    bracketed = string.ascii_letters + "*?["
-    return "*" + "".join(f"[{each}{each.swapcase()}]" if each in bracketed else each for each in text) + "*"
-
-
-def _list_json_spellings(text: str) -> list[str]:
-    """Return how text can appear in lower-case ASCII JSON: inside a string, as JSON, or as a whole name=value."""
-    inside_string = json.dumps(text)[1:-1].lower()
-    as_json = inside_string.replace('\\"', '"')
-    spellings = {inside_string, as_json}
-    name, _, value = as_json.partition("=")
-    if value:
-        spellings |= {f'"{name}":{value},', f'"{name}":{value}}}', f'"{name}":"{value}"'}
-    return sorted(spellings)

@@ -87,7 +87,8 @@ class JobSearch:
         index, reach = indexes[0], None
         if wanted.keys() - set(index.covers):
             index, reach = self._plan_step(job_filter, ids)
-        checks, values = _build_checks({name: value for name, value in wanted.items() if name not in index.covers})
+        uncovered = {name: value for name, value in wanted.items() if name not in index.covers}
+        checks, values = self._build_checks(uncovered)
         query = f"{index.query}{checks} ORDER BY id DESC LIMIT ?"
         scans = [
             self._connection.execute(query, (*scan, reach or ids.start, ids.stop, *values, limit))
@@ -103,7 +104,7 @@ class JobSearch:
         """Return the ID and state of each match in one step of a search, newest first, and the step's reach."""
         rules = find_rules(pattern)
         index, reach = self._plan_step(job_filter, ids)
-        conditions, values = build_conditions(job_filter.to_dict())
+        conditions, values = self._build_conditions(job_filter.to_dict())
         query = (
             f"SELECT id, state, CAST(error AS BLOB) FROM jobs NOT INDEXED WHERE id IN ({index.query}){conditions}"
             " ORDER BY id DESC"
@@ -122,7 +123,7 @@ class JobSearch:
             matches, reach = self._search_by_pattern(job_filter, job_filter.error_pattern, ids)
             return dict(Counter(state for _, state in matches)), reach
         index, reach = self._plan_step(job_filter, ids)
-        conditions, values = build_conditions(job_filter.to_dict())
+        conditions, values = self._build_conditions(job_filter.to_dict())
         query = (
             f"SELECT state, count(*) FROM jobs NOT INDEXED WHERE id IN ({index.query}){conditions}"
             " GROUP BY state ORDER BY state"
@@ -175,8 +176,14 @@ class JobSearch:
         rows = (self._connection.execute(query, (*scan, ids.start, ids.stop, share - 1)) for scan in index.scans)
         return max((number for row in rows for (number,) in row), default=None)
 
+    def _build_checks(self, wanted: dict[str, object]) -> tuple[str, Sequence[object]]:
+        """Return SQL conditions that test a candidate against the given filters, and their parameters."""
+        if not wanted:
+            return "", ()
+        conditions, values = self._build_conditions(wanted)
+        return f" AND EXISTS (SELECT 1 FROM jobs NOT INDEXED WHERE id = found.id{conditions})", values
 
-def _build_checks(wanted: dict[str, object]) -> tuple[str, Sequence[object]]:
-    """Return SQL conditions that test a candidate against the given filters, and their parameters."""
-    conditions, values = build_conditions(wanted)
-    return f" AND EXISTS (SELECT 1 FROM jobs NOT INDEXED WHERE id = found.id{conditions})" if wanted else "", values
+    def _build_conditions(self, wanted: dict[str, object]) -> tuple[str, Sequence[object]]:
+        """Return the conditions that a bulk operation would use now, so that a list is an exact preview of it."""
+        (version,) = self._connection.execute("SELECT machine_version FROM applied WHERE one = 1").fetchone()
+        return build_conditions(wanted, version)

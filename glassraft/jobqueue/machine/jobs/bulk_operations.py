@@ -23,7 +23,7 @@ from glassraft.jobqueue.commands.job_filters import (
 )
 from glassraft.jobqueue.error_patterns.matching import RuleSet, has_pattern
 from glassraft.jobqueue.machine.jobs import admin_commands
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V5
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V5, STATE_MACHINE_V8, STATE_MACHINE_V9
 from glassraft.jobqueue.machine.store import Rejection, Store
 from glassraft.jobqueue.machine.workflows.dependencies import is_dependency_change_budget_spent
 from glassraft.jobqueue.validators import DAY_MS, MAX_TIMESTAMP_MS
@@ -112,6 +112,9 @@ def _start_bulk_operation(store: Store, op: str, arguments: dict[str, Any]) -> d
         return Rejection("full", message, {"bulk": MAX_STORED_BULK_OPERATIONS})
     if "batch" in arguments["filter"] and store.is_version_at_least(STATE_MACHINE_V5):
         arguments["filter"]["batch"] = _resolve_batch_name(store, arguments["filter"]["batch"])
+    if store.is_version_at_least(STATE_MACHINE_V9):
+        # The filter must keep its meaning if the cluster is upgraded before the operation ends.
+        arguments["filter_version"] = store.machine_version
     bulk_id = store.new_job_id()
     lowest = store.read(LOWEST_JOB_ID_SQL).fetchone()
     first = bulk_id if lowest is None else min(lowest[0], bulk_id)
@@ -201,7 +204,7 @@ def _process_next_jobs(
 def _make_job_matcher(store: Store, arguments: dict[str, Any]) -> Callable[[int], bool]:
     """Return a function that tests a job against all of a bulk operation's filter except the batch."""
     wanted = {name: value for name, value in arguments["filter"].items() if name != "batch"}
-    conditions, values = build_conditions(wanted)
+    conditions, values = build_conditions(wanted, arguments.get("filter_version", STATE_MACHINE_V8))
     query = f"SELECT CAST(error AS BLOB) FROM jobs NOT INDEXED WHERE id = ? {conditions}"
     pattern = wanted.get("error_pattern")
     rules = RuleSet.from_json(arguments["pattern_rules"]) if "pattern_rules" in arguments else None

@@ -1,0 +1,79 @@
+"""The SQL conditions that search a job's arguments or error for text.
+
+Bulk operations use them, so any change to what they match needs a state machine version.
+"""
+
+import json
+import string
+from typing import Final
+
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V9
+
+_DISPLAYED_ERROR_SQL: Final = """CASE
+    WHEN error = 'cancelled by hand' OR error GLOB '*: cancelled by hand'
+        THEN substr(error, 1, length(error) - length('by hand')) || 'on request'
+    WHEN error GLOB 'job *, which it comes after, is *'
+        THEN 'its dependency, ' || replace(error, ', which it comes after, is ', ', is ')
+    WHEN error GLOB 'a job of batch *, which it comes after, is *'
+        THEN 'it depends on '
+            || replace(substr(error, length('a job of ') + 1), ', which it comes after, is ', ', in which a job is ')
+    WHEN error GLOB 'never started: * leases in a row ran out first*'
+        THEN replace(error, 'in a row ran out first', 'in a row expired without being renewed')
+END"""
+"""The displayed form of an error that the queue wrote, or NULL. It repeats wording.py, which any release may edit."""
+
+_ARGUMENTS_SQL: Final = "lower(args || kwargs)"
+
+# JSON contains no control characters, so these two can stand for `\\` and `\u`.
+_BACKSLASH_MARK: Final = "\x01"
+_UNICODE_MARK: Final = "\x02"
+_MARKED_ARGUMENTS_SQL: Final = (
+    rf"replace(replace({_ARGUMENTS_SQL}, '\\', '{_BACKSLASH_MARK}'), '\u', '{_UNICODE_MARK}')"
+)
+_OUTSIDE_ESCAPE_GLOB: Final = f"[^{_UNICODE_MARK}]" * 3 + f"[^{_UNICODE_MARK}\\]"
+"""Four characters of marked JSON after which no escape sequence continues."""
+
+_CONTAINS_SQL: Final = f"instr({_ARGUMENTS_SQL}, ?)"
+_CONTAINS_OUTSIDE_ESCAPE_SQL: Final = (
+    rf"({_CONTAINS_SQL} AND (NOT instr(args || kwargs, '\') OR '    ' || {_MARKED_ARGUMENTS_SQL} GLOB ?))"
+)
+"""GLOB is slow, so it only confirms a match in JSON that has escapes. The spaces allow a match at the very start."""
+
+
+def build_error_condition(text: str, version: int) -> tuple[str, list[str]]:
+    """Return the condition that the error in a row of `jobs` contains text, and its parameters."""
+    forms = ["error", _DISPLAYED_ERROR_SQL] if version >= STATE_MACHINE_V9 else ["error"]
+    contains = " OR ".join(f"{form} GLOB ?" for form in forms)
+    return f"state != 'succeeded' AND ({contains})", [f"*{_to_glob(text)}*"] * len(forms)
+
+
+def build_arguments_condition(text: str, version: int) -> tuple[str, list[str]]:
+    """Return the condition that the arguments of a row of `jobs` contain text, and its parameters."""
+    alternatives = []
+    values = []
+    for spelling in _list_json_spellings(text):
+        if version >= STATE_MACHINE_V9:
+            marked = spelling.replace("\\\\", _BACKSLASH_MARK).replace("\\u", _UNICODE_MARK)
+            alternatives.append(_CONTAINS_OUTSIDE_ESCAPE_SQL)
+            values += [spelling, f"*{_OUTSIDE_ESCAPE_GLOB}{_to_glob(marked)}*"]
+        else:
+            alternatives.append(_CONTAINS_SQL)
+            values.append(spelling)
+    return f"EXISTS (SELECT 1 FROM arguments WHERE job = jobs.id AND ({' OR '.join(alternatives)}))", values
+
+
+def _to_glob(text: str) -> str:
+    """Return a pattern that matches text with ASCII letters in any case. LIKE would depend on how SQLite was built."""
+    bracketed = string.ascii_letters + "*?["
+    return "".join(f"[{each}{each.swapcase()}]" if each in bracketed else each for each in text)
+
+
+def _list_json_spellings(text: str) -> list[str]:
+    """Return how text can appear in lower-case ASCII JSON: inside a string, as JSON, or as a whole name=value."""
+    inside_string = json.dumps(text)[1:-1].lower()
+    as_json = inside_string.replace('\\"', '"')
+    spellings = {inside_string, as_json}
+    name, _, value = as_json.partition("=")
+    if value:
+        spellings |= {f'"{name}":{value},', f'"{name}":{value}}}', f'"{name}":"{value}"'}
+    return sorted(spellings)
